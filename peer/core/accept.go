@@ -2,6 +2,10 @@ package core
 
 import (
 	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,12 +18,15 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Accept decides each slot of an award. The records of the award, see AwardRecords, have to be in
-// the table already. Lost are those of VolumesHere that the engine does not have. What Accept
-// accepts counts for the next decision at once. It returns the new records of the slots that it
-// accepted, and of noted awards that it declined: these have to be on disk before Answer is sent.
-// It also returns a refusal for each slot, which is nil if the slot was accepted.
-func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time) ([]gossip.Record, []*api.Refusal) {
+// Accept decides whether this node takes each slot of an award from the auctioneer from. The award's records (see [AwardRecords]) have to
+// be in the table already. Lost lists those of [Core.VolumesHere] that the engine does not have. An accepted slot counts against the
+// node's resources at once.
+//
+// It returns the new records of the accepted slots, and of the declined slots of a job that runs at most once: these have to be on disk
+// before [Core.Answer] is sent. It also returns a refusal for each slot, which is nil if the slot was accepted.
+func (c *Core) Accept(
+	from api.NodeID, aw bidding.Award, job gossip.Record, lost []string, now time.Time,
+) ([]gossip.Record, []*api.Refusal) {
 	w := c.view(now)
 	refusals := make([]*api.Refusal, len(aw.Slots))
 	var out []gossip.Record
@@ -29,8 +36,9 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 			refusals[i] = &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: "no such slot"}
 			continue
 		}
-		st := c.standing(w, k, job)
-		if lost := w.DataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" { // then the attempt waits, and names the disk
+		st := c.slotView(w, k, job)
+		// While a disk is not mounted, its data do not count as lost: the attempt waits, and names the disk.
+		if lost := w.DataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" {
 			st.DataElsewhere = lost
 		}
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
@@ -48,24 +56,27 @@ func (c *Core) Accept(from api.NodeID, aw bidding.Award, job gossip.Record, lost
 		if !v.Accept || v.Already {
 			continue
 		}
-		r, err := c.accepted(w, j, k, from, aw, s, v.StopFirst)
+		r, err := c.acceptedRecord(w, j, k, from, aw, s, v.StopFirst)
 		if err != nil {
 			refusals[i] = malformed(err)
 			continue
 		}
 		alone := st.LabelEpoch == 0 && !(st.Known && st.Owner == c.cfg.ID) // the ledger has no other attempt at the slot
-		c.note(r, now)
+		c.applyRecord(r, now)
 		if alone {
 			claim := c.claimOf(j, c.index.Slot(k))
-			c.committed.add(&claim, c.index.Commitments)
+			c.ledgerCache.add(&claim, c.index.Commitments)
 		}
 		out = append(out, r)
 	}
 	return out, refusals
 }
 
-// accepted returns the record by which this node accepts slot k of j.
-func (c *Core) accepted(w *world.World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool) (gossip.Record, error) {
+// acceptedRecord returns the record by which this node accepts slot k of j. StopFirst says that the old instance has to stop before the
+// new one starts.
+func (c *Core) acceptedRecord(
+	w *world.World, j *record.Job, k record.SlotKey, from api.NodeID, aw bidding.Award, s bidding.AwardSlot, stopFirst bool,
+) (gossip.Record, error) {
 	a := &record.Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
 		AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
@@ -77,7 +88,7 @@ func (c *Core) accepted(w *world.World, j *record.Job, k record.SlotKey, from ap
 	}
 	if !j.Spec.StopFirst() {
 		if a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0; !a.OwnsNetwork {
-			a.RequiredPorts = answeredBefore(j, old)
+			a.RequiredPorts = requiredPorts(j, old)
 		}
 		if !stopFirst {
 			a.Earlier = w.EarlierOf(old)
@@ -87,11 +98,11 @@ func (c *Core) accepted(w *world.World, j *record.Job, k record.SlotKey, from ap
 	return a.Record(w.Now)
 }
 
-// replaces returns Assignment.Replaces of a new attempt at a slot of j. Old is the record of the slot,
-// or nil, and answered what it says of the new one. A job that went back to its earlier form has to show once
-// more that this works.
-func replaces(j *record.Job, old *record.Assignment, answered string) string {
-	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && answered == "" {
+// replaces returns Assignment.Replaces for a new attempt at a slot of j: the template hash that last worked there, if the attempt has to
+// prove itself against that, or else "". Old is the record of the slot, or nil, and ports is the attempt's RequiredPorts. After a
+// rollback, the earlier version has to prove itself again.
+func replaces(j *record.Job, old *record.Assignment, ports string) string {
+	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && ports == "" {
 		return ""
 	}
 	last := old.LastGood()
@@ -101,13 +112,14 @@ func replaces(j *record.Job, old *record.Assignment, answered string) string {
 	return last
 }
 
-// standing returns what this node knows of a slot that it is awarded.
-func (c *Core) standing(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
+// slotView returns what this node knows of slot k, for the decision about its award. Award is the job record that came with the award.
+func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
 	j := c.index.Jobs[k.Job]
 	st := bidding.SlotView{Life: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
-		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job) // if the latest record cannot be read, j is an older version
+		// If the latest record cannot be read, j is an older version.
+		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job)
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
 		st.DataElsewhere, st.NotPrepared = w.DataElsewhere(j, k), c.unprepared(j, w.Now)
 	}
@@ -152,8 +164,8 @@ func hashOf(j *record.Job) string {
 	return j.Hash
 }
 
-// Answer returns this node's answer to an award: the refusals, and its records of the job and the
-// slots. The auctioneer goes by the records, whatever became of the award.
+// Answer returns this node's answer to an award: the refusals, and its records of the job and the slots. The auctioneer goes by the
+// records, whatever became of the award.
 func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refusal) bidding.Answer {
 	ans := bidding.Answer{Wire: wire.MaxVersion}
 	if r, ok := c.cfg.Cluster.Get(job.Key); ok {
@@ -171,7 +183,7 @@ func (c *Core) Answer(aw bidding.Award, job gossip.Record, refusals []*api.Refus
 	return ans
 }
 
-// RefuseAll refuses every slot of an award for the same reason.
+// RefuseAll returns the same refusal for every slot of an award.
 func RefuseAll(aw bidding.Award, why *api.Refusal) []*api.Refusal {
 	out := make([]*api.Refusal, len(aw.Slots))
 	for i := range out {
@@ -180,17 +192,20 @@ func RefuseAll(aw bidding.Award, why *api.Refusal) []*api.Refusal {
 	return out
 }
 
-// NotSynced returns the refusal of an award by an auctioneer that this node has not compared tables
-// with. This node takes no records from such an auctioneer.
+// NotSynced returns the refusal of an award by an auctioneer that this node has not compared tables with. This node takes no records from
+// such an auctioneer.
 func NotSynced() *api.Refusal {
-	return &api.Refusal{Code: codeNotSynced, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "has not yet compared tables with the auctioneer"}
+	return &api.Refusal{
+		Code: codeNotSynced, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
+		Reason: "has not yet compared tables with the auctioneer",
+	}
 }
 
 func malformed(err error) *api.Refusal {
 	return &api.Refusal{Code: bidding.CodeMalformed, Retry: bidding.RetryNever, Reason: err.Error()}
 }
 
-// awardKey returns the key of a slot in an award of that job, and whether the key is valid.
+// awardKey returns the key of a slot of the job whose record came with an award, and whether that key is valid.
 func awardKey(job gossip.Record, slot int) (record.SlotKey, bool) {
 	if len(job.Key) <= len(record.JobPrefix) || !api.ValidIndex(slot) {
 		return record.SlotKey{}, false
@@ -198,8 +213,8 @@ func awardKey(job gossip.Record, slot int) (record.SlotKey, bool) {
 	return record.SlotKey{Job: job.Key[len(record.JobPrefix):], Incarnation: int64(job.Stamp.Major), Slot: slot}, true
 }
 
-// AwardRecords returns the records that an award carries, that of the job first. They have to be
-// merged into the table before the award is decided. A refusal says what is wrong with them.
+// AwardRecords returns the records that an award carries, that of the job first. They have to be merged into the table before the award
+// is decided. A refusal says what is wrong with them.
 func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.Refusal) {
 	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
@@ -224,4 +239,58 @@ func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.R
 		}
 	}
 	return recs, nil
+}
+
+// requiredPorts returns Assignment.RequiredPorts for a new attempt at a slot of j: the published TCP ports, separated by spaces, on which
+// the old instance was listening, and on which the new one has to listen too. Old is the record of the slot, or nil.
+func requiredPorts(j *record.Job, old *record.Assignment) string {
+	if old == nil {
+		return ""
+	}
+	hash, listens := old.Hash, old.Listens
+	if e := old.Earlier; e != nil {
+		hash, listens = e.Hash, e.Listens
+	} else if old.State != api.Running || old.Replaces != "" {
+		return old.RequiredPorts
+	}
+	var out []string
+	open := record.ParsePorts(listens)
+	for _, p := range cmp.Or(j.SpecOf(hash), &j.Spec).Ports {
+		if record.IsTCP(p) && slices.Contains(open, record.TargetOf(p)) {
+			out = append(out, strconv.Itoa(p.Published))
+		}
+	}
+	return strings.Join(out, " ")
+}
+
+// caller is an auctioneer that has called for bids for a job whose tasks must not run twice.
+type caller struct {
+	job         string
+	incarnation int64
+	from        api.NodeID
+}
+
+// noteCall remembers for spreadTime who has called for bids for a job whose tasks must not run twice, so that this node notices two
+// auctioneers at once.
+func (c *Core) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
+	maps.DeleteFunc(c.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
+	if record.IsExclusive(call.Job) && !call.Dry {
+		c.callers[caller{call.Job.Name, call.Life, from}] = now
+	}
+}
+
+// rival returns the highest-ranked node that has lately called for bids for the job of slot k, if it ranks above the auctioneer, or "".
+// It counts even if it seems to be dead: its awards may not be known here yet.
+func (c *Core) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api.NodeID {
+	first := auctioneer
+	for who, at := range c.callers {
+		if who.job == k.Job && who.incarnation == k.Incarnation && now.Sub(at) < spreadTime &&
+			rendezvous(k.Job, who.from) > rendezvous(k.Job, first) {
+			first = who.from
+		}
+	}
+	if first == auctioneer {
+		return ""
+	}
+	return first
 }

@@ -1,7 +1,9 @@
 package core
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -18,9 +19,9 @@ import (
 // maxAuctions is how many auctions one node may hold at a time.
 const maxAuctions = 16
 
-// BeginAuction begins the auction a and returns its lot. It returns false if the job is changing at
-// the moment or too many auctions are under way; the next plan asks for the auction again.
-// Otherwise the caller has to end the auction with EndAuction.
+// BeginAuction begins the auction a, and returns its lot: the slots, the call for bids, and the nodes to ask. The caller holds the
+// auction, and has to call [Core.EndAuction]. It returns false if the job is changing at the moment or too many auctions are under way;
+// the next tick asks for the auction again.
 func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool) {
 	j := c.index.Jobs[a.Job]
 	job, ok := c.cfg.Cluster.Get(record.JobKey(a.Job))
@@ -42,8 +43,8 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 	return lot, true
 }
 
-// emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to
-// ask, and what to ask them. The table need not have j.
+// emptyLot returns the lot for an auction of slots of j, without the slots: it says which nodes to ask, and what to ask them. The table
+// need not have j.
 func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
 		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
@@ -84,8 +85,9 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 	}
 	lot := bidding.Lot{
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
-		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(), Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
-		Seed: rendezvous(call.Auction, c.cfg.ID),
+		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(),
+		Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
+		Seed:   rendezvous(call.Auction, c.cfg.ID),
 	}
 	if record.IsExclusive(j.Spec) {
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
@@ -93,10 +95,14 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 	return lot
 }
 
+// lotSlot returns what an auction says about slot i of j: the epoch to award, the slot's record and pin, and its failures. Holders are
+// the nodes that data tie the auction's slots to.
 func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
 	k := j.Slot(i)
 	a := c.index.Slot(k)
-	s := bidding.LotSlot{Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.OtherHolders(j, k, holders)}
+	s := bidding.LotSlot{
+		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.OtherHolders(j, k, holders),
+	}
 	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Home = record.Marshal(r)
 	}
@@ -112,162 +118,8 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	return s
 }
 
-// EndAuction notes how an auction ended. ID is that of the lot. It returns the flow that asks owners to release slots, or nil
-// if there are no such slots.
-func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
-	releases := c.releases(a, result)
-	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
-	j := c.index.Jobs[a.Job]
-	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
-	silent := map[int]bool{}
-	for _, u := range result.Unanswered {
-		m := c.memoryOf(slot(u.Slot))
-		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
-	}
-	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
-		if a := c.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
-			m := c.memoryOf(slot(placed.Slot))
-			m.Unanswered = max(m.Unanswered, placed.Epoch)
-		}
-	}
-	for _, left := range result.Unplaced {
-		if j.Lifecycle().Global {
-			left = ofOwnNode(left)
-		}
-		m := c.memoryOf(slot(left.Slot))
-		if a.Move {
-			c.stays(slot(left.Slot), m, left, now)
-		} else if m.Vacancy != nil { // nil if the slot is served by now
-			mayHave := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
-			retry(m.Vacancy, left, id, mayHave, c.cfg.Random(), now)
-			if c.cfg.Retried != nil {
-				c.cfg.Retried(a.Job)
-			}
-		}
-	}
-	if len(releases) == 0 {
-		return nil
-	}
-	return c.flow(func(f *nodeFlow) {
-		for _, r := range releases {
-			f.askRelease(r)
-		}
-	}).Flow
-}
-
-// retry notes that an auction found no taker for the slot, and sets when to hold the next one.
-// MayHave says that another node may have the slot: its record may be on its way.
-func retry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
-	v.Tries++
-	v.RetryAt, v.Why, v.AuctionID, v.StepIn = now.Add(bidding.Backoff(v.Tries, random)), left.Why, auction, false
-	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
-		v.RetryAt = now.Add(back)
-	}
-	v.Room, v.RoomAt, v.HeardAt = waitsForRoom(left), time.Time{}, time.Time{}
-	if lacksRoom(left) {
-		v.RoomAt = now.Add(roomPause)
-	}
-	if mayHave {
-		v.HeardAt = now.Add(spreadTime)
-	}
-	v.Since = now // a node that took over now leaves the slot to the coordinator for a while
-}
-
-// sitsOut returns how long it takes until a node may take the slot that sits out, since tasks of the job failed
-// there, or since it has just joined, and whether there is such a node.
-func sitsOut(left bidding.UnplacedSlot) (least time.Duration, some bool) {
-	for _, r := range left.Refusals {
-		if after := time.Duration(r.Refusal.After); slices.Contains([]string{bidding.CodeExcluded, codeNotSynced}, r.Refusal.Code) && after > 0 && (!some || after < least) {
-			least, some = after, true
-		}
-	}
-	return least, some
-}
-
-// lacksRoom reports whether the nodes that could take the slot all lack room for it. If some node
-// still seems to have room, another try soon is worthwhile.
-func lacksRoom(left bidding.UnplacedSlot) bool {
-	return left.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
-		return !slices.Contains([]string{bidding.CodeNoRoom, bidding.CodeNoDriver, codeDraining, codeCordoned}, r.Refusal.Code)
-	})
-}
-
-// Sending returns an award as it is to be sent to a node now, or a refusal if the job has gone. A
-// sync may have taken the job out of the table since the auction began, and the award must not
-// bring it back.
-func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
-	job, err := record.Unmarshal(aw.Job)
-	if err != nil {
-		return aw, malformed(err)
-	}
-	if cur, ok := c.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
-		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
-	}
-	aw.Unsynced = to != c.cfg.ID && !c.cfg.Cluster.Synced(to)
-	return aw, nil
-}
-
-// AnswerRecords returns the records that an answer carries. They have to be merged into the table
-// before Outcomes is called.
-func AnswerRecords(ans bidding.Answer) []gossip.Record {
-	var recs []gossip.Record
-	if job, err := record.Unmarshal(ans.Job); err == nil {
-		recs = append(recs, job)
-	}
-	for _, s := range ans.Slots {
-		if r, a := answered(s); a != nil {
-			recs = append(recs, r)
-		}
-	}
-	return recs
-}
-
-// answered returns the record that an answer has of a slot, or nil.
-func answered(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
-	r, err := record.Unmarshal(s.Record)
-	if err != nil {
-		return gossip.Record{}, nil
-	}
-	a, err := record.DecodeAssignment(r)
-	if err != nil {
-		a = record.UnreadableSlot(r, err)
-	}
-	if a == nil || a.Key.Slot != s.Slot {
-		return gossip.Record{}, nil
-	}
-	return r, a
-}
-
-// Outcomes returns what an answer says of each slot that was awarded.
-func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, now time.Time) []bidding.Outcome {
-	bySlot := map[int]bidding.AnswerSlot{}
-	for _, s := range ans.Slots {
-		bySlot[s.Slot] = s
-	}
-	nodes := c.nodes(now)
-	job, once := c.awardsOnce(aw)
-	out := make([]bidding.Outcome, 0, len(aw.Slots))
-	for _, s := range aw.Slots {
-		if once {
-			out = append(out, c.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
-			continue
-		}
-		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal}
-		if _, a := answered(bySlot[s.Slot]); a != nil {
-			n, j := nodes[a.Owner()], c.index.Jobs[a.Key.Job]
-			o.Epoch = a.Epoch()
-			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
-			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task
-			serves := n != nil && (n.Up() || frozen && n.Member && !n.Left)
-			o.Unserved = a.State != api.Complete && !(a.State.Live() && serves)
-		}
-		out = append(out, o)
-	}
-	return out
-}
-
-// dryLot returns the lot of an auction that awards nothing: it asks those nodes that may take a slot of j whether they would.
-// Some says that there are any.
+// dryLot returns the lot of a dry auction, which awards nothing: it asks the nodes for which may is true whether they would take a slot
+// of j, wherever its data are. Some is false if there is no such node.
 func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
 	w, nodes := c.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
@@ -284,4 +136,105 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
 	return lot, true
+}
+
+// candidates returns all nodes that have not left as candidates for an auction, sorted by id. Those that cannot read a job record of that
+// format are marked as too old.
+func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidate {
+	out := make([]bidding.Candidate, 0, len(nodes))
+	for id, n := range nodes {
+		if n.Left {
+			continue
+		}
+		tooOld := ""
+		if !n.CanRead(format) {
+			tooOld = fmt.Sprintf("runs orch %s, which does not know what this job asks for: upgrade it", n.Version)
+		}
+		out = append(out, bidding.Candidate{
+			ID: id, Name: n.Name, Alive: n.Alive, State: n.State, Cordoned: n.Cordoned(), Drivers: n.Drivers, Allow: n.Allow,
+			Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks, VersionTooOld: tooOld,
+		})
+	}
+	slices.SortFunc(out, func(a, b bidding.Candidate) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	return out
+}
+
+// rendezvous returns the weight of a node for a job in rendezvous hashing. It mixes the FNV-1a hash, since FNV alone gives strings with a
+// common beginning, as job names and node ids are, hashes that differ in few of their high bits.
+func rendezvous(job string, id api.NodeID) uint64 {
+	return world.Mix(world.Fnv1a(world.Fnv1a(world.FnvOffset, job+"\x00"), string(id)))
+}
+
+// Sending returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
+// began. The award carries the job's record, and must not bring a removed job back.
+func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
+	job, err := record.Unmarshal(aw.Job)
+	if err != nil {
+		return aw, malformed(err)
+	}
+	if cur, ok := c.cfg.Cluster.Get(job.Key); !ok || cur.Removed || cur.Stamp.Major != job.Stamp.Major {
+		return aw, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job has gone since the auction began"}
+	}
+	aw.Unsynced = to != c.cfg.ID && !c.cfg.Cluster.Synced(to)
+	return aw, nil
+}
+
+// AnswerRecords returns the records in a node's answer to an award. They have to be merged into the table before [Core.Outcomes] is
+// called.
+func AnswerRecords(ans bidding.Answer) []gossip.Record {
+	var recs []gossip.Record
+	if job, err := record.Unmarshal(ans.Job); err == nil {
+		recs = append(recs, job)
+	}
+	for _, s := range ans.Slots {
+		if r, a := answerRecord(s); a != nil {
+			recs = append(recs, r)
+		}
+	}
+	return recs
+}
+
+// answerRecord returns the record of a slot in an answer to an award, raw and decoded. The assignment is nil if there is no valid one.
+func answerRecord(s bidding.AnswerSlot) (gossip.Record, *record.Assignment) {
+	r, err := record.Unmarshal(s.Record)
+	if err != nil {
+		return gossip.Record{}, nil
+	}
+	a, err := record.DecodeAssignment(r)
+	if err != nil {
+		a = record.UnreadableSlot(r, err)
+	}
+	if a == nil || a.Key.Slot != s.Slot {
+		return gossip.Record{}, nil
+	}
+	return r, a
+}
+
+// Outcomes returns for each slot of an award whether the node from has accepted it and whether it is still unserved, going by that node's
+// answer.
+func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, now time.Time) []bidding.Outcome {
+	bySlot := map[int]bidding.AnswerSlot{}
+	for _, s := range ans.Slots {
+		bySlot[s.Slot] = s
+	}
+	nodes := c.nodes(now)
+	job, once := c.awardsOnce(aw)
+	out := make([]bidding.Outcome, 0, len(aw.Slots))
+	for _, s := range aw.Slots {
+		if once {
+			out = append(out, c.outcomeOnce(from, job.Slot(s.Slot), s, bySlot[s.Slot].Refusal))
+			continue
+		}
+		o := bidding.Outcome{Slot: s.Slot, Refusal: bySlot[s.Slot].Refusal}
+		if _, a := answerRecord(bySlot[s.Slot]); a != nil {
+			n, j := nodes[a.Owner()], c.index.Jobs[a.Key.Job]
+			o.Epoch = a.Epoch()
+			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
+			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task
+			serves := n != nil && (n.Up() || frozen && n.Member && !n.Left)
+			o.Unserved = a.State != api.Complete && !(a.State.Live() && serves)
+		}
+		out = append(out, o)
+	}
+	return out
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -21,32 +22,34 @@ const (
 	codeCordoned  = "cordoned"
 )
 
-// LocalFacts is what the machine has of what a job needs.
+// LocalFacts is what this machine already has of the things that a job needs. The caller asks the engine before a bid.
 type LocalFacts struct {
-	Image   bool
-	Volumes int    // how many of NewVolumes
-	Lacks   string // a volume whose copy a called slot reads, and of which there is no whole one; "" if all are there
+	Image   bool   // the engine has the job's image
+	Volumes int    // how many of the volumes that [Core.NewVolumes] lists the engine has
+	Lacks   string // a volume whose replica one of the slots reads, and which is not complete here; or ""
 }
 
-// Bid answers a call for bids.
+// Bid returns this node's answer to a call for bids from the auctioneer from.
 func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time.Time) bidding.Bid {
 	call.Job = c.withAddresses(call.Job)
 	if c.endsAnyFirst(call) {
 		call.Job.Update.Order = api.StopFirst
 	}
-	c.called(from, call, now)
+	c.noteCall(from, call, now)
 	b := c.bidder(c.view(now), call.Job, call.Life, call.TemplateHash, call.Slots)
 	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here))
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
 }
 
-// bidder returns the state of this node that decides its bids for slots of a job.
-func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots []int) bidding.Bidder {
+// bidder returns the state of this node that decides its bid for slots of a job: its resources, and every reason to refuse. Hash is the
+// job's template hash.
+func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string, slots []int) bidding.Bidder {
 	ledger, _ := c.Ledger()
 	b := bidding.Bidder{
 		ID: c.cfg.ID, Name: c.cfg.Name, Drivers: map[string]string{}, Zone: c.zone(),
-		Allow: c.cfg.Allow, Addresses: c.addresses, MaxStarts: c.cfg.MaxStarts, Starting: c.committed.starting, Ledger: ledger, OldCopies: map[int]uint64{}, Taken: map[int]uint64{},
+		Allow: c.cfg.Allow, Addresses: c.addresses, MaxStarts: c.cfg.MaxStarts, Starting: c.ledgerCache.starting, Ledger: ledger,
+		OldCopies: map[int]uint64{}, Taken: map[int]uint64{},
 	}
 	for _, name := range c.cfg.Drivers {
 		b.Drivers[name] = c.driverFaults[name]
@@ -54,7 +57,7 @@ func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots 
 	// A node with the data of a slot takes it even if it takes no other tasks, since no other node
 	// can. It stops doing so when the deadline of its drain has passed.
 	only := !c.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
-	b.NotAccepting = c.closed(only)
+	b.NotAccepting = c.whyClosed(only)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, c.misfit(j)
 	if b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now); only {
 		b.Excluded, b.Misfit, b.MaxPerNode = nil, nil, 0
@@ -71,14 +74,14 @@ func (c *Core) bidder(w *world.World, j api.Job, life int64, hash string, slots 
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
-		switch a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: life, Slot: i}); {
+		switch a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i}); {
 		case a == nil || !a.Accepted():
 		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.Jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
 		}
 	}
 	for _, h := range c.listing.Containers {
-		if l := h.Labels; l.Job == j.Name && l.Life == life && asked[l.Slot] && h.State != runtime.Exited {
+		if l := h.Labels; l.Job == j.Name && l.Life == incarnation && asked[l.Slot] && h.State != runtime.Exited {
 			b.OldCopies[l.Slot] = l.Epoch
 		}
 	}
@@ -98,8 +101,9 @@ func (c *Core) usingGPUs() (count int) {
 	return count
 }
 
-// closed returns why this node takes no tasks, or nil. Only means that no other node can take them.
-func (c *Core) closed(only bool) *api.Refusal {
+// whyClosed returns why this node takes no tasks at all, or nil. Only says that no other node can take them, since their data are here: a
+// drain or cordon then does not count.
+func (c *Core) whyClosed(only bool) *api.Refusal {
 	switch m, state := c.index.Members[c.cfg.ID], c.state(); {
 	case !c.acts():
 		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
@@ -115,20 +119,19 @@ func (c *Core) closed(only bool) *api.Refusal {
 	return nil
 }
 
-// fault is what a node remembers of the tasks of a job that failed on it lately.
-type fault struct {
+// recentFailures is what a node remembers of the tasks of one job that have failed on it lately.
+type recentFailures struct {
 	hash  string // the template hash of the tasks
 	count int
-	at    time.Time // of the last failure
+	at    time.Time // the time of the last failure
 	until time.Time // this node sits out the auctions of the job until then
-	task  string    // the one that failed last
+	task  string    // the task that failed last
 }
 
-// blame remembers that a task failed here, and keeps this node out of the job's auctions for a
-// while: a node where every task fails at once always looks the emptiest. The node sits out for
-// longer than the slot itself waits, so that other nodes come first, and for at least as long as
-// the failed start took, since others may hear of the failure late. If another task fails
-// meanwhile, it was started before, and counts as the same failure.
+// blame remembers that a task failed here, and keeps this node out of the job's auctions for a while: a node where every task fails at
+// once always looks the emptiest. The node sits out for longer than the slot itself waits, so that other nodes come first, and for at
+// least as long as the failed start took, since others may hear of the failure late. If another task fails meanwhile, it was started
+// before, and counts as the same failure.
 func (c *Core) blame(a *record.Assignment, now time.Time) {
 	for job, f := range c.failures {
 		if now.Sub(f.at) > record.SteadyAfter {
@@ -137,7 +140,7 @@ func (c *Core) blame(a *record.Assignment, now time.Time) {
 	}
 	f := c.failures[a.Key.Job]
 	if f == nil || f.hash != a.Hash {
-		f = &fault{hash: a.Hash}
+		f = &recentFailures{hash: a.Hash}
 		c.failures[a.Key.Job] = f
 	}
 	if !now.Before(f.until) {
@@ -150,8 +153,8 @@ func (c *Core) blame(a *record.Assignment, now time.Time) {
 	f.at, f.until, f.task = now, now.Add(pause), a.Key.String()
 }
 
-// excluded returns how often tasks with that template failed here lately and, while this node sits
-// out, the refusal that says so.
+// excluded returns how often tasks of a job with that template hash have failed here lately and, while this node sits out the job's
+// auctions for that, the refusal that says so.
 func (c *Core) excluded(job, hash string, now time.Time) (failures int, refusal *api.Refusal) {
 	f := c.failures[job]
 	if f == nil || f.hash != hash || now.Sub(f.at) >= record.SteadyAfter {
@@ -160,8 +163,89 @@ func (c *Core) excluded(job, hash string, now time.Time) (failures int, refusal 
 	if left := f.until.Sub(now); left > 0 {
 		refusal = &api.Refusal{
 			Code: bidding.CodeExcluded, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Millisecond)),
-			Reason: fmt.Sprintf("%s failed here %s ago, sits out for %s more", f.task, now.Sub(f.at).Round(time.Second), left.Round(time.Second)),
+			Reason: fmt.Sprintf("%s failed here %s ago, sits out for %s more", f.task, now.Sub(f.at).Round(time.Second),
+				left.Round(time.Second)),
 		}
 	}
 	return f.count, refusal
+}
+
+// ownLabels returns the labels of this node, including those that users gave it.
+func (c *Core) ownLabels() map[string]string {
+	if m := c.index.Members[c.cfg.ID]; m != nil && !m.Removed {
+		return c.labels(m.Given)
+	}
+	return c.labels(nil)
+}
+
+// misfit returns the refusal of a job whose placement constraints this node does not meet, or nil.
+func (c *Core) misfit(j api.Job) *api.Refusal {
+	if j.Anywhere() {
+		return nil
+	}
+	own := api.Traits{ID: c.cfg.ID, Name: c.cfg.Name, OS: c.cfg.OS, Arch: c.cfg.Arch, Labels: c.ownLabels(), GPUs: c.cfg.GPUs}
+	if why := j.Misfit(own); why != "" {
+		return &api.Refusal{Code: bidding.CodeConstraint, Retry: bidding.RetryNever, Reason: why}
+	}
+	return nil
+}
+
+// noteAbsent remembers that an image does not exist for the platform of this machine. A bid must not wait for a registry, so a node finds
+// that out when it pulls the image.
+func (c *Core) noteAbsent(image string, now time.Time) {
+	for other, at := range c.absentImages {
+		if now.Sub(at) >= world.AbsentFor {
+			delete(c.absentImages, other)
+		}
+	}
+	c.absentImages[image] = now
+}
+
+// absentImage returns the refusal of tasks whose image was lately found not to exist for the platform of this machine, or nil.
+func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
+	at, known := c.absentImages[image]
+	left := at.Add(world.AbsentFor).Sub(now)
+	if !known || left <= 0 {
+		return nil
+	}
+	return &api.Refusal{
+		Code: bidding.CodeNoPlatform, Retry: bidding.RetryAfter, After: api.Duration(left.Round(time.Second)),
+		Reason: fmt.Sprintf("image %s does not exist for %s/%s", image, c.cfg.OS, c.cfg.Arch),
+	}
+}
+
+// ingressTaken returns the refusal of a job that wants a host port which another job publishes as an ingress port on every node, or nil.
+func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
+	own := spec.HostPorts()
+	if len(own) == 0 {
+		return nil
+	}
+	ingress := record.IngressOwners(c.index.SortedJobs())
+	for _, p := range own {
+		j := ingress[p.Published]
+		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool {
+			return q.Ingress() && q.Collides(p)
+		}) {
+			return &api.Refusal{
+				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
+				Reason: reason.New(reason.PortLeads, p.Published, j.Spec.Name).String(),
+			}
+		}
+	}
+	return nil
+}
+
+// replicaPause is the pause before a node whose replica is not complete is asked again to run a task that reads it.
+const replicaPause = 5 * time.Second
+
+// notWhole returns the refusal of a task that reads the replica of the named volume, which is not complete here yet. It returns nil if
+// name is "".
+func notWhole(name string) *api.Refusal {
+	if name == "" {
+		return nil
+	}
+	return &api.Refusal{
+		Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(replicaPause),
+		Reason: reason.New(reason.ReplicaNotWhole, name).String(),
+	}
 }

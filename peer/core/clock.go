@@ -9,16 +9,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a
-// scheduled run, forgets where the data of a removed job are, or deletes old logs. So it does that only if the comparison allows it.
+// A node compares its clock with those of a few others. What it does because a date has come cannot be undone: it begins a scheduled run,
+// drops the pins of a removed job, or deletes old logs. So it does that only if the comparison allows it.
 
-const clocksEvery = time.Minute // between two comparisons, while the clock is right
+// clocksEvery is the pause between two comparisons of clocks, while this node's clock is right.
+const clocksEvery = time.Minute
 
-const clocksValid = 3 * clocksEvery // how long a comparison counts
+// clocksValid is how long a comparison of clocks counts.
+const clocksValid = 3 * clocksEvery
 
-const clocksPatience = 30 * time.Second // how long a node waits for other nodes to tell their time
+// clocksPatience is how long a node waits for other nodes to tell their time, before it goes on with an unconfirmed clock.
+const clocksPatience = 30 * time.Second
 
-// SetClocks notes how far the clocks of other nodes were ahead of this one when it showed the time at.
+// clockCheck is what a node knows about its clock from the last comparison with other nodes.
+type clockCheck struct {
+	ahead    []time.Duration // how far the clocks of the other nodes were ahead
+	at       time.Time       // when they were compared, by the wall clock
+	unsureAt time.Time       // since when this node waits for a comparison; zero if it does not
+}
+
+// SetClocks records a comparison of clocks: how far that of each other node was ahead of this node's, at the time at.
 func (c *Core) SetClocks(ahead []time.Duration, at time.Time) {
 	c.clock.ahead, c.clock.at = ahead, at.Round(0)
 }
@@ -28,16 +38,15 @@ func (c *Core) ClocksDue(now time.Time) bool {
 	return len(c.clock.ahead) == 0 || c.ClockOff() > record.ClockLimit || !c.comparedWithin(clocksEvery, now)
 }
 
-// comparedWithin reports whether the last comparison is less than d ago. It goes by the wall clock, so that it reports false
-// once that has been set.
+// comparedWithin reports whether the last comparison of clocks is less than d ago. It goes by the wall clock, so that a jump of that
+// clock voids the comparison.
 func (c *Core) comparedWithin(d time.Duration, now time.Time) bool {
 	age := now.Round(0).Sub(c.clock.at)
 	return age >= 0 && age < d
 }
 
-// ClockOff returns how far this node's clock is off the median of all, its own included. If the
-// clocks fall into two halves that differ, nobody knows which half is right, and each is off from
-// the other.
+// ClockOff returns how far this node's clock is off the median of all, its own included. If the clocks fall into two halves that differ,
+// nobody knows which half is right, and each is off from the other.
 func (c *Core) ClockOff() time.Duration {
 	all := append([]time.Duration{0}, c.clock.ahead...)
 	slices.Sort(all)
@@ -72,7 +81,8 @@ func (c *Core) comparedClock(nodes map[api.NodeID]*world.Node, now time.Time) wo
 	return world.ClockUnconfirmed
 }
 
-// clockState is comparedClock for a node that does not wait for ever for an answer.
+// clockState returns whether this node's clock can be trusted. It is comparedClock, except that an unchecked clock counts as unconfirmed
+// once the node has waited clocksPatience for a comparison.
 func (c *Core) clockState(nodes map[api.NodeID]*world.Node, now time.Time) world.ClockState {
 	s := c.comparedClock(nodes, now)
 	if s == world.ClockUnchecked && !c.clock.unsureAt.IsZero() && now.Sub(c.clock.unsureAt) >= clocksPatience {
@@ -81,7 +91,7 @@ func (c *Core) clockState(nodes map[api.NodeID]*world.Node, now time.Time) world
 	return s
 }
 
-// noteClock notes since when this node waits for a comparison.
+// noteClock notes since when this node has been waiting for a comparison of clocks.
 func (c *Core) noteClock(w *world.World) {
 	if c.comparedClock(w.Nodes, w.Now) != world.ClockUnchecked {
 		c.clock.unsureAt = time.Time{}
@@ -90,15 +100,8 @@ func (c *Core) noteClock(w *world.World) {
 	}
 }
 
-// trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that
-// differs is enough to put it off.
+// trustsDates reports whether this node may delete something because it is old. That can wait, so one other clock that differs is enough
+// to put it off.
 func (c *Core) trustsDates(w *world.World) bool {
 	return w.Clock.Usable() && c.ClockOff() <= record.ClockLimit
-}
-
-// clockCheck is what a node knows about its clock from the last comparison with other nodes.
-type clockCheck struct {
-	ahead    []time.Duration // how far the clocks of the other nodes were ahead
-	at       time.Time       // when they were compared, by the wall clock
-	unsureAt time.Time       // since when this node waits for a comparison; zero if it does not
 }

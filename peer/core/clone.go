@@ -14,12 +14,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A clone of a machine, or a restored backup, has the key of a node and old data. Of two live agents with one key, the one at the
-// address in the node's member record is the original. The other one is a clone: it stops its containers, has no connections, and
-// stays so over restarts until a person decides.
+// A clone of a machine, or a restored backup, has the key of a node and old data. Of two live agents with one key, the one at the address
+// in the node's member record is the original. The other one is a clone: it stops its containers, has no connections, and stays so over
+// restarts until a user decides.
 //
-// An agent that starts at another address than the recorded one first checks whether the node lives on elsewhere. If it does
-// not, the node has moved, and records its new address.
+// An agent that starts at another address than the recorded one first checks whether the node lives on elsewhere. If it does not, the
+// node has moved, and records its new address.
 
 const (
 	// originalWait is how long an agent at a new address and on other hardware waits for the original, whose agent may be
@@ -30,80 +30,84 @@ const (
 	tieWait = 10 * time.Second
 )
 
-// Origin is what an agent finds out about itself before it begins to gossip.
+// Origin is what an agent finds out about itself before it begins to gossip, to tell whether it runs on a clone of its node's machine.
 type Origin struct {
-	Address  string // of its gossip
+	Address  string // the address of the agent's gossip
 	Dir      string // the data directory
-	Clone    bool   // an earlier run has met the original
+	Clone    bool   // an earlier boot has found that this agent is a clone
 	Original string // the address of the original, if Clone is set
 	Foreign  bool   // the node has last acted on other hardware, or may have
 }
 
-// standing is how this agent stands to other agents with its key.
+// standing is whether this agent is the original or a clone among the agents with its node's key, and how far it is with finding out.
 type standing struct {
 	Origin
 	is    members.Standing
-	moved bool      // it began at another address than the recorded one, and no other member knows the new one yet
-	since time.Time // of the check
-	joins bool      // a person has asked it to join other machines, so it stands back for these
-	calls []string  // where the original may be
-	tied  time.Time // since when an original answers although this agent has its own address on record
+	moved bool      // the agent began at another address than the recorded one, and no other member knows the new one yet
+	since time.Time // when the check for an original began
+	joins bool      // a user has asked this agent to join other machines, so it yields to a twin among them
+	calls []string  // the addresses at which the original may be
+	tied  time.Time // since when a twin claims to be the original although this agent's address is recorded
 }
 
-// SetOrigin says where the agent starts, after the table was loaded. Without it, the agent is the original.
+// SetOrigin tells the Core where the agent starts. It is called after the table was loaded. An agent at another address than the recorded
+// one begins to check whether it is a clone. Without this call, the agent is the original.
 func (c *Core) SetOrigin(o Origin) {
-	c.stands = standing{Origin: o, is: members.Original}
-	switch at := c.recorded(); {
+	c.standing = standing{Origin: o, is: members.Original}
+	switch at := c.recordedAddress(); {
 	case o.Clone:
 		c.standAs(members.Clone)
 	case at != "" && at != o.Address:
 		c.Check(nil, c.cfg.Started)
-		c.stands.Foreign = o.Foreign
+		c.standing.Foreign = o.Foreign
 	}
 }
 
-// Check has the agent stand back until it knows whether another one has its key, at the recorded address or in a cluster at
+// Check keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or in the cluster of
 // one of the peers.
 func (c *Core) Check(peers []string, now time.Time) {
-	s := &c.stands
+	s := &c.standing
 	s.since, s.calls, s.Foreign, s.tied = now, slices.Clone(peers), false, time.Time{}
 	s.joins = len(peers) > 0
-	if at := c.recorded(); at != "" && at != s.Address {
+	if at := c.recordedAddress(); at != "" && at != s.Address {
 		s.calls, s.moved = append(s.calls, at), true
 	}
 	c.standAs(members.Checking)
 }
 
+// standAs sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
 func (c *Core) standAs(s members.Standing) {
-	if c.stands.is = s; s.Apart() {
+	if c.standing.is = s; s.Apart() {
 		c.notReady = c.whyApart()
 	}
 }
 
-// Standing returns whether this agent counts as its node. For a clone it also returns the address of the original.
+// Standing returns whether this agent is the original of its node, a clone, or still checking. For a clone it also returns the address of
+// the original.
 func (c *Core) Standing() (is members.Standing, original string) {
-	return cmp.Or(c.stands.is, members.Original), c.stands.Original
+	return cmp.Or(c.standing.is, members.Original), c.standing.Original
 }
 
-// ToCall returns the addresses at which an agent that checks has to look for the original.
+// ToCall returns the addresses at which this agent has to look for the original, while it checks whether it is a clone. Otherwise it
+// returns nil.
 func (c *Core) ToCall() []string {
-	if c.stands.is != members.Checking {
+	if c.standing.is != members.Checking {
 		return nil
 	}
-	return c.stands.calls
+	return c.standing.calls
 }
 
-// recorded returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
-func (c *Core) recorded() string {
+// recordedAddress returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
+func (c *Core) recordedAddress() string {
 	return record.AddressIn(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
-// JudgeTwins decides how this agent stands, given the other agents with its key. Called is what ToCall returned, and the caller
-// has tried these addresses before it looked for twins.
+// JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with its node's key. Called is what
+// [Core.ToCall] returned. The caller has tried these addresses before it listed the twins.
 func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
-	s := &c.stands
+	s := &c.standing
 	s.Address = c.cfg.Cluster.Address() // its port may have been chosen since
-	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recorded() == s.Address {
+	if s.moved && s.is == members.Original && c.cfg.Cluster.EverSynced() && c.recordedAddress() == s.Address {
 		s.moved = false
 	}
 	twins = slices.DeleteFunc(slices.Clone(twins), func(t members.Twin) bool { return !t.Answers })
@@ -122,18 +126,18 @@ func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) 
 	}
 }
 
-// checked reports whether an agent that has found no original has looked long enough.
+// checked reports whether this agent has searched for an original long enough to conclude that it is no clone.
 func (c *Core) checked(now time.Time) bool {
-	waited := now.Sub(c.stands.since)
-	if c.stands.Foreign && waited < originalWait {
+	waited := now.Sub(c.standing.since)
+	if c.standing.Foreign && waited < originalWait {
 		return false
 	}
 	return c.Alone() || len(c.Alive()) > 0 || waited >= c.cfg.Settle // the original may have moved too, and the others know where
 }
 
-// yieldsTo reports whether this agent is a clone of one that answers.
+// yieldsTo reports whether this agent has to count as a clone of t, a live agent with the same key.
 func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
-	s := &c.stands
+	s := &c.standing
 	if s.is == members.Checking {
 		return !t.Standing.Apart() || s.joins && t.Standing == members.Checking
 	}
@@ -141,11 +145,11 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 		return false
 	}
 	if t.Standing == members.Unsaid { // a clone of an earlier release records its own address
-		return s.moved || c.recorded() == ""
+		return s.moved || c.recordedAddress() == ""
 	}
 	acts := t.Tags[world.TagState] != world.StateStarting
 	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
-	switch c.recorded() {
+	switch c.recordedAddress() {
 	case t.GossipAddr().String():
 		return true
 	case s.Address:
@@ -157,65 +161,71 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	return first
 }
 
+// startedAfter reports whether this agent started later than t. The ids of the boots break a tie.
 func (c *Core) startedAfter(t members.Member) bool {
 	return cmp.Or(cmp.Compare(c.cfg.Started.UnixMilli(), t.Started), cmp.Compare(c.cfg.Boot, t.Boot)) > 0
 }
 
-// whyApart says why this agent does not count as its node, or nil.
+// whyApart returns why this agent must not act as its node, which is that it is a clone or still checks whether it is. Otherwise it
+// returns nil.
 func (c *Core) whyApart() *reason.Reason {
-	switch s := c.stands; {
+	switch s := c.standing; {
 	case s.is == members.Clone:
 		return reason.New(reason.IsClone, c.cfg.Name, cmp.Or(s.Original, "another address"), reason.New(reason.CloneSteps, s.Dir))
 	case s.is == members.Checking && s.Foreign:
-		return reason.New(reason.AwaitsOriginal, originalWait, c.recorded())
+		return reason.New(reason.AwaitsOriginal, originalWait, c.recordedAddress())
 	case s.is == members.Checking:
 		return reason.New(reason.ChecksKey)
 	}
 	return nil
 }
 
-// CloneError returns the error of a request to join for an agent whose original runs at that address.
+// CloneError returns the error with which a clone answers a request to join a cluster. Original is the address of the agent that has the
+// same key.
 func (c *Core) CloneError(original string) error {
-	return api.Errorf(api.JoinFailed, "%s", reason.New(reason.SameKey, original)).WithHint(reason.TryOwnKey, c.stands.Dir)
+	return api.Errorf(api.JoinFailed, "%s", reason.New(reason.SameKey, original)).WithHint(reason.TryOwnKey, c.standing.Dir)
 }
 
-// twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one
-// that this process has ended, does not count: gossip has just not forgotten it yet.
+// twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one that
+// this process has ended, does not count: gossip has just not forgotten it yet.
 func (c *Core) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
-		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive && !slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Cluster.Address() {
+		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive &&
+			!slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Cluster.Address() {
 			return m, true
 		}
 	}
 	return members.Member{}, false
 }
 
-// whyTwinned says that this agent has to wait until it is decided whether it or another one is the node, or nil.
+// whyTwinned returns the reason that another live agent has this node's key, and that it is not decided yet which one is the original, or
+// nil.
 func (c *Core) whyTwinned() *reason.Reason {
 	t, ok := c.twin()
-	if !ok || c.recorded() == c.cfg.Cluster.Address() && (c.cfg.Fresh || c.cfg.Cluster.EverSynced()) {
+	if !ok || c.recordedAddress() == c.cfg.Cluster.Address() && (c.cfg.Fresh || c.cfg.Cluster.EverSynced()) {
 		return nil
 	}
 	return reason.New(reason.HasTwin, t.GossipAddr())
 }
 
-// addressToRecord returns the address for this node's member record, which has old now. A new one makes this agent the original.
-// So it is not recorded beside a twin, nor before another member was met: a clone that is cut off would win once it is back.
+// addressToRecord returns the address to write to this node's member record, which has the address old now. Recording a new address makes
+// this agent the original. So it keeps old while another agent has the same key, and after a move until it has compared tables with
+// another member: a clone that is cut off would otherwise win once it is back.
 func (c *Core) addressToRecord(old string) string {
 	own := c.cfg.Cluster.Address()
 	if own == old {
 		return own
 	}
 	t, twinned := c.twin()
-	if twinned && (t.Standing != members.Unsaid || c.stands.moved) || c.stands.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
+	if twinned && (t.Standing != members.Unsaid || c.standing.moved) || c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
 		return old
 	}
 	return own
 }
 
-// MustStop lists the containers that run although this agent is a clone, or is on other hardware and may be one.
+// MustStop lists the containers that have to be stopped because this agent is a clone, or is on other hardware and may be one.
 func (c *Core) MustStop() (out []action.Container) {
-	if s := c.stands; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
+	if s := c.standing; s.is != members.Clone && (s.is != members.Checking || !s.Foreign) {
 		return nil
 	}
 	for _, h := range c.listing.Containers {

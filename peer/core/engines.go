@@ -17,15 +17,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The id of an engine is stored among its volumes, so that it goes where they go. Clones of a machine therefore have the same id,
-// as several agents on one engine do. Nothing that a machine knows of itself tells these apart from each other, or from a machine
-// on new hardware. So nodes with one id try it out: one makes a volume, and asks the others whether they have it. If a node that
-// joined earlier does not, the engine of the later one gets another id, and takes the records of its volumes along.
+// The id of a container engine is stored among its volumes, so that it goes where they go. Clones of a machine therefore have the same
+// id, as several agents on one engine do. Nothing that a machine knows of itself tells these apart from each other, or from a machine on
+// new hardware. So nodes with one id try it out: one makes a volume, and asks the others whether they have it. If a node that joined
+// earlier does not, the engine of the later one gets another id, and takes the records of its volumes along.
 
-// compareWait is how long a node that is new on its engine waits for that before it acts.
+// compareWait is how long a node that is new on its engine waits for a [Comparison] of engines before it acts without one.
 const compareWait = 20 * time.Second
 
-// CompareEngines has this node wait, before it first acts on its engine, until the caller has compared that with others of its id.
+// CompareEngines turns on comparisons of engines: the caller promises to execute those that [Core.ToCompare] returns. A node that is new
+// on its engine then waits for one before it acts.
 func (c *Core) CompareEngines() { c.compared = map[api.NodeID]string{} }
 
 // sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
@@ -47,31 +48,31 @@ func byJoining(a, b *world.Node) int {
 	return cmp.Or(cmp.Compare(a.Joined, b.Joined), cmp.Compare(a.ID, b.ID))
 }
 
-// A Comparison finds out which nodes are on the engine of this one.
+// A Comparison finds out which of the nodes that report the same engine id as this one really share its container engine.
 type Comparison struct {
 	Engine  string
 	With    []api.NodeID // the other live nodes with that id, in the order in which they joined
-	Volumes []string     // that the table has for that id
+	Volumes []string     // the names of the volumes that the table has for that id
 
 	// The caller fills these in.
-	Here    map[string]int64          // those of Volumes that this engine has, with what it has noted as Made
-	Answers map[api.NodeID]EngineView // of the nodes that have answered
+	Here    map[string]int64          // those of Volumes that this engine has, with the incarnation that it stores
+	Answers map[api.NodeID]EngineView // what the nodes in With have responded
 
-	boots []string // of With
+	boots []string // the boot of each node in With
 	older int      // how many of With have joined before this node
 }
 
-// An EngineView is what another node says of its engine.
+// An EngineView is another node's response in a [Comparison] of engines.
 type EngineView struct {
-	Unknown bool     // its release cannot say
-	Same    bool     // it is this node's
-	Has     []string // those of the volumes that it has
+	Unknown bool     // the node's release does not know the request
+	Same    bool     // the node shares this node's engine
+	Has     []string // those of Comparison.Volumes that the node's engine has
 }
 
-// ToCompare returns the comparison that is due, or nil. One is due for each run of the first node with the id of the engine, and
-// for a node that is new on its engine.
+// ToCompare returns the comparison of engines that is due, or nil. If other live nodes have this node's engine id and one of them was on
+// that engine before this one, a comparison is due once for each boot of the oldest.
 func (c *Core) ToCompare(now time.Time) *Comparison {
-	if c.compared == nil || c.stands.is.Apart() || !c.anySharer() {
+	if c.compared == nil || c.standing.is.Apart() || !c.anySharer() {
 		return nil
 	}
 	w := c.view(now)
@@ -92,7 +93,8 @@ func (c *Core) ToCompare(now time.Time) *Comparison {
 	return out
 }
 
-// anySharer is a quick test for ToCompare, which is called often.
+// anySharer reports whether another member has this node's engine id in its record. It is a cheap first test for ToCompare, which is
+// called often.
 func (c *Core) anySharer() bool {
 	for id, m := range c.index.Members {
 		if id != c.cfg.ID && !m.Removed && m.Engine == c.engine && c.engine != "" {
@@ -113,7 +115,7 @@ func (c *Core) volumesOf(engine string) (out []*record.Volume) {
 	return out
 }
 
-// whyUncompared says that a node that is new on its engine does not know yet whose volumes it has, or nil.
+// whyUncompared returns the reason that this node is new on its engine and still waits for a comparison of engines, or nil.
 func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 	if own := c.index.Members[c.cfg.ID]; own != nil && !own.Removed && own.Engine == c.engine || now.Sub(c.cfg.Started) >= compareWait {
 		return nil
@@ -124,8 +126,9 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 	return nil
 }
 
-// Compared takes a comparison that was carried out. If the engine needs an id of its own now, it returns that and the node
-// that keeps the present one. Of several nodes on the engine, the one that joined first does that.
+// Compared evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the same id, it
+// returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty. Of several nodes on
+// one engine, only the oldest gets a new id.
 func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
 	var sibling bool
 	for _, other := range done.With[:done.older] {
@@ -141,31 +144,32 @@ func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
 	if first := done.Answers[done.With[0]]; answered && (keeper == "" || first.Same) {
 		c.compared[done.With[0]] = done.boots[0]
 	}
-	if keeper == "" || sibling || done.Engine != c.engine || c.readsCopies() {
+	if keeper == "" || sibling || done.Engine != c.engine || c.readsReplicas() {
 		return "", ""
 	}
 	sum := sha256.Sum256([]byte(done.Engine + "/" + string(c.cfg.ID))) // the same again after a crash
 	return base32.StdEncoding.EncodeToString(sum[:])[:26], keeper
 }
 
-// readsCopies reports whether a task here reads a copy. What it sees is stored with the id of the engine, and would go with that.
-func (c *Core) readsCopies() bool {
+// readsReplicas reports whether a task on this node reads a replica. The snapshot that it sees is stored under the id of the engine, so
+// that id must not change now.
+func (c *Core) readsReplicas() bool {
 	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
 		j := c.index.Jobs[h.Labels.Job]
 		return h.State != runtime.Exited && j != nil && len(j.Spec.CopiesRead(h.Labels.Slot)) > 0
 	})
 }
 
-// A Split has the records by which the engine of this node keeps its volumes under a new id. They are written in two steps, so
-// that no node ever sees a volume without a record, and starts its task empty.
+// A Split has the records that move the volumes of this node's engine to a new engine id, after a [Comparison] has shown that another
+// engine has the same one. They are written in two steps, so that no node ever sees a volume without a record, and starts its task empty.
 type Split struct {
 	Before []gossip.Record // have to be stored before the engine gets its new id
-	After  []gossip.Record // take the volumes from the old id
-	Names  []string        // of the volumes that go along
+	After  []gossip.Record // stored afterwards; they remove the volumes from the old id
+	Names  []string        // the volumes that move to the new id
 }
 
-// SplitEngine returns the records for the new id that Compared has returned. A volume that both machines have stays listed on
-// both, and tasks use the one that they have used.
+// SplitEngine returns the records that move this engine's volumes to the new id which [Core.Compared] has returned. A volume that both
+// machines have stays listed on both, and tasks go on with the one that they have used.
 func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
 	for _, v := range c.volumesOf(done.Engine) {
@@ -203,16 +207,19 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 	return s, err
 }
 
-// spare returns the record of a volume that an engine has, and that no task is to start with unless a person says so.
+// spare returns v as the record of a volume that an engine has, but that no task starts with unless a user says so.
 func spare(v record.Volume, now time.Time) *record.Volume {
-	out := &record.Volume{Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver, Options: v.Options, Key: v.Key, Stamp: v.Stamp}
+	out := &record.Volume{
+		Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver,
+		Options: v.Options, Key: v.Key, Stamp: v.Stamp,
+	}
 	if !v.Shared {
 		out.Priority, out.LeftAt = record.GivenUp, now
 	}
 	return out
 }
 
-// holder returns a node on another engine that has a volume, or "".
+// holder returns a node in the comparison that is on another engine and has a volume of that name, or "".
 func (done *Comparison) holder(volume string) api.NodeID {
 	for _, id := range done.With {
 		if a := done.Answers[id]; !a.Same && slices.Contains(a.Has, volume) {
@@ -229,7 +236,8 @@ func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
 	switch there := done.holder(v.Key.Name) != ""; {
 	case here && there:
 		for _, k := range c.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
-			if a := c.index.Slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
+			if a := c.index.Slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() &&
+				(a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
 				return ours(a.Owner())
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -25,28 +26,34 @@ var (
 	DecodeResources = world.DecodeResources
 )
 
-// Steps of flows and turns that tests take one by one.
+// Steps of flows and ticks that tests take one by one.
 
 func (c *Core) Report(r action.Report, now time.Time)     { c.report(r, now) }
 func (c *Core) Starting(s action.Start, now time.Time)    { c.noteStarting(s, now) }
 func (c *Core) Discarded(a action.Discard, now time.Time) { c.volumes.NoteDiscarded(a, now) }
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
-	return c.homeRecord(k, epoch, local, shared, now)
+	return c.pinRecord(k, epoch, local, shared, now)
 }
 
 func (c *Core) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
-	return c.volumesToMake(k, epoch, now)
+	return c.volumes.VolumesToMake(k, epoch, now)
 }
 
 func (c *Core) RecordVolumes(made []Made, now time.Time) ([]gossip.Record, error) {
-	return record.EncodeVolumes(c.recordVolumes(made), now)
+	return record.EncodeVolumes(c.volumes.RecordVolumes(made), now)
 }
 
 func (c *Core) Withdraw(k record.SlotKey, made []Made, now time.Time) []gossip.Record {
-	recs, _ := record.EncodeVolumes(c.withdrawVolumes(k, made), now)
+	recs, _ := record.EncodeVolumes(c.volumes.WithdrawVolumes(k, made), now)
 	return recs
 }
+
+// Types of package volumes that the tests name.
+type (
+	ToMake = volumes.ToMake
+	Made   = volumes.Made
+)
 
 // RemovedMid is the middle part of the stamp of a removed job or member.
 const RemovedMid = record.RemovedMid
@@ -83,7 +90,7 @@ func (x Index) Unread(name string) bool { return !x.x.CanRead(name) }
 // Slot is what the index has of a slot, or nil.
 func (x Index) Slot(k record.SlotKey) *record.Assignment { return x.x.Slot(k) }
 
-// Home is what the index has of where the data of a slot is, or nil.
+// Home returns the pin of a slot, or nil.
 func (x Index) Home(k record.PinKey) *record.Pin { return x.x.Pin(k) }
 
 // Member is what the index has of a member, or nil.

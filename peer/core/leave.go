@@ -15,19 +15,25 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file has the steps by which a node leaves its cluster.
-
 // removalTries is how often a node that leaves writes its removal, if others change its record at the same time.
 const removalTries = 5
 
-// How long a node that leaves waits for volumes that other nodes give it, from when it began to leave.
+// How long a node that leaves waits for volumes that migrate to it, from when it began to leave.
 const (
-	comingWait = 5 * time.Second // for the record of a sender that has not yet heard that this node leaves
-	cameWait   = time.Minute     // for the award of the task; the task then moves on with its volumes
+	senderWait = 5 * time.Second // for a migration from a node that has not yet heard that this one leaves
+	awardWait  = time.Minute     // for the award of the task; the task then moves on with its volumes
 )
 
-// Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait
-// until they run elsewhere. Once HasLeft is true, the caller takes no more turns, and carries out Depart.
+// departure is how far a node is with leaving its cluster.
+type departure struct {
+	leaving       bool
+	forced        bool      // the node does not wait for its tasks to move
+	leftAt        time.Time // the time of the first tick since the node began to leave
+	awaitsVolumes bool      // the node stays for volumes that other nodes are migrating to it
+}
+
+// Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run elsewhere. Once
+// [Core.HasLeft] is true, the caller stops ticking, and executes the flow of [Core.Depart].
 func (c *Core) Leave(force bool) error {
 	if err := c.Ready(); err != nil {
 		return err
@@ -52,7 +58,7 @@ func (c *Core) HasLeft() bool {
 	return !slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.State != runtime.Exited })
 }
 
-// noteLeaving notes whether a node that leaves has to stay for a volume that is on its way to it. Its task is not here yet, so
+// noteLeaving notes whether a node that leaves has to stay for a volume that is migrating to it. The volume's task is not here yet, so
 // nothing else would hold the node, and the data would leave the cluster with it.
 func (c *Core) noteLeaving(w *world.World) {
 	if !c.departure.leaving {
@@ -63,26 +69,30 @@ func (c *Core) noteLeaving(w *world.World) {
 		c.departure.leftAt = w.Now
 	}
 	c.departure.awaitsVolumes = false
-	for name, copies := range c.index.Volumes {
-		if home := record.PrimaryOf(copies); home != nil && c.engine != "" && !c.faults.Bug.LeavesEarly() {
-			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.isComing(w, name, home, w.Now.Sub(c.departure.leftAt))
+	for name, records := range c.index.Volumes {
+		if primary := record.PrimaryOf(records); primary != nil && c.engine != "" && !c.faults.Bug.LeavesEarly() {
+			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.awaitsVolume(w, name, primary, w.Now.Sub(c.departure.leftAt))
 		}
 	}
 }
 
-// isComing reports whether a volume may be on its way to this node, or has come ahead of its task.
-func (c *Core) isComing(w *world.World, name string, home *record.Volume, waited time.Duration) bool {
-	if home.Key.Engine != c.engine {
-		return waited < comingWait && (home.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(home), func(id api.NodeID) bool { return w.Node(id).Moving() }))
+// awaitsVolume reports whether this node, which has been leaving for the time waited, should stay for a volume: it may be migrating here,
+// or has arrived and its task has not yet.
+func (c *Core) awaitsVolume(w *world.World, name string, primary *record.Volume, waited time.Duration) bool {
+	if primary.Key.Engine != c.engine {
+		return waited < senderWait && (primary.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
+			return w.Node(id).Moving()
+		}))
 	}
-	return waited < cameWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
+	return waited < awardWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
 		j, a := c.index.Jobs[k.Job], c.index.Slot(k)
-		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done && w.Condition(j, k) != world.Spent
+		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done &&
+			w.Condition(j, k) != world.Spent
 	})
 }
 
-// Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node
-// ends in any case.
+// Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node ends in any
+// case.
 func (c *Core) Depart() *flow.Flow {
 	return c.flow(func(f *nodeFlow) {
 		_ = f.Do(effect.List{}) // a container may have started since the last list
@@ -104,7 +114,7 @@ func (c *Core) Depart() *flow.Flow {
 	}).Flow
 }
 
-// storeRemoval takes this node out of the members.
+// storeRemoval stores the record that removes this node from the members, and tries again if another write wins over it.
 func (f *nodeFlow) storeRemoval() error {
 	for range removalTries {
 		r, err := f.core.Removal(f.core.cfg.ID, f.Now)
@@ -116,12 +126,4 @@ func (f *nodeFlow) storeRemoval() error {
 		}
 	}
 	return errors.New("others keep changing the record of this node")
-}
-
-// departure is how far a node is with leaving its cluster.
-type departure struct {
-	leaving       bool
-	forced        bool      // the node does not wait for its tasks to move
-	leftAt        time.Time // of the first tick since it began to leave
-	awaitsVolumes bool      // the node stays for volumes that other nodes are migrating to it
 }

@@ -8,38 +8,38 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// committed is what a node has promised. It is counted again when a record about that has changed or the
-// containers were listed.
-type committed struct {
+// ledgerCache is the count of the resources and ports that this node's tasks take. It is made anew when a record of one of them has
+// changed or the containers were listed.
+type ledgerCache struct {
 	ledger   bidding.Ledger
 	tasks    int    // attempts in the ledger
-	starting int    // of them, those that do not run yet
-	promises uint64 // of the index, when this was counted
+	starting int    // how many of these attempts do not run yet
+	version  uint64 // Index.Commitments when this was counted
 }
 
-// Ledger returns what this node has promised, and to how many attempts: the slots that its records
-// say it has, the containers that exist, and the starts under way. Where these differ, the larger
-// counts until the engine says that the container is gone.
+// Ledger returns the resources and ports that this node has committed to tasks, and the number of these tasks. It counts the slots that
+// the table gives this node, the containers that exist, and the starts under way. Where these differ, the larger counts until the engine
+// says that the container is gone.
 func (c *Core) Ledger() (bidding.Ledger, int) {
-	if c.committed == nil || c.committed.promises != c.index.Commitments {
-		c.committed = c.count()
+	if c.ledgerCache == nil || c.ledgerCache.version != c.index.Commitments {
+		c.ledgerCache = c.countLedger()
 	}
-	return c.committed.ledger, c.committed.tasks
+	return c.ledgerCache.ledger, c.ledgerCache.tasks
 }
 
-// add counts the attempt that was accepted with the last change of the index, if the figures were
-// up to date before that change. An award can have hundreds of slots, and counting everything again
-// after each would take too long.
-func (n *committed) add(claim *bidding.Claim, promises uint64) {
-	if n == nil || claim == nil || n.promises != promises-1 {
+// add counts one newly accepted attempt, if the cache was up to date before the index took its record, which raised Index.Commitments to
+// version. An award can have hundreds of slots, and counting everything again after each would take too long.
+func (n *ledgerCache) add(claim *bidding.Claim, version uint64) {
+	if n == nil || claim == nil || n.version != version-1 {
 		return
 	}
-	n.ledger, n.promises = n.ledger.With(*claim), promises
+	n.ledger, n.version = n.ledger.With(*claim), version
 	n.tasks++
 	n.starting++
 }
 
-func (c *Core) count() *committed {
+// countLedger counts from scratch what this node's tasks take.
+func (c *Core) countLedger() *ledgerCache {
 	claims := make([]bidding.Claim, 0, len(c.index.Mine))
 	counted := map[record.SlotKey]uint64{} // the epoch of the container that was counted together with the record
 	bySlot := action.BySlot(c.listing.Containers)
@@ -70,7 +70,9 @@ func (c *Core) count() *committed {
 		if h.State == runtime.Exited || counted[h.Key()] == l.Epoch {
 			continue
 		}
-		claims = append(claims, bidding.Claim{Job: l.Job, Life: l.Life, Slot: l.Slot, Epoch: l.Epoch, Resources: l.Resources, Ports: l.Ports})
+		claims = append(claims, bidding.Claim{
+			Job: l.Job, Life: l.Life, Slot: l.Slot, Epoch: l.Epoch, Resources: l.Resources, Ports: l.Ports,
+		})
 	}
 	tasks := len(claims)
 	for _, m := range c.slots {
@@ -78,22 +80,26 @@ func (c *Core) count() *committed {
 			claims = append(claims, *m.work.claim) // the ledger counts an attempt only once, even if the claims have it already
 		}
 	}
-	return &committed{bidding.NewLedger(c.cfg.Capacity, claims), tasks, starting, c.index.Commitments}
+	return &ledgerCache{bidding.NewLedger(c.cfg.Capacity, claims), tasks, starting, c.index.Commitments}
 }
 
-// claimOfEarlier returns what the copy takes that serves slot k until the next one is good, or nothing if it
-// cannot be started again.
+// claimOfEarlier returns the resources and ports of the old instance e, which serves slot k until the new one has proved itself, or
+// nothing if e cannot be started again.
 func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Claim {
 	j := c.index.Jobs[k.Job]
 	if !j.Wants(k.Slot) || j.Incarnation() != k.Incarnation || j.SpecOf(e.Hash) == nil {
 		return nil
 	}
 	spec := j.SpecOf(e.Hash)
-	return []bidding.Claim{{Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)}}
+	return []bidding.Claim{
+		{Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)},
+	}
 }
 
-// claimOf returns what an attempt of this node takes by its specification.
+// claimOf returns the resources and ports that the attempt a of this node takes according to its job.
 func (c *Core) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
 	spec := j.SpecFor(a)
-	return bidding.Claim{Job: a.Key.Job, Life: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec)}
+	return bidding.Claim{
+		Job: a.Key.Job, Life: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec),
+	}
 }

@@ -12,24 +12,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// heirGap is how many epochs a node skips when it has taken a job over. The node before it may
-// have noted awards that it never sent and that nobody has heard of. Those must not win over
-// the record of a task that has run.
-const heirGap = 1000
+// awarderGap is how many epochs a node skips when it has become the awarder of a job that runs at most once. The previous awarder may
+// have noted awards that it never sent and that nobody has heard of. Those must not win over the record of a task that has run.
+const awarderGap = 1000
 
-// nextEpoch returns the epoch of the next award of a slot. Its record is a, or nil.
+// nextEpoch returns the epoch for the next award of a slot of j. A is the record of the slot, or nil.
 func (c *Core) nextEpoch(j *record.Job, a *record.Assignment) uint64 {
 	epoch := uint64(1)
 	if a != nil {
 		epoch += a.Epoch()
 	}
 	if j.Lifecycle().AtMostOnce && (a == nil || a.Auctioneer != c.cfg.ID) {
-		epoch += heirGap * j.Awarder.After
+		epoch += awarderGap * j.Awarder.After
 	}
 	return epoch
 }
 
-// AwardsOnce returns the name of the job of an award, and whether its tasks run at most once.
+// AwardsOnce reports whether an award is for a job whose tasks run at most once, and if so returns the job's name.
 func (c *Core) AwardsOnce(aw bidding.Award) (job string, once bool) {
 	j, once := c.awardsOnce(aw)
 	if !once {
@@ -47,10 +46,9 @@ func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
-// NoteAward writes the notes of an award that is about to be sent to a node, if its slots run
-// at most once. It returns the award with the notes, and their keys: the award must not be sent
-// before they are on enough disks, see Disks. A refusal says why the award must not be sent at
-// all. A node that knows of another attempt refuses the award.
+// NoteAward records an award before it is sent to the node to, if its job runs each task at most once: it writes a note, a slot record in
+// the state Awarded, for each slot. It returns the award with these notes, and their keys. The award must not be sent before the notes
+// are on as many disks as [Core.Disks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
 func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
 	j, once := c.awardsOnce(aw)
 	if !once {
@@ -60,11 +58,15 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 	for i, s := range slots {
 		k, a := j.Slot(s.Slot), c.index.Slot(j.Slot(s.Slot))
 		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
-			return aw, nil, &api.Refusal{Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "the award was decided meanwhile"}
+			return aw, nil, &api.Refusal{
+				Code: bidding.CodeStaleAward, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
+				Reason: "the award was decided meanwhile",
+			}
 		}
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &record.Assignment{
-				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Key: k,
+				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, AuctionReason: s.Reason,
+				WinReason: reason.Cut(s.Won, 100), Key: k,
 				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
 			}
 			c.put(note.Record, now)
@@ -79,8 +81,8 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 	return aw, keys, nil
 }
 
-// outcomeOnce says what came of the award of a slot that runs at most once, by the newest record of
-// the slot that is known here. While that is only the note, the outcome is not known.
+// outcomeOnce returns what came of the award of a slot that runs at most once, by the newest record of the slot that is known here. While
+// that is only the awarder's own note of the award, the slot is neither accepted nor unserved.
 func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlot, refusal *api.Refusal) bidding.Outcome {
 	o := bidding.Outcome{Slot: s.Slot, Refusal: refusal, Epoch: s.Epoch}
 	if a := c.index.Slot(k); a != nil {
@@ -90,8 +92,9 @@ func (c *Core) outcomeOnce(from api.NodeID, k record.SlotKey, s bidding.AwardSlo
 	return o
 }
 
-// decline returns the record by which this node refuses a noted award, unless it has decided about
-// the award before. It has started nothing for that award.
+// decline returns the record by which this node refuses the award of a slot that runs at most once, and applies it to the index. It
+// proves that nothing was started, so the slot can be awarded again. The result is false unless the slot's record is the still undecided
+// note of that award.
 func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time) (gossip.Record, bool) {
 	a := c.index.Slot(k)
 	if a == nil || a.State != record.Awarded || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
@@ -104,6 +107,6 @@ func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time
 	if err != nil {
 		return r, false
 	}
-	c.note(r, now)
+	c.applyRecord(r, now)
 	return r, true
 }

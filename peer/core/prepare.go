@@ -17,22 +17,22 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Where an old copy has to stop before the next one starts, it is not stopped for one that
-// cannot start: the node that is awarded the slot refuses until it has fetched the new image.
-// The old copy goes on meanwhile, and for good if the image cannot be fetched.
+// Where the old instance of a task has to stop before the next one starts, it is not stopped for one that cannot start: the node that is
+// awarded the slot refuses until it has fetched the new image. The old instance goes on meanwhile, and for good if the image cannot be
+// fetched.
 
 const (
-	preparedFor  = time.Minute     // after that an image is looked for again, since images are removed too
-	prepareAgain = 5 * time.Second // the pause after a failure
+	preparedFor  = time.Minute     // how long a fetched image counts as present; images are removed too
+	prepareAgain = 5 * time.Second // the pause after a failed fetch
 )
 
-// preparation is how far a node is with fetching what the tasks of a job need.
+// preparation is how far a node is with fetching the image of a job before it accepts an award.
 type preparation struct {
-	hash     string    // of the template
-	begun    time.Time // when it was last begun
-	over     time.Time // when it ended; zero while it goes on
+	hash     string    // the template hash of the job
+	begun    time.Time // when the last fetch began
+	ended    time.Time // when that fetch ended; zero while it goes on
 	ready    bool
-	fault    string // why the last one failed
+	failure  string // why the last fetch failed, or ""
 	progress string
 }
 
@@ -44,14 +44,15 @@ func PulledAs(pull string) string {
 	return pull
 }
 
-// Prepare returns the flow that fetches what a slot of the award needs before it can be accepted. It
-// returns nil if nothing has to be fetched, or if that is under way.
+// Prepare returns the flow that fetches the job's image, if this node can accept a slot of the award only by having an old instance
+// stopped first. It returns nil if no fetch is needed, or if one is under way or was tried a moment ago.
 func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow.Flow {
 	w := c.view(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := c.index.Jobs[k.Job]
-		if !valid || j == nil || j.Spec.Image == "" || j.Incarnation() != k.Incarnation || !c.hasDriver(j.Spec.Driver) || !c.stopsFor(w, j, k, s.StopFirst) {
+		if !valid || j == nil || j.Spec.Image == "" || j.Incarnation() != k.Incarnation || !c.hasDriver(j.Spec.Driver) ||
+			!c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
 		p := c.preparing[k.Job]
@@ -59,18 +60,18 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 		case p == nil || p.hash != j.Hash:
 			p = &preparation{hash: j.Hash}
 			c.preparing[k.Job] = p
-		case p.over.IsZero(), p.ready && now.Sub(p.over) < preparedFor, !p.ready && now.Sub(p.over) < prepareAgain:
+		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
 			return nil
 		}
-		p.begun, p.over, p.ready = now, time.Time{}, false
+		p.begun, p.ended, p.ready = now, time.Time{}, false
 		return c.flow(func(f *nodeFlow) {
 			f.OnProgress = func(_ api.TaskState, detail string) {
 				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
 			}
 			err := f.fetchFor(j)
-			p.over, p.ready, p.fault, p.progress = f.Now, err == nil, "", ""
+			p.ended, p.ready, p.failure, p.progress = f.Now, err == nil, "", ""
 			if err != nil {
-				p.fault = err.Error()
+				p.failure = err.Error()
 			}
 			if errors.Is(err, runtime.ErrNoPlatform) {
 				c.noteAbsent(j.Spec.PinnedImage(), f.Now)
@@ -80,8 +81,8 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 	return nil
 }
 
-// PrepareJob returns the flow that fetches what the tasks of a job need, or nil if this node cannot run them. At its end, the
-// flow calls done.
+// PrepareJob returns the flow that fetches the image of a job, or nil if the job is gone or this node lacks its driver. The flow ends by
+// calling done. It fails without fetching if the job had a volume here on a disk that is not mounted.
 func (c *Core) PrepareJob(job string, done func(error)) *flow.Flow {
 	j := c.index.Jobs[job]
 	if j == nil || j.Removed || !c.hasDriver(j.Spec.Driver) {
@@ -96,7 +97,7 @@ func (c *Core) PrepareJob(job string, done func(error)) *flow.Flow {
 	}).Flow
 }
 
-// fetchFor gets what the tasks of a job need.
+// fetchFor fetches the image of j, and gives up after the job's start timeout without progress.
 func (f *nodeFlow) fetchFor(j *record.Job) error {
 	image, pull := imageOf(&j.Spec)
 	f.Timeout = time.Duration(j.Spec.StartTimeout)
@@ -105,10 +106,11 @@ func (f *nodeFlow) fetchFor(j *record.Job) error {
 	}})
 }
 
-// stopsFor reports whether a copy of k would have to stop for a new one on this node. Allowed
-// means that the award lets the node stop its own copy first.
+// stopsFor reports whether a running instance of slot k, here or on another node, would have to stop before a new one starts on this
+// node. Allowed says that the award lets this node stop its own instance first.
 func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
-	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
+	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID &&
+		(a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
 		return true
 	}
 	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
@@ -117,25 +119,30 @@ func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed
 	})
 }
 
-// isPrepared reports whether what the tasks of j need was fetched.
+// isPrepared reports whether this node has fetched the image for the present template of j.
 func (c *Core) isPrepared(j *record.Job) bool {
 	p := c.preparing[j.Spec.Name]
 	return p != nil && p.hash == j.Hash && p.ready
 }
 
-// unprepared returns why no copy should stop yet for a new one on this node, or nil if everything
-// is fetched.
+// unprepared returns the refusal by which this node keeps an old instance of j from being stopped before the new image is here, or nil if
+// the image is fetched or j has none.
 func (c *Core) unprepared(j *record.Job, now time.Time) *api.Refusal {
 	p := c.preparing[j.Spec.Name]
 	switch {
 	case j.Spec.Image == "":
 		return nil
 	case p == nil || p.hash != j.Hash:
-		return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: "has yet to fetch what it needs"}
+		return &api.Refusal{
+			Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
+			Reason: "has yet to fetch what it needs",
+		}
 	case p.ready:
 		return nil
-	case p.fault != "": // also while it is tried again
-		return &api.Refusal{Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.fault, 300)}
+	case p.failure != "": // also while it is tried again
+		return &api.Refusal{
+			Code: bidding.CodeNotPrepared, Retry: bidding.RetryAfter, After: api.Duration(prepareAgain), Reason: reason.Cut(p.failure, 300),
+		}
 	}
 	doing := "fetches " + j.Spec.Image + " first"
 	if p.progress != "" {
@@ -143,4 +150,13 @@ func (c *Core) unprepared(j *record.Job, now time.Time) *api.Refusal {
 	}
 	after := min(max(now.Sub(p.begun), time.Second), 10*time.Second)
 	return &api.Refusal{Code: bidding.CodePreparing, Retry: bidding.RetryAfter, After: api.Duration(after), Reason: reason.Cut(doing, 300)}
+}
+
+// imageOf returns the image that tasks of spec run, and when to pull it. What a digest names never changes, so a node that has it needs
+// no registry.
+func imageOf(spec *api.Job) (image, pull string) {
+	if spec.Digest == "" {
+		return spec.Image, spec.Pull
+	}
+	return spec.PinnedImage(), PulledAs(spec.Pull)
 }

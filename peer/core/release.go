@@ -10,19 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A slot that must never run twice is released before it is moved. A node that would take the
-// slot refuses while its owner serves it (after_stop). The coordinator then asks the owner to
-// release the slot. The owner stops the task and, when it is gone, writes so. Then the slot is
-// unserved and is auctioned like any other.
+// A slot that must never run twice is released before it is moved. A node that would take the slot refuses while its owner serves it
+// (after_stop). The coordinator then asks the owner to release the slot. The owner stops the task and, when it is gone, writes so. Then
+// the slot is unserved and is auctioned like any other.
 //
-// If the owner does not answer, other nodes pass the question on, since only the link to it may be
-// broken. If the question is lost all the same, the next auction repeats it.
+// If the owner does not answer, other nodes relay the request, since only the link to it may be broken. If the request is lost all the
+// same, the next auction repeats it.
 
-// maxRelays is how many nodes may pass on one question. Each is only asked if the one before did
-// not reach the owner.
+// maxRelays is how many nodes are asked to relay a release request. Each is only asked if the one before did not reach the owner.
 const maxRelays = 3
 
-// releases returns the slots of an auction that some node would take if they were free.
+// releases returns a release request for each slot of an auction that some node would take once its present task has stopped.
 func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.Release) {
 	for _, left := range result.Unplaced {
 		k := record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: left.Slot}
@@ -34,7 +32,8 @@ func (c *Core) releases(a action.Auction, result bidding.Result) (out []action.R
 	return out
 }
 
-// askRelease asks the owner of a slot to release it. If that does not answer, others pass the question on.
+// askRelease asks the owner of a slot to stop its task and release the slot. If the owner does not respond, other nodes relay the
+// request.
 func (f *nodeFlow) askRelease(r action.Release) {
 	err := f.Do(effect.AskRelease{Node: r.Owner, Release: r})
 	for i := 0; err != nil && i < len(r.Via); i++ {
@@ -45,7 +44,7 @@ func (f *nodeFlow) askRelease(r action.Release) {
 	}
 }
 
-// relays picks some of the nodes that can pass something on to another, at random.
+// relays picks at random up to maxRelays live nodes that could relay a request to the node to.
 func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 	for _, m := range c.Alive() {
 		if id := api.NodeID(m); id != to && id != c.cfg.ID && c.cfg.Cluster.Synced(id) {
@@ -59,12 +58,13 @@ func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 	return out[:min(maxRelays, len(out))]
 }
 
-// Release ends this node's copy of a slot, if its record is what the coordinator thinks it is
-// and the coordinator knows the job as well as this node does.
+// Release handles a coordinator's request to release a slot: it marks this node's attempt as stopping, and the next tick stops the task.
+// It ignores the request unless that names the present live attempt, and the coordinator's record of the job is at least as new as this
+// node's.
 func (c *Core) Release(r action.Release, now time.Time) {
 	a, j := c.index.Slot(r.Key), c.index.Jobs[r.Key.Job]
 	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
-		c.update(r.Key, r.Epoch, now, func(a *record.Assignment) {
+		c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 			if !j.Lifecycle().Batch {
 				a.Replaces = a.LastGood()
 			}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -12,30 +13,30 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A job with a schedule is a batch job that its coordinator runs again whenever that is due. Each run is a new life
-// of the job, see [record.Runs], and its number is the time for which it was scheduled. So two coordinators that do not see
-// each other make the same run, and when they meet, its tasks are sorted out as those of any other job.
+// A job with a schedule is a batch job that its coordinator runs again whenever that is due. Each run is a new incarnation of the job,
+// see [record.Runs], whose number is the time for which it was scheduled. So two coordinators that do not see each other make the same
+// run, and when they meet, its tasks are sorted out as those of any other job.
 //
-// A new life wins over each write to the one before it, also over one that a user made at the same moment or on the
-// other side of a partition. So each run says which write of a user it follows, and a node that knows a later one
-// repeats that on top of the run.
+// A new incarnation wins over each write to the one before it, also over one that a user made at the same moment or on the other side of
+// a partition. So each run says which write of a user it follows, and a node that knows a later one repeats that on top of the run.
 //
-// A clock that is ahead makes a life with a number in the future, and the next lives cannot go back. They count on by one,
-// and [record.Timer.Last] says when they ran. A node begins no runs while a majority finds its clock wrong: the next rank does.
+// A clock that is ahead makes an incarnation with a number in the future, and the next ones cannot go back. They count on by one, and
+// [record.Timer.Last] says when they ran. A node begins no runs while a majority finds its clock wrong: the next rank does.
 
-// standInAfter is how long each rank leaves a run that is due to the ranks before it. The ranks from standInRanks on wait equally long.
+// Each rank leaves a run that is due to the ranks before it for stepInAfter. The ranks from stepInRanks on wait equally long.
 const (
-	standInAfter = 10 * time.Second
-	standInRanks = 4
+	stepInAfter = 10 * time.Second
+	stepInRanks = 4
 )
 
-// dueFor says since when a node has seen that one version of a job is due.
+// dueFor says since when this node has seen that a scheduled run is due, and for which version of the job.
 type dueFor struct {
 	etag  string
 	since time.Time
 }
 
-// dueRuns lists what this node has to do about schedules. Of several runs that were missed, the last is made.
+// dueRuns returns the actions that begin or skip the scheduled runs which are due and up to this node, or that reset their timers. Of
+// several missed runs, only the last is made.
 func (c *Core) dueRuns(w *world.World) (out []action.Action) {
 	for _, j := range w.Jobs {
 		if !w.IsDue(j) || w.Auctions[j.Spec.Name] || !w.Clock.Usable() {
@@ -56,8 +57,9 @@ func (c *Core) dueRuns(w *world.World) (out []action.Action) {
 	return out
 }
 
-// beginsRuns reports whether it is up to this node to act on j, which is due. The coordinator does so at once. It may have a wrong
-// clock, so the next ranks follow after a while. They need a majority for their own clocks, or two nodes would undo each other's timers.
+// beginsRuns reports whether it is up to this node to begin the due run of the scheduled job j. The coordinator does so at once. It may
+// have a wrong clock, so the next ranks step in after a while. They need a majority for their own clocks, or two nodes would undo each
+// other's timers.
 func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
 	rank := slices.Index(w.Ranks(j), w.Self)
 	if rank <= 0 || w.Clock != world.ClockRight {
@@ -67,10 +69,10 @@ func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
 	if m.due.etag != j.ETag || m.due.since.Before(c.actsSince) {
 		m.due = dueFor{j.ETag, w.Now}
 	}
-	return w.Now.Sub(m.due.since) >= time.Duration(min(rank, standInRanks))*standInAfter+c.ClockOff()
+	return w.Now.Sub(m.due.since) >= time.Duration(min(rank, stepInRanks))*stepInAfter+c.ClockOff()
 }
 
-// repeatWrites repeats the writes of users that runs have overruled.
+// repeatWrites writes again each change of a user to a scheduled job that has lost against a run which began without knowing of it.
 func (c *Core) repeatWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(c.index.Overruled)) {
 		lost, run := c.index.Overruled[name], c.index.Jobs[name]
@@ -79,7 +81,10 @@ func (c *Core) repeatWrites(now time.Time) {
 			continue // another node was faster, or the user has written again
 		}
 		next := *lost
-		next.Stamp = gossip.Stamp{Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1, Writer: record.AutoWriter + string(c.writer)}
+		next.Stamp = gossip.Stamp{
+			Major: run.Stamp.Major, Mid: lost.Stamp.Mid, Minor: max(run.Version(), lost.Version()) + 1,
+			Writer: record.AutoWriter + string(c.writer),
+		}
 		next.Timer.Follows = lost.UserStamp()
 		if next.Timer.Last = run.Timer.Last; !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
 			next.Timer.Last = lost.Timer.Set
@@ -91,5 +96,28 @@ func (c *Core) repeatWrites(now time.Time) {
 		}
 		next.Rehash(run)
 		c.put(next.Record, now)
+	}
+}
+
+// forgetRuns removes the history of earlier runs of each job that was removed or created anew since, if this node ranks first for that
+// job.
+func (c *Core) forgetRuns(w *world.World) {
+	var gone []*record.Runs
+	for name, r := range c.index.Runs {
+		j := c.index.Jobs[name]
+		if r.Removed || !c.index.CanRead(name) || j == nil && !c.incarnationsKnown(w) ||
+			j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major) {
+			continue
+		}
+		if c.index.AwaitsRuns(name, w.Now) {
+			continue
+		}
+		if ranks := world.Ranks(name, record.Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
+			gone = append(gone, r)
+		}
+	}
+	slices.SortFunc(gone, func(a, b *record.Runs) int { return cmp.Compare(a.Job, b.Job) })
+	for _, r := range gone {
+		c.put((&record.Runs{Job: r.Job, Stamp: c.writer.Next(r.Stamp), Removed: true}).Record, w.Now)
 	}
 }

@@ -1,24 +1,30 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 const (
-	startQuick  = 500 * time.Millisecond // the other nodes are told of a start that takes longer
-	secretWait  = 10 * time.Second       // for the record of a secret, which may arrive after that of the job
-	secretPause = 200 * time.Millisecond // between two looks for it
+	startQuick  = 500 * time.Millisecond // a start that takes longer is recorded as "starting"
+	secretWait  = 10 * time.Second       // how long a start waits for the record of a secret, which may arrive after the job's
+	secretPause = 200 * time.Millisecond // between two checks for that record
 )
 
-// flowOfStart returns a flow that starts an attempt. Body is told what the driver has to run.
-func (c *Core) flowOfStart(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
+// startFlow returns a flow for the start s that runs body with the specification for the driver. The slot is busy until the flow ends.
+func (c *Core) startFlow(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
 	f.start, f.job, f.secrets, f.Timeout = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
@@ -26,7 +32,8 @@ func (c *Core) flowOfStart(s action.Start, body func(*nodeFlow, *runtime.Spec)) 
 	return f
 }
 
-// launch starts a task, and reports how that went.
+// launch starts the task of f with spec, and writes the outcome to the slot's record. It waits until fewer than Config.MaxStarts other
+// tasks are starting.
 func (f *nodeFlow) launch(spec *runtime.Spec) {
 	c, s, job := f.core, f.start, f.job
 	if !c.hasDriver(job.Spec.Driver) {
@@ -48,7 +55,7 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 		return
 	}
 	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
-	err := f.equip(&job.Spec, spec)
+	err := f.provision(&job.Spec, spec)
 	if err == nil {
 		run.Spec = *spec
 		err = f.Do(run)
@@ -57,12 +64,13 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	f.report(&run.Container, err)
 }
 
-// equip provides all that a task needs before its container can run.
-func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
+// provision provides what a task needs before its container can run: it records where the data are, makes the volumes, joins the network,
+// and puts the opened secrets into spec.
+func (f *nodeFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := mayJoin(f.core.index, f.job); err != nil {
 		return err
 	}
-	if err := f.holdData(job, spec); err != nil {
+	if err := f.secureData(job, spec); err != nil {
 		return err
 	}
 	f.noteMounts(job.Driver, f.start.Key)
@@ -73,14 +81,15 @@ func (f *nodeFlow) equip(job *api.Job, spec *runtime.Spec) error {
 	return err
 }
 
-// report writes how a start has ended.
+// report writes the outcome of a start to the slot's record: the container c runs, or the start has failed with err. It writes nothing if
+// the start only has to wait, or is no longer wanted.
 func (f *nodeFlow) report(c *runtime.Container, err error) {
 	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
 	case err == nil:
 		r.State, r.Failed, r.Container = api.Running, false, c
 	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoLender), errors.Is(err, runtime.ErrNoLease), f.unwanted:
-		return // the next look says what the task waits for, or nobody asks how it went
+		return // the next tick says what the task waits for, or nobody asks how it went
 	case errors.As(err, new(action.ElsewhereError)):
 		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
 	case f.TimedOut:
@@ -91,8 +100,7 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 	f.core.report(r, f.Now)
 }
 
-// restart stops a task and starts it again. The task goes on if the next one could not start, since its
-// image is missing.
+// restart stops the container old and starts its task again. It fetches the image first: if that fails, the old container goes on.
 func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	c := f.core
 	if err := f.fetch(effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
@@ -101,7 +109,8 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	}
 	spec.Pull = PulledAs(spec.Pull)
 	c.noteStopAsked(old.ID, f.Now)
-	if err := f.Do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
+	err := f.Do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)})
+	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
 		return
@@ -109,7 +118,7 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	f.launch(spec)
 }
 
-// fetch gets images, unless that makes no progress for too long.
+// fetch executes the fetch of an image, and gives up after f.Timeout without progress.
 func (f *nodeFlow) fetch(e effect.Fetch) error {
 	f.Deadline = f.Now.Add(f.Timeout)
 	err := f.Do(e)
@@ -120,7 +129,8 @@ func (f *nodeFlow) fetch(e effect.Fetch) error {
 	return err
 }
 
-// openSecrets returns the files with secrets that a task gets.
+// openSecrets returns the decrypted secret files of the task that f starts. It waits up to secretWait for records of secrets that have
+// not arrived.
 func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	files := f.secrets
 	if len(files) == 0 {
@@ -143,18 +153,86 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	return u.Opened, err
 }
 
-// end stops a container.
-func (f *nodeFlow) end(s action.Stop) {
-	log := f.core.log.WithField("task", s.Container.Labels.Task())
-	log.WithField("why", s.Why.String()).Info("stopping")
-	if err := f.Do(effect.End{Container: s.Container, Grace: s.Grace}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("stop failed, trying again")
+// mayJoin returns an error if j is a sidecar, and the job whose network it joins uses something, in any version that is known, which the
+// token that created j does not permit.
+func mayJoin(x *index.Index, j *record.Job) (err error) {
+	who, owner := j.Creator(), x.Jobs[j.Spec.NetworkOf()]
+	if who == nil || owner == nil {
+		return nil
 	}
+	for _, incarnation := range x.IncarnationsOf(owner) {
+		for _, version := range incarnation.Forms {
+			err = cmp.Or(err, who.MayUse(*version))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("it uses the network of another job, which only an admin can give it now: %w", err)
+	}
+	return nil
 }
 
-// remove removes an exited container.
-func (f *nodeFlow) remove(r action.Remove) {
-	if err := f.Do(effect.Delete{Container: r.Container}); err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		f.core.log.WithField("task", r.Container.Labels.Task()).WithError(err).Warn("remove failed, trying again")
+// secretFiles returns the secret files of the present attempt at slot k.
+func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
+	return c.index.Jobs[k.Job].SpecFor(c.index.Slot(k)).Secrets
+}
+
+// SecretsOf returns the encrypted value for each of a task's secret files, in the same order. If the version that a file names is not
+// known here, its item is the secret's present value, and all is false: a record may be on its way. The item of an unknown secret is
+// empty, and all is false too.
+func (c *Core) SecretsOf(files []api.SecretFile) (values []record.SealedValue, all bool) {
+	all = true
+	for _, f := range files {
+		s := c.index.Secret(f.Secret)
+		v := s.Value(f.Version)
+		if v == nil {
+			all = all && f.Version == "" && s != nil
+			if s == nil {
+				values = append(values, record.SealedValue{})
+				continue
+			}
+			v = &s.Values[0]
+		}
+		values = append(values, *v)
 	}
+	return values, all
+}
+
+// RestartTask records that a running task of this node restarts in place, and returns the flow that restarts it. It fails if the task
+// does not run here, or is being replaced, started or stopped.
+func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow.Flow, error) {
+	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
+	refuse := func(format string, args ...any) (*flow.Flow, error) {
+		return nil, api.Errorf(api.NotRunning, format, args...)
+	}
+	switch {
+	case !c.acts():
+		return nil, c.Ready()
+	case a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
+		return refuse("node %s does not run %s any more", c.cfg.Name, id)
+	case a.State != api.Running && j.Lifecycle().AtMostOnce:
+		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
+	case a.State != api.Running:
+		return refuse("task %s is %s", id, a.State)
+	case a.Hash != j.Hash:
+		return refuse("task %s is about to be replaced, since its job has changed", id)
+	case c.worksOn(k):
+		return refuse("task %s is being started or stopped already", id)
+	}
+	i := slices.IndexFunc(c.listing.Containers, func(h action.Container) bool { return h.Key() == k && h.ID == a.ContainerID })
+	if i < 0 || !c.hasDriver(j.Spec.Driver) {
+		return refuse("task %s has just started, or just ended", id)
+	}
+	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
+	old := c.listing.Containers[i]
+	c.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })
+	return c.startFlow(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, spec) }).Flow, nil
+}
+
+// notRestarted undoes the record of [Core.RestartTask]: the old container goes on, since the new one could not be started for the reason
+// why.
+func (c *Core) notRestarted(s action.Start, why error, now time.Time) {
+	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
+		a.State, a.Restarts, a.Reason = api.Running, a.Restarts-1, api.NotRestarted+why.Error()
+	})
 }

@@ -4,7 +4,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -17,7 +20,7 @@ const (
 	maxZone  = 128
 )
 
-// Tags returns what this node gossips about itself.
+// Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
 func (c *Core) Tags() map[string]string {
 	var drivers, faults []string
 	for _, name := range c.cfg.Drivers {
@@ -30,9 +33,11 @@ func (c *Core) Tags() map[string]string {
 	ledger, tasks := c.Ledger()
 	tags := map[string]string{
 		world.TagName: c.cfg.Name, world.TagVersion: c.cfg.Version, world.TagState: c.state(),
-		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","), world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
-		world.TagFree: world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),
-		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "1", world.TagLost: "", world.TagDisk: world.EncodeDisk(c.disk.Disk, c.disk.shortage),
+		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","),
+		world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
+		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),
+		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "1", world.TagLost: "",
+		world.TagDisk: world.EncodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {
 		tags[world.TagLost] = "1"
@@ -48,8 +53,8 @@ func (c *Core) Tags() map[string]string {
 	return tags
 }
 
-// TagsAreUrgent reports whether new tags are worth gossiping at once: the free resources have changed by a
-// twentieth of the capacity, or anything else has, apart from the number of tasks and the free bytes of the disk.
+// TagsAreUrgent reports whether new tags are worth gossiping at once: the free resources have changed by a twentieth of the capacity, or
+// anything else has, apart from the number of tasks and the free bytes of the disk.
 func (c *Core) TagsAreUrgent(old, tags map[string]string) bool {
 	for k, v := range tags {
 		if k != world.TagFree && k != world.TagTasks && k != world.TagDisk && old[k] != v {
@@ -66,10 +71,36 @@ func (c *Core) TagsAreUrgent(old, tags map[string]string) bool {
 	return max(d.CPUs, -d.CPUs)*20 >= c.cfg.Capacity.CPUs || max(d.Memory, -d.Memory)*20 >= c.cfg.Capacity.Memory
 }
 
-// SetFault says why a driver cannot be used, or "" if it can.
+// SetFault records why a driver cannot be used. An empty text says that it can.
 func (c *Core) SetFault(driver, why string) { c.driverFaults[driver] = why }
 
 // Fault returns why a driver cannot be used, or "".
 func (c *Core) Fault(driver string) string { return c.driverFaults[driver] }
 
 func (c *Core) hasDriver(name string) bool { return slices.Contains(c.cfg.Drivers, name) }
+
+// codeDiskFull is the code of the refusal of a node whose disk is full.
+const codeDiskFull = "disk_full"
+
+// SetDisk records how much room the disk with this node's data directory has now.
+func (c *Core) SetDisk(d world.Disk) { c.disk = diskState{d, d.Lacks(c.disk.shortage)} }
+
+// DiskFull reports whether the disk of this node counts as full.
+func (c *Core) DiskFull() bool { return c.disk.shortage != "" }
+
+// refuseIfFull returns the refusal of all tasks if the disk is full, or nil.
+func (c *Core) refuseIfFull() *api.Refusal {
+	if !c.DiskFull() {
+		return nil
+	}
+	return &api.Refusal{
+		Code: codeDiskFull, Retry: bidding.RetryAfter, After: api.Duration(2 * time.Second),
+		Reason: reason.New(reason.DiskFullRefuse).String(),
+	}
+}
+
+// diskState is the last measurement of this node's disk, and what it is short of, if anything.
+type diskState struct {
+	world.Disk
+	shortage world.Shortage
+}

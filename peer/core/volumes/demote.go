@@ -2,20 +2,25 @@ package volumes
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// demote lists the volumes that tasks have left for a copy, together those of one load.
-func (m *Manager) demote(w *world.World) (out []action.Action) {
+// dueDemotions returns an action for each volume group whose old primaries on this node have to become replicas, once no container writes
+// to them.
+func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	var due []string
 	for k, v := range m.index.Records {
 		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.NodeOfVolume(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
@@ -24,22 +29,23 @@ func (m *Manager) demote(w *world.World) (out []action.Action) {
 	}
 	slices.Sort(due)
 	for _, name := range due {
-		l := record.VolumeGroup{Volumes: []string{name}}
+		g := record.VolumeGroup{Volumes: []string{name}}
 		if slots := m.index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !m.index.IsSplit(slots[0]) {
-			l = w.GroupOf(slots[0])
+			g = w.GroupOf(slots[0])
 		}
-		names := slices.DeleteFunc(slices.Clone(l.Volumes), func(name string) bool { return !slices.Contains(due, name) })
-		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(l) == "" {
+		names := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return !slices.Contains(due, name) })
+		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(g) == "" {
 			out = append(out, action.Demote{Volumes: names})
 		}
 	}
 	return out
 }
 
-// awaitsDemotion reports whether tasks have left a volume of this node for a copy, and it is still as they left it.
+// awaitsDemotion reports whether a volume on this node is an old primary whose tasks have gone on with a replica elsewhere, and that has
+// not become a replica itself yet.
 func (m *Manager) awaitsDemotion(name string) bool {
-	v, home := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[name])
-	return v != nil && v.AwaitsDemotion && !v.Removed && home != nil && home.Key != v.Key && home.LeftAt.IsZero()
+	v, primary := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[name])
+	return v != nil && v.AwaitsDemotion && !v.Removed && primary != nil && primary.Key != v.Key && primary.LeftAt.IsZero()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
@@ -50,22 +56,25 @@ func (m *Manager) usesVolume(name string) bool {
 	})
 }
 
-// flowOfDemote returns the flow that makes copies of volumes.
-func (m *Manager) flowOfDemote(a action.Demote) *flow.Flow {
+// demotionFlow returns the flow of one try to turn old primaries on this node into replicas.
+func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 	return m.flow(func(f *volumeFlow) {
 		wait := func(pause time.Duration) {
 			for _, name := range a.Volumes {
 				m.demoteAt[name] = f.Now.Add(pause)
 			}
 		}
-		wait(takeMost)
+		wait(whileRunning)
 		if err := f.demote(a); err != nil {
-			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).Warn("what tasks have left here cannot become a copy yet, trying again")
+			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+				Warn("what tasks have left here cannot become a copy yet, trying again")
 		}
 		wait(discardPause)
 	})
 }
 
+// demote turns old primaries on this node into replicas where they lie, and records that. If no job asks for replicas, the volumes stay
+// as they are, and only cease to await demotion.
 func (f *volumeFlow) demote(a action.Demote) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	if slices.ContainsFunc(a.Volumes, func(name string) bool { return !m.awaitsDemotion(name) }) {
@@ -73,24 +82,75 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.wishOf(w.GroupOf(slots[0])).count > 0 {
+	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.policyOf(w.GroupOf(slots[0])).count > 0 {
 		if err := f.Do(e); err != nil {
 			return err
 		}
 	}
 	var next []*record.Volume
 	for _, name := range slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return !m.awaitsDemotion(name) }) {
-		v, _ := m.copyOn(name, w.Node(m.self), f.Now)
+		v, _ := m.replicaRecord(name, w.Node(m.self), f.Now)
 		if !slices.Contains(e.Demoted, name) {
 			left := *m.index.Volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
 		if v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{}); v.Replica && v.Incarnation == 0 {
-			v.Incarnation = int64(v.Stamp.Major) // so that the copy can be deleted, though the volume is not orch's
+			v.Incarnation = int64(v.Stamp.Major) // so that the replica can be deleted, though orch did not make the volume
 		}
 		v.Diverged = v.Replica && e.Sent.IsZero()
 		next = append(next, v)
 	}
 	_, _ = f.StoreVolumes(next...) // if too few disks have them, they are in the table of this node all the same
 	return nil
+}
+
+// AsideName returns an unused name for a new volume in which this node sets aside data of volume, such as diverged data that replication
+// would overwrite. An example is "pgdata.n1-20261222-120410".
+func (m *Manager) AsideName(volume string, now time.Time) string {
+	for m.index.Volume(record.VolumeKey{Name: world.AsideName(volume, m.name, now), Engine: m.engine}) != nil {
+		now = now.Add(time.Second)
+	}
+	return world.AsideName(volume, m.name, now)
+}
+
+// NoteAside returns the record of the volume v, which this node has made for data that it sets aside. Made is the incarnation that the
+// engine stores with v, and of says where the data came from and why.
+func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.Time) ([]gossip.Record, error) {
+	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
+	next := &record.Volume{
+		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key,
+		Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now))),
+	}
+	if old := m.index.Volume(key); old != nil && !old.Removed {
+		*next = *old
+		next.Stamp = m.writer.Next(old.Stamp)
+	}
+	of.Why = reason.Cut(of.Why, maxStatusText)
+	next.Aside = &of
+	return record.EncodeVolumes([]*record.Volume{next}, now)
+}
+
+// OwnAsides lists the volumes in which this node's engine keeps data that were set aside, sorted by name. Only a user removes them.
+func OwnAsides(w *world.World) (out []*record.Volume) {
+	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v != nil && !v.Removed && v.Aside != nil {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// NoteFault writes to this node's record of a volume what the node keeps failing to do with it, such as to demote it, so that every node
+// can tell users. An empty text clears that. It writes nothing unless the node is the primary and has the lease, or awaits demotion.
+func (m *Manager) NoteFault(volume, text string, now time.Time) {
+	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
+	if text = reason.Cut(text, maxStatusText); own == nil || own.Removed || own.Fault == text {
+		return
+	}
+	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record
+		return
+	}
+	next := *own
+	next.Fault, next.Stamp = text, m.writer.Next(own.Stamp)
+	m.host.Put(next.Record, now)
 }

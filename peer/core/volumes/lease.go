@@ -6,40 +6,39 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// An agent that hangs or is dead cannot stop its tasks when the promises of guard.go run out. So each container on a volume that
-// another node could take over has a lease: something other than the agent ends the container when its lease ends. There is no
-// moment without one. A container gets its first lease right before it starts, and no node can take over until the containers
-// that already run have theirs.
+// An agent that hangs or is dead cannot stop its tasks when its grants expire. So each container on a volume with failover has a lease of
+// its own, which the fence, a separate process, enforces. A container is never without one: it gets its first lease right before it
+// starts, and a quorum allows no failover until the containers that already run have theirs.
 
 const (
 	leasePause = 10 * time.Second // a lease is renewed when its end would move by this much
 	leaseRetry = time.Second      // after a lease could not be given
-	guardWait  = 5 * time.Second  // the first copy waits this long at most, see awaitGuard
+	quorumWait = 5 * time.Second  // the longest that the first replica waits for the quorum to allow failover
 )
 
-// leaseOf returns until when the containers of a slot may run without this agent, or the zero time if there is no limit.
+// leaseOf returns until when the fence may let the containers of slot k run, or the zero time if there is no limit.
 func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
-	for _, home := range m.guardsOf(k) {
-		end := m.heldUntil(w, home).Add(-home.Quorum.Margin() / 2) // the agent comes first, if it lives
-		if home.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
+	for _, primary := range m.quorumVolumesOf(k) {
+		// This is later than MayWrite turns false, so a live agent stops the task first.
+		end := m.heldUntil(w, primary).Add(-primary.Quorum.Margin() / 2)
+		if primary.Quorum.AllowsFailover() && (until.IsZero() || end.Before(until)) {
 			until = end
 		}
 	}
 	return until
 }
 
-// FirstLease returns the lease of a container that starts now, or the zero time if it needs none. The error is
-// runtime.ErrNoLease if it must not start, since the promises have run out while its image was fetched.
+// FirstLease returns the end of the lease of a container with these labels that starts now, or the zero time if it needs none. The error
+// is [runtime.ErrNoLease] if it must not start, since the grants have expired while its image was fetched.
 func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
 	k := record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}
-	if len(m.guardsOf(k)) == 0 || m.bug.StartsWithoutLease() {
+	if len(m.quorumVolumesOf(k)) == 0 || m.bug.StartsWithoutLease() {
 		return time.Time{}, nil
 	}
 	w := m.host.World(now)
@@ -49,10 +48,10 @@ func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error)
 	return m.leaseOf(w, k), nil
 }
 
-// extend says which leases have to change. It gives no lease that would be over already, as it is after a restart of
-// the agent until the members have answered.
-func (m *Manager) extend(w *world.World) []action.Action {
-	if m.leasing || w.Now.Before(m.leaseAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
+// dueExtensions returns an action that passes new ends of leases to the fence, if those of any containers have changed enough. It passes
+// no lease that has expired already, as all have after a restart of the agent until the voters have responded.
+func (m *Manager) dueExtensions(w *world.World) []action.Action {
+	if m.extending || w.Now.Before(m.extendAt) || len(m.index.Volumes) == 0 && len(m.leases) == 0 {
 		return nil
 	}
 	var a action.ExtendLeases
@@ -81,13 +80,14 @@ func (m *Manager) extend(w *world.World) []action.Action {
 	return []action.Action{a}
 }
 
-// flowOfExtend returns the flow that gives leases. There is one at a time, so that an earlier lease never replaces a later one.
-func (m *Manager) flowOfExtend(a action.ExtendLeases) *flow.Flow {
-	m.leasing = true
+// extensionFlow returns the flow that passes the leases of containers to the fence. Only one runs at a time, so that an earlier lease
+// never replaces a later one.
+func (m *Manager) extensionFlow(a action.ExtendLeases) *flow.Flow {
+	m.extending = true
 	return m.flow(func(f *volumeFlow) {
 		for _, l := range a.Leases {
 			if err := f.Do(l); err != nil {
-				m.leaseAt = f.Now.Add(leaseRetry)
+				m.extendAt = f.Now.Add(leaseRetry)
 				m.log.WithError(err).Warn("tasks whose data have copies could not be given a lease, trying again")
 				continue
 			}
@@ -95,28 +95,19 @@ func (m *Manager) flowOfExtend(a action.ExtendLeases) *flow.Flow {
 				m.leases[id] = l.Until
 			}
 		}
-		m.leasing = false
+		m.extending = false
 	})
 }
 
-// leased reports whether all containers that write to a volume here are known to have a lease.
+// leased reports whether the fence is known to have a lease for each container that writes to a volume here, and none is being started or
+// stopped.
 func (m *Manager) leased(volume string) bool {
 	slots := m.index.SlotsMounting(volume)
-	return m.bug.OpensFailoverEarly() || !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
-		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) && len(m.guardsOf(h.Key())) > 0
+	if m.bug.OpensFailoverEarly() {
+		return true
+	}
+	return !slices.ContainsFunc(slots, m.host.Busy) && !slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
+		return h.State != runtime.Exited && m.leases[h.ID].IsZero() && slices.Contains(slots, h.Key()) &&
+			len(m.quorumVolumesOf(h.Key())) > 0
 	})
-}
-
-// awaitGuard waits a moment until other nodes could take over the volumes of a load. Users who see the first copy expect that.
-func (f *volumeFlow) awaitGuard(l record.VolumeGroup) error {
-	waits := func(name string) bool {
-		home := record.PrimaryOf(f.m.index.Volumes[name])
-		return home != nil && home.Quorum != nil && home.Quorum.OpensFailover()
-	}
-	for until := f.Now.Add(guardWait); slices.ContainsFunc(l.Volumes, waits) && f.Now.Before(until); {
-		if err := f.Do(effect.Pause{For: holdPause}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

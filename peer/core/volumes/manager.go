@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or
-// resumes one of its flows.
+// Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or resumes
+// one of its flows.
 type Host interface {
 	// World returns what the node knows now. The result is valid until the next write.
 	World(now time.Time) *world.World
@@ -59,15 +60,15 @@ type Host interface {
 // Config is the configuration of a [Manager].
 type Config struct {
 	Self    api.NodeID
-	Name    string    // of the node
+	Name    string    // the name of the node
 	Started time.Time // when this boot began
 	Writer  record.Writer
 	Index   *index.Index // the node's own, which the Manager only reads
 	Log     logrus.FieldLogger
 }
 
-// A Manager decides about the named volumes of one node: it migrates and replicates those of which the node is the primary, keeps
-// their leases, promotes and demotes replicas, and deletes removed volumes. It is not safe for concurrent use.
+// A Manager decides about the named volumes of one node: it migrates and replicates those of which the node is the primary, keeps their
+// leases, promotes and demotes replicas, and deletes removed volumes. It is not safe for concurrent use.
 type Manager struct {
 	host    Host
 	self    api.NodeID
@@ -79,22 +80,22 @@ type Manager struct {
 	engine  string // the id of the node's container engine; "" while it is not known
 	bug     planted.Bug
 
-	discards map[record.VolumeKey]*discard // removed volumes that the engine has to delete, or has deleted
-	carrying map[string]*carriage          // by volume: what has to go to other nodes
+	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
+	migrations map[string]*migration          // by volume: the migration that is wanted or under way
 
-	upkeeps  map[string]*upkeep // by the first volume of a group: the state of its replication
-	copiesAt time.Time          // when to look at the replicas again
-	dated    map[string]bool    // the first volumes of groups whose replicas here have their snapshot time in the table
+	replications   map[string]*replication // by the first volume of a group: the state of its replication
+	replicaCheckAt time.Time               // when to check the replicas again
+	timeRecorded   map[string]bool         // the first volumes of groups whose replicas here have their snapshot time in the table
 
-	promised map[string]promise            // by volume: the lease that this node has granted as a voter
-	vows     map[string]map[api.NodeID]vow // by volume and voter: the grants that this node has as the primary
-	trusts   time.Time                     // since when this node collects grants: its start, or the end of its last stall
-	askedAt  time.Time                     // when this node last asked the voters for grants
-	asking   bool                          // a request for grants is under way
+	given         map[string]givenGrant                   // by volume: the lease that this node has granted as a voter
+	received      map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
+	collectsSince time.Time                               // since when this node collects grants: its start, or the end of its last stall
+	renewedAt     time.Time                               // when this node last asked the voters for grants
+	renewing      bool                                    // a request for grants is under way
 
-	leases  map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
-	leasing bool                 // a flow is passing leases to the fence
-	leaseAt time.Time            // no such flow begins before this time, since the last one failed
+	leases    map[string]time.Time // by container: the end of the lease that its fence is known to have; zero is never
+	extending bool                 // a flow is passing leases to the fence
+	extendAt  time.Time            // no such flow begins before this time, since the last one failed
 
 	candidacies map[string]candidacy // by volume: this node's tries to promote its replica
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
@@ -104,9 +105,16 @@ type Manager struct {
 func New(cfg Config, host Host) *Manager {
 	return &Manager{
 		host: host, self: cfg.Self, name: cfg.Name, started: cfg.Started, writer: cfg.Writer, index: cfg.Index, log: cfg.Log,
-		discards: map[record.VolumeKey]*discard{}, carrying: map[string]*carriage{}, upkeeps: map[string]*upkeep{}, dated: map[string]bool{},
-		promised: map[string]promise{}, vows: map[string]map[api.NodeID]vow{}, trusts: cfg.Started, leases: map[string]time.Time{},
-		candidacies: map[string]candidacy{}, demoteAt: map[string]time.Time{},
+		deletions:     map[record.VolumeKey]*deletion{},
+		migrations:    map[string]*migration{},
+		replications:  map[string]*replication{},
+		timeRecorded:  map[string]bool{},
+		given:         map[string]givenGrant{},
+		received:      map[string]map[api.NodeID]receivedGrant{},
+		collectsSince: cfg.Started,
+		leases:        map[string]time.Time{},
+		candidacies:   map[string]candidacy{},
+		demoteAt:      map[string]time.Time{},
 	}
 }
 
@@ -116,48 +124,82 @@ func (m *Manager) SetEngine(id string) { m.engine = id }
 // Plant plants a bug. Only the simulator does that.
 func (m *Manager) Plant(b planted.Bug) { m.bug = b }
 
-// NoteStall forgets all grants, since the agent's process has not run for a while and they may have expired.
+// NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
 func (m *Manager) NoteStall(now time.Time) {
-	m.trusts = now
-	clear(m.vows)
+	m.collectsSince = now
+	clear(m.received)
 }
 
-// Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow]
-// returns for it, before the next call.
+// Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow] returns
+// for it, before the next call.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
-	return slices.Concat(m.discard(w.Now), m.carry(w), m.lookAfterCopies(w), m.renew(w), m.extend(w), m.takeOver(w), m.demote(w))
+	return slices.Concat(m.dueDiscards(w.Now), m.dueMigrations(w), m.checkReplicas(w), m.dueRenewal(w), m.dueExtensions(w),
+		m.duePromotions(w), m.dueDemotions(w))
 }
 
 // Flow returns the flow that executes an action of Reconcile, or nil for any other action.
 func (m *Manager) Flow(a action.Action) *flow.Flow {
 	switch a := a.(type) {
 	case action.Migrate:
-		return m.flowOfCarry(a)
+		return m.migrationFlow(a)
 	case action.Replicate:
-		return m.flowOfCopy(a)
+		return m.replicationFlow(a)
 	case action.RecordSnapshotTime:
-		return m.flow(func(f *volumeFlow) { f.date(a) })
+		return m.flow(func(f *volumeFlow) { f.recordSnapshotTime(a) })
 	case action.RenewLeases:
-		return m.flowOfRenew()
+		return m.renewalFlow()
 	case action.ExtendLeases:
-		return m.flowOfExtend(a)
+		return m.extensionFlow(a)
 	case action.Demote:
-		return m.flowOfDemote(a)
+		return m.demotionFlow(a)
 	case action.Promote:
-		return m.flowOfTakeOver(a)
+		return m.promotionFlow(a)
 	case action.Discard:
 		return m.flow(func(f *volumeFlow) { f.discard(a) })
 	}
 	return nil
 }
 
-// A volumeFlow is a flow of a Manager.
+// A volumeFlow is a flow together with the Manager that it works for.
 type volumeFlow struct {
 	*flow.Flow
 	m *Manager
 }
 
-// flow returns a flow that does what body says.
+// flow returns a new flow that runs body.
 func (m *Manager) flow(body func(*volumeFlow)) *flow.Flow {
 	return m.host.NewFlow(func(f *flow.Flow) { body(&volumeFlow{f, m}) })
+}
+
+// Waits of flows that poll for a condition.
+const (
+	pollPause    = 100 * time.Millisecond // between two checks of the condition
+	handoverWait = 30 * time.Second       // the longest wait of a migration for its slots to be idle, or for a quorum to dissolve
+)
+
+// maxStatusText is the limit in bytes for a progress or error text in a record.
+const maxStatusText = 600
+
+// OwnRecord returns the record of a volume on this node's engine, or nil. It must not be changed.
+func (m *Manager) OwnRecord(volume string) *record.Volume {
+	return m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
+}
+
+// Tenure returns a token for the term of a volume's primary, like a term in Raft: it differs after each move and failover. It is "" if
+// the volume has no primary.
+func (m *Manager) Tenure(volume string) string {
+	primary := record.PrimaryOf(m.index.Volumes[volume])
+	if primary == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d/%d", primary.Key.Engine, primary.Stamp.Major, primary.Priority)
+}
+
+// PrimaryNode returns the node that is the primary of a volume, or "" if there is none or no task has used the volume yet.
+func PrimaryNode(w *world.World, volume string) api.NodeID {
+	primary := record.PrimaryOf(w.Index.Volumes[volume])
+	if primary == nil || primary.Unused {
+		return ""
+	}
+	return w.NodeOfVolume(primary)
 }

@@ -12,32 +12,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// When a user moves a task with data, what it had stays on the old node. From then on that is an old copy. A
-// task must not find it again by chance, so a node takes no task of which it has only an old copy, unless the
-// user has named that node.
+// When a user moves a task without migrating its data, these stay on the old node, and are old data from then on. A task must not find
+// them again by chance, so a node takes no task of which it has only old data, unless the user has named that node.
 
-// maxLeft is how many nodes with older data of a slot are remembered.
+// maxLeft is how many nodes with old data a slot's pin remembers.
 const maxLeft = 16
 
-// Move returns the records that move the data of a slot to the node `to`, or to any node if that is
-// the zero Node. It moves no bytes: the task starts with what the named node has, or else without data. Move
-// returns nothing if nothing changes.
+// Move returns the records that tie slot k to the node to, or free it for any node if to is the zero Node. It moves no bytes: the task
+// starts with what the named node has, or else without data. It returns no records if nothing changes.
 func (m *Manager) Move(k record.SlotKey, to api.Node, now time.Time) ([]gossip.Record, error) {
 	return m.MoveToReplica(k, to, Promoted{}, now)
 }
 
-// Promoted says which copies a node has made plain volumes.
+// Promoted describes the replicas that a node has turned into plain volumes for a user's move.
 type Promoted struct {
-	SnapshotTimes map[string]time.Time // that they show, by volume
-	Then          api.NodeID           // to which the volumes go on from there, or ""
+	SnapshotTimes map[string]time.Time // by volume: the snapshot time of its data
+	Then          api.NodeID           // the node to which the volumes then migrate, or ""
 
-	// Written is filled by MoveToReplica unless it is nil. A write is repeated if the new home has changed its record meanwhile. With the
-	// same map, that does not count as a second move, which would be leave to start with an empty volume.
+	// Written, unless it is nil, gets the priority that MoveToReplica gives each new primary. A caller that repeats the write passes
+	// the same map, so that this does not count as a second move, which would let the task start with an empty volume.
 	Written map[string]int
 }
 
-// MoveToReplica is Move for a node that has put copies in the place of its volumes. Only those count as copies that were taken.
-func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, taken Promoted, now time.Time) ([]gossip.Record, error) {
+// MoveToReplica is [Manager.Move] to a node that has promoted its replicas of the slot's volumes. Only the volumes in promoted are
+// recorded as having the data of a replica.
+func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
 	w, j := m.host.World(now), m.index.Jobs[k.Job]
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
@@ -61,8 +60,8 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, taken Promoted, n
 			return nil, api.Errorf(api.NotMovable, "%s", o).WithHint("%s", hint)
 		}
 	}
-	out, err := m.moveVolumes(w, j, k, to, taken, now)
-	if next := m.movedHome(w, j, k, to); next != nil && err == nil {
+	out, err := m.moveVolumes(w, j, k, to, promoted, now)
+	if next := m.movedPin(w, j, k, to); next != nil && err == nil {
 		var r gossip.Record
 		r, err = next.Record(now)
 		out = append(out, r)
@@ -70,8 +69,8 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, taken Promoted, n
 	return out, err
 }
 
-// movedHome returns the home that a move gives to slot k, or nil if that stays as it is.
-func (m *Manager) movedHome(w *world.World, j *record.Job, k record.SlotKey, to api.Node) *record.Pin {
+// movedPin returns the pin of slot k after a move to the node to, or nil if the pin does not change.
+func (m *Manager) movedPin(w *world.World, j *record.Job, k record.SlotKey, to api.Node) *record.Pin {
 	old := w.Pins(k.Pin())
 	switch {
 	case old == nil || old.Node == to.ID:
@@ -79,7 +78,9 @@ func (m *Manager) movedHome(w *world.World, j *record.Job, k record.SlotKey, to 
 	case old.Node == "" && len(j.Spec.Data()) == 0, old.Node != "" && cmp.Or(w.FencingPin(j, k), w.Pin(j, k)) == nil:
 		return nil
 	}
-	next := &record.Pin{Node: to.ID, NodeName: to.Name, Left: record.WithoutNode(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1)}
+	next := &record.Pin{
+		Node: to.ID, NodeName: to.Name, Left: record.WithoutNode(old.Left, to.ID), Key: old.Key, Stamp: m.writer.First(old.Stamp.Major + 1),
+	}
 	if to.ID != "" {
 		next.Sources = j.Spec.Data()
 	}
@@ -91,110 +92,126 @@ func (m *Manager) movedHome(w *world.World, j *record.Job, k record.SlotKey, to 
 	return next
 }
 
-// moveVolumes returns the records by which slot k uses the volumes of the node `to` from now on. If
-// that is the zero Node, it gives up all copies.
-func (m *Manager) moveVolumes(w *world.World, j *record.Job, k record.SlotKey, to api.Node, taken Promoted, now time.Time) ([]gossip.Record, error) {
+// moveVolumes returns the records that make the node to the primary of the volumes of slot k. If to is the zero Node, the volumes are
+// given up on all nodes.
+func (m *Manager) moveVolumes(
+	w *world.World, j *record.Job, k record.SlotKey, to api.Node, promoted Promoted, now time.Time,
+) ([]gossip.Record, error) {
 	var next []*record.Volume
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if l := w.GroupOf(k); len(taken.SnapshotTimes) > 0 { // they show one moment
-		names = slices.Concat(l.Volumes, l.Unmade)
+	if g := w.GroupOf(k); len(promoted.SnapshotTimes) > 0 { // the replicas are of one snapshot, so the whole group moves
+		names = slices.Concat(g.Volumes, g.Unmade)
 	}
 	for _, name := range names {
-		used, copies := w.PrimaryFor(j, k, name), w.Volumes(name)
-		if used == nil && !slices.ContainsFunc(copies, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
+		primary, records := w.PrimaryFor(j, k, name), w.Volumes(name)
+		if primary == nil && !slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
 			continue
 		}
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
 			return nil, api.Errorf(api.NotMovable, "node %s has no container engine that could have volume %s", to.Name, name)
 		}
-		if chosen, again := taken.Written[name]; again && used != nil && used.Key.Engine == engine && used.Priority >= chosen {
+		if chosen, again := promoted.Written[name]; again && primary != nil && primary.Key.Engine == engine && primary.Priority >= chosen {
 			continue
 		}
-		if moment, ok := taken.SnapshotTimes[name]; ok && m.index.HasReplica(name, engine) {
-			next = append(next, m.movedToCopy(w, used, m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), to, moment, taken.Then)...)
+		if snapshotTime, ok := promoted.SnapshotTimes[name]; ok && m.index.HasReplica(name, engine) {
+			next = append(next, m.movedToReplica(w, primary, m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), to,
+				snapshotTime, promoted.Then)...)
 		} else {
-			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
+			next = append(next, m.movedVolume(w, name, primary, to, notMigrated)...)
 		}
-		if to.ID != "" && taken.Written != nil {
-			taken.Written[name] = next[len(next)-1].Priority
+		if to.ID != "" && promoted.Written != nil {
+			promoted.Written[name] = next[len(next)-1].Priority
 		}
 	}
 	return record.EncodeVolumes(next, now)
 }
 
-// notCarried stands for the life of a volume whose data did not come from the node that had it.
-const notCarried = -1
+// notMigrated stands in for the incarnation of a new primary that has not got the old primary's data.
+const notMigrated = -1
 
-// movedVolume returns the copies of a volume that change when tasks leave the one that they used for that of the node
-// `to`. If that is the zero Node, all are given up. Made is the life of the new copy, or notCarried.
-func (m *Manager) movedVolume(w *world.World, name string, used *record.Volume, to api.Node, made int64) (next []*record.Volume) {
-	key, copies := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}, w.Volumes(name)
-	for _, v := range copies {
+// movedVolume returns the records of a volume that change when the node to becomes its primary, that of the new primary last. Primary is
+// the old one, or nil. If to is the zero Node, the volume is given up on all nodes. Made is the incarnation of the volume on the new
+// node, or notMigrated.
+func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volume, to api.Node, made int64) (next []*record.Volume) {
+	key, records := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}, w.Volumes(name)
+	for _, v := range records {
 		left := *v
-		left.Stamp, left.MigrateTo, left.AcceptDamaged, left.Failover = m.writer.Next(v.Stamp), "", false, nil // its Guard stays, for an earlier home that gets this record first
-		if v == used {
+		// The Quorum stays, for an old primary that gets this record first.
+		left.Stamp, left.MigrateTo, left.AcceptDamaged, left.Failover = m.writer.Next(v.Stamp), "", false, nil
+		if v == primary {
 			left.LeftAt, left.SnapshotTime, left.Lost, left.Mounts, left.Demand = w.Now.UTC(), time.Time{}, false, nil, nil
 		}
 		if to.ID == "" {
 			left.Priority = record.GivenUp
 		}
-		if v.Key != key && (v == used || !v.Shared && left.Priority != v.Priority) {
+		if v.Key != key && (v == primary || !v.Shared && left.Priority != v.Priority) {
 			next = append(next, &left)
 		}
 	}
 	if to.ID == "" {
 		return next
 	}
-	chosen := m.chosenCopy(key, to, max(0, copies[0].Priority)+1, w.Now)
-	if made != notCarried {
+	chosen := m.primaryRecord(key, to, max(0, records[0].Priority)+1, w.Now)
+	if made != notMigrated {
 		chosen.Incarnation, chosen.MayBeEmpty, chosen.Driver = made, false, "local"
 	}
-	if made != notCarried && used != nil {
-		chosen.Options, chosen.Demand = used.Options, used.Demand
+	if made != notMigrated && primary != nil {
+		chosen.Options, chosen.Demand = primary.Options, primary.Demand
 	}
 	return append(next, chosen)
 }
 
-// movedUnmade returns the records by which those volumes of a load follow the others that a node was chosen for, and has not made.
-func (m *Manager) movedUnmade(w *world.World, l record.VolumeGroup, to api.Node) (next []*record.Volume) {
-	for _, name := range l.Unmade {
-		if used := w.PrimaryOf(name); used != nil {
-			next = append(next, m.movedVolume(w, name, used, to, notCarried)...)
+// movedUnmade returns the records that move the volumes in g.Unmade to the node to along with their group. These are assigned to a node,
+// but have no data yet.
+func (m *Manager) movedUnmade(w *world.World, g record.VolumeGroup, to api.Node) (next []*record.Volume) {
+	for _, name := range g.Unmade {
+		if primary := w.PrimaryOf(name); primary != nil {
+			next = append(next, m.movedVolume(w, name, primary, to, notMigrated)...)
 		}
 	}
 	return next
 }
 
-// movedToCopy is movedVolume for a copy that its node has made a plain volume, with the data of that moment. Home is nil if the
-// volume has none. Unless then is "", the volume goes on to that node.
-func (m *Manager) movedToCopy(w *world.World, home, own *record.Volume, to api.Node, moment time.Time, then api.NodeID) []*record.Volume {
-	next := m.movedVolume(w, own.Key.Name, home, to, own.Incarnation)
+// movedToReplica returns the records that make the promoted replica own, on the node to, the primary of its volume, and mark the old
+// primary for demotion. Primary is nil if the volume had none. Unless then is "", the volume migrates on to that node.
+func (m *Manager) movedToReplica(
+	w *world.World, primary, own *record.Volume, to api.Node, snapshotTime time.Time, then api.NodeID,
+) []*record.Volume {
+	next := m.movedVolume(w, own.Key.Name, primary, to, own.Incarnation)
 	chosen := next[len(next)-1]
-	if chosen.MigrateTo = then; home == nil {
+	if chosen.MigrateTo = then; primary == nil {
 		return next
 	}
-	last := w.Node(w.NodesWith(home)[0])
-	chosen.Failover = &record.Failover{Engine: home.Key.Engine, Node: last.ID, SnapshotTime: moment, Seen: last.AbsentSince, At: w.Now.UTC()}
+	last := w.Node(w.NodesWith(primary)[0])
+	chosen.Failover = &record.Failover{
+		Engine: primary.Key.Engine, Node: last.ID, SnapshotTime: snapshotTime, Seen: last.AbsentSince, At: w.Now.UTC(),
+	}
 	for _, v := range next {
-		v.AwaitsDemotion = v.Key == home.Key
+		v.AwaitsDemotion = v.Key == primary.Key
 	}
 	return next
 }
 
-// chosenCopy returns the record by which tasks use the volume of a node from now on. The engine may not have it.
-func (m *Manager) chosenCopy(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
-	next := record.Volume{Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key, Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now)))}
+// primaryRecord returns the record that makes the volume on a node's engine the primary, with chosen as its priority. The engine may not
+// have the volume: a task then starts with an empty one.
+func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
+	next := record.Volume{
+		Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key,
+		Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now))),
+	}
 	if old := m.index.Volume(key); old != nil && !old.Removed {
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	next.SnapshotTime, next.Replica, next.MayBeEmpty, next.Shared, next.Unused, next.Priority, next.LeftAt, next.MigrateTo = time.Time{}, false, true, false, false, chosen, time.Time{}, ""
-	next.Quorum, next.Failover, next.AwaitsDemotion, next.Damaged, next.Lost, next.Mounts, next.Demand, next.AcceptDamaged = nil, nil, false, false, false, nil, nil, false
-	next.Diverged = false
+	next.Priority, next.MayBeEmpty = chosen, true
+	next.Replica, next.Shared, next.Unused, next.Damaged, next.Diverged, next.Lost = false, false, false, false, false, false
+	next.SnapshotTime, next.LeftAt = time.Time{}, time.Time{}
+	next.MigrateTo, next.AcceptDamaged, next.AwaitsDemotion = "", false, false
+	next.Quorum, next.Failover, next.Mounts, next.Demand = nil, nil, nil, nil
 	return &next
 }
 
-// moveHere returns the record by which a slot that waits for a disk starts on its node with what is there.
+// moveHere returns the pin that lets slot k, whose attempt a waits for an unmounted disk, start on its node with whatever is there.
 func (m *Manager) moveHere(k record.SlotKey, a *record.Assignment, to api.Node, now time.Time) ([]gossip.Record, error) {
 	next := &record.Pin{Node: to.ID, NodeName: to.Name, Key: k.Pin()}
 	if old := m.index.Pins[k.Pin()]; old != nil {
@@ -203,4 +220,14 @@ func (m *Manager) moveHere(k record.SlotKey, a *record.Assignment, to api.Node, 
 	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(k, a.Epoch()), Minor: 1, Writer: string(m.writer)}
 	r, err := next.Record(now)
 	return []gossip.Record{r}, err
+}
+
+// notMovable returns the error for a user who moves a slot that has no data of its own, but has to run on the node of another task. For
+// other slots it returns nil.
+func notMovable(w *world.World, j *record.Job, k record.SlotKey) *api.Error {
+	h := w.Holders(j, k)
+	if h == nil || w.DataHolders(j, k) != nil {
+		return nil
+	}
+	return api.Errorf(api.NotMovable, "%s runs with another task: %s", k, h.Why).WithHint("move that task, and %s follows", k)
 }

@@ -1,0 +1,95 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+)
+
+// Editor returns an editor that makes the records for users' writes. It must not be used after the next call that changes c.
+func (c *Core) Editor() *change.Editor {
+	return &change.Editor{
+		Self: c.cfg.ID, Name: c.cfg.Name, Version: c.cfg.Version, OwnPorts: c.cfg.OwnPorts, Writer: c.writer, Zones: c.cfg.Zones,
+		Index: c.index, NotReady: c.Ready(), ClockOff: c.ClockOff(), World: c.view,
+	}
+}
+
+// ShowJob returns a job as users see it now.
+func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
+
+// DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks, and changes nothing. It also
+// returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillIn] adds these nodes to the plan.
+func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
+	next, err := c.Editor().Next(ch, now)
+	if err != nil {
+		return api.Job{}, bidding.Lot{}, err
+	}
+	old, plan := c.index.Jobs[ch.Name], &api.Plan{Action: "update", Slots: []api.PlanSlot{}}
+	switch {
+	case next == nil:
+		next, plan.Action = old, "unchanged"
+	case old == nil || old.Removed:
+		plan.Action = "create"
+	case next.Incarnation() != old.Incarnation():
+		plan.Action = "replace"
+	}
+	w := c.view(now)
+	var runs *api.Status
+	if next.Lifecycle().Scheduled {
+		runs = status.OfJob(w, next)
+	}
+	if next.Timer.Waits { // say where the tasks of its first run would be
+		first := *next
+		first.Timer.Waits, next = false, &first
+	}
+	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
+	job := *next.AsRead()
+	job.ETag, job.Plan, job.Status = "", plan, runs
+	if old != nil && !old.Removed {
+		job.ETag = old.ETag
+	}
+	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
+	for _, s := range plan.Slots {
+		if s.Action == "create" || s.Action == "move" {
+			id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the id
+			a.Slots = append(a.Slots, id.Index)
+		}
+	}
+	lot := c.emptyLot(w, next, a)
+	lot.Dry = true
+	holders := w.PreferredNodesOf(next, a.Slots)
+	for _, i := range a.Slots {
+		lot.Slots = append(lot.Slots, c.lotSlot(w, next, i, holders, a.Reason))
+	}
+	return job, lot, nil
+}
+
+// NoteSecrets writes the Compose project of a job into the records of the secrets that it uses, unless jobs of other projects use them
+// too. Only names that two projects could claim need that, such as shop_eu_key (of shop or of shop_eu). A value that a user sets at the
+// same time wins over this write.
+func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
+	project := spec.Project()
+	for _, f := range spec.Secrets {
+		old := c.index.Secret(f.Secret)
+		if project == "" || old == nil || old.Project == project || strings.Count(f.Secret, "_") < 2 ||
+			slices.ContainsFunc(c.index.JobsWithSecret(f.Secret), func(job string) bool {
+				return c.index.Jobs[job].Spec.Project() != project
+			}) {
+			continue
+		}
+		next := *old
+		next.Project, next.Stamp = project, c.writer.Next(old.Stamp)
+		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
+		if r, err := next.Record(now); err == nil && len(r.Value) <= gossip.MaxValue {
+			c.put(next.Record, now)
+		}
+	}
+}

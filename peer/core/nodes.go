@@ -1,0 +1,215 @@
+package core
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file makes the view of each node, a [world.Node], from gossip, the table, and what this node remembers of earlier ticks.
+
+// NewFor is how long a node that has just become ready leaves the coordination of jobs to the nodes that were ready before.
+const NewFor = 2 * time.Second
+
+// bootGrace is how long after its own start a node takes a member that it has not seen yet for unknown, and not for dead.
+const bootGrace = 30 * time.Second
+
+// backFor is how long after another node has become ready this one still coordinates jobs in its place.
+const backFor = NewFor / 2
+
+// gossipOnlyAfter is how long a node may be alive in gossip without comparing tables with this one, before it is given up as a
+// coordinator.
+const gossipOnlyAfter = time.Minute
+
+// maxContacts is how many nodes this one remembers before it ignores the goodbyes of nodes that it has never seen.
+const maxContacts = 1024
+
+// contact returns what this node remembers of another one, to be changed. It adds an entry if there is none.
+func (c *Core) contact(id api.NodeID) *world.Contact {
+	known := c.contacts[id]
+	if known == nil {
+		known = &world.Contact{}
+		c.contacts[id] = known
+	}
+	return known
+}
+
+// rememberContacts keeps what the views of the nodes say for later ticks. Only Wake and Tick call it, so that a query between two ticks
+// changes nothing.
+func (c *Core) rememberContacts(nodes map[api.NodeID]*world.Node) {
+	for id, n := range nodes {
+		*c.contact(id) = n.Contact
+	}
+}
+
+// nodes returns this node's view of all nodes, itself included: those that gossip names, alive or not, and members that it has not seen
+// at all.
+func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
+	out := map[api.NodeID]*world.Node{}
+	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
+		n := c.gossiped(api.NodeID(id), m, now)
+		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
+		out[n.ID] = n
+	}
+	for id, r := range c.index.Members {
+		n := out[id]
+		if n == nil {
+			if r.Removed {
+				continue
+			}
+			unseen := c.unseen()
+			n = &unseen
+			n.ID, n.Name, n.Reason, n.Since = id, r.Name, "not seen since this node started", c.cfg.Started
+			out[id] = n
+			if known := c.contacts[id]; known != nil {
+				n.Contact = *known
+				n.Contact.Drivers = nil
+			}
+		}
+		n.Record, n.Member, n.Joined = r, !r.Removed, int64(r.Stamp.Major)
+		if r.Removed && !n.Alive {
+			n.Left = true
+		}
+	}
+	if self := out[c.cfg.ID]; self != nil && !self.New && now.Sub(c.actsSince) < 2*NewFor {
+		self.New = othersBegin(c.cfg.ID, out)
+	}
+	return out
+}
+
+// othersBegin reports whether another node began to act a moment ago, or is about to. When many nodes start at once they hear of each
+// other late, and two could coordinate the same job.
+func othersBegin(self api.NodeID, nodes map[api.NodeID]*world.Node) bool {
+	for id, n := range nodes {
+		if id != self && n.Alive && n.JustReturned {
+			return true
+		}
+	}
+	return false
+}
+
+// unseen returns the view of a member that this node has not seen since it started: it counts as unknown, not dead, for bootGrace.
+func (c *Core) unseen() world.Node {
+	return world.Node{AbsentSince: c.cfg.Started, UnknownUntil: c.cfg.Started.Add(bootGrace)}
+}
+
+// gossiped returns the view of the node id, made from m, what gossip says of its latest boot.
+func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.Node {
+	n := &world.Node{
+		ID: id, Boot: m.Boot, Alive: m.Status == members.Alive, Left: m.Status == members.Left, Since: m.Since, AbsentSince: m.Since,
+		Address: netip.AddrPortFrom(m.Addr, uint16(m.GossipPort)),
+	}
+	n.ReadTags(m.Tags)
+	if known := c.contacts[id]; known != nil {
+		n.Contact = *known
+	}
+	if id == c.cfg.ID {
+		n.Alive, n.Left, n.State, n.New, n.Reads, n.SetsAside = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
+		ledger, tasks := c.Ledger()
+		n.Free, n.Tasks = ledger.Free(), tasks
+		n.NoteDrivers(now)
+		return n
+	}
+	if n.Alive {
+		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
+			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since
+		}
+	} else {
+		n.Reason = "no answer to gossip"
+	}
+	if n.Alive {
+		c.completeAlive(n, m.Started, now)
+	} else {
+		c.completeAbsent(n, now)
+	}
+	return n
+}
+
+// completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.
+func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
+	known := &n.Contact
+	known.Seen, known.AbsentSince = true, time.Time{}
+	if n.Coordinates() && known.ActingBoot != n.Boot {
+		known.ActingBoot, known.ActingSince, known.MetAt = n.Boot, now, time.Time{}
+	}
+	if n.Unsynced = !c.cfg.Cluster.Synced(n.ID); !n.Unsynced {
+		known.MetAt = now
+	}
+	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
+	n.JustReturned = known.ActingBoot != n.Boot || now.Sub(known.ActingSince) < backFor
+	n.New = n.JustReturned && now.UnixMilli()-started < NewFor.Milliseconds() // after that it acts, however late this node saw it
+	n.NoteDrivers(now)
+}
+
+// completeAbsent fills in the rest of the view of a node that is not alive: since when it is absent, and until when it does not count as
+// dead.
+func (c *Core) completeAbsent(n *world.Node, now time.Time) {
+	n.State = ""
+	known := &n.Contact
+	known.Drivers = nil
+	if !known.AbsentSince.IsZero() && known.AbsentSince.Before(n.AbsentSince) {
+		n.AbsentSince = known.AbsentSince // gossip confirms a death seconds after it was found
+	}
+	known.AbsentSince = n.AbsentSince
+	if !known.Seen && !n.Left {
+		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
+	}
+	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
+		n.UnknownUntil, n.Restart, n.Reason = known.GoodbyeUntil, true, "restarting"
+	}
+}
+
+// Goodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
+// node does not count as dead. Boot is the boot that ends. The caller has authenticated from.
+func (c *Core) Goodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
+	if c.contacts[from] == nil && len(c.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
+		return
+	}
+	known := c.contact(from)
+	known.GoodbyeBoot, known.GoodbyeUntil = boot, now.Add(min(within, 10*time.Minute))
+}
+
+// Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.
+func (c *Core) Alive() []string {
+	var out []string
+	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
+		if api.NodeID(id) == c.cfg.ID || m.Status != members.Alive {
+			continue
+		}
+		if dead, _, _ := c.cfg.Cluster.Dead(id); !dead {
+			out = append(out, id)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// GoneSince returns when a node was seen to go, or zero while it is alive.
+func (c *Core) GoneSince(id api.NodeID) time.Time {
+	m, known := members.Newest(c.cfg.Cluster.Members())[string(id)]
+	dead, _, since := c.cfg.Cluster.Dead(string(id))
+	switch {
+	case id == c.cfg.ID:
+		return time.Time{}
+	case !known:
+		return c.cfg.Started
+	case m.Status != members.Alive:
+		return m.Since
+	case dead:
+		return since
+	}
+	return time.Time{}
+}
+
+// Answers reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
+// than gossip.
+func (c *Core) Answers(id api.NodeID, now time.Time) bool {
+	n := c.nodes(now)[id]
+	return n != nil && n.Alive && !n.GossipOnly
+}

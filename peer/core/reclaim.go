@@ -1,0 +1,72 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// In a partition each side replaces the tasks of the other. The replacements have higher epochs, so their records win when the partition
+// heals. But the task that ran all along should stay. So a node whose record has lost reclaims the slot: it writes the record of a new
+// attempt that runs in the container that it has. To all other nodes, also those of earlier releases, that is an attempt like any other,
+// and the replacement stops for it. The node decides that alone, and waits for nobody.
+//
+// Of two attempts, the older one is on the node that has had the slot since the lower epoch, see [record.Assignment.Since]. The new
+// record keeps that epoch, so the node with the replacement does not reclaim the slot in turn.
+
+// Others may take a node for dead although its records reach them, and replace its tasks again and again. So a node reclaims a slot only
+// reclaimsInARow times, unless reclaimPause has passed since the last time, or the other node has been away.
+const (
+	reclaimsInARow = 3
+	reclaimPause   = time.Minute
+)
+
+// reclaims says how often in a row a node has reclaimed a slot after a partition, and when it last did.
+type reclaims struct {
+	count int
+	at    time.Time
+}
+
+// reclaim decides once about each attempt of this node that another node's record has displaced (l.Displaced), and writes a record with a
+// higher epoch for each whose task is to stay. It puts the new records into l, too.
+func (c *Core) reclaim(w *world.World, l *reconcile.State) {
+	sidecar := func(k record.SlotKey) int { // a sidecar stays only if its network owner does, so owners come first
+		if j := l.Jobs[k.Job]; j != nil && j.Spec.NetworkOf() != "" {
+			return 1
+		}
+		return 0
+	}
+	for _, k := range slices.SortedFunc(maps.Keys(l.Displaced), func(a, b record.SlotKey) int {
+		return cmp.Or(sidecar(a)-sidecar(b), cmp.Compare(a.Record(), b.Record()))
+	}) {
+		if l.Busy[k] {
+			continue // and nothing is stopped meanwhile
+		}
+		mine, other := l.Displaced[k], l.Slots[k]
+		delete(c.index.Displaced, k)
+		if other == nil || !l.Outlasts(mine, other) || !c.faults.Bug.ReclaimsAnySlot() && !w.MayReclaim(l.Jobs[k.Job], mine) {
+			continue
+		}
+		m := c.stateOf(k)
+		if l.Now.Sub(m.reclaims.at) >= reclaimPause || w.Node(other.Owner()).Since.After(m.reclaims.at) {
+			m.reclaims.count = 0
+		}
+		if m.reclaims.count >= reclaimsInARow {
+			continue
+		}
+		m.reclaims = reclaims{m.reclaims.count + 1, l.Now}
+		a := *mine
+		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
+		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
+		a.AuctionReason, a.Reason, a.WinReason = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
+		c.put(a.Record, l.Now)
+		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
+	}
+}

@@ -1,0 +1,180 @@
+package core
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// noteStarting records that an attempt is being started, unless the record is further by now. It also forgets an earlier request to stop
+// the attempt's container, which is about to run again.
+func (c *Core) noteStarting(s action.Start, now time.Time) {
+	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
+	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
+		if s.Restarts > 0 || a.State == api.Accepted {
+			markStarting(a, s)
+		}
+	})
+}
+
+// markStarting changes a to say that its attempt is being started, or restarted in place.
+func markStarting(a *record.Assignment, s action.Start) {
+	a.State, a.Restarts, a.Reason, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, "", nil, time.Time{}
+	a.Health, a.HealthReport, a.HealthyAt = "", "", time.Time{}
+	if s.Restarts > 0 {
+		a.Reason = "restarted in place: " + s.Why
+	}
+}
+
+// report writes what this node has observed of one of its attempts to the slot's record, and counts a failure against the job.
+func (c *Core) report(r action.Report, now time.Time) {
+	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
+		steady := a.SteadyAt(now)
+		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
+		if r.Reason != "" || a.State != r.State && !inPlace || a.Reason == runtime.Paused {
+			a.Reason = r.Reason
+		}
+		a.State = r.State
+		if h := r.Container; h != nil {
+			if h.State == runtime.Running {
+				a.NoteHealth(h, now)
+				a.AdoptEarlier(h)
+				if !h.StartedAt.Equal(a.StartedAt) {
+					delete(c.stopAsked, h.ID) // that was about an earlier run
+				}
+			}
+			if a.ReusedContainer = ""; h.Labels.Epoch != a.Ran() {
+				a.ReusedContainer = h.ID
+			}
+			a.Listens, a.AnonymousVolumes = a.ListensOn(h), a.AnonymousVolumesOf(h)
+			a.ContainerID, a.PID, a.StartedAt, a.FinishedAt = h.ID, h.PID, h.StartedAt, h.FinishedAt
+			a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
+			if h.State == runtime.Exited {
+				code := h.ExitCode
+				a.ExitCode = &code
+			}
+		}
+		if !r.Ended.IsZero() {
+			a.FinishedAt = r.Ended
+			if r.Container == nil { // it has vanished
+				a.ContainerID, a.PID = "", 0
+			}
+		}
+		if r.State.Final() && a.FinishedAt.IsZero() {
+			a.FinishedAt = now
+		}
+		a.Declined, a.Over = a.Declined || r.Declined, a.Over || r.Over
+		if r.Proven {
+			a.Replaces, a.RequiredPorts, a.Earlier = "", "", nil
+		}
+		switch {
+		case r.NoPlatform:
+			if j := c.index.Jobs[r.Key.Job]; j != nil {
+				c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
+				if j.Lifecycle().Global && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
+					a.State, a.Declined = api.Stopped, true
+				}
+			}
+		case r.Failed:
+			c.countFailure(a, steady, now)
+		}
+		c.volumes.SettleData(a, now)
+		if r.State == api.Complete {
+			a.RanEpoch, a.Stamp.Major = a.Epoch(), bidding.MaxEpoch
+		}
+	})
+}
+
+// countFailure counts the failed attempt a in its record and against this node. Steady says that the task had run for long, so that
+// earlier failures no longer count.
+func (c *Core) countFailure(a *record.Assignment, steady bool, now time.Time) {
+	if j := c.index.Jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
+		c.cfg.Failed(j.Spec.Driver)
+	}
+	if steady {
+		a.Failures = 0
+	}
+	a.Failures++
+	c.blame(a, now)
+}
+
+// adopt writes the record of a slot anew from the labels of its running container, after the table has lost it.
+func (c *Core) adopt(ad action.Adopt, now time.Time) {
+	l := ad.Container.Labels
+	a := &record.Assignment{
+		State: api.Running, Hash: l.TemplateHash, Reason: "found running", ContainerID: ad.Container.ID, PID: ad.Container.PID,
+		AcceptedAt: ad.Container.StartedAt, StartedAt: ad.Container.StartedAt, Key: ad.Container.Key(),
+	}
+	a.Stamp.Major, a.Stamp.Mid, a.Stamp.Writer = l.Epoch, string(c.cfg.ID), string(c.cfg.ID)+"."+l.Boot
+	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
+	c.volumes.SettleData(a, now)
+	c.put(a.Record, now)
+}
+
+// updateSlot applies change to a copy of this node's record of the attempt with that epoch at slot k, and writes the result if it
+// differs. It does nothing if the slot has had another attempt since, or if this one has ended.
+func (c *Core) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
+	old := c.index.Slot(k)
+	if old == nil || old.Owner() != c.cfg.ID || old.Epoch() != epoch || old.State.Final() {
+		return
+	}
+	a := *old
+	change(&a)
+	if a.Good() || a.State == api.Complete {
+		a.RequiredPorts, a.Earlier = "", nil // the old instance is not needed any more, and is stopped
+	}
+	if a == *old {
+		return
+	}
+	a.Stamp.Minor, a.Stamp.Writer = old.Stamp.Minor+1, string(c.writer) // change may have raised the epoch
+	c.put(a.Record, now)
+}
+
+// publishedOn returns the address to which a container has bound those ports that have none in the job; "" is all addresses. It goes by
+// the ports listed in the container's labels, since the agent may have been restarted with another address.
+func (c *Core) publishedOn(a *record.Assignment, listed []api.Port) string {
+	j := c.index.Jobs[a.Key.Job]
+	if j == nil {
+		return ""
+	}
+	for i, p := range j.SpecFor(a).HostPorts() {
+		if p.HostIP == "" && i < len(listed) {
+			return listed[i].HostIP
+		}
+	}
+	return ""
+}
+
+// serve records in a slot whose last attempt has ended which old instance on this node still serves it, or that none does.
+func (c *Core) serve(s action.Serve, now time.Time) {
+	old := c.index.Slot(s.Key)
+	if old == nil || old.Epoch() != s.Epoch || !old.State.Final() {
+		return
+	}
+	a := *old
+	a.Earlier = nil
+	if h := s.Container; h != nil {
+		a.Earlier = &record.Earlier{
+			Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt,
+			Listens: a.ListensOn(&h.Container),
+		}
+		if h.Health == runtime.Healthy {
+			a.Earlier.HealthyAt = now
+		}
+	} else if s.Restart && old.Earlier != nil {
+		e := *old.Earlier
+		e.StartedAt, a.Earlier = time.Time{}, &e
+	}
+	a.Stamp = c.writer.Next(old.Stamp)
+	c.put(a.Record, now)
+}
+
+// isEarlier reports whether epoch is that of an old instance on this node which, by the record a, serves the slot until the new attempt
+// has proved itself. A may be nil.
+func (c *Core) isEarlier(a *record.Assignment, epoch uint64) bool {
+	return a != nil && a.Earlier != nil && a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
+}

@@ -1,0 +1,200 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// roomPause is the pause between auctions of a slot that found no room, while some node's gossip says that it has room.
+const roomPause = 5 * time.Second
+
+// spreadTime is how long a record may take to reach all nodes, with a comparison of tables or two.
+const spreadTime = 5 * time.Second
+
+// EndAuction notes the result of an auction that [Core.BeginAuction] began, and sets when to try again for slots that it did not place.
+// ID is that of the lot. It returns a flow that asks owners to release slots whose tasks have to stop before they move, or nil if there
+// are none.
+func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, now time.Time) *flow.Flow {
+	releases := c.releases(a, result)
+	delete(index.Own(c.index.Owned, &c.auctions), a.Job)
+	j := c.index.Jobs[a.Job]
+	slot := func(i int) record.SlotKey { return record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: i} }
+	silent := map[int]bool{}
+	for _, u := range result.Unanswered {
+		m := c.memoryOf(slot(u.Slot))
+		m.Unanswered, silent[u.Slot] = max(m.Unanswered, u.Epoch), true
+	}
+	for _, placed := range result.Placed { // the node that accepted may have failed since, and its record with it
+		if a := c.index.Slot(slot(placed.Slot)); a == nil || a.Epoch() < placed.Epoch {
+			m := c.memoryOf(slot(placed.Slot))
+			m.Unanswered = max(m.Unanswered, placed.Epoch)
+		}
+	}
+	for _, left := range result.Unplaced {
+		if j.Lifecycle().Global {
+			left = ofOwnNode(left)
+		}
+		m := c.memoryOf(slot(left.Slot))
+		if a.Move {
+			c.noteStay(slot(left.Slot), m, left, now)
+		} else if m.Vacancy != nil { // nil if the slot is served by now
+			mayHave := silent[left.Slot] && j != nil && j.Spec.Frozen() || left.Refused(bidding.CodeRival)
+			scheduleRetry(m.Vacancy, left, id, mayHave, c.cfg.Random(), now)
+			if c.cfg.Retried != nil {
+				c.cfg.Retried(a.Job)
+			}
+		}
+	}
+	if len(releases) == 0 {
+		return nil
+	}
+	return c.flow(func(f *nodeFlow) {
+		for _, r := range releases {
+			f.askRelease(r)
+		}
+	}).Flow
+}
+
+// scheduleRetry notes in v that an auction has found no node for a slot, and sets when to hold the next one. MayHave says that another
+// node may have the slot, and that its record may be on its way. Random is in [0,1).
+func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
+	v.Tries++
+	v.RetryAt, v.Why, v.AuctionID, v.StepIn = now.Add(bidding.Backoff(v.Tries, random)), left.Why, auction, false
+	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
+		v.RetryAt = now.Add(back)
+	}
+	v.Room, v.RoomAt, v.HeardAt = waitsForRoom(left), time.Time{}, time.Time{}
+	if lacksRoom(left) {
+		v.RoomAt = now.Add(roomPause)
+	}
+	if mayHave {
+		v.HeardAt = now.Add(spreadTime)
+	}
+	v.Since = now // a node that has stepped in now leaves the slot to the coordinator for a while
+}
+
+// sitsOut reports whether some node has refused a slot only for a while, since tasks of the job have failed there or it has just joined,
+// and returns the shortest such while.
+func sitsOut(left bidding.UnplacedSlot) (least time.Duration, some bool) {
+	for _, r := range left.Refusals {
+		after := time.Duration(r.Refusal.After)
+		if slices.Contains([]string{bidding.CodeExcluded, codeNotSynced}, r.Refusal.Code) && after > 0 && (!some || after < least) {
+			least, some = after, true
+		}
+	}
+	return least, some
+}
+
+// lacksRoom reports whether the nodes that could take the slot all lack room for it. If some node still seems to have room, another try
+// soon is worthwhile.
+func lacksRoom(left bidding.UnplacedSlot) bool {
+	return left.Refused(bidding.CodeNoRoom) && !slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+		return !slices.Contains([]string{bidding.CodeNoRoom, bidding.CodeNoDriver, codeDraining, codeCordoned}, r.Refusal.Code)
+	})
+}
+
+// ofOwnNode returns left, an unplaced slot of a global job, with only the refusal of the node that the slot belongs to. The other nodes
+// were asked for their own slots.
+func ofOwnNode(left bidding.UnplacedSlot) bidding.UnplacedSlot {
+	left.Refusals = slices.DeleteFunc(slices.Clone(left.Refusals), func(r bidding.NodeRefusal) bool {
+		return api.NodeIndex(r.Node) != left.Slot
+	})
+	if len(left.Refusals) > 0 {
+		left.Why = left.Refusals[0].Refusal.Reason
+	}
+	return left
+}
+
+// stayPause is the longest pause between two tries to move a slot, unless there is more room.
+const stayPause = time.Minute
+
+// noteStay notes in m that an auction could not move slot k from its node, and puts off the next try. If a node will take the slot once
+// it has fetched the image, or once the old instance has stopped, that does not count as a failed move.
+func (c *Core) noteStay(k record.SlotKey, m *world.Memory, left bidding.UnplacedSlot, now time.Time) {
+	m.MoveAt = now.Add(bidding.Backoff(3, c.cfg.Random()))
+	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
+	if a == nil || j == nil {
+		return
+	}
+	if left.Refused(bidding.CodeAfterStop) {
+		m.Release = world.ReleaseRequest{Epoch: a.Epoch(), Until: m.MoveAt}
+	}
+	s := world.Stay{Epoch: a.Epoch(), Hash: j.Hash}
+	if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Refusal.Code == bidding.CodePreparing }); i >= 0 {
+		r := left.Refusals[i]
+		m.MoveAt = now.Add(max(time.Duration(r.Refusal.After), time.Second))
+		s.Soon = c.view(now).NameOf(r.Node) + " " + r.Refusal.Reason
+		m.Stay = s
+	} else if a.State.Live() && !left.Refused(bidding.CodeAfterStop) {
+		s.Why, s.Tries = left.Why, 1
+		if m.Stay.Epoch == s.Epoch && m.Stay.Hash == s.Hash {
+			s.Tries += m.Stay.Tries
+		}
+		m.Stay, m.MoveAt = s, now.Add(min(stayPause, bidding.Backoff(2+s.Tries, c.cfg.Random())))
+	}
+}
+
+// noteRoom ends the backoff of unplaced or unmoved slots that a node may take now, since it has more room or has changed otherwise. It
+// also has unserved slots tried again soon if some node still has room: if many wait when resources become free, all but one may have
+// come too late, and something may be left.
+func (c *Core) noteRoom(w *world.World) {
+	better := map[*world.Node]world.OfferChange{}
+	for id, n := range w.Nodes {
+		known := c.contact(id)
+		if !n.Alive {
+			known.Offer = nil
+			continue
+		}
+		next := &world.Offer{Open: n.State == world.StateReady && !n.Cordoned(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
+		if what := known.Offer.Change(next); what != world.NoBetter {
+			better[n] = what
+		}
+		known.Offer = next
+	}
+	fits := map[string]bool{} // by job, or by slot
+	for k, m := range c.memory {
+		v, j := m.Vacancy, c.index.Jobs[k.Job]
+		waits := v != nil && w.Now.Before(v.RetryAt)
+		if j == nil || !waits && !w.Now.Before(m.MoveAt) {
+			continue
+		}
+		for n, what := range better {
+			if (what == world.Different || v == nil || v.Room) && w.MayTake(n, j, k) {
+				m := c.memoryOf(k)
+				m.MoveAt = w.Now
+				if waits {
+					m.Vacancy.RetryAt, waits = w.Now, false
+				}
+				break
+			}
+		}
+		if !waits || v.RoomAt.IsZero() || w.Now.Before(v.RoomAt) {
+			continue
+		}
+		of := k.Job
+		if j.Lifecycle().Global {
+			of = k.String() // only its own node can take the slot
+		}
+		if _, known := fits[of]; !known {
+			fits[of] = w.SomeFits(j, k)
+		}
+		if fits[of] {
+			c.memoryOf(k).Vacancy.RetryAt = w.Now
+		}
+	}
+}
+
+// waitsForRoom reports whether some node may take the slot once it has more room. Nodes that were not asked may.
+func waitsForRoom(left bidding.UnplacedSlot) bool {
+	return len(left.Refusals) == 0 || slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+		return r.Refusal.Retry == bidding.RetryCapacity
+	})
+}

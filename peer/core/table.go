@@ -1,0 +1,230 @@
+package core
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Changed describes a change of one key of the table. Before or After is empty if the key had or has no record, or one of a kind for
+// which Entry has no field.
+type Changed struct {
+	Key           string
+	Before, After Entry
+	Written       time.Time // by the clock of the node that wrote the record
+	Now           time.Time
+}
+
+// Entry is the decoded record under one key of the table. At most one field is set.
+type Entry struct {
+	Job    *record.Job
+	Slot   *record.Assignment
+	Member *record.Member
+	Volume *record.Volume
+	Secret *record.Secret
+	Token  *record.Token
+}
+
+// Load puts a record from this node's disk into the index, before anything else happens.
+func (c *Core) Load(r gossip.Record) { c.index.Apply(r, time.Time{}) }
+
+// Apply updates the index after the table has changed: changed has the new records, and dropped the keys that have left the table.
+func (c *Core) Apply(now time.Time, changed []gossip.Record, dropped []string) {
+	for _, r := range changed {
+		c.applyRecord(r, now)
+	}
+	for _, key := range dropped {
+		c.drop(key, now)
+	}
+}
+
+// applyRecord puts one record into the index. If it changes a job, the pauses of that job's slots end.
+func (c *Core) applyRecord(r gossip.Record, now time.Time) {
+	before := c.entry(r.Key)
+	if !c.index.Apply(r, now) {
+		return
+	}
+	after := c.entry(r.Key)
+	if was, is := before.Job, after.Job; was != nil && is != nil {
+		c.slotsStale = c.slotsStale || is.Removed || is.Incarnation() != was.Incarnation()
+		if is.Removed {
+			delete(c.preparing, is.Spec.Name)
+		}
+		written := is.Version() != was.Version()
+		if written { // whoever changed the job may have removed the cause of its failures
+			delete(c.failures, is.Spec.Name)
+		}
+		// A node may take the slots now, although none took them before.
+		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) {
+			for i := range c.index.PossibleSlots(was) {
+				if c.memory[is.Slot(i)] != nil {
+					m := c.memoryOf(is.Slot(i))
+					m.MoveAt, m.Stay = time.Time{}, world.Stay{}
+					if m.Vacancy != nil {
+						m.Vacancy.RetryAt = time.Time{}
+					}
+				}
+			}
+		}
+	}
+	if c.cfg.Changed != nil {
+		c.cfg.Changed(Changed{r.Key, before, after, time.UnixMilli(r.Time), now})
+	}
+}
+
+// drop removes a key that has left the table from the index, unless it has come back meanwhile.
+func (c *Core) drop(key string, now time.Time) {
+	if _, still := c.cfg.Cluster.Get(key); still {
+		return
+	}
+	before := c.entry(key)
+	c.index.Drop(key)
+	c.slotsStale = true
+	if c.cfg.Changed != nil {
+		c.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
+	}
+}
+
+// entry returns what the index has under one key of the table.
+func (c *Core) entry(key string) Entry {
+	kind, name, _ := strings.Cut(key, "/")
+	switch kind + "/" {
+	case record.JobPrefix:
+		return Entry{Job: c.index.Jobs[name]}
+	case "m/":
+		return Entry{Member: c.index.Members[api.NodeID(name)]}
+	case record.VolumePrefix:
+		name, engine, _ := strings.Cut(name, "/")
+		return Entry{Volume: c.index.Volume(record.VolumeKey{Name: name, Engine: engine})}
+	case record.SecretPrefix:
+		return Entry{Secret: c.index.Secrets[name]}
+	case record.TokenPrefix:
+		return Entry{Token: c.index.Tokens[name]}
+	}
+	if k, err := record.ParseSlotKey(key); err == nil {
+		return Entry{Slot: c.index.Slot(k)}
+	}
+	return Entry{}
+}
+
+// Correct resets what the index has under a key to what the table has. The caller uses it for records from [Core.Outbox] that the table
+// did not take.
+func (c *Core) Correct(key string) {
+	var changed time.Time
+	if a := c.entry(key).Slot; a != nil {
+		changed = a.SeenAt
+	}
+	c.index.Drop(key)
+	if r, ok := c.cfg.Cluster.Get(key); ok {
+		c.index.Apply(r, changed)
+	}
+}
+
+// put encodes a record, applies it to the index, and queues it in the outbox. A failure to encode is only logged.
+func (c *Core) put(encode func(time.Time) (gossip.Record, error), now time.Time) {
+	r, err := encode(now)
+	if err != nil {
+		c.log.WithError(err).Error("a record cannot be written")
+		return
+	}
+	c.applyRecord(r, now)
+	c.outbox = append(c.outbox, r)
+}
+
+// Outbox returns the records that were written since the last call. The caller has to put them into the table.
+func (c *Core) Outbox() []gossip.Record {
+	out := c.outbox
+	c.outbox = nil
+	return out
+}
+
+// Job returns the record of a job, or nil. It must not be changed.
+func (c *Core) Job(name string) *record.Job { return c.index.Jobs[name] }
+
+// Slot returns the record of a slot, or nil. It must not be changed.
+func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.Slot(k) }
+
+// Member returns the record of a member, or nil. It must not be changed.
+func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id] }
+
+// SealedValues returns the encrypted values of a secret, the present one first, or nil if it is unknown. The slice must not be changed.
+func (c *Core) SealedValues(name string) []record.SealedValue {
+	if s := c.index.Secret(name); s != nil {
+		return s.Values
+	}
+	return nil
+}
+
+// TokenOf returns the API token with that hash. It returns false if there is none, or if it was removed or has expired.
+func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
+	text := hex.EncodeToString(hash[:])
+	for _, t := range c.index.Tokens {
+		if t.Hash == text && !t.Removed && !t.Expired(now) {
+			return status.Token(t, now), true
+		}
+	}
+	return api.Token{}, false
+}
+
+// ReplacedOf returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has to write them
+// to disk, or to delete them if there are none.
+func (c *Core) ReplacedOf() []string {
+	changed := c.index.Versions.Changed
+	c.index.Versions.Changed = map[string]bool{}
+	return slices.Sorted(maps.Keys(changed))
+}
+
+// Replaced returns the earlier versions of a job that are to be kept on disk. Those of removed jobs are left out, since their variables
+// may be secret.
+func (c *Core) Replaced(job string) index.Replaced {
+	return slices.DeleteFunc(slices.Clone(c.index.Versions.Of[job]), func(v index.Version) bool { return v.Gone })
+}
+
+// LoadReplaced reads b, the file with the earlier versions of a job. It is called at start, after [Core.Load] has loaded the job. It
+// reports whether the file is still needed: not if the job is gone, or if the file is of another cluster. It skips versions that it
+// cannot read, and says so in the error.
+func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
+	if !c.index.CanRead(job) {
+		return true, nil // a later release wrote the job, and can read the file too
+	}
+	cur := c.index.Jobs[job]
+	if cur == nil || cur.Removed {
+		return cur == nil && c.loss != nil, nil // the file may be all that is left of the job
+	}
+	var f index.ReplacedFile
+	if err := wire.Unmarshal(b, &f); err != nil {
+		return false, err
+	}
+	if f.Cluster != c.cfg.ClusterID {
+		return false, nil
+	}
+	for _, line := range f.Versions {
+		j, bad := record.ReadJob(line.Record)
+		if bad == nil && j.Spec.Name != job {
+			bad = fmt.Errorf("it names job %.80q", j.Spec.Name)
+		}
+		if bad != nil {
+			err = errors.Join(err, fmt.Errorf("generation %d: %w", line.Stamp.Minor, bad))
+			continue
+		}
+		if line.ETag == cur.ETag { // the table lost the write that followed
+			continue
+		}
+		j.Spec, j.Stamp, j.ETag = j.Spec.Spec(), line.Stamp, line.ETag
+		c.index.Versions.Append(index.Version{Job: j, Void: line.Void})
+	}
+	delete(c.index.Versions.Changed, job)
+	return true, err
+}

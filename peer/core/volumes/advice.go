@@ -1,0 +1,176 @@
+package volumes
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Outdated lists the replicated volumes of slot k of which a node has old data: tasks have left them there, or a user has given them up.
+// A migration to that node sets these data aside, even if they have changed since: for a job with replicas, nobody brings data by hand.
+func Outdated(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
+	replicas, n := w.ReplicasOf(k), w.Node(node)
+	if replicas == nil || !n.SetsAside {
+		return nil
+	}
+	for _, name := range replicas.Volumes {
+		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}); v != nil && !v.Removed && !v.Replica &&
+			(!v.LeftAt.IsZero() || v.Priority == record.GivenUp) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// LeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the task moves to
+// a node without its data. It returns "" if there are none.
+func LeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
+	j := w.Index.Jobs[k.Job]
+	if j == nil || node == "" {
+		return ""
+	}
+	var all []string
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) && primary.Key.Engine != w.Node(node).Engine() {
+			all = append(all, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
+		}
+	}
+	return reason.Join(all...)
+}
+
+// PickReplica returns the node whose replicas slot k goes on with if a user moves it to the node to, which may be "". Found has the
+// responses of the nodes in c. Among intact replicas it prefers those of to, and then the newest. It picks damaged ones only if the user
+// has named their node, and no other can be intact. The error tells the user what to do.
+func PickReplica(
+	w *world.World, k record.SlotKey, c *world.Replicas, found map[api.NodeID]effect.ReplicaState, to api.NodeID,
+) (api.NodeID, error) {
+	var best, silent, damaged api.NodeID
+	for _, id := range c.Nodes {
+		has, answered := found[id]
+		switch {
+		case !answered && !w.Node(id).Left:
+			silent = id
+		case has.Moment.IsZero():
+		case has.Damaged && (damaged == "" || sameEngine(w, id, to)):
+			damaged = id
+		case has.Damaged:
+		case sameEngine(w, id, to):
+			return to, nil
+		case best == "" || has.Compare(found[best]) > 0:
+			best = id
+		}
+	}
+	names, without := strings.Join(c.Volumes, ", "), w.AdviseEmpty(w.Index.Jobs[k.Job], k).String()
+	switch {
+	case best != "":
+		return best, nil
+	case silent != "":
+		return "", api.Errorf(api.NotMovable, "%s has a copy of %s, and does not answer", w.NameOf(silent), names).
+			WithHint("%s", reason.Join("bring "+w.NameOf(silent)+" back, and move the task then", without))
+	case damaged != "" && sameEngine(w, damaged, to):
+		return to, nil
+	case damaged != "":
+		return "", api.Errorf(api.NotMovable, "no copy of %s is whole", names).
+			WithHint("%s", reason.Join(reason.New(reason.ReplicaDamaged, w.NameOf(damaged), names, k).String(), without))
+	}
+	return "", api.Errorf(api.NotMovable, "no node has a whole copy of %s", names).
+		WithHint(reason.TrySomeReplicas, k, w.NameOf(c.Nodes[0]))
+}
+
+// sameEngine reports whether two nodes are the same or share a container engine, and so have the same volumes.
+func sameEngine(w *world.World, a, b api.NodeID) bool {
+	return a == b || w.Node(a).Engine() != "" && w.Node(a).Engine() == w.Node(b).Engine()
+}
+
+// OnEngineOf reports whether node is one of nodes, or shares a container engine with one of them.
+func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
+	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
+}
+
+// NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
+func NodeWithout(w *world.World, k record.SlotKey) (api.NodeID, error) {
+	j := w.Index.Jobs[k.Job]
+	if free := w.NodeWithout(j, k, w.OldDataOf(j, k)); free != "" {
+		return free, nil
+	}
+	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", w.AdviseReplica(k))
+}
+
+// StayWith returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now. They begin
+// a new [Manager.Tenure], so replicas with newer data set these aside, and follow the primary again.
+func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
+	var out []*record.Volume
+	for _, name := range volumes {
+		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
+			next := *primary
+			next.Priority, next.Stamp = primary.Priority+1, m.writer.Next(primary.Stamp)
+			out = append(out, &next)
+		}
+	}
+	return record.EncodeVolumes(out, now)
+}
+
+// LostAtPrimary returns the error for a user who moves slot k to its primary, which has lost these volumes.
+func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []string) error {
+	return api.Errorf(api.NotMovable, "%s has lost its volume %s", w.NameOf(primary), strings.Join(lost, ", ")).
+		WithHint("%s; %s", w.AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
+}
+
+// LeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on the node on
+// when the task moves. It returns "" if there are no mounts.
+func LeftOut(w *world.World, mounts []string, on api.NodeID) string {
+	if len(mounts) == 0 {
+		return ""
+	}
+	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(on)).String()
+}
+
+// LeftOutOf is [LeftOut] for the mount points that the primary has recorded below the volumes of slot k's group.
+func LeftOutOf(w *world.World, k record.SlotKey) string {
+	g := w.GroupOf(k)
+	if mounts := mountsOf(w, g); len(mounts) > 0 {
+		for _, name := range g.Volumes {
+			if primary := w.PrimaryOf(name); primary != nil {
+				return LeftOut(w, mounts, w.NodeOfVolume(primary))
+			}
+		}
+	}
+	return ""
+}
+
+// mountsOf lists the mount points below the volumes of a group, as their primary has recorded them.
+func mountsOf(w *world.World, g record.VolumeGroup) (all reason.List) {
+	for _, name := range g.Volumes {
+		if primary := w.PrimaryOf(name); primary != nil {
+			all = append(all, primary.Mounts...)
+		}
+	}
+	return all
+}
+
+// OwnReplicas lists the volumes of which this node has replicas, one list for each volume group, since a group's replicas are of one
+// snapshot.
+func OwnReplicas(w *world.World) (out [][]string) {
+	seen := map[string]bool{}
+	for _, name := range w.Index.Replicated() {
+		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
+			continue
+		}
+		names := []string{name}
+		if slots := w.Index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !w.Index.IsSplit(slots[0]) {
+			names = w.GroupOf(slots[0]).Volumes
+		}
+		for _, name := range names {
+			seen[name] = true
+		}
+		out = append(out, names)
+	}
+	return out
+}

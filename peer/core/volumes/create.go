@@ -1,0 +1,311 @@
+package volumes
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/rights"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// ToMake is a named volume that the engine may lack, and that a node has to make before it starts a task.
+type ToMake struct {
+	api.Volume
+	Project     string         // the Compose project of the job, or ""
+	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
+	Find        bool           // the volume must exist already: the engine had it before, or its data are on the network
+	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
+}
+
+// VolumesToMake lists the named volumes that the attempt with that epoch at slot k needs, and that the engine may not have yet. It fails
+// with an [action.ElsewhereError] if the primary of one of them is on another engine. It lists none if the attempt is no longer this
+// node's.
+func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+	a, j := m.index.Slot(k), m.index.Jobs[k.Job]
+	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != m.self || a.Epoch() != epoch {
+		return nil, nil
+	}
+	return m.volumesFor(j.SpecFor(a), k.Slot, now)
+}
+
+// volumesFor lists the named volumes of the task of spec with that index which the engine may not have yet. It fails with an
+// [action.ElsewhereError] if the primary of one of them is on another engine.
+func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake, error) {
+	binding := spec.BindingVolumes(index)
+	var out []ToMake
+	for _, v := range spec.NamedVolumes(index) {
+		if m.engine == "" {
+			return nil, fmt.Errorf("volume %s: the container engine has not answered yet", v.Source)
+		}
+		key, records := record.VolumeKey{Name: v.Source, Engine: m.engine}, m.index.Volumes[v.Source]
+		own, primary := m.index.Volume(key), record.PrimaryOf(records)
+		had := false
+		if slices.Contains(binding, v.Source) && primary != nil {
+			if primary.Key != key {
+				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
+			}
+			if had = !primary.MayBeEmpty; had && primary.Driver != "" {
+				continue
+			}
+		}
+		todo := ToMake{Volume: v, Project: spec.Project(), Incarnation: m.index.NextIncarnation(key, now)}
+		todo.Find = had || !v.Anywhere() && len(records) > 0 && records[0].Shared && !spec.StaysOnNode(v.Source)
+		switch {
+		case own == nil:
+		case own.Removed && m.index.MissedBy(own) == nil:
+			todo.Discard = action.DiscardOf(own)
+		case own.Removed: // a job still uses it, so RestoreRemoved is about to undo the removal
+		default:
+			todo.Incarnation = int64(own.Stamp.Major)
+		}
+		out = append(out, todo)
+	}
+	return out, nil
+}
+
+// Made is a volume that an engine was asked to make, with the engine's answer.
+type Made struct {
+	ToMake
+	runtime.Volume
+}
+
+// RecordVolumes returns the records of volumes that this node's engine has just made or found, except those that the table has already.
+// They have to be stored durably before the task starts.
+func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
+	for _, got := range made {
+		v := &record.Volume{
+			Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made,
+			Key: record.VolumeKey{Name: got.Source, Engine: m.engine}, Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
+		}
+		if v.Driver != "local" && len(v.Options) == 0 {
+			v.Options = got.ToMake.Options // Docker does not know how its plugins made volumes from other machines
+		}
+		v.Project, v.Stamp = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project), m.writer.First(uint64(got.Incarnation))
+		if old := m.index.Volume(v.Key); old == nil || old.Removed {
+			v.Unused = got.Made == got.Incarnation // else the engine had it already
+		} else {
+			if !old.MayBeEmpty && old.Priority != record.GivenUp && old.Driver != "" && old.Shared == v.Shared {
+				continue
+			}
+			v.Priority, v.Stamp = max(old.Priority, 0), m.writer.Next(old.Stamp)
+		}
+		out = append(out, v)
+	}
+	return out
+}
+
+// WithdrawVolumes returns the removals of the volumes that this node has just made for slot k, if another node made one of them a moment
+// earlier and so is its primary. The task has to run there, and the volumes here would pull it back. Volumes that another task here may
+// use are kept.
+func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.Volume) {
+	if !slices.ContainsFunc(made, func(got Made) bool {
+		primary := record.PrimaryOf(m.index.Volumes[got.Source])
+		return primary != nil && primary.Key.Engine != m.engine
+	}) {
+		return nil
+	}
+	for _, got := range made {
+		v := m.index.Volume(record.VolumeKey{Name: got.Source, Engine: m.engine})
+		if v == nil || v.Removed || got.Made != got.Incarnation || int64(v.Stamp.Major) != got.Incarnation ||
+			m.index.OthersMount(k, v.Key) {
+			continue
+		}
+		out = append(out, m.writer.Withdraw(v))
+	}
+	return out
+}
+
+// VolumesHere lists the named volumes of slots of a job whose primary is this node's engine, so that the engine must have them.
+func (m *Manager) VolumesHere(job string, slots []int) (names []string) {
+	j := m.index.Jobs[job]
+	if j == nil || m.engine == "" {
+		return nil
+	}
+	for _, i := range slots {
+		for _, name := range j.Spec.BindingVolumes(i) {
+			if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Key.Engine == m.engine &&
+				!primary.MayBeEmpty && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// NewVolumes lists the named volumes that would tie the slots in a call for bids to a node, and of which the table has no record. An
+// engine may have them all the same, from before the cluster was made.
+func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
+	for _, i := range call.Slots {
+		for _, name := range call.Job.BindingVolumes(i) {
+			if len(m.index.Volumes[name]) == 0 && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// makeVolumes makes the volumes that needed lists, and stores their records before it returns. It calls needed again after each wait,
+// since the table changes meanwhile. If another node has made one of the volumes first, it withdraws its own and fails.
+func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKey, needed func() ([]ToMake, error)) error {
+	m := f.m
+	if todo, err := needed(); err != nil || len(todo) == 0 {
+		return err
+	}
+	if err := f.Do(effect.AskEngine{Driver: driver}); err != nil {
+		return err
+	}
+	todo, err := needed()
+	if err != nil {
+		return err
+	}
+	var made []Made
+	for _, v := range todo {
+		got, err := f.makeVolume(driver, v)
+		if err != nil {
+			return fmt.Errorf("volume %s: %w", v.Source, err)
+		}
+		if err := mayMount(m.index, job, Made{v, got}, m.engine); err != nil {
+			return err
+		}
+		made = append(made, Made{v, got})
+	}
+	recs := m.RecordVolumes(made)
+	if len(recs) == 0 {
+		return nil
+	}
+	if _, err := f.StoreVolumes(recs...); err != nil {
+		return err
+	}
+	if _, err = needed(); errors.As(err, new(action.ElsewhereError)) {
+		if _, fault := f.StoreVolumes(m.WithdrawVolumes(k, made)...); fault != nil {
+			return fault
+		}
+	}
+	return err
+}
+
+// MakeVolumes makes and records the named volumes that the attempt with that epoch at slot k needs, as a step of the flow f. The creator
+// of job must be permitted to use them; a nil job skips that check. The error is an [action.ElsewhereError] if another node is the
+// primary of one of them.
+func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, k record.SlotKey, epoch uint64) error {
+	return (&volumeFlow{f, m}).makeVolumes(driver, job, k, func() ([]ToMake, error) { return m.VolumesToMake(k, epoch, f.Now) })
+}
+
+// makeVolume has the engine make one volume, after it has deleted a removed one of the same name.
+func (f *volumeFlow) makeVolume(driver string, v ToMake) (runtime.Volume, error) {
+	if v.Discard.Incarnation != 0 {
+		if err := f.Do(effect.DeleteOf(v.Discard)); err != nil {
+			return runtime.Volume{}, fmt.Errorf("an earlier one of that name was removed, and is still there: %w", err)
+		}
+	}
+	if v.Find {
+		find := &effect.FindVolumes{Driver: driver, Names: []string{v.Source}}
+		if err := f.Do(find); err != nil {
+			return runtime.Volume{}, err
+		}
+		if len(find.Lost) > 0 {
+			return runtime.Volume{}, errors.New("this node does not have it: if its data is on the network, make it here too, with docker volume create")
+		}
+	}
+	m := &effect.MakeVolume{Driver: driver, Volume: v.Volume, Incarnation: v.Incarnation}
+	err := f.Do(m)
+	return m.Made, err
+}
+
+// CreateVolume returns a flow that makes a named volume on this node before any task needs it, or records one that the engine has
+// already. From then on, tasks that mount it run here. Project is the volume's Compose project, or "". The flow ends by calling done,
+// with an [action.ElsewhereError] if another node has a volume of that name.
+func (m *Manager) CreateVolume(driver string, v api.Volume, project string, done func(error)) *flow.Flow {
+	return m.flow(func(f *volumeFlow) { done(f.createVolume(driver, v, project)) })
+}
+
+func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) error {
+	spec := &api.Job{Volumes: []api.Volume{v}, Replicas: 1, Labels: map[string]string{api.LabelProject: project}}
+	err := f.makeVolumes(driver, nil, record.SlotKey{}, func() ([]ToMake, error) { return f.m.volumesFor(spec, 0, f.Now) })
+	if err != nil {
+		return err
+	}
+	made := f.m.index.Volume(record.VolumeKey{Name: v.Source, Engine: f.m.engine})
+	if made == nil || !made.Unused {
+		return nil
+	}
+	next := *made
+	next.Unused, next.Stamp = false, f.m.writer.Next(made.Stamp) // else a task that fails to start would give it up
+	_, err = f.StoreVolumes(&next)
+	return err
+}
+
+// mayMount returns an error if the token that created j does not permit the volume m as the engine has it. Engine is the id of that
+// engine. A nil job, or one without a recorded creator, may mount anything.
+func mayMount(x *index.Index, j *record.Job, m Made, engine string) error {
+	if j == nil || j.Creator() == nil {
+		return nil
+	}
+	old := x.Volume(record.VolumeKey{Name: m.Source, Engine: engine})
+	known := m.Find || old != nil && !old.Removed && !old.MayBeEmpty
+	v := rights.Volume{Foreign: m.Made == 0 && !known, As: []api.Volume{{Type: "volume", Driver: m.Driver, Options: m.Options}}}
+	return v.Permit(*j.Creator(), m.Source)
+}
+
+// A node records a pin or a volume before the first task starts there. If that task never comes to run, as when its port is taken, there
+// are no data: the node gives the records up, so that another node may start the task.
+
+// unusedData returns the pin (or nil) and the volume records of a's slot on this node that no task has used yet.
+func (m *Manager) unusedData(a *record.Assignment) (pin *record.Pin, volumes []*record.Volume) {
+	if h := m.index.Pins[a.Key.Pin()]; h != nil && h.Unused && h.Node == m.self {
+		pin = h
+	}
+	if j := m.index.Jobs[a.Key.Job]; j != nil {
+		for _, name := range j.SpecFor(a).BindingVolumes(a.Key.Slot) {
+			if v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}); v != nil && v.Unused && !v.Replica && !v.Removed {
+				volumes = append(volumes, v)
+			}
+		}
+	}
+	return pin, volumes
+}
+
+// SettleData is called for each report about an attempt of this node. Once the task has run, it marks the slot's pin and volumes as used.
+// If the attempt has ended without ever running, it gives up those that no task has used.
+func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
+	ran := !a.StartedAt.IsZero() || slices.ContainsFunc(m.host.Listing().Containers, func(h action.Container) bool {
+		return h.Key() == a.Key && !h.StartedAt.IsZero()
+	})
+	if !ran && !a.State.Final() {
+		return
+	}
+	pin, volumes := m.unusedData(a)
+	if pin != nil {
+		next := &record.Pin{Left: pin.Left, Key: pin.Key, Stamp: pin.Stamp}
+		if ran {
+			*next = *pin
+			next.Unused = false
+		}
+		next.Stamp = m.writer.Next(pin.Stamp)
+		m.host.Put(next.Record, now)
+	}
+	for _, v := range volumes {
+		next := *v
+		next.Unused, next.Stamp = false, m.writer.Next(v.Stamp)
+		switch {
+		case ran:
+			m.host.Put(next.Record, now)
+		case m.index.OthersMount(a.Key, v.Key):
+		case int64(v.Stamp.Major) < m.started.UnixMilli(): // a task may have written to it before an earlier agent could record that
+			m.host.Put(m.writer.Withdraw(v).Record, now)
+		default: // it has at most what the engine has copied from the image
+			m.host.Put(m.writer.Remove(v).Record, now)
+		}
+	}
+}

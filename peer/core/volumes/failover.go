@@ -1,0 +1,314 @@
+package volumes
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	promotePause      = 2 * time.Second  // before a node tries again to promote its replica
+	whileRunning      = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
+	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better replica that does not promote it
+)
+
+// PromoteLimit is how long a node may take to turn its replicas into plain volumes that tasks can mount.
+const PromoteLimit = 5 * time.Minute
+
+// A candidacy is what a node remembers of its tries to promote its replica of a volume.
+type candidacy struct {
+	retryAt    time.Time
+	triedAt    time.Time
+	waitsSince time.Time // since when it waits for nodes with better replicas to promote them; zero if it does not
+	best       bool      // it waits for no other replica, and only needs the votes
+}
+
+// duePromotions returns an action for each volume group whose primary is gone and of which this node has replicas. The flow then finds
+// out whether these are the newest.
+func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
+	if m.engine == "" || w.Node(m.self).Moving() {
+		return nil
+	}
+	var away []string
+	for name, records := range m.index.Volumes {
+		if m.index.HasReplica(name, m.engine) && primaryIsGone(w, record.PrimaryOf(records)) {
+			away = append(away, name)
+		}
+	}
+	slices.Sort(away)
+	seen := map[string]bool{}
+	for _, name := range away {
+		if seen[name] {
+			continue
+		}
+		for _, k := range m.index.SlotsMounting(name)[:min(1, len(m.index.SlotsMounting(name)))] {
+			g := w.GroupOf(k)
+			for _, name := range g.Volumes {
+				seen[name] = true
+			}
+			if m.canPromote(w, g) && !w.Now.Before(m.candidacies[name].retryAt) {
+				out = append(out, action.Promote{VolumeGroup: g})
+			}
+		}
+	}
+	return out
+}
+
+// primaryIsGone reports whether a primary has a quorum and all nodes on its engine have been away for its lease time, so that failover
+// may begin.
+func primaryIsGone(w *world.World, primary *record.Volume) bool {
+	return primary != nil && primary.Quorum != nil && !slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
+		return w.Node(id).At(w.Now, time.Duration(primary.Quorum.LeaseTime)) != world.Gone
+	})
+}
+
+// canPromote reports whether this node may try a failover of a volume group: it has replicas of all volumes, their primaries are gone,
+// nothing is mounted below them, and the jobs want replicas and at least one of the tasks.
+func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
+	return len(g.Volumes) > 0 && !slices.ContainsFunc(g.Volumes, func(name string) bool {
+		return !primaryIsGone(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
+	}) && m.policyOf(g).count > 0 && len(mountsOf(w, g)) == 0 &&
+		slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
+}
+
+// promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
+func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
+	return m.flow(func(f *volumeFlow) {
+		t := m.candidacies[a.Volumes[0]]
+		if f.Now.Sub(t.triedAt) > betterReplicaWait { // the earlier tries belong to another outage
+			t = candidacy{}
+		}
+		note := func(pause time.Duration) {
+			t.triedAt, t.retryAt = f.Now, f.Now.Add(pause)
+			for _, name := range a.Volumes {
+				m.candidacies[name] = t
+			}
+		}
+		note(whileRunning)
+		err := f.checkNewest(a, &t)
+		if t.best = err == nil; t.best {
+			note(whileRunning)
+			err = f.promote(a)
+			t.best = !errors.Is(err, errUnusable)
+		}
+		note(promotePause)
+		if err != nil {
+			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+				Info("does not take over yet")
+		}
+	})
+}
+
+// errUnusable says that this node's replicas could not be turned into plain volumes, so that other replicas need not wait for them.
+var errUnusable = errors.New("the copies here cannot be used")
+
+// promote gets the votes for a failover, turns this node's replicas into plain volumes, gets the votes again, and records this node as
+// the primary.
+func (f *volumeFlow) promote(a action.Promote) error {
+	m := f.m
+	if _, _, err := f.requestVotes(a); err != nil {
+		return err
+	}
+	take := &effect.PromoteReplicas{Volumes: a.Volumes}
+	if err := f.Do(take); err != nil {
+		delete(m.timeRecorded, a.Volumes[0]) // they may have turned out to be damaged
+		return fmt.Errorf("%w: %w", errUnusable, err)
+	}
+	agreed, of, err := f.requestVotes(a) // that may have taken long
+	if err != nil {
+		return err
+	}
+	_, err = f.StoreVolumes(m.promotedRecords(a, take.SnapshotTime, agreed, of, f.Now)...)
+	return err
+}
+
+// checkNewest returns nil if this node's replicas of a volume group are intact and the best: no other node has a newer snapshot, or the
+// same one and room for the tasks that this node lacks. The lower node id breaks a tie. A node that is up but silent, or does not promote
+// its better replicas, is waited for only for betterReplicaWait.
+func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
+	m, find, here := f.m, &effect.AskReplicas{Volumes: a.Volumes}, &effect.ReadSnapshotTime{Volumes: a.Volumes}
+	w := m.host.World(f.Now)
+	for _, v := range m.index.Volumes[a.Volumes[0]] {
+		if v.Replica && v.Key.Engine != m.engine {
+			find.At = append(find.At, w.NodeOfVolume(v))
+		}
+	}
+	if err := f.Do(find); err != nil {
+		return err
+	}
+	if err := f.Do(here); err != nil {
+		return err
+	}
+	if m.bug.PromotesAnyReplica() {
+		return nil
+	}
+	own := effect.ReplicaState{Moment: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
+	if own.Moment.IsZero() || here.Damaged {
+		return errors.New("the copies here are not whole")
+	}
+	w = m.host.World(f.Now)
+	var before []*reason.Reason
+	for _, id := range find.At {
+		other, answered := find.Found[id]
+		switch {
+		case !answered && w.Node(id).Up():
+			before = append(before, reason.New(reason.ReplicaSilent, w.NameOf(id)))
+		case !answered, other.Damaged, cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0:
+		case other.Taking:
+			t.waitsSince = time.Time{}
+			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
+		default:
+			before = append(before, reason.New(reason.ReplicaNewer, w.NameOf(id)))
+		}
+	}
+	if t.waitsSince.IsZero() || len(before) == 0 {
+		t.waitsSince = f.Now
+	}
+	if f.Now.Sub(t.waitsSince) < time.Duration(len(before))*betterReplicaWait {
+		return before[0].Err()
+	}
+	return nil
+}
+
+// Promoting reports whether this node is about to promote its replicas of the volumes, so that a node with older ones has to wait.
+func (m *Manager) Promoting(volumes []string, now time.Time) bool {
+	t := m.candidacies[volumes[0]]
+	return t.best && now.Sub(t.triedAt) < PromoteLimit && now.Before(t.retryAt.Add(betterReplicaWait/3))
+}
+
+// HasRoom reports whether this node takes new tasks, and has the resources for all that use the volumes, which form one volume group.
+func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
+	w := m.host.World(now)
+	slots := m.index.SlotsMounting(volumes[0])
+	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
+		return false
+	}
+	j, _ := m.index.CombinedJob(w.GroupOf(slots[0]).Slots)
+	return j.Spec.Resources.Fits(m.host.Free())
+}
+
+// requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few do, or if they
+// respond too late. Otherwise it returns how many of how many voters have agreed.
+func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) {
+	m, w, ask, primaries := f.m, f.m.host.World(f.Now), &effect.RequestLeases{}, []*record.Volume{}
+	for _, name := range a.Volumes {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary == nil || primary.Quorum == nil {
+			return 0, 0, errors.New("somebody has moved it meanwhile")
+		}
+		primaries = append(primaries, primary)
+		ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: name, Stamp: primary.Stamp, Failover: true})
+		ask.To = append(ask.To, m.otherVoters(w, primary.Quorum)...)
+	}
+	slices.Sort(ask.To)
+	ask.To = slices.Compact(ask.To)
+	own, asked := m.Grant(m.self, ask.Requests, f.Now), f.Now
+	if err := f.Do(ask); err != nil {
+		return 0, 0, err
+	}
+	for _, primary := range primaries {
+		granted := func(id api.NodeID) bool {
+			return id == m.self && slices.Contains(own, primary.Key.Name) || slices.Contains(ask.Granted[id], primary.Key.Name)
+		}
+		got, need := m.countVotes(primary.Quorum, granted)
+		if got < need {
+			return got, need, reason.New(reason.TooFewAgree, got, need, primary.Key.Name).Err()
+		}
+		if f.Now.Sub(asked) > primary.Quorum.Margin()/2 {
+			return got, need, errors.New("the members have answered too late")
+		}
+		agreed, of = got, len(primary.Quorum.Voters)
+	}
+	return agreed, of, nil
+}
+
+// countVotes returns how many voters of q have granted a failover, and how many have to. While the voters change, the old and the new
+// ones each need a majority, and the figures are those of the first set that lacks it.
+func (m *Manager) countVotes(q *record.Quorum, granted func(api.NodeID) bool) (got, need int) {
+	for _, voters := range [][]api.NodeID{q.OldVoters, q.Voters} {
+		left := slices.DeleteFunc(slices.Clone(voters), m.index.IsRemoved)
+		need = world.QuorumSize(len(voters), len(left), !m.bug.PromotesWithHalf())
+		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !granted(id) }))
+		if got < need {
+			break
+		}
+	}
+	return got, need
+}
+
+// promotedRecords returns the records that make this node the primary of a group's volumes after a failover, with an unconfirmed quorum.
+// The snapshot time of its data and the count of votes are kept for users to see.
+func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
+	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
+	// A volume that no task has used yet follows the others, unless its primary is alive: a task may be starting with it there.
+	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
+		primary := w.PrimaryOf(name)
+		return primary != nil && w.IsReachable(primary)
+	})
+	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
+	for _, name := range a.Volumes {
+		primary, own := record.PrimaryOf(m.index.Volumes[name]), m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
+		for _, v := range m.movedToReplica(w, primary, own, self, snapshotTime, "") {
+			if v.Key == own.Key {
+				v.Quorum = &record.Quorum{
+					Voters: primary.Quorum.Voters, OldVoters: primary.Quorum.OldVoters, LeaseTime: primary.Quorum.LeaseTime,
+					Unconfirmed: true,
+				}
+				v.Failover.Agreed, v.Failover.Of = agreed, of
+			}
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// dueSnapshotTimes returns an action for each volume group whose primary is away or missing, and whose replicas on this node have not had
+// their snapshot time written to the table since.
+func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
+	for _, name := range m.index.Replicated() {
+		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
+		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.LacksPrimary(name) && (primary == nil || w.IsReachable(primary)) {
+			delete(m.timeRecorded, name)
+			continue
+		}
+		if g := w.GroupOf(slots[0]); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
+			m.timeRecorded[name] = true
+			out = append(out, action.RecordSnapshotTime{VolumeGroup: g})
+		}
+	}
+	return out
+}
+
+// recordSnapshotTime reads the snapshot time of this node's replicas, and whether they are damaged, and writes both to their records.
+// Every node can then tell users how old the replicas are.
+func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
+	m, e := f.m, &effect.ReadSnapshotTime{Volumes: a.Volumes}
+	if err := f.Do(e); err != nil {
+		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+			Debug("it is not known which moment the copies here show")
+		delete(m.timeRecorded, a.Volumes[0])
+		return
+	}
+	var recs []*record.Volume
+	for _, name := range a.Volumes {
+		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
+		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
+			continue
+		}
+		next := *v
+		next.SnapshotTime, next.Damaged, next.Stamp = e.SnapshotTime.UTC(), e.Damaged, m.writer.Next(v.Stamp)
+		recs = append(recs, &next)
+	}
+	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same
+}

@@ -1,0 +1,220 @@
+package volumes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// renewPause is the longest pause between two rounds of lease requests by a primary.
+const renewPause = 10 * time.Second
+
+// renewSoon is the pause between two rounds of lease requests while a lease is half over, or a quorum changes.
+const renewSoon = time.Second
+
+// renewShare is how many rounds of lease requests a primary makes in one lease time, at least.
+const renewShare = 12
+
+// A givenGrant is what a voter remembers of the last lease of a volume that it has granted.
+type givenGrant struct {
+	engine   string // the engine of the node that got the grant
+	until    time.Time
+	failover bool // that node was not the primary, and asked in order to be promoted
+}
+
+// Grant answers the lease requests of the node from as a voter, and returns the names of the volumes that it grants. It grants one only
+// if both nodes have the same record of its primary. The caller has to have these records on disk before it responds.
+func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now time.Time) (out []string) {
+	w := m.host.World(now)
+	if w.NotReady != nil {
+		return nil // its table may be an old one
+	}
+	maps.DeleteFunc(m.given, func(_ string, p givenGrant) bool { return !now.Before(p.until) })
+	engine := w.Node(from).Engine()
+	for _, p := range requests {
+		primary := record.PrimaryOf(m.index.Volumes[p.Volume])
+		if engine == "" || primary == nil || primary.Quorum == nil || primary.Stamp != p.Stamp ||
+			!m.mayGrant(w, engine, primary, p.Failover) {
+			continue
+		}
+		until := now.Add(time.Duration(primary.Quorum.LeaseTime))
+		if p.Failover {
+			until = now.Add(primary.Quorum.Margin())
+		}
+		m.given[p.Volume] = givenGrant{engine, until, p.Failover}
+		out = append(out, p.Volume)
+	}
+	return out
+}
+
+// mayGrant reports whether this voter may grant the lease of a volume to a node on an engine. Failover says that the node asks in order
+// to be promoted. It gets no grant while the primary is reachable, while another engine has one, or while a grant from before this
+// agent's start may last.
+func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume, failover bool) bool {
+	last := m.given[primary.Key.Name]
+	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
+	forgot := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && !m.bug.GrantsAfterRestart()
+	if failover {
+		return primary.Key.Engine != engine && !w.IsReachable(primary) && !elsewhere && !forgot
+	}
+	return primary.Key.Engine == engine && (!primary.Quorum.Unconfirmed || !elsewhere && !forgot) && !(elsewhere && last.failover)
+}
+
+// A receivedGrant is a voter's grant of a volume's lease to this node. It counts from when this node asked, so that it ends here before
+// it ends for the voter.
+type receivedGrant struct {
+	asked time.Time
+	lasts time.Duration
+	stamp gossip.Stamp // of the primary's record, which both nodes had
+}
+
+// withQuorum lists the records of the primaries on this node's engine that have a quorum, sorted by name.
+func (m *Manager) withQuorum() (out []*record.Volume) {
+	for _, records := range m.index.Volumes {
+		if primary := record.PrimaryOf(records); primary != nil && primary.Quorum != nil && m.engine != "" &&
+			primary.Key.Engine == m.engine {
+			out = append(out, primary)
+		}
+	}
+	slices.SortFunc(out, func(a, b *record.Volume) int { return strings.Compare(a.Key.Name, b.Key.Name) })
+	return out
+}
+
+// heldUntil returns when this node's lease of a volume ends, by the grants that it has. While the voters change, those of the old voters
+// count.
+func (m *Manager) heldUntil(w *world.World, primary *record.Volume) time.Time {
+	if primary.Quorum.OldVoters != nil {
+		return m.grantedUntil(w, primary, primary.Quorum.OldVoters, primary.Quorum.Unconfirmed)
+	}
+	return m.grantedUntil(w, primary, primary.Quorum.Voters, primary.Quorum.Unconfirmed)
+}
+
+// holds reports whether this node is the primary of all the volumes, and has a valid lease for each that has a quorum. Otherwise a
+// replica may have been promoted, or be about to be, and this node must not change the replicas.
+func (m *Manager) holds(w *world.World, volumes []string) bool {
+	return !slices.ContainsFunc(volumes, func(name string) bool {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		return primary == nil || primary.Key.Engine != m.engine || primary.Quorum != nil && !m.heldUntil(w, primary).After(w.Now)
+	})
+}
+
+// grantedUntil returns the time until which this node has grants for a volume from a quorum of the voters. With anew, only grants count
+// that were given for the present version of the primary's record.
+func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, anew bool) time.Time {
+	lasts, ends := time.Duration(primary.Quorum.LeaseTime), []time.Time{}
+	for _, id := range voters {
+		v, end := m.received[primary.Key.Name][id], time.Time{}
+		switch {
+		case m.index.IsRemoved(id):
+			continue
+		case id == m.self && m.mayGrant(w, m.engine, primary, false):
+			end = w.Now.Add(lasts)
+		case !anew || v.stamp == primary.Stamp:
+			end = v.asked.Add(min(v.lasts, lasts))
+		}
+		ends = append(ends, end)
+	}
+	slices.SortFunc(ends, func(a, b time.Time) int { return b.Compare(a) })
+	if need := world.QuorumSize(len(voters), len(ends), primary.Quorum.Unconfirmed && !m.bug.PromotesWithHalf()); need > 0 {
+		return ends[need-1]
+	}
+	return w.Now.Add(lasts)
+}
+
+// dueRenewal returns one action that renews the leases of all of this node's volumes, as soon as that is due for any of them and no
+// renewal is under way.
+func (m *Manager) dueRenewal(w *world.World) []action.Action {
+	var a action.RenewLeases
+	due := false
+	for _, primary := range m.withQuorum() {
+		lasts := time.Duration(primary.Quorum.LeaseTime)
+		pause := min(renewPause, lasts/renewShare)
+		if primary.Quorum.Unconfirmed || primary.Quorum.OldVoters != nil || m.heldUntil(w, primary).Before(w.Now.Add(lasts/2)) {
+			pause = min(pause, renewSoon)
+		}
+		due = due || w.Now.Sub(m.renewedAt) >= pause
+		a.Volumes = append(a.Volumes, primary.Key.Name)
+	}
+	if !due || m.renewing {
+		return nil
+	}
+	return []action.Action{a}
+}
+
+// renewalFlow returns the flow that sends lease requests for all of this node's volumes to their voters, and notes the grants.
+func (m *Manager) renewalFlow() *flow.Flow {
+	m.renewing = true
+	return m.flow(func(f *volumeFlow) {
+		w, primaries, ask := m.host.World(f.Now), m.withQuorum(), &effect.RequestLeases{}
+		for _, primary := range primaries {
+			ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: primary.Key.Name, Stamp: primary.Stamp})
+			ask.To = append(ask.To, m.otherVoters(w, primary.Quorum)...)
+		}
+		slices.Sort(ask.To)
+		ask.To = slices.Compact(ask.To)
+		asked := f.Now
+		m.renewedAt = asked
+		_ = f.Do(ask) // a voter that does not respond grants nothing
+		m.renewing = false
+		for id, names := range ask.Granted {
+			for _, primary := range primaries {
+				if slices.Contains(names, primary.Key.Name) {
+					m.noteGrant(primary, id, asked)
+				}
+			}
+		}
+	})
+}
+
+// otherVoters lists the live voters of q, new and old, without this node. One may be listed twice.
+func (m *Manager) otherVoters(w *world.World, q *record.Quorum) []api.NodeID {
+	return slices.DeleteFunc(slices.Concat(q.Voters, q.OldVoters), func(id api.NodeID) bool { return id == m.self || !w.Node(id).Alive })
+}
+
+// noteGrant notes that the voter by has granted the lease of a volume, in response to a request that was sent at the time asked.
+func (m *Manager) noteGrant(primary *record.Volume, by api.NodeID, asked time.Time) {
+	if m.received[primary.Key.Name] == nil {
+		m.received[primary.Key.Name] = map[api.NodeID]receivedGrant{}
+	}
+	m.received[primary.Key.Name][by] = receivedGrant{asked, time.Duration(primary.Quorum.LeaseTime), primary.Stamp}
+}
+
+// graceShare is the divisor of the lease time for which running tasks may go on without grants after their agent has started or stalled,
+// so that it has time to ask the voters.
+const graceShare = 8
+
+// quorumVolumesOf lists the records of the volumes that slot k writes to whose primary is this node's engine, and that have a quorum.
+func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
+	j, a := m.index.Jobs[k.Job], m.index.Slot(k)
+	if j == nil || a == nil || m.engine == "" {
+		return nil
+	}
+	for _, name := range j.SpecFor(a).BindingVolumes(k.Slot) {
+		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine {
+			out = append(out, primary)
+		}
+	}
+	return out
+}
+
+// MayWrite reports whether this node's leases let the task of slot k write to its volumes, with a safety margin left. Runs says that the
+// task is running already: it then has a short grace after the agent has started or stalled.
+func (m *Manager) MayWrite(w *world.World, k record.SlotKey, runs bool) bool {
+	for _, primary := range m.quorumVolumesOf(k) {
+		grace := m.collectsSince.Add(time.Duration(primary.Quorum.LeaseTime) / graceShare)
+		if !m.heldUntil(w, primary).Add(-primary.Quorum.Margin()).After(w.Now) && !(runs && grace.After(w.Now)) &&
+			!m.bug.WritesWithoutLease() {
+			return false
+		}
+	}
+	return true
+}

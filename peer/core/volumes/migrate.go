@@ -1,0 +1,206 @@
+package volumes
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	migratePause    = 5 * time.Second // after the first failed migration; it doubles with each further one
+	migratePauseMax = time.Minute
+)
+
+// A migration is the state of moving a volume group from this node to another one. All volumes of the group share it.
+type migration struct {
+	record.VolumeGroup
+	to          api.NodeID // the target that a user has named; "" lets an auction choose
+	flow        *flow.Flow // nil between tries
+	handingOver bool       // the quorums of the volumes are to be dissolved, so that this node can give them away
+	committed   bool       // the tasks are being stopped, and it is too late to cancel
+	tries       int        // consecutive failed tries
+	retryAt     time.Time
+	excluded    map[api.NodeID]bool       // nodes that are no target, since they have other volumes of these names
+	quorums     map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
+}
+
+// dueMigrations returns the migrations that should begin now, and cancels and forgets those that are no longer wanted.
+func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
+	wanted := map[string]bool{}
+	for _, a := range m.wantedMigrations(w) {
+		if slices.ContainsFunc(a.Volumes, func(name string) bool { return wanted[name] }) {
+			continue // another slot of the same group
+		}
+		for _, name := range a.Volumes {
+			wanted[name] = true
+		}
+		t := m.migrations[a.Volumes[0]]
+		if t == nil || !t.matches(a) {
+			if m.cancelMigrations(a.Volumes) {
+				continue // until it has ended
+			}
+			t = &migration{VolumeGroup: a.VolumeGroup, to: a.To, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
+			for _, name := range a.Volumes {
+				m.migrations[name] = t
+			}
+		}
+		if t.flow == nil && !w.Now.Before(t.retryAt) && m.cancelReplication(a.Volumes) {
+			out = append(out, a)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
+		switch t := m.migrations[name]; {
+		case wanted[name]:
+		case t.flow == nil:
+			m.noteMigration(t.VolumeGroup, "", "", w.Now)
+			delete(m.migrations, name)
+		case !t.committed:
+			t.flow.Cancel()
+		}
+	}
+	return out
+}
+
+// matches reports whether a asks for this migration: the same target, slots and volumes.
+func (t *migration) matches(a action.Migrate) bool {
+	return t.to == a.To && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Volumes, a.Volumes)
+}
+
+// cancelMigrations cancels the running migrations of the volumes, except those that are committed, and reports whether any is still
+// running.
+func (m *Manager) cancelMigrations(volumes []string) (some bool) {
+	for _, name := range volumes {
+		if t := m.migrations[name]; t != nil && t.flow != nil {
+			if some = true; !t.committed {
+				t.flow.Cancel()
+			}
+		}
+	}
+	return some
+}
+
+// wantedMigrations lists the volume groups that have to leave this node: first those that a user moves, then, if the node drains or
+// leaves, all others that can migrate.
+func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
+	if m.engine == "" {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary == nil || primary.MigrateTo == "" || primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self {
+			continue
+		}
+		for _, k := range m.index.SlotsMounting(name) {
+			if g := w.GroupOf(k); len(g.Volumes) > 0 {
+				out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
+				break
+			}
+		}
+	}
+	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
+		return out
+	}
+	for _, k := range m.index.OwnSlots() {
+		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
+		h := w.DataHolders(j, k)
+		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.Candidates(h), m.self) ||
+			!w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
+			continue
+		}
+		if g := w.GroupOf(k); len(g.Volumes) > 0 {
+			out = append(out, action.Migrate{VolumeGroup: g, To: ""})
+		}
+	}
+	return out
+}
+
+// A Migration is a user's request to move a slot to another node together with the data in its volumes.
+type Migration struct {
+	From    api.NodeID // the primary of the volumes
+	To      api.NodeID // the target; "" cancels a pending migration, and the volumes stay
+	Volumes []string   // the slot's own volumes that migrate
+	All     []string   // all volumes of the slot's volume group
+	Damaged bool       // the user accepts a damaged replica if there is no other source
+}
+
+// MigrationOf returns the migration by which the volumes of slot k follow it to the node to, or nil if they cannot migrate there and the
+// user has to see to the data.
+func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
+	j := w.Index.Jobs[k.Job]
+	s := &Migration{To: to, All: w.GroupOf(k).Volumes}
+	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).CanMigrate() || w.WhyNotMigratable(j, k) != nil {
+		return nil
+	}
+	if from := movesFrom(w, j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
+		s.To = ""
+	}
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		primary := w.PrimaryOf(name)
+		if primary != nil && s.To == "" {
+			s.Volumes = append(s.Volumes, name)
+			continue
+		}
+		if primary == nil || primary.Unused && len(j.Spec.BindingVolumes(k.Slot)) == 1 || !w.HasData(name) {
+			continue // it must not keep the data of the others from moving
+		}
+		if primary.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.NodeOfVolume(primary) {
+			return nil
+		}
+		s.From, s.Volumes = w.NodeOfVolume(primary), append(s.Volumes, name)
+	}
+	if s.To != "" && (s.From == "" || !w.Node(s.From).CanMigrate()) {
+		return nil
+	}
+	return s
+}
+
+// Migrate returns the records that ask the primary of the volumes to begin the migration s, or to cancel it if s.To is "". The caller
+// writes them to the table.
+func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) {
+	var out []*record.Volume
+	for _, name := range s.Volumes {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary == nil {
+			return nil, world.VolumeNotFound(name)
+		}
+		next := *primary
+		next.MigrateTo, next.AcceptDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(primary.Stamp)
+		out = append(out, &next)
+	}
+	return record.EncodeVolumes(out, now)
+}
+
+// movesFrom returns the primary of a volume of slot k for which a user has requested a migration, or "" if none is pending.
+func movesFrom(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
+			return w.NodeOfVolume(primary)
+		}
+	}
+	return ""
+}
+
+// targetLot returns a dry auction, which awards nothing, that asks which node would take all slots of the migrating group. If there is no
+// node to ask, why says so.
+func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
+	j, slot := m.index.CombinedJob(a.Slots)
+	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
+		return (a.To == "" || a.To == n.ID) && n.CanMigrate() && n.Engine() != m.engine && !m.migrations[a.Volumes[0]].excluded[n.ID]
+	})
+	switch {
+	case some:
+		return lot, nil
+	case a.To != "":
+		return lot, reason.New(reason.TargetAway, m.host.World(now).NameOf(a.To))
+	}
+	return lot, reason.New(reason.NoTarget)
+}

@@ -1,0 +1,288 @@
+package volumes
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// migrationFlow returns the flow of one try to migrate a volume group. After a failure it sets the time of the next try, with backoff.
+func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
+	t := m.migrations[a.Volumes[0]]
+	f := m.flow(func(f *volumeFlow) {
+		err := f.migrate(a, t)
+		t.flow, t.committed, t.handingOver = nil, false, false
+		if err == nil {
+			return
+		}
+		t.tries++
+		t.retryAt = f.Now.Add(min(migratePause<<min(t.tries-1, 10), migratePauseMax))
+		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+			Warn("volumes were not copied to another node, trying again")
+		why := ""
+		if t.tries > 1 { // a single failure may be transient, and users are not told
+			why = err.Error()
+		}
+		m.noteMigration(a.VolumeGroup, "", why, f.Now)
+	})
+	t.flow = f
+	return f
+}
+
+// noteMigration writes the progress of a migration, and why it has failed, to the records of the group's slots. Empty texts clear them.
+func (m *Manager) noteMigration(g record.VolumeGroup, progress, failure string, now time.Time) {
+	for _, k := range g.Slots {
+		if s := m.index.Slot(k); s != nil {
+			m.host.UpdateSlot(k, s.Epoch(), now, func(s *record.Assignment) {
+				s.Migration, s.MigrationError = reason.Cut(progress, maxStatusText), reason.Cut(failure, maxStatusText)
+			})
+		}
+	}
+}
+
+// migrate sends the volumes to the target while their tasks run, stops the tasks, sends the last changes, and makes the target the
+// primary. If this node's data are lost or behind, it falls back to a replica.
+func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
+	m := f.m
+	if err := m.whyGroupStays(a.VolumeGroup, f.Now); err != nil {
+		return err
+	}
+	found, err := f.inspectPrimary(a.VolumeGroup)
+	if err != nil {
+		return err
+	}
+	if why := m.whyNoSource(a.VolumeGroup, found, f.Now); why != nil {
+		return f.fallBack(a, t, why, m.newerReplicas(a.VolumeGroup, f.Now), m.unsendable(a.VolumeGroup, found))
+	}
+	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
+		return reason.New(reason.DiskHoldsTask, m.name).Err()
+	}
+	if mounts := reason.List(found.AllMounts()); len(mounts) > 0 && a.To == "" {
+		return reason.New(reason.MountsStay, mounts, m.index.LeadingSlot(a.VolumeGroup), "NODE").Err()
+	}
+	to, err := f.findTarget(a)
+	if err != nil {
+		return err
+	}
+	name, e := m.host.World(f.Now).NameOf(to), m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
+	f.OnProgress = func(_ api.TaskState, detail string) {
+		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, "", f.Now)
+	}
+	f.OnProgress("", "first it gets what the task needs")
+	if err := f.Do(e); e.Newer {
+		return f.fallBack(a, t, whyBehind(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
+	} else if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if len(e.Existing) > 0 && a.To == "" {
+		t.excluded[to] = true
+		return reason.New(reason.TargetHasVolume, name, e.Existing[0]).Err()
+	}
+	if _, err := f.findTarget(action.Migrate{VolumeGroup: a.VolumeGroup, To: to}); err != nil { // much may have changed since
+		return err
+	}
+	return f.handOver(a, t, to, func() error {
+		e.Last = true
+		if err := f.Do(e); err != nil && !m.bug.MigratesHalf() {
+			return err
+		}
+		return f.recordHandover(a, to, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
+			return m.migratedVolume(w, primary, on, e)
+		})
+	})
+}
+
+// migrateEffect returns the effect that sends some volumes of the group g to a node, and has that node fetch the images of the group's
+// jobs.
+func (m *Manager) migrateEffect(g record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
+	w := m.host.World(now)
+	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: Outdated(w, g.Slots[0], to)}, w.Node(to).Engine()
+	for _, name := range volumes {
+		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
+	}
+	e.HasReplicas = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
+	for _, k := range g.Slots {
+		if j := m.index.Jobs[k.Job]; j != nil && j.Wants(k.Slot) && !slices.Contains(e.Jobs, k.Job) {
+			e.Jobs = append(e.Jobs, k.Job)
+		}
+	}
+	return e
+}
+
+// migratedVolume returns the records that make the node to the primary of a volume which e has sent there. If the target had a replica,
+// the old primary is marked to become one.
+func (m *Manager) migratedVolume(w *world.World, primary *record.Volume, to api.Node, e *effect.MigrateVolumes) []*record.Volume {
+	made, sent := e.Incarnations[primary.Key.Name]
+	if !sent {
+		made = notMigrated
+	}
+	recs := m.movedVolume(w, primary.Key.Name, primary, to, made)
+	for _, v := range recs {
+		if v.Key == primary.Key && e.HasReplicas { // the two nodes change places
+			v.AwaitsDemotion, v.SnapshotTime = true, e.SnapshotTime
+		}
+	}
+	return recs
+}
+
+// whyGroupStays returns why a volume group cannot be sent to another node, or nil if it can.
+func (m *Manager) whyGroupStays(g record.VolumeGroup, now time.Time) error {
+	w := m.host.World(now)
+	for _, k := range g.Slots {
+		j, s := m.index.Jobs[k.Job], m.index.Slot(k)
+		if why := w.WhyNotMigratable(j, k); why != nil {
+			return reason.New(reason.MigratesWith, k, why).Err()
+		}
+		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
+			return reason.New(reason.EngineShared, w.NameOf(s.Owner()), k).Err()
+		}
+	}
+	return nil
+}
+
+// findTarget holds a dry auction, and returns a node that would take all tasks of the migrating group.
+func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
+	lot, why := f.m.targetLot(a, f.Now)
+	if why != nil {
+		return "", why.Err()
+	}
+	ask := &effect.DryAuction{Lot: lot}
+	if err := f.Do(ask); err != nil {
+		return "", err
+	}
+	if len(ask.Result.Placed) > 0 {
+		return ask.Result.Placed[0].Node, nil
+	}
+	return "", reason.New(reason.NoBidder, refusalOf(ask.Result)).Err()
+}
+
+// handOver is the last phase of a migration. It dissolves the quorums of the volumes, stops the tasks of the group, and calls give while
+// none of them runs. Give has to make the node to the primary.
+func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, give func() error) error {
+	m := f.m
+	if m.migrations[a.Volumes[0]] != t {
+		return errors.New("it is not wanted any more")
+	}
+	for _, name := range a.Volumes {
+		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum.Fences() {
+			t.quorums[name] = primary.Quorum
+		}
+	}
+	t.handingOver = true
+	if err := f.awaitNoQuorum(a.VolumeGroup); err != nil {
+		return err
+	}
+	t.committed = true
+	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stops, to go on there", "", f.Now)
+	if err := f.lockSlots(a.Slots); err != nil {
+		return err
+	}
+	err := f.stopAll(a.Slots)
+	if err == nil {
+		err = give()
+	}
+	_ = f.Do(effect.List{}) // the next decision has to know what was done
+	for _, k := range a.Slots {
+		m.host.EndWork(k)
+	}
+	return err
+}
+
+// lockSlots waits until no flow works on the containers of the slots, and then marks them all as busy. Unless it fails, the caller has to
+// call Host.EndWork for each.
+func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
+	m := f.m
+	for until := f.Now.Add(handoverWait); slices.ContainsFunc(slots, m.host.Busy); {
+		if !f.Now.Before(until) {
+			return errors.New("its tasks are being started or stopped")
+		}
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+	for _, k := range slots {
+		m.host.BeginWork(k)
+	}
+	return nil
+}
+
+// stopAll stops all containers of the slots, one after the other.
+func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
+	if f.m.bug.MigratesRunning() {
+		return nil
+	}
+	if err := f.Do(effect.List{}); err != nil {
+		return err
+	}
+	for _, h := range slices.Clone(f.m.host.Listing().Containers) {
+		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
+			continue
+		}
+		f.m.host.NoteStopAsked(h.ID, f.Now)
+		err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)})
+		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
+		}
+	}
+	return nil
+}
+
+// recordHandover stores that the node id is the primary of the group's volumes, and reports the tasks here as stopped. Moved returns the
+// changed records of one volume, that of the new primary last.
+func (f *volumeFlow) recordHandover(
+	a action.Migrate, id api.NodeID, moved func(*world.World, *record.Volume, api.Node) []*record.Volume,
+) error {
+	m, w := f.m, f.m.host.World(f.Now)
+	to := api.Node{ID: id, Name: w.NameOf(id)}
+	// A target that leaves may be gone before it hears of the volumes.
+	if n := w.Node(id); (n.Left || !n.Member || n.State == world.StateLeaving) && !m.bug.MigratesToLeaver() {
+		return fmt.Errorf("%s leaves the cluster", to.Name)
+	}
+	recs := m.movedUnmade(w, a.VolumeGroup, to)
+	for _, name := range a.Volumes {
+		primary := w.PrimaryOf(name)
+		if primary == nil || primary.Key.Engine != m.engine {
+			return errors.New("somebody has moved it meanwhile")
+		}
+		recs = append(recs, moved(w, primary, to)...)
+		m.passQuorum(recs[len(recs)-1], id)
+	}
+	_, err := f.StoreVolumes(recs...)
+	if slices.ContainsFunc(a.Volumes, func(name string) bool {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		return primary != nil && primary.Key.Engine == m.engine
+	}) {
+		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
+	}
+	for _, k := range a.Slots {
+		if s := m.index.Slot(k); s != nil {
+			m.host.Report(action.Report{
+				Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String(),
+			}, f.Now)
+		}
+	}
+	return nil
+}
+
+// passQuorum gives the record of a new primary the quorum that the volume had before it migrated, so that its tasks have a lease from
+// their start. A quorum that the new primary formed itself would come some seconds later, and never if it were cut off meanwhile.
+func (m *Manager) passQuorum(primary *record.Volume, on api.NodeID) {
+	t := m.migrations[primary.Key.Name]
+	if t == nil || primary.MayBeEmpty || m.bug.DropsQuorumOnMove() {
+		return
+	}
+	if q := t.quorums[primary.Key.Name]; q != nil && slices.Contains(q.Voters, on) {
+		primary.Quorum = &record.Quorum{Voters: q.Voters, LeaseTime: q.LeaseTime}
+	}
+}

@@ -1,0 +1,198 @@
+package volumes
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// UpdateQuorums writes the next quorum of each volume whose primary is this node: it forms, confirms, changes or dissolves the quorum,
+// one step at each call. It is called at each tick.
+func (m *Manager) UpdateQuorums(w *world.World) {
+	m.dropLeftQuorums(w)
+	replicated := m.index.Replicated()
+	names := slices.Clone(replicated)
+	for _, primary := range m.withQuorum() {
+		names = append(names, primary.Key.Name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary == nil || m.engine == "" || primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self {
+			continue
+		}
+		failover := slices.Contains(replicated, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
+		quorum, confirmed := m.nextQuorum(w, primary, failover)
+		if quorum == primary.Quorum {
+			continue
+		}
+		next := *primary
+		next.Quorum, next.Stamp = quorum, m.writer.Next(primary.Stamp)
+		if confirmed {
+			next.Priority++ // the record wins over that of another node which was promoted at the same time
+		}
+		m.host.Put(next.Record, w.Now)
+	}
+}
+
+// dropLeftQuorums removes the quorum from the records of old primaries on this node, once no container writes to them. That tells the new
+// primary that it need not wait for their leases to expire.
+func (m *Manager) dropLeftQuorums(w *world.World) {
+	if !m.host.Listing().Complete() {
+		return
+	}
+	var names []string
+	for k, v := range m.index.Records {
+		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() &&
+			v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.NodeOfVolume(v) == m.self {
+			names = append(names, k.Name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if m.usesVolume(name) || slices.ContainsFunc(m.index.SlotsMounting(name), m.host.Busy) {
+			continue
+		}
+		next := *m.OwnRecord(name)
+		next.Quorum, next.Stamp = nil, m.writer.Next(next.Stamp)
+		m.host.Put(next.Record, w.Now)
+	}
+}
+
+// mayFailOver reports whether a replica of a volume may be promoted without a user. It may not if no job of its group asks for replicas,
+// since these get stale, or if something is mounted below the volume, since no replica has those data.
+func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
+	slots := m.index.SlotsMounting(primary.Key.Name)
+	return len(primary.Mounts) == 0 && (len(slots) == 0 || m.policyOf(w.GroupOf(slots[0])).count > 0)
+}
+
+// nextQuorum returns the quorum that a volume with its primary here should have now: the same pointer if nothing changes, or nil for
+// none. Voters change through a joint quorum of old and new ones, as in Raft. Replicated says that the volume is to have failover.
+// Confirmed reports that a majority has just acknowledged this node's promotion.
+func (m *Manager) nextQuorum(w *world.World, primary *record.Volume, replicated bool) (next *record.Quorum, confirmed bool) {
+	q, alone := primary.Quorum, []api.NodeID{m.self}
+	voters, lasts := alone, m.leaseTimeOf(primary)
+	if replicated {
+		voters = m.votersOf(w, q)
+	}
+	switch {
+	case q == nil && len(voters) > 1:
+		return &record.Quorum{Voters: voters, OldVoters: alone, LeaseTime: lasts}, false
+	case q == nil || !m.heldUntil(w, primary).After(w.Now):
+		return q, false
+	case q.Unconfirmed:
+		return &record.Quorum{Voters: q.Voters, OldVoters: q.OldVoters, LeaseTime: q.LeaseTime}, true
+	case q.OldVoters != nil && (!m.grantedUntil(w, primary, q.OldVoters, true).After(w.Now) ||
+		!m.grantedUntil(w, primary, q.Voters, true).After(w.Now)):
+		return q, false
+	case q.OpensFailover() && !m.leased(primary.Key.Name):
+		return q, false
+	case q.OldVoters != nil && slices.Equal(q.Voters, alone):
+		return nil, false
+	case q.OldVoters != nil:
+		return &record.Quorum{Voters: q.Voters, LeaseTime: q.LeaseTime}, false
+	case !slices.Equal(voters, q.Voters) && m.bug.SkipsJointQuorum():
+		return &record.Quorum{Voters: voters, LeaseTime: q.LeaseTime}, false
+	case !slices.Equal(voters, q.Voters):
+		return &record.Quorum{Voters: voters, OldVoters: q.Voters, LeaseTime: q.LeaseTime}, false
+	case lasts != q.LeaseTime:
+		return &record.Quorum{Voters: q.Voters, LeaseTime: lasts}, false
+	}
+	return q, false
+}
+
+// maxVoters limits the voters of a volume. More would only mean more requests.
+const maxVoters = 15
+
+// votersOf returns the voters that a replicated volume with its primary here should have, sorted: those of the present quorum now (which
+// may be nil) that are still members, and further members up to maxVoters, oldest first. Nodes whose release knows no lease requests are
+// left out.
+func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
+	out := []api.NodeID{m.self}
+	if now != nil { // those that are away stay
+		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemoved)
+	}
+	for _, n := range byAge(w) {
+		if !slices.Contains(out, n.ID) && len(out) < maxVoters && n.Member && n.Coordinates() && n.CanRead(api.FormatThree) {
+			out = append(out, n.ID)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// byAge lists the nodes in the order in which they joined.
+func byAge(w *world.World) (out []*world.Node) {
+	for _, n := range w.Nodes {
+		out = append(out, n)
+	}
+	slices.SortFunc(out, func(a, b *world.Node) int {
+		if a.Joined != b.Joined {
+			return int(min(max(a.Joined-b.Joined, -1), 1))
+		}
+		return strings.Compare(string(a.ID), string(b.ID))
+	})
+	return out
+}
+
+// leaseTimeOf returns how long grants for a volume should last: the longest FailoverAfter among the jobs that mount it and want replicas.
+// Without such a job it is the present lease time, or two minutes.
+func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
+	if primary.Quorum != nil {
+		out = primary.Quorum.LeaseTime
+	}
+	longest := api.Duration(0)
+	for _, name := range m.index.JobsMounting(primary.Key.Name) {
+		if j := m.index.Jobs[name]; j.Spec.Copies > 0 {
+			longest = max(longest, j.Spec.FailoverAfter)
+		}
+	}
+	return cmp.Or(longest, out, api.Duration(2*time.Minute))
+}
+
+// handingOver reports whether a volume is in the last phase of a migration, in which it must have no quorum.
+func (m *Manager) handingOver(name string) bool {
+	t := m.migrations[name]
+	return t != nil && t.handingOver
+}
+
+// awaitNoQuorum waits until the quorums of a group's volumes are dissolved, so that no failover can race with their handover. It fails
+// after handoverWait.
+func (f *volumeFlow) awaitNoQuorum(g record.VolumeGroup) error {
+	m := f.m
+	hasQuorum := func(name string) bool {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		return primary != nil && primary.Quorum != nil
+	}
+	for until := f.Now.Add(handoverWait); slices.ContainsFunc(g.Volumes, hasQuorum); {
+		if !f.Now.Before(until) {
+			return errors.New("too few members answer")
+		}
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitQuorum waits, for quorumWait at most, until the new quorums of a group's volumes allow failover. Users who see the first replica
+// expect that it does.
+func (f *volumeFlow) awaitQuorum(g record.VolumeGroup) error {
+	waits := func(name string) bool {
+		primary := record.PrimaryOf(f.m.index.Volumes[name])
+		return primary != nil && primary.Quorum != nil && primary.Quorum.OpensFailover()
+	}
+	for until := f.Now.Add(quorumWait); slices.ContainsFunc(g.Volumes, waits) && f.Now.Before(until); {
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

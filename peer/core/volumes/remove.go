@@ -1,0 +1,143 @@
+package volumes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// discardPause is the pause before an engine is asked again to delete or to demote a volume.
+const discardPause = 5 * time.Second
+
+// A deletion is how far this node's engine is with deleting a removed volume.
+type deletion struct {
+	incarnation int64     // of the volume, as in its record
+	retryAt     time.Time // when to try again; zero once the engine has deleted the volume
+}
+
+// dueDiscards returns an action for each removed volume that this node's engine may still have. If another node has restored the record
+// of a volume that is deleted by now, it records the deletion again.
+func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
+	var late []*record.Volume
+	for k, v := range m.index.Records {
+		d := m.deletions[k]
+		deleted := d != nil && d.incarnation == v.Incarnation && d.retryAt.IsZero()
+		switch {
+		case k.Engine != m.engine || v.Incarnation == 0:
+		case !v.Removed && deleted: // another node has restored the record, and did not know yet that the volume is gone
+			late = append(late, v)
+		case !v.Removed, deleted, d != nil && d.incarnation == v.Incarnation && now.Before(d.retryAt), m.index.MissedBy(v) != nil:
+		default:
+			m.deletions[k] = &deletion{v.Incarnation, now.Add(discardPause)}
+			out = append(out, action.DiscardOf(v))
+		}
+	}
+	maps.DeleteFunc(m.deletions, func(k record.VolumeKey, _ *deletion) bool { return m.index.Records[k] == nil })
+	slices.SortFunc(late, record.PrimaryFirst)
+	for _, v := range late {
+		m.host.Put(m.writer.Deleted(v).Record, now)
+	}
+	slices.SortFunc(out, func(a, b action.Action) int { return cmp.Compare(a.String(), b.String()) })
+	return out
+}
+
+// RestoreRemoved undoes the removal of each volume that a job still uses, if the removing node had not heard of that job. Only the job's
+// coordinator does so. It is called at each tick.
+func (m *Manager) RestoreRemoved(w *world.World) {
+	var missed []*record.Volume
+	for _, v := range m.index.Records {
+		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
+			missed = append(missed, v)
+		}
+	}
+	slices.SortFunc(missed, record.PrimaryFirst)
+	for _, v := range missed {
+		next := *v
+		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
+		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
+			next.Stamp.Major = uint64(m.index.NextIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
+		}
+		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
+			Warn("a volume was removed on a node that did not know of its job: keeping it")
+		m.host.Put(next.Record, w.Now)
+	}
+}
+
+// Undeleted lists the removed volumes that the engine may still have, also those that it refused to delete a moment ago.
+func (m *Manager) Undeleted() (out []action.Discard) {
+	for k, v := range m.index.Records {
+		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
+			continue
+		}
+		if d := m.deletions[k]; d == nil || d.incarnation != v.Incarnation || !d.retryAt.IsZero() {
+			out = append(out, action.DiscardOf(v))
+		}
+	}
+	return out
+}
+
+// NoteDiscarded notes that the engine does not have a removed volume any more.
+func (m *Manager) NoteDiscarded(a action.Discard, now time.Time) {
+	if d := m.deletions[a.Volume]; d != nil && d.incarnation == a.Incarnation {
+		d.retryAt = time.Time{}
+	}
+	if v := m.index.Volume(a.Volume); v != nil && v.Removed && v.Incarnation == a.Incarnation {
+		m.host.Put(m.writer.Deleted(v).Record, now)
+	}
+}
+
+// WithdrawVolume returns the records that remove a volume which orch has made in vain, on all engines. If it has complete data, its node
+// sets them aside instead of deleting them.
+func (m *Manager) WithdrawVolume(name string, now time.Time) ([]gossip.Record, error) {
+	var out []*record.Volume
+	for _, v := range m.index.Volumes[name] {
+		out = append(out, m.writer.Withdraw(v))
+	}
+	return record.EncodeVolumes(out, now)
+}
+
+// RemoveVolume returns the records that remove a named volume from a node, or from all nodes if node is "". While jobs mount the volume
+// it refuses to remove the data that they use, such as the primary.
+func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
+	if len(m.index.Unreadable) > 0 {
+		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", m.name, name).
+			WithHint("ask a node of the latest release, or upgrade this one")
+	}
+	w, by := m.host.World(now), m.index.JobsMounting(name)
+	var out []*record.Volume
+	for _, v := range m.index.Volumes[name] {
+		if node != "" && !slices.Contains(w.NodesWith(v), node) {
+			continue
+		}
+		if len(by) > 0 && (v.Shared || v == w.PrimaryOf(name) || m.index.OnEachNode(name)) {
+			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
+				WithHint(reason.TryRemoveJob)
+		}
+		gone := m.writer.Remove(v)
+		gone.Unused = v.Unused || len(by) > 0
+		out = append(out, gone)
+	}
+	if len(out) == 0 {
+		return nil, world.VolumeNotFound(name)
+	}
+	return record.EncodeVolumes(out, now)
+}
+
+// discard has the engine delete a removed volume, and records that it is gone.
+func (f *volumeFlow) discard(a action.Discard) {
+	if err := f.Do(effect.DeleteOf(a)); err != nil {
+		f.m.log.WithError(err).WithField("volume", a.Volume.Name).Debug("a removed volume cannot be deleted yet, trying again")
+		return
+	}
+	f.m.NoteDiscarded(a, f.Now)
+}

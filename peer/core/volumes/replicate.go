@@ -1,0 +1,262 @@
+package volumes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	replicaCheckPause  = 5 * time.Second  // between two checks of which replicas are wanted or due
+	replaceAfter       = 10 * time.Minute // a node that is away for longer has its replica replaced, and gets no new one
+	refusedFor         = 2 * time.Minute  // how long a node that has refused a replica is not asked again
+	firstSnapshotPause = 10 * time.Second // between two tries to send a replica its first snapshot
+	staleGrace         = time.Minute      // a replica may miss one update, and be this much later, before users are told
+)
+
+// A policy is what the jobs of a volume group ask of its replication: the number of replicas, the interval between snapshots, and the
+// longest time for which tasks may be paused to take one.
+type policy struct {
+	count           int
+	every, maxPause time.Duration
+}
+
+// A replication is what a primary remembers about the replicas of one volume group.
+type replication struct {
+	record.VolumeGroup
+	policy
+	flow    *flow.Flow // nil between tries
+	stopped bool       // the flow was cancelled
+	began   time.Time  // when this node began to replicate the group
+	due     time.Time  // when the next update is due
+
+	// By the id of a replica's engine.
+
+	snapshotTimes map[string]time.Time // the time of the last snapshot that the replica has received
+	failures      map[string]string    // why the last update of the replica failed, or ""
+	refusedUntil  map[string]time.Time // the engine has refused a replica, and is not asked again until then
+	newer         map[string]bool      // the replica has data that this node never sent
+}
+
+// policyOf returns the strictest replication policy among the jobs of a volume group. Its count is 0 if none wants replicas.
+func (m *Manager) policyOf(g record.VolumeGroup) (all policy) {
+	for _, k := range g.Slots {
+		spec := m.index.Jobs[k.Job].Spec
+		if spec.Copies == 0 {
+			continue
+		}
+		every, pause := time.Duration(spec.CopyEvery), time.Duration(spec.MaxPause)
+		if all.count == 0 {
+			all.every, all.maxPause = every, pause
+		}
+		all = policy{max(all.count, spec.Copies), min(all.every, every), min(all.maxPause, pause)}
+	}
+	return all
+}
+
+// checkReplicas returns the due replications of this node's primaries, and the snapshot times that its replicas have to record. It checks
+// only once in replicaCheckPause.
+func (m *Manager) checkReplicas(w *world.World) []action.Action {
+	if m.engine == "" || w.Now.Before(m.replicaCheckAt) {
+		return nil
+	}
+	m.replicaCheckAt = w.Now.Add(replicaCheckPause)
+	return slices.Concat(m.dueReplications(w), m.dueSnapshotTimes(w))
+}
+
+// dueReplications returns an action for each volume group with its primary here whose next update is due, or whose policy has changed.
+func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
+	kept := map[string]bool{}
+	for _, name := range m.index.Replicated() {
+		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
+		if kept[name] || primary == nil || primary.Unused || w.LacksPrimary(name) || !w.HasData(name) ||
+			primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self || len(slots) == 0 {
+			continue // without a job, the replicas stay as they are until somebody removes the volume
+		}
+		g := w.GroupOf(slots[0])
+		for _, name := range g.Volumes {
+			kept[name] = true
+		}
+		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || slices.ContainsFunc(g.Volumes, func(name string) bool {
+			return m.migrations[name] != nil
+		}) {
+			continue
+		}
+		t := m.replications[g.Volumes[0]]
+		if t == nil || !slices.Equal(t.Volumes, g.Volumes) {
+			t = &replication{
+				began: w.Now, snapshotTimes: map[string]time.Time{}, failures: map[string]string{},
+				refusedUntil: map[string]time.Time{}, newer: map[string]bool{},
+			}
+			m.replications[g.Volumes[0]] = t
+		}
+		if next := m.policyOf(g); next != t.policy || !w.Now.Before(t.due) {
+			t.VolumeGroup, t.policy = g, next
+			out = append(out, action.Replicate{VolumeGroup: g})
+		}
+	}
+	maps.DeleteFunc(m.replications, func(name string, t *replication) bool { return !kept[name] && t.flow == nil })
+	return out
+}
+
+// replicating lists the replications with a running flow that include one of the volumes.
+func (m *Manager) replicating(volumes []string) (out []*replication) {
+	for _, t := range m.replications {
+		if t.flow != nil && slices.ContainsFunc(volumes, func(name string) bool { return slices.Contains(t.Volumes, name) }) {
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// cancelReplication cancels the flows that replicate any of the volumes, and reports whether none was running.
+func (m *Manager) cancelReplication(volumes []string) bool {
+	all := m.replicating(volumes)
+	for _, t := range all {
+		t.stopped = true
+		t.flow.Cancel()
+	}
+	return len(all) == 0
+}
+
+// replicaEngines lists the engines with replicas of a volume group, best first: those whose nodes could run its tasks, then those with
+// the newest snapshot, then the oldest replicas, which have the longest history. Usable is how many could run the tasks.
+func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []string, usable int) {
+	for _, name := range t.Volumes {
+		for _, v := range m.index.Volumes[name] {
+			if v.Replica && !slices.Contains(engines, v.Key.Engine) {
+				engines = append(engines, v.Key.Engine)
+			}
+		}
+	}
+	can := map[string]bool{}
+	for _, engine := range engines {
+		if n := w.NodeOfEngine(engine); n != nil && m.canHoldReplica(w, t.VolumeGroup, n) {
+			can[engine] = true
+		}
+	}
+	slices.SortFunc(engines, func(a, b string) int {
+		if can[a] != can[b] {
+			return map[bool]int{true: -1, false: 1}[can[a]]
+		}
+		return cmp.Or(t.snapshotTimes[b].Compare(t.snapshotTimes[a]),
+			cmp.Compare(m.index.CreatedAt(t.Volumes[0], a), m.index.CreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
+	})
+	return engines, len(can)
+}
+
+// AcceptsReplica reports whether this node should accept replication of a volume from another node: the table has to name this engine as
+// a replica, and the sender as the primary. Otherwise a late message could bring a removed replica back, or an old primary could
+// overwrite newer data. It also returns the incarnation that the engine should store with the replica.
+func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) (incarnation int64, ok bool) {
+	own, primary := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[volume])
+	if m.bug.AcceptsAnyReplica() {
+		return 1, true
+	}
+	if primary == nil || !m.index.HasReplica(volume, m.engine) || m.host.World(now).Node(from).Engine() != primary.Key.Engine {
+		return 0, false
+	}
+	return own.Incarnation, true
+}
+
+// canHoldReplica reports whether n is fit for a replica of a volume group: it is a member that has not been away for long, and could run
+// the group's tasks if the primary were lost.
+func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.Node) bool {
+	if n.Left || !n.Member || n.State == world.StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter {
+		return false
+	}
+	return !slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
+		j := m.index.Jobs[k.Job]
+		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.Misfit(j, n) != nil
+	})
+}
+
+// replicaRecord returns the record of a replica of the named volume on a node's engine. News is false if the table has that already.
+func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *record.Volume, news bool) {
+	key := record.VolumeKey{Name: name, Engine: on.Engine()}
+	old := m.index.Volume(key)
+	if old != nil && !old.Removed && old.Replica {
+		return old, false
+	}
+	incarnation := m.index.NextIncarnation(key, now)
+	next := record.Volume{
+		Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
+	}
+	if old != nil && !old.Removed { // an old primary, which its tasks have left
+		next = *old
+		next.Stamp = m.writer.Next(old.Stamp)
+	}
+	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
+		next.Options = primary.Options
+	}
+	next.Replica, next.Unused, next.Priority = true, true, record.GivenUp
+	next.MayBeEmpty, next.AwaitsDemotion, next.Quorum = false, false, nil
+	return &next, true
+}
+
+// refusedReplica returns the record that undoes the replica v, whose engine has refused the first snapshot. If v is an old primary, it
+// goes back to being that, and keeps its data.
+func (m *Manager) refusedReplica(v *record.Volume) *record.Volume {
+	if v.LeftAt.IsZero() {
+		return m.writer.Withdraw(v)
+	}
+	next := *v
+	next.Replica, next.Unused, next.Stamp = false, false, m.writer.Next(v.Stamp)
+	return &next
+}
+
+// whyNotReplicated returns what users should be told is wrong with the replicas of a volume group, or nil. Lacks is why no further
+// replica could be placed, or nil.
+func (m *Manager) whyNotReplicated(w *world.World, t *replication, lacks *reason.Reason) *reason.Reason {
+	engines, usable := m.replicaEngines(w, t)
+	if newer := m.newerReplicas(t.VolumeGroup, w.Now); len(newer) > 0 {
+		return whyBehind(w, m.index.LeadingSlot(t.VolumeGroup), newer[0])
+	}
+	if usable < t.count && lacks != nil {
+		return reason.New(reason.FewReplicas, usable, t.count, lacks)
+	}
+	late := w.Now.Add(-2*t.every - staleGrace)
+	for _, engine := range engines[:min(len(engines), t.count)] {
+		n, at := w.NodeOfEngine(engine), t.snapshotTimes[engine]
+		if n == nil || at.After(late) || t.began.After(late) {
+			continue
+		}
+		why := cmp.Or(t.failures[engine], "it has not answered")
+		if !n.Up() {
+			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
+		}
+		if at.IsZero() {
+			return reason.New(reason.NoReplicaYet, w.NameOf(n.ID), why)
+		}
+		return reason.New(reason.StaleReplica, w.NameOf(n.ID), at.UTC().Format(time.RFC3339), why)
+	}
+	if mounts := mountsOf(w, t.VolumeGroup); len(mounts) > 0 {
+		return reason.New(reason.MountsNotReplicated, mounts)
+	}
+	return nil
+}
+
+// ReplicateNow makes the replication of a volume due at the next tick, since the node on has found its replica damaged. Kept is false if
+// this node does not replicate the volume now. Busy says that an update is under way, and fault why the last one did not reach that node.
+func (m *Manager) ReplicateNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
+	if m.migrations[volume] != nil { // a migration repairs the target's replica, and the new primary the others
+		return false, false, ""
+	}
+	for _, t := range m.replications {
+		if !slices.Contains(t.Volumes, volume) {
+			continue
+		}
+		t.due, m.replicaCheckAt = time.Time{}, time.Time{}
+		kept, busy, fault = true, t.flow != nil, t.failures[m.host.World(now).Node(on).Engine()]
+	}
+	return kept, busy, fault
+}

@@ -1,0 +1,359 @@
+package volumes
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// replicationFlow returns the flow of one round of replication for a volume group. It writes what is wrong with the replicas to the
+// records of the group's slots.
+func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
+	t := m.replications[a.Volumes[0]]
+	f := m.flow(func(f *volumeFlow) {
+		t.due, t.stopped = f.Now.Add(t.every), false
+		why := f.replicate(t)
+		if t.flow = nil; t.stopped {
+			t.due = time.Time{}
+			return
+		}
+		for _, k := range t.Slots {
+			if s := m.index.Slot(k); s != nil {
+				m.host.UpdateSlot(k, s.Epoch(), f.Now, func(s *record.Assignment) {
+					s.ReplicationError = reason.Cut(why.String(), maxStatusText)
+				})
+			}
+		}
+	})
+	t.flow = f
+	return f
+}
+
+// replicate drops the replicas of a volume group that are no longer wanted, adds missing ones, and sends a new snapshot to all. It
+// returns what is wrong with the replicas, or nil.
+func (f *volumeFlow) replicate(t *replication) *reason.Reason {
+	m := f.m
+	stays := m.whyGroupStays(t.VolumeGroup, f.Now)
+	if stays == nil { // before any replica is dropped: it may have the only data that are left
+		found, err := f.inspectPrimary(t.VolumeGroup)
+		if err != nil {
+			return reason.New(reason.FewReplicas, 0, t.count, err)
+		}
+		if why := m.whyLost(t.VolumeGroup, found, f.Now); why != nil {
+			return why
+		}
+	}
+	if err := f.dropReplicas(t); err != nil {
+		return reason.FromText(err.Error())
+	}
+	if t.count == 0 {
+		return nil
+	}
+	if stays != nil {
+		return reason.New(reason.FewReplicas, 0, t.count, stays)
+	}
+	if len(t.snapshotTimes) == 0 {
+		if err := f.awaitQuorum(t.VolumeGroup); err != nil {
+			return reason.FromText(err.Error())
+		}
+	}
+	lacks := f.addReplicas(t)
+	if err := f.updateReplicas(t); err != nil {
+		for engine := range t.snapshotTimes {
+			t.failures[engine] = err.Error()
+		}
+	}
+	return m.whyNotReplicated(m.host.World(f.Now), t, lacks)
+}
+
+// storeReplicas stores records of replicas, but fails unless this node is still the group's primary and has its lease. Another node may
+// have been promoted while the flow waited, and its data must not be removed. Greater reports that the table has a record which wins over
+// one of them.
+func (f *volumeFlow) storeReplicas(t *replication, recs []*record.Volume) (greater bool, err error) {
+	if len(recs) > 0 && !f.m.holds(f.m.host.World(f.Now), t.Volumes) {
+		return false, errors.New("too few other machines answer")
+	}
+	return f.StoreVolumes(recs...)
+}
+
+// forgetReplicas forgets what t knows about the replicas on an engine, and returns their records as changed by without, which says how
+// they go.
+func (m *Manager) forgetReplicas(t *replication, engine string, without func(*record.Volume) *record.Volume) (recs []*record.Volume) {
+	delete(t.snapshotTimes, engine)
+	delete(t.newer, engine)
+	delete(t.failures, engine)
+	for _, name := range t.Volumes {
+		v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
+		if v == nil || v.Removed || !v.Replica {
+			continue
+		}
+		recs = append(recs, without(v))
+	}
+	return recs
+}
+
+// addReplicas chooses nodes for the missing replicas of a volume group, and stores their records. It returns why it could not place all
+// of them, or nil.
+func (f *volumeFlow) addReplicas(t *replication) *reason.Reason {
+	m := f.m
+	for range t.count {
+		w := m.host.World(f.Now)
+		engines, usable := m.replicaEngines(w, t)
+		var on []*world.Node
+		for _, engine := range engines[:min(usable, t.count)] { // the group may have gained a volume
+			on = append(on, w.NodeOfEngine(engine))
+		}
+		if usable < t.count {
+			to, why := f.nodeForReplica(t, engines[:usable])
+			if why != nil {
+				return why
+			}
+			on = append(on, m.host.World(f.Now).Node(to))
+		}
+		var recs []*record.Volume
+		for _, n := range on {
+			for _, name := range t.Volumes {
+				if v, news := m.replicaRecord(name, n, f.Now); news {
+					recs = append(recs, v)
+				}
+			}
+		}
+		if _, err := f.storeReplicas(t, recs); err != nil {
+			return reason.FromText(err.Error())
+		}
+	}
+	return nil
+}
+
+// nodeForReplica finds a node for one more replica by a dry auction, leaving out the engines in have. It prefers a node with room for the
+// group's tasks.
+func (f *volumeFlow) nodeForReplica(t *replication, have []string) (to api.NodeID, why *reason.Reason) {
+	for _, room := range []bool{true, false} {
+		lot, why := f.m.replicaLot(t, have, room, f.Now)
+		if why != nil {
+			return "", why
+		}
+		ask := &effect.DryAuction{Lot: lot}
+		if err := f.Do(ask); err != nil {
+			return "", reason.FromText(err.Error())
+		}
+		if len(ask.Result.Placed) > 0 {
+			return ask.Result.Placed[0].Node, nil
+		}
+		if !room {
+			return "", reason.New(reason.NoBidder, refusalOf(ask.Result))
+		}
+	}
+	return "", nil
+}
+
+// refusalOf returns why an auction has found no node.
+func refusalOf(r bidding.Result) string {
+	refused := "none has answered"
+	for _, left := range r.Unplaced {
+		refused = cmp.Or(left.Why, refused)
+	}
+	return refused
+}
+
+// replicaLot returns a dry auction, which awards nothing, that asks which node could hold a replica of a volume group. Have lists the
+// engines that have one. Without room, the tasks' resources and ports do not count. If there is no node to ask, why says so.
+func (m *Manager) replicaLot(t *replication, have []string, room bool, now time.Time) (lot bidding.Lot, why *reason.Reason) {
+	w := m.host.World(now)
+	engines := append([]string{m.engine}, have...)
+	j, slot := m.index.CombinedJob(t.Slots)
+	if !room {
+		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
+	}
+	why = reason.New(reason.NoTarget)
+	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *world.Node) bool {
+		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
+			return false
+		}
+		if !n.CanMigrate() {
+			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
+			return false
+		}
+		if !m.canHoldReplica(w, t.VolumeGroup, n) {
+			return false
+		}
+		if now.Before(t.refusedUntil[n.Engine()]) {
+			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
+			return false
+		}
+		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
+			v := m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
+			if v != nil && !v.Removed && !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero() {
+				why = reason.New(reason.OwnInTheWay, w.NameOf(n.ID), name)
+			} else if v != nil && !v.Removed && v.AwaitsDemotion {
+				why = reason.New(reason.NotDemoted, w.NameOf(n.ID), name)
+			}
+			// The node is out if its volume of that name awaits demotion, is being deleted, or has data of its own.
+			return v != nil && !v.Replica && (v.AwaitsDemotion && !v.Removed || v.Incarnation != 0 && (v.Removed || v.LeftAt.IsZero()))
+		})
+	})
+	if !some {
+		return lot, why
+	}
+	for _, engine := range engines {
+		if n := w.NodeOfEngine(engine); n != nil && n.ZoneOf(j) != "" {
+			lot.Call.Zones[n.ZoneOf(j)]++
+		}
+	}
+	return lot, nil
+}
+
+// updateReplicas sends a new snapshot of a volume group to the replicas whose nodes are up, and notes the outcome for each.
+func (f *volumeFlow) updateReplicas(t *replication) error {
+	m := f.m
+	w := m.host.World(f.Now)
+	e := &effect.UpdateReplicas{Volumes: t.Volumes, MaxPause: t.maxPause}
+	engines, _ := m.replicaEngines(w, t)
+	engineOf := map[api.NodeID]string{}
+	for _, engine := range engines {
+		n := w.NodeOfEngine(engine)
+		if n == nil || !n.Up() {
+			continue
+		}
+		e.To, engineOf[n.ID] = append(e.To, n.ID), engine
+	}
+	if len(e.To) == 0 {
+		return nil
+	}
+	for _, k := range t.Slots {
+		if !slices.Contains(e.Jobs, k.Job) {
+			e.Jobs = append(e.Jobs, k.Job)
+		}
+	}
+	if err := f.Do(e); err != nil {
+		return err
+	}
+	var recs []*record.Volume
+	for _, id := range e.To {
+		engine := engineOf[id]
+		if t.failures[engine] = e.Failed[id]; e.Failed[id] == "" {
+			t.snapshotTimes[engine] = e.SnapshotTime
+		} else if t.snapshotTimes[engine].IsZero() {
+			t.due = f.Now.Add(firstSnapshotPause)
+		}
+		t.newer[engine] = slices.Contains(e.Newer, id) || t.newer[engine] && e.Failed[id] != ""
+		if slices.Contains(e.Refused, id) {
+			t.refusedUntil[engine], recs = f.Now.Add(refusedFor), append(recs, m.forgetReplicas(t, engine, m.refusedReplica)...)
+			t.failures[engine] = e.Failed[id]
+		} else {
+			recs = append(recs, m.correctedReplicas(engine, e.Incarnations[id], e.Failed[id] == "")...)
+		}
+	}
+	_, err := f.storeReplicas(t, recs)
+	return err
+}
+
+// correctedReplicas returns new records for those replicas on an engine of which the table is out of date. Made has the incarnation that
+// the engine stores with each volume: it may have reused an existing volume of that name. Current says that the replicas were just
+// updated, and so are no longer damaged.
+func (m *Manager) correctedReplicas(engine string, made map[string]int64, current bool) (recs []*record.Volume) {
+	for _, name := range slices.Sorted(maps.Keys(made)) {
+		if v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine}); m.index.HasReplica(name, engine) &&
+			(v.Incarnation != made[name] && made[name] != 0 || v.Damaged && current) {
+			next := *v
+			next.Incarnation, next.Damaged, next.Stamp = cmp.Or(made[name], v.Incarnation), v.Damaged && !current, m.writer.Next(v.Stamp)
+			recs = append(recs, &next)
+		}
+	}
+	return recs
+}
+
+// demandOf returns the job of a volume group that asks for the most replicas, with that number, or nil if none asks for any.
+func (m *Manager) demandOf(g record.VolumeGroup) (most *record.ReplicaDemand) {
+	for _, k := range g.Slots {
+		if j := m.index.Jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
+			most = &record.ReplicaDemand{Job: k.Job, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
+		}
+	}
+	return most
+}
+
+// demandLowered reports whether a user has changed the job that asked for a group's replicas so that it asks for fewer. The removal or
+// rollback of that job does not count.
+func (m *Manager) demandLowered(t *replication) bool {
+	return slices.ContainsFunc(t.Volumes, func(name string) bool {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		if primary == nil || primary.Demand == nil || primary.Demand.Count <= t.count {
+			return false
+		}
+		j := m.index.Jobs[primary.Demand.Job]
+		return j != nil && !j.Removed && j.Incarnation() == primary.Demand.Incarnation && j.Rollback == nil &&
+			j.Spec.Copies < primary.Demand.Count
+	})
+}
+
+// dropReplicas removes the surplus replicas of a volume group after a user has asked for fewer, once those that stay are up to date and
+// intact. It then records which job asks for how many now.
+func (f *volumeFlow) dropReplicas(t *replication) error {
+	m := f.m
+	if m.demandLowered(t) || m.bug.DropsReplicas() {
+		engines, usable := m.replicaEngines(m.host.World(f.Now), t)
+		if t.count > 0 && len(engines) > t.count &&
+			(usable < t.count || t.snapshotTimes[engines[t.count-1]].IsZero() || len(m.newerReplicas(t.VolumeGroup, f.Now)) > 0) {
+			return nil
+		}
+		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
+			return nil // the next update repairs them
+		}
+		var recs []*record.Volume
+		for _, engine := range engines[min(t.count, len(engines)):] {
+			followed := !t.snapshotTimes[engine].IsZero()
+			recs = append(recs, m.forgetReplicas(t, engine, func(v *record.Volume) *record.Volume {
+				if v.Diverged && !followed { // an old primary sets its diverged data aside only at its first update
+					return m.writer.Withdraw(v)
+				}
+				return m.writer.Remove(v)
+			})...)
+		}
+		if _, err := f.storeReplicas(t, recs); err != nil {
+			return err
+		}
+	}
+	// If the policy has changed meanwhile, the next round acts on it.
+	if asked := m.demandOf(t.VolumeGroup); m.policyOf(t.VolumeGroup).count == t.count {
+		m.updatePrimaries(t.VolumeGroup, f.Now, func(v *record.Volume) { v.Demand = asked })
+	}
+	return nil
+}
+
+// intact reports whether the replicas of a volume group on the engines match their checksums.
+func (f *volumeFlow) intact(t *replication, engines []string) bool {
+	e := effect.VerifyReplicas{Volumes: t.Volumes}
+	for _, engine := range engines {
+		e.On = append(e.On, f.m.host.World(f.Now).NodeOfEngine(engine).ID)
+	}
+	return f.Do(e) == nil
+}
+
+// updatePrimaries applies change to the primary record of each volume of a group, and writes those that differ. It does nothing unless
+// this node is the primary and has the lease.
+func (m *Manager) updatePrimaries(g record.VolumeGroup, now time.Time, change func(*record.Volume)) {
+	if !m.holds(m.host.World(now), g.Volumes) {
+		return
+	}
+	for _, name := range g.Volumes {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		next := *primary
+		if change(&next); !reflect.DeepEqual(&next, primary) {
+			next.Stamp = m.writer.Next(primary.Stamp)
+			m.host.Put(next.Record, now)
+		}
+	}
+}
