@@ -34,8 +34,8 @@ type Record struct {
 	Filled bool   // it has them by now
 }
 
-// Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
-func Beside(files runtime.VolumeFiles, as string) api.Volume {
+// OnSameDisk returns a volume with the name as whose data will be on the same disk as those of another volume.
+func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
 	dir := files.Stands()
 	if dir == "" {
 		return api.NamedVolume(as, "")
@@ -48,15 +48,15 @@ func Beside(files runtime.VolumeFiles, as string) api.Volume {
 
 // Move sets aside the tree dir in the place p of a volume, and leaves an empty directory there. It copies nothing. Why says which
 // data these are.
-func (k *Keeper) Move(ctx context.Context, volume string, p *paths.Place, dir, why string) error {
-	return k.Put(ctx, volume, p, why, func(to *paths.Place) error { return to.Swap(p, dir) })
+func (k *Keeper) Move(ctx context.Context, volume string, p *paths.Parent, dir, why string) error {
+	return k.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
 }
 
 // Put makes an empty volume beside another one, whose place is p, and has fill give it data in one step. The cluster lists it
 // before, so that no data are in a volume that nobody knows if the node dies. After an error, the next call uses the same volume.
-func (k *Keeper) Put(ctx context.Context, volume string, p *paths.Place, why string, fill func(to *paths.Place) error) error {
+func (k *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
 	r := Record{Of: volume, Why: why}
-	to, err := k.open(ctx, p, &r)
+	to, err := k.openTarget(ctx, p, &r)
 	if err == nil {
 		err = errors.Join(fill(to), to.Close())
 	}
@@ -69,29 +69,29 @@ func (k *Keeper) Put(ctx context.Context, volume string, p *paths.Place, why str
 		text = fmt.Sprintf("%s. It is complete, but its record does not say so: %v", text, err)
 	}
 	k.Notify(volume, api.EventVolumeSetAside, text)
-	return p.Forget(paths.Aside)
+	return p.RemoveMeta(paths.AsideFile)
 }
 
-// open returns an empty volume that the cluster lists, and completes r.
-func (k *Keeper) open(ctx context.Context, p *paths.Place, r *Record) (to *paths.Place, err error) {
+// openTarget returns an empty volume that the cluster lists, and completes r.
+func (k *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
 	var as string
 	files, err := k.Engine.VolumeFiles(ctx, r.Of)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := p.Load(paths.Aside, &as); err != nil {
+	if _, err := p.LoadMeta(paths.AsideFile, &as); err != nil {
 		return nil, err
 	}
-	if to = k.empty(ctx, as); to == nil {
+	if to = k.openEmpty(ctx, as); to == nil {
 		as = k.Name(r.Of)
-		if err := p.Save(paths.Aside, as); err != nil {
+		if err := p.SaveMeta(paths.AsideFile, as); err != nil {
 			return nil, err
 		}
 	}
-	r.Volume = Beside(files, as)
+	r.Volume = OnSameDisk(files, as)
 	made, err := k.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
 	if err == nil && to == nil {
-		if to = k.empty(ctx, as); to == nil {
+		if to = k.openEmpty(ctx, as); to == nil {
 			return nil, fmt.Errorf("there is a volume %s already", as)
 		}
 	}
@@ -104,8 +104,8 @@ func (k *Keeper) open(ctx context.Context, p *paths.Place, r *Record) (to *paths
 	return to, err
 }
 
-// empty opens a volume that has no data and is not in use. It returns nil for all others.
-func (k *Keeper) empty(ctx context.Context, name string) *paths.Place {
+// openEmpty opens a volume that has no data and is not in use. It returns nil for all others.
+func (k *Keeper) openEmpty(ctx context.Context, name string) *paths.Parent {
 	if !api.ValidVolumeName(name) {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (k *Keeper) empty(ctx context.Context, name string) *paths.Place {
 	if err != nil {
 		return nil
 	}
-	if has, err := p.Has(); err != nil || has != paths.None {
+	if has, err := p.Content(); err != nil || has != paths.Empty {
 		_ = p.Close()
 		return nil
 	}

@@ -23,7 +23,7 @@ func TestLastRecordOfPut(t *testing.T) {
 		testkit.Write(t, filepath.Join(e.At("db"), "rows"), "1")
 		p, err := paths.Open(e.At("db"))
 		testkit.Must(t, err)
-		k, event := e.Keeper(), ""
+		k, event := e.Saver(), ""
 		k.Notify = func(_ string, _ api.EventType, text string) { event = text }
 		k.Record = func(ctx context.Context, r aside.Record) error {
 			if r.Filled && fault != nil {
@@ -32,7 +32,7 @@ func TestLastRecordOfPut(t *testing.T) {
 			return ctx.Err()
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		err = k.Put(ctx, "db", p, "the rows", func(to *paths.Place) error {
+		err = k.Put(ctx, "db", p, "the rows", func(to *paths.Parent) error {
 			cancel()
 			return to.Swap(p, p.Data)
 		})

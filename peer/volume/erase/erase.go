@@ -21,27 +21,27 @@ type Reason struct{ why string }
 var (
 	// Named is for data whose removal a person has asked for.
 	Named = Reason{"a person named these data"}
-	// Followed is for a copy that follows its home, once the history has what it replaces.
-	Followed = Reason{"the copy follows its home"}
-	// Thinned is for earlier moments that the stated rule of the history gives up.
-	Thinned = Reason{"the history thins"}
+	// Replicated is for a copy that follows its home, once the history has what it replaces.
+	Replicated = Reason{"the copy follows its home"}
+	// Pruned is for earlier moments that the stated rule of the history gives up.
+	Pruned = Reason{"the history thins"}
 	// Unfinished is for what has arrived of a transfer that never became whole.
 	Unfinished = Reason{"the transfer was never finished"}
 	// Scratch is for what holds no data of its own: notes, temporary files, and further links to files that stay.
 	Scratch = Reason{"it has no data of its own"}
 )
 
-// Same returns the reason to give up data of which another machine has the same, given how many of their files a comparison has found to
+// Identical returns the reason to give up data of which another machine has the same, given how many of their files a comparison has found to
 // differ there. Its checksums must just have been read from both disks: a mark or a record is no proof.
-func Same(differing int) Reason {
+func Identical(differing int) Reason {
 	if differing != 0 {
 		return Reason{}
 	}
 	return Reason{"another machine has the same"}
 }
 
-// Holds reports whether the reason allows anything.
-func (r Reason) Holds() bool { return r.why != "" }
+// Valid reports whether the reason allows anything.
+func (r Reason) Valid() bool { return r.why != "" }
 
 // String returns the reason as a clause.
 func (r Reason) String() string { return r.why }
@@ -54,7 +54,7 @@ var (
 
 // Do calls destroy, which deletes or overwrites the data called what, if the reason holds.
 func Do(why Reason, what string, destroy func() error) error {
-	if !why.Holds() {
+	if !why.Valid() {
 		return fmt.Errorf("%s: %w", what, ErrNoReason)
 	}
 	return destroy()

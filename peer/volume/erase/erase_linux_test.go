@@ -25,7 +25,7 @@ func TestTreeNeedsAReason(t *testing.T) {
 	for _, tt := range []struct {
 		why  erase.Reason
 		want error
-	}{{erase.Reason{}, erase.ErrNoReason}, {erase.Same(1), erase.ErrNoReason}, {erase.Same(0), nil}, {erase.Named, nil}} {
+	}{{erase.Reason{}, erase.ErrNoReason}, {erase.Identical(1), erase.ErrNoReason}, {erase.Identical(0), nil}, {erase.Named, nil}} {
 		root := volume(t)
 		err := erase.Tree(tt.why, root, "data")
 		if _, gone := root.Stat("data/below/file"); !errors.Is(err, tt.want) || (gone != nil) != (tt.want == nil) {

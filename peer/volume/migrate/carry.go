@@ -20,11 +20,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-const carryProtocol protocol.ID = "/orch/carry/1" // on a data connection: one volume
+const migrateProtocol protocol.ID = "/orch/carry/1" // on a data connection: one volume
 
 const (
-	partKept  = time.Hour // how long a copy that is not whole stays after its stream ended
-	tellEvery = 500 * time.Millisecond
+	partialTTL       = time.Hour // how long a copy that is not whole stays after its stream ended
+	progressInterval = 500 * time.Millisecond
 )
 
 // Config configures Carry. All fields but Left and Vacate are needed.
@@ -53,8 +53,8 @@ type Carry struct {
 // Open begins to serve other nodes.
 func Open(cfg Config) *Carry {
 	c := &Carry{cfg: cfg}
-	cfg.Links.Handle(carryProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serve})
-	c.tidy()
+	cfg.Links.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serve})
+	c.removeAbandoned()
 	return c
 }
 
@@ -89,13 +89,13 @@ func (c *Carry) isForeign(ctx context.Context, name string) (bool, error) {
 		return false, err
 	}
 	defer p.Close()
-	return c.hasOthersData(name, p)
+	return c.hasForeignData(name, p)
 }
 
-// hasOthersData reports whether a volume has data that somebody has put there. Data that tasks have left are not such, also if the
+// hasForeignData reports whether a volume has data that somebody has put there. Data that tasks have left are not such, also if the
 // machine was set back to a snapshot of them, or something is mounted in them.
-func (c *Carry) hasOthersData(name string, p *paths.Place) (bool, error) {
-	has, err := p.Has()
+func (c *Carry) hasForeignData(name string, p *paths.Parent) (bool, error) {
+	has, err := p.Content()
 	if err != nil || has != paths.Foreign {
 		return false, err
 	}
@@ -103,7 +103,7 @@ func (c *Carry) hasOthersData(name string, p *paths.Place) (bool, error) {
 	if c.cfg.Left != nil {
 		left = c.cfg.Left(name)
 	}
-	return left.IsZero() || p.Replaceable() == nil && !p.UnchangedSince(left), nil
+	return left.IsZero() || p.CheckReplaceable() == nil && !p.UnchangedSince(left), nil
 }
 
 // Lost returns those of the volumes that the engine should have and does not. It fails if this node cannot read the others.
@@ -156,5 +156,5 @@ func (r reply) err() error {
 	return fmt.Errorf("%.500s", r.Error)
 }
 
-// isGone reports whether an error says that a file does not exist.
-func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
+// isNotExist reports whether an error says that a file does not exist.
+func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

@@ -33,7 +33,7 @@ func newPair(t *testing.T) (a, b *node) {
 	open := func(n *volumetest.Node) *node {
 		out := &node{Node: n}
 		out.Carry = migrate.Open(migrate.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Keeper(),
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 			Left: func(string) (at time.Time) {
 				if ns := out.left.Load(); ns != 0 {
@@ -90,8 +90,8 @@ func (n *node) readOnce(volume string) (string, error) {
 	return strings.Join(out, " "), err
 }
 
-// bring carries the volume db to another node. During is called while the task still writes.
-func (n *node) bring(ctx context.Context, to *node, during func()) (*migrate.Sending, error) {
+// migrate carries the volume db to another node. During is called while the task still writes.
+func (n *node) migrate(ctx context.Context, to *node, during func()) (*migrate.Sending, error) {
 	s, err := n.Begin(ctx, to.Host.ID(), migrate.Volume{Name: "db", Life: 7})
 	if err != nil || s.Foreign {
 		return s, err
@@ -108,18 +108,18 @@ func TestThereAndBack(t *testing.T) {
 	a, b := newPair(t)
 	a.write(t, "rows", "1")
 	a.write(t, "large", strings.Repeat("x", 3<<20))
-	s, err := a.bring(t.Context(), b, func() { a.write(t, "rows", "2") })
+	s, err := a.migrate(t.Context(), b, func() { a.write(t, "rows", "2") })
 	testkit.Must(t, err)
 	if got, want := b.read(t), "large=xxxxxxxx rows=2"; got != want || s.Made != 7 {
 		t.Errorf("the other node has %q of life %d, want %q of life 7", got, s.Made, want)
 	}
-	s, err = a.bring(t.Context(), b, func() { a.write(t, "rows", "3") }) // the record of the first time was never written
+	s, err = a.migrate(t.Context(), b, func() { a.write(t, "rows", "3") }) // the record of the first time was never written
 	testkit.Must(t, err)
 	if got, want := b.read(t), "large=xxxxxxxx rows=3"; got != want || s.Foreign {
 		t.Errorf("the second time, the other node has %q, want %q", got, want)
 	}
 	b.write(t, "rows", "4")
-	s, err = b.bring(t.Context(), a, func() { b.write(t, "more", "5") })
+	s, err = b.migrate(t.Context(), a, func() { b.write(t, "more", "5") })
 	testkit.Must(t, err)
 	if got, want := a.read(t), "large=xxxxxxxx more=5 rows=4"; got != want || s.Made != 1 {
 		t.Errorf("after the way back, the first node has %q of life %d, want %q of life 1", got, s.Made, want)
@@ -139,17 +139,17 @@ func TestOthersData(t *testing.T) {
 		}
 	}
 	check(false) // it is empty
-	_, err := a.bring(t.Context(), b, func() {})
+	_, err := a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	check(false)
 	b.write(t, "rows", "b")
 	check(true)
-	s, err := a.bring(t.Context(), b, func() {})
+	s, err := a.migrate(t.Context(), b, func() {})
 	if err != nil || !s.Foreign || b.read(t) != "rows=b" {
 		t.Errorf("a volume with other data has %q now (%v)", b.read(t), err)
 	}
 	rootless := errors.New("rootless")
-	b.Blind(rootless)
+	b.SetUnreadable(rootless)
 	check(true) // nobody can say what is in it
 	if _, err := b.Check(t.Context(), []string{"other"}); !errors.Is(err, rootless) {
 		t.Errorf("a node that cannot read volumes says %v", err)
@@ -160,10 +160,10 @@ func TestOthersData(t *testing.T) {
 func TestWhatWasLeftIsSetAside(t *testing.T) {
 	a, b := newPair(t)
 	a.write(t, "rows", "real")
-	_, err := a.bring(t.Context(), b, func() {})
+	_, err := a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	b.write(t, "more", "added")
-	_, err = b.bring(t.Context(), a, func() {})
+	_, err = b.migrate(t.Context(), a, func() {})
 	testkit.Must(t, err)
 	if lost, _ := a.LostVolumes(t.Context(), []string{"db.aside1"}); len(lost) == 0 {
 		t.Error("a volume was set aside of which everything has come back")
@@ -172,7 +172,7 @@ func TestWhatWasLeftIsSetAside(t *testing.T) {
 		testkit.Must(t, os.Remove(filepath.Join(a.At("db"), name)))
 	}
 	a.write(t, "rows", "new")
-	_, err = a.bring(t.Context(), b, func() {})
+	_, err = a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	if kept, err := b.readOnce("db.aside1"); kept != "more=added rows=real" || b.read(t) != "rows=new" {
 		t.Errorf("the volume has %q, and %q was set aside (%v); want the new data, and all earlier ones", b.read(t), kept, err)
@@ -186,11 +186,11 @@ func TestSnapshotOfWhatWasLeftIsNotUsed(t *testing.T) {
 	b.make(t)
 	b.write(t, "rows", "snapshot")
 	b.left.Store(time.Now().Add(-time.Hour).UnixNano())
-	if s, err := a.bring(t.Context(), b, func() {}); err != nil || !s.Foreign {
+	if s, err := a.migrate(t.Context(), b, func() {}); err != nil || !s.Foreign {
 		t.Errorf("data that were written after the tasks had left were replaced (%v)", err)
 	}
 	b.left.Store(time.Now().Add(time.Hour).UnixNano())
-	_, err := a.bring(t.Context(), b, func() {})
+	_, err := a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	if kept, _ := b.readOnce("db.aside1"); b.read(t) != "rows=present" || kept != "rows=snapshot" {
 		t.Errorf("the volume has %q, and %q was set aside; want the present data, and the snapshot", b.read(t), kept)
@@ -203,12 +203,12 @@ func TestNothingCrossesAMount(t *testing.T) {
 	testkit.Must(t, errors.Join(os.Mkdir(archive, 0o755), os.WriteFile(filepath.Join(disk, "old"), []byte("old"), 0o600)))
 	dirtest.Bind(t, disk, archive)
 	a.write(t, "rows", "1")
-	_, err := a.bring(t.Context(), b, func() {})
+	_, err := a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	if _, err := os.Stat(filepath.Join(b.At("db"), "archive/old")); err == nil {
 		t.Error("a file beyond a mount was moved")
 	}
-	if _, err = b.bring(t.Context(), a, func() {}); err == nil || !strings.Contains(err.Error(), archive) {
+	if _, err = b.migrate(t.Context(), a, func() {}); err == nil || !strings.Contains(err.Error(), archive) {
 		t.Errorf("the way back ends with %v, want an error that names the mount", err)
 	}
 	if got, _ := os.ReadFile(filepath.Join(archive, "old")); string(got) != "old" {
@@ -219,13 +219,13 @@ func TestNothingCrossesAMount(t *testing.T) {
 func TestWriterThere(t *testing.T) {
 	a, b := newPair(t)
 	a.write(t, "rows", "1")
-	_, err := a.bring(t.Context(), b, func() { b.Write("someone") })
+	_, err := a.migrate(t.Context(), b, func() { b.SetWriters("someone") })
 	if err == nil || !strings.Contains(err.Error(), "container someone uses") || b.read(t) != "" {
 		t.Errorf("with a container that uses the volume: %v; it has %q", err, b.read(t))
 	}
-	a.Write("backup")
-	b.Write()
-	if _, err = a.bring(t.Context(), b, func() {}); err == nil || !strings.Contains(err.Error(), "container backup still writes") {
+	a.SetWriters("backup")
+	b.SetWriters()
+	if _, err = a.migrate(t.Context(), b, func() {}); err == nil || !strings.Contains(err.Error(), "container backup still writes") {
 		t.Errorf("with a container that writes to the original: %v", err)
 	}
 }
@@ -242,7 +242,7 @@ func TestBroken(t *testing.T) {
 		now := a.read(t)
 		whole[now] = true
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(rng.Int64N(int64(400*time.Millisecond))))
-		_, err := a.bring(ctx, b, func() {})
+		_, err := a.migrate(ctx, b, func() {})
 		cancel()
 		got := ""
 		if lost, _ := b.LostVolumes(t.Context(), []string{"db"}); len(lost) == 0 {
@@ -258,7 +258,7 @@ func TestBroken(t *testing.T) {
 	if broken == 0 {
 		t.Error("no transfer broke")
 	}
-	_, err := a.bring(t.Context(), b, func() {})
+	_, err := a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)
 	if b.read(t) != a.read(t) {
 		t.Errorf("in the end, the other node has\n%s\nwant\n%s", b.read(t), a.read(t))

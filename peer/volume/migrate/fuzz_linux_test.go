@@ -26,8 +26,8 @@ func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: timeline.Timeline{{From: 1, To: 2}}, Sparse: true}
 	}
-	create, write := message{Step: dirsync.Step{Do: dirsync.Make, Name: "file"}}, message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}
-	link := message{Step: dirsync.Step{Do: dirsync.Make, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"}}}
+	create, write := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file"}}, message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}
+	link := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"}}}
 	last := message{End: true, Last: true}
 	types, _ := testkit.Gob[message](f)
 	for _, messages := range [][]message{
@@ -55,7 +55,7 @@ func FuzzReceive(f *testing.F) {
 		notes := filepath.Join(t.TempDir(), "notes")
 		n, send := volumetest.NewFuzzed(t)
 		Open(Config{
-			Dir: notes, Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Keeper(),
+			Dir: notes, Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 		})
 		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "own"}, 1)
@@ -64,7 +64,7 @@ func FuzzReceive(f *testing.F) {
 		own := filepath.Dir(n.At("own"))
 		before := dirtest.Describe(t, own)
 
-		send(carryProtocol, stream)
+		send(migrateProtocol, stream)
 		if got := dirtest.Describe(t, own); !maps.Equal(got, before) {
 			t.Errorf("the volume with its own data has %v, want %v", got, before)
 		}

@@ -8,11 +8,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-// openPart opens the copy that is not whole yet, and begins one with what the volume has. Fresh says that it has begun one.
-func openPart(p *paths.Place) (t *dirsync.Target, root *os.Root, fresh bool, err error) {
-	dir := p.Beside(paths.PartDir)
+// openPartial opens the copy that is not whole yet, and begins one with what the volume has. Fresh says that it has begun one.
+func openPartial(p *paths.Parent) (t *dirsync.Target, root *os.Root, fresh bool, err error) {
+	dir := p.Sibling(paths.PartialDir)
 	_, err = p.Lstat(dir)
-	fresh = isGone(err)
+	fresh = isNotExist(err)
 	if fresh {
 		err = p.Mkdir(dir, 0o700)
 	}
@@ -25,7 +25,7 @@ func openPart(p *paths.Place) (t *dirsync.Target, root *os.Root, fresh bool, err
 	}
 	t, err = dirsync.OpenTarget(root)
 	if err == nil && fresh {
-		err = copyTo(t, p)
+		err = seedFromVolume(t, p)
 	}
 	if err != nil {
 		return nil, nil, false, errors.Join(err, root.Close())
@@ -33,7 +33,7 @@ func openPart(p *paths.Place) (t *dirsync.Target, root *os.Root, fresh bool, err
 	return t, root, fresh, nil
 }
 
-func copyTo(t *dirsync.Target, p *paths.Place) error {
+func seedFromVolume(t *dirsync.Target, p *paths.Parent) error {
 	data, err := p.OpenRoot(p.Data)
 	if err != nil {
 		return err
@@ -43,18 +43,18 @@ func copyTo(t *dirsync.Target, p *paths.Place) error {
 	return err
 }
 
-// losses counts the steps of a transfer that take something away from the tree that it began with.
-type losses struct {
-	count int
-	made  map[string]bool // names that the transfer itself has made
+// overwrites counts the steps of a transfer that take something away from the tree that it began with.
+type overwrites struct {
+	count   int
+	created map[string]bool // names that the transfer itself has made
 }
 
-func (l *losses) note(s dirsync.Step) {
+func (l *overwrites) observe(s dirsync.Step) {
 	switch s.Do {
-	case dirsync.Make:
-		l.made[s.Name] = true
+	case dirsync.Create:
+		l.created[s.Name] = true
 	case dirsync.Remove, dirsync.Park, dirsync.Resize, dirsync.Write:
-		if !l.made[s.Name] {
+		if !l.created[s.Name] {
 			l.count++
 		}
 	}

@@ -35,7 +35,7 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if !api.ValidVolumeName(first.Volume) {
 		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
 	}
-	ctx, end := c.cfg.Turns.Take(ctx, first.Volume)
+	ctx, end := c.cfg.Turns.Acquire(ctx, first.Volume)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
 	r, err := c.open(ctx, first)
@@ -53,23 +53,23 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if !first.Sparse {
 		has = has.Dense()
 	}
-	if err := out.Encode(reply{Made: r.files.Made, Free: dirsync.Free(r.place.Root), Has: has}); err != nil {
+	if err := out.Encode(reply{Made: r.files.Made, Free: dirsync.FreeBytes(r.parent.Root), Has: has}); err != nil {
 		return err
 	}
-	return r.follow(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(stream.Silence)) })
+	return r.receiveSteps(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(stream.IdleTimeout)) })
 }
 
 // receiver is the copy of a volume that is not whole yet.
 type receiver struct {
 	*Carry
-	name     string
-	files    runtime.VolumeFiles
-	place    *paths.Place
-	root     *os.Root // of target
-	target   *dirsync.Target
-	outdated bool              // see Volume
-	losses   losses            // of the data that the volume has here
-	past     timeline.Timeline // of the data that come
+	name       string
+	files      runtime.VolumeFiles
+	parent     *paths.Parent
+	root       *os.Root // of target
+	target     *dirsync.Target
+	outdated   bool              // see Volume
+	overwrites overwrites        // of the data that the volume has here
+	timeline   timeline.Timeline // of the data that come
 }
 
 // open prepares to receive a volume. It returns nil if this node has one of that name with other data.
@@ -88,7 +88,7 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
 		if _, err = c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
-			err = c.note(m.Volume, m.Life)
+			err = c.saveMarker(m.Volume, m.Life)
 		}
 		if err == nil {
 			files, err = c.cfg.Engine.VolumeFiles(ctx, m.Volume)
@@ -96,27 +96,27 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	} else if foreign, fault := c.isForeign(ctx, m.Volume); foreign && !m.Outdated || fault != nil {
 		return nil, fault
 	} else if err == nil {
-		err = c.note(m.Volume, 0)
+		err = c.saveMarker(m.Volume, 0)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{Carry: c, name: m.Volume, files: files, losses: losses{made: map[string]bool{}}, past: m.Timeline, outdated: m.Outdated}
-	if r.place, err = paths.Open(files.Dir); err != nil {
+	r := &receiver{Carry: c, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}}, timeline: m.Timeline, outdated: m.Outdated}
+	if r.parent, err = paths.Open(files.Dir); err != nil {
 		return nil, err
 	}
 	if !m.Sparse { // the third release keeps no timeline, and all its copies have followed it
-		r.past = r.past.Until(time.Now())
+		r.timeline = r.timeline.Extend(time.Now())
 	}
 	fresh := false
-	if err = r.place.Replaceable(); err == nil {
-		r.target, r.root, fresh, err = openPart(r.place)
+	if err = r.parent.CheckReplaceable(); err == nil {
+		r.target, r.root, fresh, err = openPartial(r.parent)
 	}
 	if err != nil {
-		return nil, errors.Join(err, r.place.Close())
+		return nil, errors.Join(err, r.parent.Close())
 	}
 	if !fresh { // nobody knows what the earlier transfer has replaced
-		r.losses.count++
+		r.overwrites.count++
 	}
 	return r, nil
 }
@@ -125,11 +125,11 @@ func (r *receiver) close() {
 	if r.target != nil {
 		_ = r.target.Close()
 	}
-	_, _ = r.root.Close(), r.place.Close()
+	_, _ = r.root.Close(), r.parent.Close()
 }
 
-// follow carries out what the other node sends, until the copy is whole or the stream ends.
-func (r *receiver) follow(in *gob.Decoder, out *gob.Encoder, wait func()) error {
+// receiveSteps carries out what the other node sends, until the copy is whole or the stream ends.
+func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) error {
 	var fault error // the other node reads no answer before the end of a round
 	for {
 		var m message
@@ -139,7 +139,7 @@ func (r *receiver) follow(in *gob.Decoder, out *gob.Encoder, wait func()) error 
 		}
 		if !m.End {
 			if fault == nil {
-				r.losses.note(m.Step)
+				r.overwrites.observe(m.Step)
 				fault = r.target.Apply(m.Step)
 			}
 			continue
@@ -169,43 +169,43 @@ func (r *receiver) finish() error {
 	case len(now.Writers) > 0:
 		return fmt.Errorf("there, container %s uses a volume %s", strings.Join(now.Writers, ", "), r.name)
 	}
-	if has, err := r.place.Has(); err != nil {
+	if has, err := r.parent.Content(); err != nil {
 		return err
 	} else if has == paths.Foreign {
-		if others, err := r.hasOthersData(r.name, r.place); err != nil || others && !r.outdated {
+		if others, err := r.hasForeignData(r.name, r.parent); err != nil || others && !r.outdated {
 			return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
 		}
-		r.losses.count++ // it may have changed since it was compared
+		r.overwrites.count++ // it may have changed since it was compared
 	}
 	err = r.target.Close()
 	r.target = nil
 	if err == nil {
-		err = r.makeWay(ctx)
+		err = r.emptyVolume(ctx)
 	}
 	if err == nil && r.cfg.Vacate != nil {
 		err = r.cfg.Vacate(ctx, r.name)
 	}
 	if err == nil {
-		err = r.place.Put(filepath.Join(r.place.Beside(paths.PartDir), dirsync.Dir))
+		err = r.parent.Install(filepath.Join(r.parent.Sibling(paths.PartialDir), dirsync.Dir))
 	}
 	if err != nil {
 		return err
 	}
-	r.forget(r.name)
-	return errors.Join(timeline.Save(r.place, r.past), r.place.Forget(paths.Taken), erase.Tree(erase.Scratch, r.place.Root, r.place.Beside(paths.PartDir)))
+	r.removeMarker(r.name)
+	return errors.Join(timeline.Save(r.parent, r.timeline), r.parent.RemoveMeta(paths.PromotionFile), erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
-// makeWay empties the volume. What it has is set aside, unless the transfer has just shown that the other node has all of it.
-func (r *receiver) makeWay(ctx context.Context) error {
-	p := r.place
-	if err := p.Replaceable(); err != nil || p.IsEmpty(p.Data) {
+// emptyVolume empties the volume. What it has is set aside, unless the transfer has just shown that the other node has all of it.
+func (r *receiver) emptyVolume(ctx context.Context) error {
+	p := r.parent
+	if err := p.CheckReplaceable(); err != nil || p.IsEmpty(p.Data) {
 		return err
 	}
-	same := erase.Same(r.losses.count)
-	if !same.Holds() {
+	same := erase.Identical(r.overwrites.count)
+	if !same.Valid() {
 		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "what this node had in "+r.name+" before a task brought other data")
 	}
-	spare := p.Beside(paths.SpareDir)
+	spare := p.Sibling(paths.SpareDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ import (
 // Rounds go on until one is short, since the last round takes about as long as the one before.
 const (
 	shortRound = time.Second
-	mostRounds = 6
+	maxRounds  = 6
 )
 
 // Volume is a named volume that is to be carried.
@@ -42,8 +42,8 @@ type Sending struct {
 
 	name   string
 	engine runtime.FilesDriver
-	line   *stream.Line
-	place  *paths.Place
+	client *stream.Client
+	parent *paths.Parent
 	data   *os.Root
 	source *dirsync.Source
 	free   int64 // on the disk of the node
@@ -64,44 +64,44 @@ func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Vo
 	if err != nil {
 		return err
 	}
-	if s.place, err = paths.Open(here.Dir); err != nil {
+	if s.parent, err = paths.Open(here.Dir); err != nil {
 		return err
 	}
-	if s.data, err = s.place.OpenRoot(s.place.Data); err != nil {
+	if s.data, err = s.parent.OpenRoot(s.parent.Data); err != nil {
 		return err
 	}
-	if s.line, err = stream.Open(ctx, via, to, carryProtocol); err != nil {
+	if s.client, err = stream.Open(ctx, via, to, migrateProtocol); err != nil {
 		return err
 	}
-	past, err := timeline.Load(s.place)
+	past, err := timeline.Load(s.parent)
 	if err != nil {
 		return err
 	}
-	has, err := s.ask(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true, Outdated: v.Outdated})
+	has, err := s.call(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true, Outdated: v.Outdated})
 	if err != nil {
 		return err
 	}
 	s.Foreign, s.Made, s.free = has.Foreign, has.Made, has.Free
 	s.source = dirsync.NewSource(s.data, has.Has)
-	s.source.Gentle = true
+	s.source.Throttled = true
 	return nil
 }
 
 // Close ends the transfer. What the other node has stays there for a while, unless it is whole.
 func (s *Sending) Close() {
-	if s.line != nil {
-		s.line.Close()
+	if s.client != nil {
+		s.client.Close()
 	}
 	if s.data != nil {
 		_ = s.data.Close()
 	}
-	if s.place != nil {
-		_ = s.place.Close()
+	if s.parent != nil {
+		_ = s.parent.Close()
 	}
 }
 
-func (s *Sending) ask(ctx context.Context, m message) (r reply, err error) {
-	if err := s.line.Ask(ctx, m, &r); err != nil {
+func (s *Sending) call(ctx context.Context, m message) (r reply, err error) {
+	if err := s.client.Call(ctx, m, &r); err != nil {
 		return r, err
 	}
 	return r, r.err()
@@ -109,7 +109,7 @@ func (s *Sending) ask(ctx context.Context, m message) (r reply, err error) {
 
 // Approach sends the volume while programs write to it, until little is missing. It calls tell with how far it is.
 func (s *Sending) Approach(ctx context.Context, tell func(string)) error {
-	for range mostRounds {
+	for range maxRounds {
 		began := time.Now()
 		if err := s.round(ctx, false, tell); err != nil {
 			return err
@@ -133,28 +133,28 @@ func (s *Sending) Finish(ctx context.Context) error {
 	if err := s.round(ctx, true, func(string) {}); err != nil {
 		return err
 	}
-	return s.place.Leave(s.place.Data)
+	return s.parent.MarkTransferred(s.parent.Data)
 }
 
 func (s *Sending) round(ctx context.Context, last bool, tell func(string)) error {
-	defer context.AfterFunc(ctx, s.line.Close)()
+	defer context.AfterFunc(ctx, s.client.Close)()
 	var told time.Time
 	s.source.Progress = func(r dirsync.Round) error {
-		if r.Read == 0 && r.Room-r.Had > s.free && !last {
-			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Room))
+		if r.Read == 0 && r.Allocated-r.Present > s.free && !last {
+			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
 		}
-		if now := time.Now(); now.Sub(told) >= tellEvery {
+		if now := time.Now(); now.Sub(told) >= progressInterval {
 			told = now
-			tell(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Room)), api.Bytes(r.Room)))
+			tell(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Allocated)), api.Bytes(r.Allocated)))
 		}
 		return ctx.Err()
 	}
 	_, err := s.source.Round(last, func(step dirsync.Step) error {
-		return s.line.Send(message{Step: step})
+		return s.client.Send(message{Step: step})
 	})
 	if err != nil {
 		return errors.Join(ctx.Err(), err)
 	}
-	_, err = s.ask(ctx, message{End: true, Last: last})
+	_, err = s.call(ctx, message{End: true, Last: last})
 	return err
 }

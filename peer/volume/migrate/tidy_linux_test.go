@@ -14,35 +14,35 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// asked is an engine that tells when it is asked for a volume.
-type asked struct {
+// observedEngine is an engine that tells when it is asked for a volume.
+type observedEngine struct {
 	*volumetest.Engine
 	tell func()
 }
 
-func (a asked) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
+func (a observedEngine) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
 	a.tell()
 	return a.Engine.VolumeFiles(ctx, name)
 }
 
 func TestUnfinishedCopyGoesInItsTurnAndIsNotForgotten(t *testing.T) {
 	e, turns := volumetest.NewEngine(t), &paths.Turns{}
-	c := &Carry{Config{Dir: t.TempDir(), Turns: turns, Log: testkit.Quiet(), Engine: asked{e, func() {
-		if !turns.Taken("db") {
+	c := &Carry{Config{Dir: t.TempDir(), Turns: turns, Log: testkit.Quiet(), Engine: observedEngine{e, func() {
+		if !turns.IsLocked("db") {
 			t.Error("a transfer could begin with the files that are being removed")
 		}
 	}}}}
-	part := filepath.Join(e.At("db"), "..", paths.PartDir)
+	part := filepath.Join(e.At("db"), "..", paths.PartialDir)
 	_, err := e.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
-	testkit.Must(t, errors.Join(err, os.Mkdir(part, 0o700), c.note("db", 0)))
+	testkit.Must(t, errors.Join(err, os.Mkdir(part, 0o700), c.saveMarker("db", 0)))
 	busy := errors.New("the engine does not answer")
-	e.Blind(busy)
-	if err := c.remove("db"); !errors.Is(err, busy) {
+	e.SetUnreadable(busy)
+	if err := c.removePartial("db"); !errors.Is(err, busy) {
 		t.Errorf("got %v, want %v", err, busy)
 	}
-	e.Blind(nil)
-	testkit.Must(t, c.remove("db"))
-	if _, err := os.Stat(part); !isGone(err) {
+	e.SetUnreadable(nil)
+	testkit.Must(t, c.removePartial("db"))
+	if _, err := os.Stat(part); !isNotExist(err) {
 		t.Errorf("after the second try: %v, want that the copy is gone", err)
 	}
 }

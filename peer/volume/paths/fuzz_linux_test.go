@@ -29,19 +29,19 @@ func FuzzNotes(f *testing.F) {
 	testkit.Must(f, err)
 	defer p.Close()
 	f.Fuzz(func(t *testing.T, file []byte) {
-		for _, name := range []string{string(paths.Taken), "orch-left"} {
-			testkit.Must(t, p.WriteFile(p.Beside(name), file, 0o600))
+		for _, name := range []string{string(paths.PromotionFile), "orch-left"} {
+			testkit.Must(t, p.WriteFile(p.Sibling(name), file, 0o600))
 		}
-		if got, err := p.Has(); err != nil || got != paths.Foreign {
+		if got, err := p.Content(); err != nil || got != paths.Foreign {
 			t.Errorf("Has = %v, %v, want %v", got, err, paths.Foreign)
 		}
 		var read, again note
-		ok, err := p.Load(paths.Taken, &read)
+		ok, err := p.LoadMeta(paths.PromotionFile, &read)
 		if testkit.Must(t, err); !ok {
 			return
 		}
-		testkit.Must(t, p.Save(paths.Taken, read))
-		if ok, err := p.Load(paths.Taken, &again); !ok || err != nil || again.Identity != read.Identity || !slices.Equal(again.Moments, read.Moments) {
+		testkit.Must(t, p.SaveMeta(paths.PromotionFile, read))
+		if ok, err := p.LoadMeta(paths.PromotionFile, &again); !ok || err != nil || again.Identity != read.Identity || !slices.Equal(again.Moments, read.Moments) {
 			t.Errorf("saved and read again: got %+v, %v, %v, want %+v", again, ok, err, read)
 		}
 	})

@@ -8,7 +8,7 @@ import (
 
 // Identity returns a text that stays the same as long as the volume is the same directory, also across boots. It is another one if
 // the directory was made anew, or is on another disk.
-func (p *Place) Identity() (string, error) {
+func (p *Parent) Identity() (string, error) {
 	dir, err := p.Open(p.Data)
 	if err != nil {
 		return "", err

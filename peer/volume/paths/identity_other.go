@@ -5,4 +5,4 @@ package paths
 import "errors"
 
 // Identity fails: only Linux has engines whose volumes a node can read.
-func (p *Place) Identity() (string, error) { return "", errors.ErrUnsupported }
+func (p *Parent) Identity() (string, error) { return "", errors.ErrUnsupported }

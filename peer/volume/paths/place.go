@@ -21,19 +21,19 @@ import (
 
 // The directories beside a volume.
 const (
-	CopyDir  = "orch-copy"  // has a copy, as package store keeps it; the volume is empty then, so that nobody changes a copy by mistake
-	PartDir  = "orch-part"  // has a tree that is to take the place of the volume, and is not whole yet
-	SpareDir = "orch-spare" // has the tree of a volume whose files have become a copy
+	ReplicaDir = "orch-copy"  // has a copy, as package store keeps it; the volume is empty then, so that nobody changes a copy by mistake
+	PartialDir = "orch-part"  // has a tree that is to take the place of the volume, and is not whole yet
+	SpareDir   = "orch-spare" // has the tree of a volume whose files have become a copy
 )
 
-// Place is the directory above that of a volume.
-type Place struct {
+// Parent is the directory above that of a volume.
+type Parent struct {
 	*os.Root
 	Data string // the name of the volume's own directory
 }
 
 // Open opens the place of the volume whose data are in dir. The caller must close it.
-func Open(dir string) (*Place, error) {
+func Open(dir string) (*Parent, error) {
 	if err := dirsync.RecoverSwap(dir); err != nil {
 		return nil, err
 	}
@@ -41,12 +41,12 @@ func Open(dir string) (*Place, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Place{root, filepath.Base(dir)}, nil
+	return &Parent{root, filepath.Base(dir)}, nil
 }
 
-// Beside returns the name of something that belongs to the volume and lies beside its data. The engine has a directory for
+// Sibling returns the name of something that belongs to the volume and lies beside its data. The engine has a directory for
 // each volume. One that stands for a directory of the node has neighbours.
-func (p *Place) Beside(name string) string {
+func (p *Parent) Sibling(name string) string {
 	if p.Data == "_data" {
 		return name
 	}
@@ -58,78 +58,78 @@ type Content int
 
 // The contents.
 const (
-	None    Content = iota
-	Left            // that orch has put there or sent away, and nobody has changed since. That is no proof that they exist elsewhere
-	Foreign         // of somebody
+	Empty       Content = iota
+	Transferred         // that orch has put there or sent away, and nobody has changed since. That is no proof that they exist elsewhere
+	Foreign             // of somebody
 )
 
-// Has says whose data the volume has.
-func (p *Place) Has() (Content, error) {
+// Content says whose data the volume has.
+func (p *Parent) Content() (Content, error) {
 	data, err := p.OpenRoot(p.Data)
 	if err != nil {
-		return None, err
+		return Empty, err
 	}
 	defer data.Close()
 	f, err := data.Open(".")
 	if err != nil {
-		return None, err
+		return Empty, err
 	}
 	defer f.Close()
 	if _, err := f.Readdirnames(1); errors.Is(err, io.EOF) {
-		return None, nil
+		return Empty, nil
 	} else if err != nil {
-		return None, err
+		return Empty, err
 	}
-	marks, err := p.ReadFile(p.Beside(string(left)))
+	marks, err := p.ReadFile(p.Sibling(string(transferredFile)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Foreign, nil
 	}
 	if err != nil {
-		return None, err
+		return Empty, err
 	}
-	if mark, err := p.mark(p.Data); err != nil || !strings.Contains(string(marks), mark) {
+	if mark, err := p.fingerprint(p.Data); err != nil || !strings.Contains(string(marks), mark) {
 		return Foreign, err
 	}
-	return Left, nil
+	return Transferred, nil
 }
 
-func (p *Place) mark(dir string) (string, error) {
+func (p *Parent) fingerprint(dir string) (string, error) {
 	root, err := p.OpenRoot(dir)
 	if err != nil {
 		return "", err
 	}
 	defer root.Close()
-	return dirsync.Mark(root)
+	return dirsync.Fingerprint(root)
 }
 
-// Leave notes that the tree dir has come from another node or gone to one, for as long as nobody changes it. If that is so of the volume,
+// MarkTransferred notes that the tree dir has come from another node or gone to one, for as long as nobody changes it. If that is so of the volume,
 // this stays noted too, since dir may be about to take its place.
-func (p *Place) Leave(dir string) error {
-	marks, err := p.mark(dir)
+func (p *Parent) MarkTransferred(dir string) error {
+	marks, err := p.fingerprint(dir)
 	if err != nil {
 		return err
 	}
-	if was, err := p.Has(); err == nil && was == Left {
-		before, err := p.mark(p.Data)
+	if was, err := p.Content(); err == nil && was == Transferred {
+		before, err := p.fingerprint(p.Data)
 		if err != nil {
 			return err
 		}
 		marks += "\n" + before
 	}
-	name := p.Beside(string(left))
+	name := p.Sibling(string(transferredFile))
 	if err := p.WriteFile(name+".new", []byte(marks), 0o600); err != nil {
 		return err
 	}
 	return p.Rename(name+".new", name)
 }
 
-// Keep notes that the data of the volume are somebody's own.
-func (p *Place) Keep() error { return p.Forget(left) }
+// MarkForeign notes that the data of the volume are somebody's own.
+func (p *Parent) MarkForeign() error { return p.RemoveMeta(transferredFile) }
 
-// Put puts the tree whole in the place of an empty volume, in one step, when all of it is on the disk. The name whole is an empty
+// Install puts the tree whole in the place of an empty volume, in one step, when all of it is on the disk. The name whole is an empty
 // directory then. Until a task changes the data, they count as those of another node.
-func (p *Place) Put(whole string) error {
-	if err := errors.Join(p.Leave(whole), dirsync.Sync(p.Root)); err != nil {
+func (p *Parent) Install(whole string) error {
+	if err := errors.Join(p.MarkTransferred(whole), dirsync.SyncFS(p.Root)); err != nil {
 		return err
 	}
 	if !p.IsEmpty(p.Data) {
@@ -139,17 +139,17 @@ func (p *Place) Put(whole string) error {
 }
 
 // Swap gives the volume the tree dir of a place on the same disk, and that the tree of the volume, in one step.
-func (p *Place) Swap(other *Place, dir string) error {
-	return Between(filepath.Join(other.Name(), dir), filepath.Join(p.Name(), p.Data), func(above *os.Root, a, b string) error {
+func (p *Parent) Swap(other *Parent, dir string) error {
+	return InCommonRoot(filepath.Join(other.Name(), dir), filepath.Join(p.Name(), p.Data), func(above *os.Root, a, b string) error {
 		if err := dirsync.Swap(above, a, b); err != nil {
 			return err
 		}
-		return dirsync.Sync(p.Root)
+		return dirsync.SyncFS(p.Root)
 	})
 }
 
-// Between calls do with two absolute paths as names below the nearest directory that has both.
-func Between(a, b string, do func(above *os.Root, a, b string) error) error {
+// InCommonRoot calls do with two absolute paths as names below the nearest directory that has both.
+func InCommonRoot(a, b string, do func(above *os.Root, a, b string) error) error {
 	dir := filepath.Dir(a)
 	for dir != "/" && !strings.HasPrefix(b, dir+"/") {
 		dir = filepath.Dir(dir)
@@ -163,7 +163,7 @@ func Between(a, b string, do func(above *os.Root, a, b string) error) error {
 }
 
 // IsEmpty reports whether a directory is known to have nothing in it, or not to exist.
-func (p *Place) IsEmpty(dir string) bool {
+func (p *Parent) IsEmpty(dir string) bool {
 	f, err := p.Open(dir)
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist)
@@ -174,7 +174,7 @@ func (p *Place) IsEmpty(dir string) bool {
 }
 
 // UnchangedSince reports whether nothing in the volume was modified after a time, as far as its files say.
-func (p *Place) UnchangedSince(t time.Time) bool {
+func (p *Parent) UnchangedSince(t time.Time) bool {
 	return filepath.WalkDir(filepath.Join(p.Name(), p.Data), func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -187,8 +187,8 @@ func (p *Place) UnchangedSince(t time.Time) bool {
 	}) == nil
 }
 
-// Replaceable returns why no other tree can take the place of the volume, and what to do about it, or nil.
-func (p *Place) Replaceable() error {
+// CheckReplaceable returns why no other tree can take the place of the volume, and what to do about it, or nil.
+func (p *Parent) CheckReplaceable() error {
 	dir := filepath.Join(p.Name(), p.Data)
 	points, err := mounts.In(dir)
 	switch {

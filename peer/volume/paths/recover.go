@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Recovering is an engine that does not take the directory of a volume for lost if a crash in [Place.Swap] has left it under
+// Recovering is an engine that does not take the directory of a volume for lost if a crash in [Parent.Swap] has left it under
 // another name. That can happen on a file system that cannot exchange two names at once.
 type Recovering struct{ runtime.FilesDriver }
 

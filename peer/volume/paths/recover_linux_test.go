@@ -11,13 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// standing is an engine whose one volume stands for a directory.
-type standing struct {
+// bindEngine is an engine whose one volume stands for a directory.
+type bindEngine struct {
 	runtime.FilesDriver
 	dir string
 }
 
-func (s standing) VolumeFiles(context.Context, string) (files runtime.VolumeFiles, err error) {
+func (s bindEngine) VolumeFiles(context.Context, string) (files runtime.VolumeFiles, err error) {
 	files.Options = map[string]string{"type": "none", "o": "bind", "device": s.dir}
 	if files.Dir, err = filepath.EvalSymlinks(s.dir); err != nil {
 		return files, runtime.ErrNoDirectory
@@ -35,7 +35,7 @@ func TestVolumeIsNotLostInASwap(t *testing.T) {
 		},
 		"the engine is asked about a link to it": func(t *testing.T, top string) {
 			testkit.Must(t, os.Symlink("data", filepath.Join(top, "link")))
-			_, err := paths.Recovering{FilesDriver: standing{dir: filepath.Join(top, "link")}}.VolumeFiles(t.Context(), "data")
+			_, err := paths.Recovering{FilesDriver: bindEngine{dir: filepath.Join(top, "link")}}.VolumeFiles(t.Context(), "data")
 			testkit.Must(t, err)
 		},
 	} {

@@ -7,48 +7,48 @@ import (
 
 // Turns lets one at a time change a volume of this node.
 type Turns struct {
-	mu   sync.Mutex // guards the map
-	have map[string]*turn
+	mu      sync.Mutex // guards the map
+	holders map[string]*holder
 }
 
-type turn struct {
-	cancel context.CancelFunc
-	over   chan struct{}
+type holder struct {
+	cancel   context.CancelFunc
+	released chan struct{}
 }
 
-// Take waits for the turn of a volume. Whoever has it is asked to end, by the context that it got: a node that sends a volume
+// Acquire waits for the turn of a volume. Whoever has it is asked to end, by the context that it got: a node that sends a volume
 // again has lost the connection. The caller must call end.
-func (t *Turns) Take(ctx context.Context, volume string) (own context.Context, end func()) {
+func (t *Turns) Acquire(ctx context.Context, volume string) (own context.Context, end func()) {
 	own, cancel := context.WithCancel(ctx)
-	next := &turn{cancel, make(chan struct{})}
+	next := &holder{cancel, make(chan struct{})}
 	for {
 		t.mu.Lock()
-		before := t.have[volume]
+		before := t.holders[volume]
 		if before == nil {
-			if t.have == nil {
-				t.have = map[string]*turn{}
+			if t.holders == nil {
+				t.holders = map[string]*holder{}
 			}
-			t.have[volume] = next
+			t.holders[volume] = next
 		}
 		t.mu.Unlock()
 		if before == nil {
 			break
 		}
 		before.cancel()
-		<-before.over
+		<-before.released
 	}
 	return own, func() {
 		cancel()
 		t.mu.Lock()
-		delete(t.have, volume)
+		delete(t.holders, volume)
 		t.mu.Unlock()
-		close(next.over)
+		close(next.released)
 	}
 }
 
-// Taken reports whether somebody changes a volume.
-func (t *Turns) Taken(volume string) bool {
+// IsLocked reports whether somebody changes a volume.
+func (t *Turns) IsLocked(volume string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.have[volume] != nil
+	return t.holders[volume] != nil
 }

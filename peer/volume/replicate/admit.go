@@ -39,28 +39,28 @@ type following struct {
 	TakenAt  time.Time         // when the copy was put in the place of the volume, by the wall clock
 }
 
-// editFollowing changes the note beside the copy of a volume.
-func editFollowing(p *paths.Place, change func(*following)) error {
+// updateReplicaState changes the note beside the copy of a volume.
+func updateReplicaState(p *paths.Parent, change func(*following)) error {
 	var f following
-	if _, err := p.Load(paths.Following, &f); err != nil {
+	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
 	change(&f)
-	return p.Save(paths.Following, f)
+	return p.SaveMeta(paths.ReplicaStateFile, f)
 }
 
 // admit sees to it that the copies of the volumes in the first message of a home lose nothing if they follow it.
 func (c *Copies) admit(ctx context.Context, m message, home peer.ID, all []*snapshot.Store) error {
 	for i, name := range m.Volumes {
-		at, err := snapshot.Shown(all[i : i+1])
+		at, err := snapshot.TimeOfStores(all[i : i+1])
 		if err != nil {
 			return err
 		}
 		if at.IsZero() {
-			c.noteMissing(name)
+			c.reportIfLost(name)
 			continue
 		}
-		err = c.inPlace(ctx, name, func(p *paths.Place) error {
+		err = c.withParent(ctx, name, func(p *paths.Parent) error {
 			return c.admitOne(ctx, admission{name, p, all[i], at, home, m.Timelines != nil, m.timeline(i)})
 		})
 		if err != nil {
@@ -72,51 +72,51 @@ func (c *Copies) admit(ctx context.Context, m message, home peer.ID, all []*snap
 
 // admission is a whole copy that a home is about to change.
 type admission struct {
-	volume   string
-	place    *paths.Place
-	store    *snapshot.Store
-	shows    time.Time
-	home     peer.ID
-	tells    bool // the home has a timeline, and compares files; one of the third release does not
-	timeline timeline.Timeline
+	volume       string
+	parent       *paths.Parent
+	store        *snapshot.Store
+	snapshotTime time.Time
+	primary      peer.ID
+	hasTimeline  bool // the home has a timeline, and compares files; one of the third release does not
+	timeline     timeline.Timeline
 }
 
 func (c *Copies) admitOne(ctx context.Context, a admission) error {
 	var f following
-	if _, err := a.place.Load(paths.Following, &f); err != nil {
+	if _, err := a.parent.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	if f.Cleared.Equal(a.shows) || !f.Unproven && (!a.tells || a.timeline.Has(a.shows)) {
+	if f.Cleared.Equal(a.snapshotTime) || !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime)) {
 		return nil
 	}
 	tenure := c.known(a.volume).Tenure
 	decided := f.Unproven || f.Tenure != "" && f.Tenure != tenure
-	if !decided && f.Refused.Equal(a.shows) { // comparing reads all files
+	if !decided && f.Refused.Equal(a.snapshotTime) { // comparing reads all files
 		return ErrNewer
 	}
-	files, lacking, err := c.lacking(ctx, a)
+	files, lacking, err := c.divergedFiles(ctx, a)
 	switch {
 	case err != nil:
 		return err
 	case len(lacking) == 0:
 		return nil
 	case !decided:
-		f.Tenure, f.Refused = tenure, a.shows
-		return errors.Join(ErrNewer, a.place.Save(paths.Following, f))
+		f.Tenure, f.Refused = tenure, a.snapshotTime
+		return errors.Join(ErrNewer, a.parent.SaveMeta(paths.ReplicaStateFile, f))
 	}
-	if err := c.setAside(ctx, a, files, lacking, f.Unproven); err != nil {
+	if err := c.saveDiverged(ctx, a, files, lacking, f.Unproven); err != nil {
 		return err
 	}
-	f.Cleared = a.shows
-	return a.place.Save(paths.Following, f)
+	f.Cleared = a.snapshotTime
+	return a.parent.SaveMeta(paths.ReplicaStateFile, f)
 }
 
 // smallVolume is the size in bytes up to which a volume is set aside whole, however little of it differs.
 const smallVolume = 1 << 30
 
-// setAside copies files of a copy to a volume of their own. Programs need all their files, so it takes the others too, unless these
+// saveDiverged copies files of a copy to a volume of their own. Programs need all their files, so it takes the others too, unless these
 // are far larger or the disk is too small. Left says that the copy is a volume that tasks have left.
-func (c *Copies) setAside(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
+func (c *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
 	var all, needed int64
 	for _, item := range files {
 		all += item.Size
@@ -124,31 +124,31 @@ func (c *Copies) setAside(ctx context.Context, a admission, files dirsync.Manife
 	for _, name := range lacking {
 		needed += files[name].Size
 	}
-	what := a.volume + " as it was at " + a.shows.Format(time.RFC3339)
+	what := a.volume + " as it was at " + a.snapshotTime.Format(time.RFC3339)
 	if left {
 		what = a.volume + " as its tasks have left it here"
 	}
-	why := fmt.Sprintf("%s, since its home lacks what that has in %s", what, few(lacking))
+	why := fmt.Sprintf("%s, since its home lacks what that has in %s", what, quoteFew(lacking))
 	var only func(string) bool
-	if all > max(smallVolume, 10*needed) || all > dirsync.Free(a.place.Root)/2 {
-		why = fmt.Sprintf("of %s, only the files that its home lacks: %s", what, few(lacking))
+	if all > max(smallVolume, 10*needed) || all > dirsync.FreeBytes(a.parent.Root)/2 {
+		why = fmt.Sprintf("of %s, only the files that its home lacks: %s", what, quoteFew(lacking))
 		only = func(name string) bool { _, found := slices.BinarySearch(lacking, name); return found }
 	}
-	return c.cfg.Aside.Put(ctx, a.volume, a.place, why, func(to *paths.Place) error {
-		dir := to.Beside(paths.PartDir)
+	return c.cfg.Aside.Put(ctx, a.volume, a.parent, why, func(to *paths.Parent) error {
+		dir := to.Sibling(paths.PartialDir)
 		if err := errors.Join(erase.Tree(erase.Unfinished, to.Root, dir), to.MkdirAll(path.Join(dir, dirsync.Dir), 0o700)); err != nil {
 			return err
 		}
-		err := inRoot(to.Root, path.Join(dir, dirsync.Dir), func(root *os.Root) error { return a.store.Export(root, only) })
+		err := withRoot(to.Root, path.Join(dir, dirsync.Dir), func(root *os.Root) error { return a.store.Export(root, only) })
 		if err == nil {
-			err = errors.Join(to.Put(path.Join(dir, dirsync.Dir)), to.Keep())
+			err = errors.Join(to.Install(path.Join(dir, dirsync.Dir)), to.MarkForeign())
 		}
 		return errors.Join(err, erase.Tree(erase.Unfinished, to.Root, dir))
 	})
 }
 
-// few names the first three files.
-func few(names []string) string {
+// quoteFew names the first three files.
+func quoteFew(names []string) string {
 	text := fmt.Sprintf("%.60q", names[:min(3, len(names))])
 	if text = text[1 : len(text)-1]; len(names) > 3 {
 		text += fmt.Sprintf(" and %d more", len(names)-3)
@@ -164,8 +164,8 @@ type follower struct {
 	dirs    map[string]string // of the volumes, once the copies have followed
 }
 
-// usable fails if somebody has put data into one of the volumes since the home connected, so that its copy could not take over.
-func (f *follower) usable() error {
+// checkPromotable fails if somebody has put data into one of the volumes since the home connected, so that its copy could not take over.
+func (f *follower) checkPromotable() error {
 	for _, dir := range f.dirs {
 		p, err := paths.Open(dir)
 		if err != nil {
@@ -173,23 +173,23 @@ func (f *follower) usable() error {
 		}
 		defer p.Close()
 		if !p.IsEmpty(p.Data) {
-			return inTheWay(errHidden, p)
+			return foreignDataError(errHidden, p)
 		}
 	}
 	return nil
 }
 
-// followed is called when the copies are prepared to show a moment, and before the home hears of that.
-func (f *follower) followed(ctx context.Context, at time.Time) error {
+// recordFollowing is called when the copies are prepared to show a moment, and before the home hears of that.
+func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 	for i, name := range f.first.Volumes {
 		tenure := f.known(name).Tenure
 		was, noted := f.tenures[name]
 		if noted && was == tenure {
 			continue
 		}
-		err := f.inPlace(ctx, name, func(p *paths.Place) error {
+		err := f.withParent(ctx, name, func(p *paths.Parent) error {
 			f.dirs[name] = filepath.Join(p.Name(), p.Data)
-			return editFollowing(p, func(note *following) {
+			return updateReplicaState(p, func(note *following) {
 				if !noted {
 					*note = following{}
 				}
@@ -202,7 +202,7 @@ func (f *follower) followed(ctx context.Context, at time.Time) error {
 			return err
 		}
 		f.tenures[name] = tenure
-		f.noteWhole(name)
+		f.markComplete(name)
 	}
 	return nil
 }

@@ -21,15 +21,15 @@ func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
 	was := home.update(t, b).At
 	testkit.Must(t, errors.Join(os.Rename(home.At("db"), home.At("db")+".gone"), os.Mkdir(home.At("db"), 0o755)))
 	home.write(t, "db", "rows", "new")
-	_, _ = home.Update(t.Context(), order(b)) // it notices the other directory
+	_, _ = home.Update(t.Context(), updateFor(b)) // it notices the other directory
 	for range 2 {
-		if out, _ := home.Update(t.Context(), order(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.moment(t).Equal(was) {
-			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v", out.Failed, b.moment(t), replicate.ErrNewer, was)
+		if out, _ := home.Update(t.Context(), updateFor(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.snapshotTime(t).Equal(was) {
+			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v", out.Failed, b.snapshotTime(t), replicate.ErrNewer, was)
 		}
 	}
 	b.tenure.Add(1)
 	home.update(t, b)
-	b.take(t)
+	b.promote(t)
 	if got := b.read(t, "db", "rows") + " " + b.read(t, "db.aside1", "rows"); got != "new real" {
 		t.Errorf("after the decision, the copy and what was set aside have %q, want new and real", got)
 	}
@@ -42,7 +42,7 @@ func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
 	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "film"), 2<<30))
 	home.update(t, b)
 	home.write(t, "db", "photo", "last")
-	b.take(t)
+	b.promote(t)
 	home.demote(t, replicate.Demotion{Left: time.Now()})
 	b.update(t, home)
 	if got := home.read(t, "db.aside1", "photo") + " " + home.read(t, "db.aside1", "film"); got != "last none" {
@@ -56,13 +56,13 @@ func TestWritesAfterAMoveAreSetAside(t *testing.T) {
 	home.write(t, "db", "rows", "moved")
 	home.write(t, "log", "lines", "moved")
 	home.update(t, b)
-	last := order(b)
+	last := updateFor(b)
 	last.Last = true
-	home.Write("other")
+	home.SetWriters("other")
 	if _, err := home.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
 		t.Errorf("the last round ends with %v, want that it names the container", err)
 	}
-	home.Write()
+	home.SetWriters()
 	_, err := home.Update(t.Context(), last)
 	testkit.Must(t, err)
 	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
@@ -80,7 +80,7 @@ func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
 	home, b := newPair(t)
 	home.update(t, b)
 	b.write(t, "db", "mine", "by hand")
-	out, _ := home.Update(t.Context(), order(b))
+	out, _ := home.Update(t.Context(), updateFor(b))
 	for _, why := range []error{out.Failed[b.Host.ID()], b.Hidden(t.Context(), volumes)} {
 		if why == nil || errors.Is(why, replicate.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
 			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)

@@ -32,7 +32,7 @@ func TestBroken(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(rng.Int64N(int64(300*time.Millisecond))))
 			broke := time.AfterFunc(time.Duration(rng.Int64N(int64(100*time.Millisecond))), func() { home.Break(); b.Break() })
-			out, err := home.Update(ctx, order(b))
+			out, err := home.Update(ctx, updateFor(b))
 			cancel()
 			broke.Stop()
 			if err == nil && len(out.Failed) == 0 {
@@ -42,11 +42,11 @@ func TestBroken(t *testing.T) {
 			}
 		}
 		for confirmed == 0 { // the last break may still go on
-			if out, err := home.Update(t.Context(), order(b)); err == nil && len(out.Failed) == 0 {
+			if out, err := home.Update(t.Context(), updateFor(b)); err == nil && len(out.Failed) == 0 {
 				confirmed = written
 			}
 		}
-		b.take(t)
+		b.promote(t)
 		first := b.read(t, "db", "file0")
 		for _, v := range volumes {
 			for f := range 5 {
@@ -64,13 +64,13 @@ func TestBroken(t *testing.T) {
 	}
 }
 
-// ending is a context that ends when it has been asked a number of times.
-type ending struct {
+// expiringContext is a context that ends when it has been asked a number of times.
+type expiringContext struct {
 	context.Context
 	left *atomic.Int64
 }
 
-func (e ending) Err() error {
+func (e expiringContext) Err() error {
 	if e.left.Add(-1) < 0 {
 		return context.Canceled
 	}
@@ -86,14 +86,14 @@ func TestEnded(t *testing.T) {
 		home.write(t, "db", "rows", "old")
 		home.update(t, b)
 		home.write(t, "db", "rows", fmt.Sprint("new", at))
-		ctx := ending{t.Context(), &atomic.Int64{}}
+		ctx := expiringContext{t.Context(), &atomic.Int64{}}
 		ctx.left.Store(int64(at))
-		if _, err := home.Update(ctx, order(b)); err != nil {
+		if _, err := home.Update(ctx, updateFor(b)); err != nil {
 			ended++
 		}
 		dirtest.Age()
 		home.update(t, b)
-		b.take(t)
+		b.promote(t)
 		if got, want := b.read(t, "db", "rows"), fmt.Sprint("new", at); got != want {
 			t.Errorf("after an update that ended at point %d, the copy has %q, want %q", at, got, want)
 		}

@@ -40,25 +40,25 @@ type taken struct {
 	Files    dirsync.Manifest
 }
 
-// lacking returns the files of a copy, and the names of those that its home does not have, sorted. That is all of them if the home
+// divergedFiles returns the files of a copy, and the names of those that its home does not have, sorted. That is all of them if the home
 // cannot tell.
-func (c *Copies) lacking(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
+func (c *Copies) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
 	if files, err = manifestOf(a); err != nil {
 		return nil, nil, err
 	}
-	if !a.tells {
+	if !a.hasTimeline {
 		return files, slices.Sorted(maps.Keys(files)), nil
 	}
-	l, err := stream.Open(ctx, c.cfg.Links, a.home, compareProtocol)
+	l, err := stream.Open(ctx, c.cfg.Links, a.primary, compareProtocol)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer l.Close()
 	var answer compared
-	err = l.Ask(ctx, comparison{a.volume, files}, &answer)
+	err = l.Call(ctx, comparison{a.volume, files}, &answer)
 	for err == nil && answer.Busy {
 		answer = compared{}
-		err = l.Next(ctx, &answer)
+		err = l.Receive(ctx, &answer)
 	}
 	if err == nil && answer.Error != "" {
 		err = fmt.Errorf("%.500s", answer.Error)
@@ -105,9 +105,9 @@ func (c *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
 		return out.Encode(compared{Error: fmt.Sprintf("%.80q is not the name of a volume", q.Volume)})
 	}
 	var answer compared
-	done := sayBusy(out)
-	err := c.inPlace(ctx, q.Volume, func(p *paths.Place) (err error) {
-		answer.Lacking, err = lacks(ctx, p, q.Files)
+	done := startKeepalive(out)
+	err := c.withParent(ctx, q.Volume, func(p *paths.Parent) (err error) {
+		answer.Lacking, err = missingFiles(ctx, p, q.Files)
 		return err
 	})
 	done()
@@ -117,19 +117,19 @@ func (c *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
 	return out.Encode(answer)
 }
 
-// lacks lists those of the files that a volume neither has now, nor had when its tasks began to use it. It takes them out of files.
-func lacks(ctx context.Context, p *paths.Place, files dirsync.Manifest) ([]string, error) {
+// missingFiles lists those of the files that a volume neither has now, nor had when its tasks began to use it. It takes them out of files.
+func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) ([]string, error) {
 	id, err := p.Identity()
 	if err != nil {
 		return nil, err
 	}
 	var began taken
-	if ok, err := p.Load(paths.Taken, &began); err != nil {
+	if ok, err := p.LoadMeta(paths.PromotionFile, &began); err != nil {
 		return nil, err
 	} else if ok && began.Identity == id {
 		dropEqual(files, began.Files)
 	}
-	err = inRoot(p.Root, p.Data, func(data *os.Root) error {
+	err = withRoot(p.Root, p.Data, func(data *os.Root) error {
 		now, err := dirsync.Checksums(ctx, data, func(name string, size int64) bool {
 			item, ok := files[name]
 			return ok && item.Size == size

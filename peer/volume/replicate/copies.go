@@ -22,7 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-const copiesProtocol protocol.ID = "/orch/copies/1" // on a data connection: the volumes of one load
+const replicateProtocol protocol.ID = "/orch/copies/1" // on a data connection: the volumes of one load
 
 // Config configures Copies. Freezer, Known, Fault, Notify, Now and Dir may be left out.
 type Config struct {
@@ -54,20 +54,20 @@ type Copies struct {
 	cfg Config
 
 	mu     sync.Mutex // guards the fields below
-	loads  map[string]*load
+	groups map[string]*volumeGroup
 	closed bool
 	open   sync.WaitGroup // loads with connections
 
 	undeleted sync.Map // volumes of which the cluster was told that they cannot be deleted
-	faults    faults
+	failures  failureCounts
 
 	changing sync.RWMutex // held for reading while copies change, and for writing while there are to be views of them
 }
 
 // Open begins to serve other nodes. The caller must call Close before it closes cfg.Links.
 func Open(cfg Config) *Copies {
-	c := &Copies{cfg: cfg, loads: map[string]*load{}, faults: faults{count: map[string]int{}}}
-	cfg.Links.Handle(copiesProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: c.serve})
+	c := &Copies{cfg: cfg, groups: map[string]*volumeGroup{}, failures: failureCounts{count: map[string]int{}}}
+	cfg.Links.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: c.serve})
 	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: c.serveComparison})
 	return c
 }
@@ -76,7 +76,7 @@ func Open(cfg Config) *Copies {
 func (c *Copies) Close() {
 	c.mu.Lock()
 	c.closed = true
-	for _, l := range c.loads {
+	for _, l := range c.groups {
 		l.cancel()
 	}
 	c.mu.Unlock()
@@ -166,32 +166,32 @@ type Updated struct {
 // Update brings the copies of a load up to date. If no copy is whole yet, it waits for the first one. Later ones are made in the
 // background, and Failed says how far they are.
 func (c *Copies) Update(ctx context.Context, u Update) (out Updated, err error) {
-	l, end, err := c.take(ctx, u)
+	l, end, err := c.lockGroup(ctx, u)
 	if err != nil {
 		return out, err
 	}
 	defer end()
 	if u.Last {
-		if err := l.leave(ctx); err != nil {
+		if err := l.markTransferred(ctx); err != nil {
 			return out, err
 		}
 	}
 	l.sent = 0
-	l.await(ctx, u.Tell)
+	l.awaitFirstReplica(ctx, u.Tell)
 	if out.At, out.Pause, err = l.update(ctx, u); l.reconnect(u) { // the only copies were there, and their node has started anew
-		l.await(ctx, u.Tell)
+		l.awaitFirstReplica(ctx, u.Tell)
 		out.At, out.Pause, err = l.update(ctx, u)
 	}
 	out.Sent, out.Made, out.Failed = l.sent, map[peer.ID]map[string]int64{}, map[peer.ID]error{}
 	for _, id := range u.To {
-		r := l.to[id]
-		if r.isNear() && r.made != nil {
+		r := l.remotes[id]
+		if r.isCaughtUp() && r.made != nil {
 			out.Made[id] = map[string]int64{}
 			for i, name := range l.names {
 				out.Made[id][name] = r.made[i]
 			}
 		}
-		if why := r.why(); why != nil {
+		if why := r.staleReason(); why != nil {
 			out.Failed[id] = why
 		} else if err != nil {
 			out.Failed[id] = err
@@ -201,8 +201,8 @@ func (c *Copies) Update(ctx context.Context, u Update) (out Updated, err error) 
 	return out, err
 }
 
-// isLoad reports whether names can be those of a load.
-func isLoad(names []string) bool {
+// isValidGroup reports whether names can be those of a load.
+func isValidGroup(names []string) bool {
 	return len(names) > 0 && len(names) <= 256 && slices.IsSorted(names) && len(slices.Compact(slices.Clone(names))) == len(names)
 }
 

@@ -42,8 +42,8 @@ func (n *node) notify(_ string, _ api.EventType, text string) {
 	n.events = append(n.events, text)
 }
 
-// told returns the texts of all events.
-func (n *node) told() string {
+// eventTexts returns the texts of all events.
+func (n *node) eventTexts() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return strings.Join(n.events, "\n")
@@ -63,7 +63,7 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	for _, one := range volumetest.New(t, n) {
 		n := &node{Node: one}
 		n.Copies = replicate.Open(replicate.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: one.Keeper(), Now: n.now, Notify: n.notify,
+			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
 			Known:   func(string) replicate.Known { return replicate.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
 			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
@@ -113,7 +113,7 @@ var volumes = []string{"db", "log"}
 // update brings the copies on other nodes up to date, and fails the test if one is not.
 func (n *node) update(t *testing.T, to ...*node) replicate.Updated {
 	t.Helper()
-	out, err := n.Update(t.Context(), order(to...))
+	out, err := n.Update(t.Context(), updateFor(to...))
 	testkit.Must(t, err)
 	for id, why := range out.Failed {
 		t.Fatalf("the copy on %s: %v", id, why)
@@ -129,7 +129,7 @@ func (n *node) settle(t *testing.T, to ...*node) {
 	}
 }
 
-func order(to ...*node) replicate.Update {
+func updateFor(to ...*node) replicate.Update {
 	u := replicate.Update{Volumes: volumes, MaxPause: time.Minute}
 	for _, one := range to {
 		u.To = append(u.To, one.Host.ID())
@@ -137,15 +137,15 @@ func order(to ...*node) replicate.Update {
 	return u
 }
 
-func (n *node) moment(t *testing.T) time.Time {
+func (n *node) snapshotTime(t *testing.T) time.Time {
 	t.Helper()
 	at, err := n.Moment(t.Context(), volumes)
 	testkit.Must(t, err)
 	return at
 }
 
-// take makes the copies plain volumes, and returns the moment that they show.
-func (n *node) take(t *testing.T) time.Time {
+// promote makes the copies plain volumes, and returns the moment that they show.
+func (n *node) promote(t *testing.T) time.Time {
 	t.Helper()
 	at, err := n.Take(t.Context(), volumes)
 	testkit.Must(t, err)
@@ -167,35 +167,35 @@ func TestCopies(t *testing.T) {
 	home.write(t, "db", "rows", "1")
 	home.write(t, "db", "large", strings.Repeat("x", 3<<20))
 	home.write(t, "log", "lines", "1")
-	if !b.moment(t).IsZero() {
+	if !b.snapshotTime(t).IsZero() {
 		t.Error("a node without a copy has a moment of it")
 	}
 	first := home.update(t, b, c)
-	if first.Made[b.Host.ID()]["log"] != 8 || first.Pause == 0 || !b.moment(t).Equal(first.At) || !c.moment(t).Equal(first.At) {
-		t.Errorf("the first copies: %+v; they say %v and %v", first, b.moment(t), c.moment(t))
+	if first.Made[b.Host.ID()]["log"] != 8 || first.Pause == 0 || !b.snapshotTime(t).Equal(first.At) || !c.snapshotTime(t).Equal(first.At) {
+		t.Errorf("the first copies: %+v; they say %v and %v", first, b.snapshotTime(t), c.snapshotTime(t))
 	}
 	if got := b.read(t, "db", "rows"); got != "none" {
 		t.Errorf("the volume of the copy has %q, and should be empty until it is taken", got)
 	}
 
 	idle := home.update(t, b, c)
-	if idle.Pause != 0 || home.frozen != 1 || !idle.At.After(first.At) || !b.moment(t).Equal(idle.At) {
-		t.Errorf("without a change: %+v after %d pauses; the copy says %v", idle, home.frozen, b.moment(t))
+	if idle.Pause != 0 || home.frozen != 1 || !idle.At.After(first.At) || !b.snapshotTime(t).Equal(idle.At) {
+		t.Errorf("without a change: %+v after %d pauses; the copy says %v", idle, home.frozen, b.snapshotTime(t))
 	}
 
 	home.write(t, "db", "rows", "2")
 	home.write(t, "log", "lines", "2")
 	second := home.update(t, b, c)
 	home.write(t, "db", "rows", "3")
-	at := b.take(t)
-	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" || !at.Equal(second.At) || !b.moment(t).Equal(at) {
+	at := b.promote(t)
+	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" || !at.Equal(second.At) || !b.snapshotTime(t).Equal(at) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
 	if again, err := b.Take(t.Context(), volumes); err != nil || !again.Equal(at) || b.read(t, "db", "rows") != "2" {
 		t.Errorf("the second time: %v, %v", again, err)
 	}
 	b.write(t, "db", "rows", "4")
-	if !b.moment(t).IsZero() {
+	if !b.snapshotTime(t).IsZero() {
 		t.Error("volumes that a task has changed count as a copy")
 	}
 
@@ -204,11 +204,11 @@ func TestCopies(t *testing.T) {
 	if got := home.read(t, "db.aside1", "rows") + home.read(t, "log.aside2", "lines"); got != "3none" {
 		t.Errorf("the earlier home has set aside %q; want what was written last, and nothing of the volume that was copied whole", got)
 	}
-	if !home.moment(t).Equal(back.At) {
-		t.Errorf("the earlier home has a copy of %v, want %v", home.moment(t), back.At)
+	if !home.snapshotTime(t).Equal(back.At) {
+		t.Errorf("the earlier home has a copy of %v, want %v", home.snapshotTime(t), back.At)
 	}
 	testkit.Must(t, home.Delete(t.Context(), "db", 1, erase.Named))
-	if !home.moment(t).IsZero() {
+	if !home.snapshotTime(t).IsZero() {
 		t.Error("there is still a copy after Delete")
 	}
 }
@@ -223,7 +223,7 @@ func TestNeighbours(t *testing.T) {
 	}
 	at := home.update(t, b).At
 	home.demote(t, replicate.Demotion{Left: at, Sent: at})
-	if got := home.take(t); !got.Equal(at) || home.read(t, "db", "file")+home.read(t, "log", "file") != "dblog" {
+	if got := home.promote(t); !got.Equal(at) || home.read(t, "db", "file")+home.read(t, "log", "file") != "dblog" {
 		t.Errorf("the earlier home has %q and %q of %v, want db and log of %v", home.read(t, "db", "file"), home.read(t, "log", "file"), got, at)
 	}
 }
@@ -245,16 +245,16 @@ func TestLater(t *testing.T) {
 		var out replicate.Updated
 		var err error
 		for { // the first copy is made in the background
-			if out, err = home.Update(t.Context(), order(b, c)); err != nil || out.Failed[c.Host.ID()] == nil {
+			if out, err = home.Update(t.Context(), updateFor(b, c)); err != nil || out.Failed[c.Host.ID()] == nil {
 				break
 			}
 		}
 		testkit.Must(t, err)
-		if (out.Failed[b.Host.ID()] == nil) != (i == 0) || !c.moment(t).Equal(out.At) {
-			t.Errorf("update %d: %+v; the copy says %v", i, out, c.moment(t))
+		if (out.Failed[b.Host.ID()] == nil) != (i == 0) || !c.snapshotTime(t).Equal(out.At) {
+			t.Errorf("update %d: %+v; the copy says %v", i, out, c.snapshotTime(t))
 		}
 	}
-	c.take(t)
+	c.promote(t)
 	if got := c.read(t, "db", "rows") + c.read(t, "log", "lines"); got != "44444444444" {
 		t.Errorf("the copy has %q", got)
 	}
@@ -265,19 +265,19 @@ func TestOnlyWhoIsToHaveACopyTakesIt(t *testing.T) {
 	home, b := newPair(t)
 	home.write(t, "db", "a", "one")
 	b.barred.Store(true)
-	out, _ := home.Update(t.Context(), order(b))
+	out, _ := home.Update(t.Context(), updateFor(b))
 	if why := out.Failed[b.Host.ID()]; why == nil || !strings.Contains(why.Error(), "not to have a copy") {
 		t.Errorf("the first update ends with %v, want a refusal", why)
 	}
 	b.barred.Store(false)
 	home.update(t, b)
-	was := b.moment(t)
+	was := b.snapshotTime(t)
 	home.write(t, "db", "a", "two")
 	b.barred.Store(true)
-	if out, _ := home.Update(t.Context(), order(b)); out.Failed[b.Host.ID()] == nil {
+	if out, _ := home.Update(t.Context(), updateFor(b)); out.Failed[b.Host.ID()] == nil {
 		t.Error("a node that is not to have a copy any more was brought up to date")
 	}
-	if at := b.moment(t); !at.Equal(was) {
+	if at := b.snapshotTime(t); !at.Equal(was) {
 		t.Errorf("the copy shows %s, want %s", at, was)
 	}
 }
@@ -287,7 +287,7 @@ func TestDataOfSomebodyElseStay(t *testing.T) {
 	home, b := newPair(t)
 	b.make(t, "db")
 	b.write(t, "db", "a", "mine")
-	out, _ := home.Update(t.Context(), order(b))
+	out, _ := home.Update(t.Context(), updateFor(b))
 	if why := out.Failed[b.Host.ID()]; !errors.Is(why, replicate.ErrRefused) || b.read(t, "db", "a") != "mine" {
 		t.Errorf("the update ends with %v, and the volume has %q; want a refusal, and the volume as it was", why, b.read(t, "db", "a"))
 	}
@@ -300,18 +300,18 @@ func TestTooLate(t *testing.T) {
 	first := home.update(t, b)
 	home.write(t, "db", "rows", "2")
 	home.write(t, "log", "lines", "2")
-	short := order(b)
+	short := updateFor(b)
 	short.MaxPause = 1
 	out, err := home.Update(t.Context(), short)
-	if err == nil || !strings.Contains(err.Error(), "--max-pause") || !out.At.Equal(first.At) || !b.moment(t).Equal(first.At) {
-		t.Errorf("with a pause of 1 ns: %+v, %v; the copy says %v", out, err, b.moment(t))
+	if err == nil || !strings.Contains(err.Error(), "--max-pause") || !out.At.Equal(first.At) || !b.snapshotTime(t).Equal(first.At) {
+		t.Errorf("with a pause of 1 ns: %+v, %v; the copy says %v", out, err, b.snapshotTime(t))
 	}
 	frozen := home.frozen
 	if _, err := home.Update(t.Context(), short); err == nil || home.frozen != frozen {
 		t.Errorf("soon afterwards, containers were held again for nothing (%v)", err)
 	}
 	second := home.update(t, b) // with more time
-	at := b.take(t)
+	at := b.promote(t)
 	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines"); got != "22" || !at.Equal(second.At) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
@@ -319,7 +319,7 @@ func TestTooLate(t *testing.T) {
 
 // TestBusy has a node that takes long until it can have a copy.
 func TestBusy(t *testing.T) {
-	replicate.SetBusyEvery(time.Millisecond)
+	replicate.SetKeepaliveInterval(time.Millisecond)
 	home, b := newPair(t)
 	home.write(t, "db", "large", strings.Repeat("x", 100<<20))
 	home.update(t, b)
@@ -327,8 +327,8 @@ func TestBusy(t *testing.T) {
 	b.Break()
 	began := time.Now()
 	out := home.update(t, b) // b reads what it has
-	if !b.moment(t).Equal(out.At) || time.Since(began) < 5*time.Millisecond {
-		t.Errorf("after %s the copy shows %v, want %v", time.Since(began), b.moment(t), out.At)
+	if !b.snapshotTime(t).Equal(out.At) || time.Since(began) < 5*time.Millisecond {
+		t.Errorf("after %s the copy shows %v, want %v", time.Since(began), b.snapshotTime(t), out.At)
 	}
 }
 
@@ -345,7 +345,7 @@ func TestClockSetBack(t *testing.T) {
 	b.Break()
 	home.write(t, "db", "rows", "2")
 	out := home.update(t, b)
-	at := b.take(t)
+	at := b.promote(t)
 	if got := b.read(t, "db", "rows"); got != "2" || !at.Equal(out.At) || !at.After(ahead) {
 		t.Errorf("the copy has %q of %v, after one of %v", got, at, ahead)
 	}

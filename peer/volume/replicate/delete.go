@@ -27,7 +27,7 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	}
 	switch hidden := errors.As(err, new(runtime.HiddenError)); {
 	case hidden && !named:
-		return c.leaveUnseen(ctx, volume, err)
+		return c.reportHidden(ctx, volume, err)
 	case hidden, errors.Is(err, runtime.ErrNoDirectory):
 		return erase.Do(why, volume, remove)
 	case errors.Is(err, runtime.ErrNoVolume):
@@ -41,7 +41,7 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	if len(files.Writers) > 0 && !stays {
 		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
 	}
-	_, end := c.cfg.Turns.Take(ctx, volume)
+	_, end := c.cfg.Turns.Acquire(ctx, volume)
 	defer end()
 	p, err := paths.Open(files.Dir)
 	if err != nil {
@@ -53,8 +53,8 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 			return err
 		}
 	}
-	c.noteGone(volume)
-	if err := p.Clear(why); err != nil { // first, since a container that has ended can keep the volume for a day
+	c.markGone(volume)
+	if err := p.RemoveSiblings(why); err != nil { // first, since a container that has ended can keep the volume for a day
 		return err
 	}
 	if stays {
@@ -69,8 +69,8 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	return err
 }
 
-// leaveUnseen tells the cluster that a volume stays, of which nobody can say whether it has data.
-func (c *Copies) leaveUnseen(ctx context.Context, volume string, why error) error {
+// reportHidden tells the cluster that a volume stays, of which nobody can say whether it has data.
+func (c *Copies) reportHidden(ctx context.Context, volume string, why error) error {
 	lost, err := c.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err == nil && len(lost) == 0 {
 		c.notify(volume, api.EventVolumeRemoved, "orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there", why, volume)
@@ -79,11 +79,11 @@ func (c *Copies) leaveUnseen(ctx context.Context, volume string, why error) erro
 }
 
 // rescue sets aside the whole data of a volume that is about to be deleted. Stays says that its directory is not deleted with it.
-func (c *Copies) rescue(ctx context.Context, volume string, p *paths.Place, stays bool) error {
-	if err := c.clearCopy(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
+func (c *Copies) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
+	if err := c.removeReplica(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
 		return err
 	}
-	if err := p.Replaceable(); err != nil {
+	if err := p.CheckReplaceable(); err != nil {
 		return err
 	}
 	return c.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")

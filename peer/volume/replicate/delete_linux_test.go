@@ -34,14 +34,14 @@ func TestDeleteOfFilesThatCannotBeSeen(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			n := newNodes(t, 1)[0]
 			n.write(t, "db", "rows", "real")
-			n.Blind(tt.blind)
+			n.SetUnreadable(tt.blind)
 			if err := n.Delete(t.Context(), "db", 1, tt.why); !errors.Is(err, tt.fails) {
 				t.Errorf("got %v, want %v", err, tt.fails)
 			}
 			if got := n.read(t, "db", "rows"); got != tt.left {
 				t.Errorf("the volume has %q, want %q", got, tt.left)
 			}
-			if got := n.told(); !strings.Contains(got, tt.event) || tt.event == "" && got != "" {
+			if got := n.eventTexts(); !strings.Contains(got, tt.event) || tt.event == "" && got != "" {
 				t.Errorf("the events are %q, want %q", got, tt.event)
 			}
 		})
@@ -74,7 +74,7 @@ func (h hooked) Err() error {
 // demoteHalf makes a copy of the volume db, but cannot note that this is done, as if the node died.
 func (n *node) demoteHalf(t *testing.T) {
 	t.Helper()
-	note := filepath.Join(n.At("db"), "..", string(paths.Following))
+	note := filepath.Join(n.At("db"), "..", string(paths.ReplicaStateFile))
 	ctx := hooked{t.Context(), func() {
 		if _, err := os.Stat(note); err == nil {
 			testkit.Must(t, os.MkdirAll(note+".new", 0o700))
@@ -121,7 +121,7 @@ func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
 	}
 	home.write(t, "db", "compose.yaml", "first")
 	home.write(t, "db", ".git/HEAD", "main")
-	last := order(b)
+	last := updateFor(b)
 	last.Last = true
 	_, err := home.Update(t.Context(), last)
 	testkit.Must(t, err)
@@ -154,7 +154,7 @@ func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 	home.write(t, "db", "sub/rows", "1")
 	at := home.update(t, b).At
 	home.demote(t, replicate.Demotion{Left: at, Sent: at})
-	home.take(t)
+	home.promote(t)
 	if got := home.read(t, "db", "sub/rows"); got != "1" {
 		t.Errorf("the copy has %q, want 1", got)
 	}
@@ -174,7 +174,7 @@ func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
 				home.settle(t, b)
 			}
 			home.Close()
-			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.CopyDir, "names")))
+			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.ReplicaDir, "names")))
 			testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
 			files, _ := filepath.Glob(filepath.Join(b.At("db.aside1"), "files/*"))
 			if len(files) != 1 || testkit.Read(t, files[0]) != "copied" {

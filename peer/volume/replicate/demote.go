@@ -27,9 +27,9 @@ type Demotion struct {
 	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
 }
 
-// leave marks the volumes of a load before their last round, so that Demote can tell whether anything has written to them since. It
+// markTransferred marks the volumes of a load before their last round, so that Demote can tell whether anything has written to them since. It
 // fails while a container may.
-func (l *load) leave(ctx context.Context) error {
+func (l *volumeGroup) markTransferred(ctx context.Context) error {
 	for i, v := range l.volumes {
 		files, err := l.cfg.Engine.VolumeFiles(ctx, l.names[i])
 		if err != nil {
@@ -38,7 +38,7 @@ func (l *load) leave(ctx context.Context) error {
 		if len(files.Writers) > 0 {
 			return fmt.Errorf("container %s still writes to volume %s", strings.Join(files.Writers, ", "), l.names[i])
 		}
-		if err := v.place.Leave(v.place.Data); err != nil {
+		if err := v.parent.MarkTransferred(v.parent.Data); err != nil {
 			return err
 		}
 	}
@@ -49,14 +49,14 @@ func (l *load) leave(ctx context.Context) error {
 // beyond their new home is set aside before that changes them. Demote returns the volumes without those that are lost, or have to
 // stay as they are since a file system is mounted there. It can be called again after an error.
 func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
-	_, end := c.turns(ctx, slices.Sorted(slices.Values(d.Volumes)))
+	_, end := c.lockVolumes(ctx, slices.Sorted(slices.Values(d.Volumes)))
 	defer end()
 	defer func() {
 		for _, name := range d.Volumes {
-			c.tried(name, "what its tasks have left cannot become a copy", err)
+			c.reportAttempt(name, "what its tasks have left cannot become a copy", err)
 		}
 	}()
-	places, at := map[string]*paths.Place{}, d.Left
+	places, at := map[string]*paths.Parent{}, d.Left
 	for _, name := range d.Volumes {
 		files, err := c.cfg.Engine.VolumeFiles(ctx, name)
 		if errors.Is(err, runtime.ErrNoVolume) {
@@ -73,7 +73,7 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 			return nil, err
 		}
 		defer p.Close()
-		if p.Replaceable() != nil {
+		if p.CheckReplaceable() != nil {
 			continue
 		}
 		places[name], demoted = p, append(demoted, name)
@@ -82,7 +82,7 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 		at = d.Sent
 	}
 	for _, name := range demoted {
-		has, err := places[name].Has()
+		has, err := places[name].Content()
 		if err == nil {
 			err = c.adopt(ctx, name, places[name], at, !d.Sent.IsZero() && has != paths.Foreign)
 		}
@@ -95,19 +95,19 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 
 // adopt makes the files of a volume its copy, which shows a moment, and leaves the volume empty. Sent says that the data are those
 // that this node has sent for that moment. Data that descend from no moment are no copy: they are set aside.
-func (c *Copies) adopt(ctx context.Context, name string, p *paths.Place, at time.Time, sent bool) error {
+func (c *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
 	var f following
-	if _, err := p.Load(paths.Following, &f); err != nil {
+	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	if is, _, err := conditionOf(p); err != nil {
+	if is, _, err := statusOf(p); err != nil {
 		return err
-	} else if is == whole && p.IsEmpty(p.Data) { // an earlier call has got so far
+	} else if is == complete && p.IsEmpty(p.Data) { // an earlier call has got so far
 		return c.endAdoption(ctx, name, p, f)
 	}
 	past, err := timeline.Load(p)
 	if err == nil {
-		err = c.clearCopy(ctx, name, p)
+		err = c.removeReplica(ctx, name, p)
 	}
 	switch {
 	case err != nil, len(past) == 0 && p.IsEmpty(p.Data):
@@ -125,11 +125,11 @@ func (c *Copies) adopt(ctx context.Context, name string, p *paths.Place, at time
 	if f.Adopted, err = p.Identity(); err != nil {
 		return err
 	}
-	if err := errors.Join(p.Save(paths.Following, f), p.Mkdir(p.Beside(copyDir), 0o700)); err != nil {
+	if err := errors.Join(p.SaveMeta(paths.ReplicaStateFile, f), p.Mkdir(p.Sibling(replicaDir), 0o700)); err != nil {
 		return err
 	}
-	err = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error {
-		return inRoot(p.Root, p.Data, func(data *os.Root) error { return snapshot.Adopt(root, data, at, ctx.Err) })
+	err = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error {
+		return withRoot(p.Root, p.Data, func(data *os.Root) error { return snapshot.Adopt(root, data, at, ctx.Err) })
 	})
 	if err == nil {
 		err = emptyLinked(ctx, p)
@@ -141,9 +141,9 @@ func (c *Copies) adopt(ctx context.Context, name string, p *paths.Place, at time
 }
 
 // emptyLinked moves the tree of a volume to place.SpareDir in one step, if its copy has all its files.
-func emptyLinked(ctx context.Context, p *paths.Place) error {
-	spare := p.Beside(paths.SpareDir)
-	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755), dirsync.Sync(p.Root)); err != nil {
+func emptyLinked(ctx context.Context, p *paths.Parent) error {
+	spare := p.Sibling(paths.SpareDir)
+	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755), dirsync.SyncFS(p.Root)); err != nil {
 		return err
 	}
 	late, err := unadopted(ctx, p, p.Data)
@@ -151,14 +151,14 @@ func emptyLinked(ctx context.Context, p *paths.Place) error {
 		return err
 	}
 	if len(late) > 0 {
-		return fmt.Errorf("some program still writes to %s in %s", few(late), filepath.Join(p.Name(), p.Data))
+		return fmt.Errorf("some program still writes to %s in %s", quoteFew(late), filepath.Join(p.Name(), p.Data))
 	}
 	return p.Swap(p, spare)
 }
 
 // unadopted lists the files in the tree dir that a copy which was just made of it lacks. The copy has links to the files, except to
 // those in subvolumes of btrfs.
-func unadopted(ctx context.Context, p *paths.Place, dir string) ([]string, error) {
+func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, error) {
 	alone := map[string]fs.FileInfo{}
 	_ = fs.WalkDir(p.FS(), dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
@@ -177,7 +177,7 @@ func unadopted(ctx context.Context, p *paths.Place, dir string) ([]string, error
 		return nil, err
 	}
 	defer s.Close()
-	if err := snapshot.Settle([]*snapshot.Store{s}); err != nil { // it has nothing to carry out yet, so views do not mind
+	if err := snapshot.CommitOrAbort([]*snapshot.Store{s}); err != nil { // it has nothing to carry out yet, so views do not mind
 		return nil, err
 	}
 	has, err := s.Names()
@@ -190,18 +190,18 @@ func unadopted(ctx context.Context, p *paths.Place, dir string) ([]string, error
 
 // endAdoption removes the tree whose files a copy has taken over, if that is still to be done. If a program has put a file there at
 // the last moment, the tree is set aside.
-func (c *Copies) endAdoption(ctx context.Context, name string, p *paths.Place, f following) error {
+func (c *Copies) endAdoption(ctx context.Context, name string, p *paths.Parent, f following) error {
 	if !f.Adopting {
 		return nil
 	}
-	spare := p.Beside(paths.SpareDir)
+	spare := p.Sibling(paths.SpareDir)
 	late, err := unadopted(ctx, p, spare)
 	if err == nil && len(late) > 0 {
-		err = c.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, few(late)))
+		err = c.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
 	}
 	if err != nil {
 		return err
 	}
 	f.Adopting = false
-	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Forget(paths.Timeline, paths.Sent, paths.Taken), p.Keep(), p.Save(paths.Following, f))
+	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.RemoveMeta(paths.TimelineFile, paths.LegacySentFile, paths.PromotionFile), p.MarkForeign(), p.SaveMeta(paths.ReplicaStateFile, f))
 }

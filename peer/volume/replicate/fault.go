@@ -12,20 +12,20 @@ const (
 	faultEvery = 12 // further ones, before the cluster is told again: the text may differ each time
 )
 
-// faults counts failures in a row, by volume.
-type faults struct {
+// failureCounts counts failures in a row, by volume.
+type failureCounts struct {
 	mu    sync.Mutex
 	count map[string]int
 }
 
-// tried is told how each try ends. What says which work has failed if err is not nil.
-func (c *Copies) tried(volume, what string, err error) {
-	c.faults.mu.Lock()
-	n := c.faults.count[volume] + 1
-	if c.faults.count[volume] = n; err == nil {
-		delete(c.faults.count, volume)
+// reportAttempt is told how each try ends. What says which work has failed if err is not nil.
+func (c *Copies) reportAttempt(volume, what string, err error) {
+	c.failures.mu.Lock()
+	n := c.failures.count[volume] + 1
+	if c.failures.count[volume] = n; err == nil {
+		delete(c.failures.count, volume)
 	}
-	c.faults.mu.Unlock()
+	c.failures.mu.Unlock()
 	switch {
 	case c.cfg.Fault == nil:
 	case err == nil:

@@ -39,16 +39,16 @@ func (w *writer) FreezeProcesses(context.Context, []string, time.Duration) (runt
 	}, nil
 }
 
-// holdWith gives a home another Freezer.
-func (n *node) holdWith(t *testing.T, f runtime.Freezer) {
-	n.Copies = replicate.Open(replicate.Config{Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Keeper()})
+// setFreezer gives a home another Freezer.
+func (n *node) setFreezer(t *testing.T, f runtime.Freezer) {
+	n.Copies = replicate.Open(replicate.Config{Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver()})
 	t.Cleanup(n.Close)
 }
 
-// wantTaken fails the test unless the copy of db becomes what the home has.
-func (n *node) wantTaken(t *testing.T, home *node) {
+// wantPromoted fails the test unless the copy of db becomes what the home has.
+func (n *node) wantPromoted(t *testing.T, home *node) {
 	t.Helper()
-	n.take(t)
+	n.promote(t)
 	if got, want := dirtest.Describe(t, n.At("db")), dirtest.Describe(t, home.At("db")); !maps.Equal(got, want) {
 		t.Errorf("the copy has\n%q\nwant\n%q", got, want)
 	}
@@ -59,16 +59,16 @@ func TestMoveHasAWriteThatLandsLate(t *testing.T) {
 	home, b := newPair(t)
 	home.write(t, "db", "rows", strings.Repeat("x", 128<<10))
 	w := &writer{write: func() {}}
-	home.holdWith(t, w)
+	home.setFreezer(t, w)
 	land := dirtest.LateWrite(t, filepath.Join(home.At("db"), "rows"))
 	home.update(t, b)
-	last := order(b)
+	last := updateFor(b)
 	w.write, last.Last, last.MaxPause = land, true, 1
 	if out, err := home.Update(t.Context(), last); err != nil || len(out.Failed) > 0 {
 		t.Fatalf("the last update: %+v, %v", out, err)
 	}
 	land()
-	b.wantTaken(t, home)
+	b.wantPromoted(t, home)
 }
 
 func TestNextUpdateHasAWriteThatLandsLate(t *testing.T) {
@@ -78,7 +78,7 @@ func TestNextUpdateHasAWriteThatLandsLate(t *testing.T) {
 	home.update(t, b)
 	land()
 	home.update(t, b)
-	b.wantTaken(t, home)
+	b.wantPromoted(t, home)
 }
 
 // Files change between each round and its pause, where only the kernel's reports tell of them. Connections break now and then.
@@ -93,28 +93,28 @@ func TestWatchedVolume(t *testing.T) {
 	if err != nil {
 		t.Skipf("the kernel reports nothing: %v", err)
 	}
-	if probe.Close(); dirsync.NewSource(root, dirsync.State{}).Blind() {
+	if probe.Close(); dirsync.NewSource(root, dirsync.State{}).CtimeUnreliable() {
 		t.Skip("the times of files prove nothing on this file system")
 	}
 	w := &writer{write: func() {
 		for range 60 {
-			dirtest.Meddle(home.At("db"), rng)
+			dirtest.Mutate(home.At("db"), rng)
 		}
 	}}
-	home.holdWith(t, w)
+	home.setFreezer(t, w)
 	for i := range 10 {
 		if i%4 == 1 {
 			others[0].Break()
 		}
 		for current := false; !current; { // a node whose connection broke catches up in the background
 			home.write(t, "log", "lines", rand.Text())
-			out, err := home.Update(t.Context(), order(others...))
+			out, err := home.Update(t.Context(), updateFor(others...))
 			testkit.Must(t, err)
 			current = len(out.Failed) == 0
 		}
 	}
 	for _, n := range others {
-		n.wantTaken(t, home)
+		n.wantPromoted(t, home)
 	}
 	if w.asked == 0 {
 		t.Error("no pause has used a report")
@@ -129,7 +129,7 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 	home.write(t, "db", "rows", "1")
 	first := home.update(t, b, c).At
 	home.settle(t, b, c)
-	moved := b.take(t)
+	moved := b.promote(t)
 	home.demote(t, replicate.Demotion{Left: moved, Sent: moved})
 	photos := func() (files []os.FileInfo) {
 		for _, n := range []*node{home, c} {
@@ -154,8 +154,8 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 	if past, err := c.Past(t.Context(), "db"); err != nil || !slices.ContainsFunc(past, first.Equal) {
 		t.Errorf("the history has %v, %v, want %v in it", past, err, first)
 	}
-	home.wantTaken(t, b)
-	c.wantTaken(t, b)
+	home.wantPromoted(t, b)
+	c.wantPromoted(t, b)
 }
 
 func TestSparseFileLargerThanTheDisk(t *testing.T) {
@@ -165,7 +165,7 @@ func TestSparseFileLargerThanTheDisk(t *testing.T) {
 	home.update(t, b)
 	b.Break()
 	home.update(t, b)
-	b.take(t)
+	b.promote(t)
 	var st unix.Stat_t
 	if testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st)); st.Size != 1<<40 || st.Blocks > 100 {
 		t.Errorf("got %d bytes in %d sectors, want 1 TiB in a few", st.Size, st.Blocks)
@@ -179,7 +179,7 @@ func TestLongPauseSaysThatAllFilesAreRead(t *testing.T) {
 	}
 	t.Cleanup(func() { testkit.Must(t, unix.Unmount(home.At("db"), unix.MNT_DETACH)) })
 	home.write(t, "db", "rows", "1")
-	short := order(b)
+	short := updateFor(b)
 	short.MaxPause = 1
 	if _, err := home.Update(t.Context(), short); err == nil || !strings.Contains(err.Error(), "each pause reads all files of db") {
 		t.Errorf("got %v, want an error that says that all files are read", err)

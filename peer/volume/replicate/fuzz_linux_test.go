@@ -30,7 +30,7 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 	t.Helper()
 	n, send := volumetest.NewFuzzed(t)
 	c := Open(Config{
-		Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Keeper(), Now: time.Now,
+		Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(), Now: time.Now,
 		Known: func(string) Known { return Known{Tenure: "1"} }, Prepare: func(context.Context, string) error { return nil },
 		Takes: func(name string, _ peer.ID) (int64, bool) { return 1, name == "db" || name == "own" },
 	})
@@ -54,7 +54,7 @@ func FuzzReceive(f *testing.F) {
 	}
 	names := []map[string]dirsync.Entry{{".": {Mode: fs.ModeDir | 0o700}, "file": {ID: 1, Mode: 0o600, Size: 3}}}
 	fill := []message{
-		{Step: dirsync.Step{Do: dirsync.Make, Name: "1"}}, {Step: dirsync.Step{Do: dirsync.Resize, Name: "1", Entry: dirsync.Entry{Size: 3}}},
+		{Step: dirsync.Step{Do: dirsync.Create, Name: "1"}}, {Step: dirsync.Step{Do: dirsync.Resize, Name: "1", Entry: dirsync.Entry{Size: 3}}},
 		{Step: dirsync.Step{Do: dirsync.Write, Name: "1", Data: []byte("new")}}, {At: 1, Names: names},
 	}
 	types, _ := testkit.Gob[message](f)
@@ -62,7 +62,7 @@ func FuzzReceive(f *testing.F) {
 		slices.Concat([]message{first("db")}, fill, []message{fill[2], {At: 2, Changes: names}, {At: 3}}),
 		slices.Concat([]message{{Volumes: []string{"db"}, Dirs: []string{""}}}, fill), // of the third release
 		slices.Concat([]message{first("own")}, fill),
-		{first("db"), {Step: dirsync.Step{Do: dirsync.Make, Name: "../_data/file"}}, {At: 1, Names: names}},
+		{first("db"), {Step: dirsync.Step{Do: dirsync.Create, Name: "../_data/file"}}, {At: 1, Names: names}},
 		{first("db"), {Volume: 1}},
 		{first("other")},
 	} {
@@ -80,7 +80,7 @@ func FuzzReceive(f *testing.F) {
 				return
 			}
 		}
-		n, _ := sendToNode(t, copiesProtocol, stream)
+		n, _ := sendToNode(t, replicateProtocol, stream)
 		if got, _ := os.ReadDir(n.At("db")); len(got) > 0 {
 			t.Errorf("the volume has %v, want nothing while it is a copy", got)
 		}

@@ -16,80 +16,80 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// keptOpen is how long the connections of a load stay after its last update.
-const keptOpen = 3 * time.Hour
+// idleTimeout is how long the connections of a load stay after its last update.
+const idleTimeout = 3 * time.Hour
 
-// load is what this node knows of the volumes of a load, of which others have copies.
-type load struct {
+// volumeGroup is what this node knows of the volumes of a load, of which others have copies.
+type volumeGroup struct {
 	*Copies
 	names   []string // of the volumes, sorted
 	tenures string   // of this node as their home
-	turn    chan struct{}
+	lock    chan struct{}
 	ctx     context.Context // ends when the load is given up
 	cancel  context.CancelFunc
 	expire  *time.Timer // calls cancel; stopped while somebody has the turn
 
 	// Whoever has put something into turn may use all below.
-	volumes  []*volume
-	sources  []*dirsync.Source // of the copies that are up to date, one for each volume; nil if there are none
-	to       map[peer.ID]*remote
-	arrived  chan struct{} // gets something when a remote is near
-	at       time.Time     // the moment that the copies show
-	last     time.Time     // no copy shows a later one
-	unbroken bool          // some copy has been connected since that
-	dirty    bool          // something has changed since
-	sent     int64         // bytes, by this update
-	late     late
-	packer   dirsync.Packer
+	volumes      []*volume
+	sources      []*dirsync.Source // of the copies that are up to date, one for each volume; nil if there are none
+	remotes      map[peer.ID]*remote
+	caughtUp     chan struct{} // gets something when a remote is near
+	snapshotTime time.Time     // the moment that the copies show
+	latest       time.Time     // no copy shows a later one
+	continuous   bool          // some copy has been connected since that
+	dirty        bool          // something has changed since
+	sent         int64         // bytes, by this update
+	backoff      pauseBackoff
+	compressor   dirsync.Compressor
 }
 
 // volume is the original of a volume.
 type volume struct {
-	place    *paths.Place
+	parent   *paths.Parent
 	data     *os.Root
 	dir      string // of the node, if the volume stands for that
 	timeline timeline.Timeline
 }
 
-func (v *volume) close() { _, _ = v.data.Close(), v.place.Close() }
+func (v *volume) close() { _, _ = v.data.Close(), v.parent.Close() }
 
-// take waits until nobody else uses the load, and sees to it that it has the nodes that are wanted. The caller must call end.
-func (c *Copies) take(ctx context.Context, u Update) (l *load, end func(), err error) {
+// lockGroup waits until nobody else uses the load, and sees to it that it has the nodes that are wanted. The caller must call end.
+func (c *Copies) lockGroup(ctx context.Context, u Update) (l *volumeGroup, end func(), err error) {
 	names := slices.Sorted(slices.Values(u.Volumes))
-	if !isLoad(names) {
+	if !isValidGroup(names) {
 		return nil, nil, fmt.Errorf("%.300q cannot be copied together", names)
 	}
 	for {
-		if l, err = c.loadOf(names); err != nil {
+		if l, err = c.groupOf(names); err != nil {
 			return nil, nil, err
 		}
 		select {
-		case l.turn <- struct{}{}:
+		case l.lock <- struct{}{}:
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		}
 		if l.ctx.Err() == nil {
 			break
 		}
-		<-l.turn // it was given up meanwhile
+		<-l.lock // it was given up meanwhile
 	}
 	l.expire.Stop()
 	end = func() {
-		l.expire.Reset(keptOpen)
-		<-l.turn
+		l.expire.Reset(idleTimeout)
+		<-l.lock
 	}
 	if err = l.open(ctx); err != nil {
 		l.cancel()
 		end()
 		return nil, nil, err
 	}
-	l.want(u)
+	l.setPeers(u)
 	return l, end, nil
 }
 
-// loadOf returns the load with these volumes, and a new one if there is none or they have had another home since. That ends the other
+// groupOf returns the load with these volumes, and a new one if there is none or they have had another home since. That ends the other
 // loads with one of the volumes. If such a load were used again, its timeline would lack moments, or claim those of another home.
-func (c *Copies) loadOf(names []string) (*load, error) {
+func (c *Copies) groupOf(names []string) (*volumeGroup, error) {
 	key, tenures := strings.Join(names, " "), ""
 	for _, name := range names {
 		tenures += c.known(name).Tenure + " "
@@ -99,35 +99,35 @@ func (c *Copies) loadOf(names []string) (*load, error) {
 	if c.closed {
 		return nil, errClosed
 	}
-	if l := c.loads[key]; l != nil && l.ctx.Err() == nil && l.tenures == tenures {
+	if l := c.groups[key]; l != nil && l.ctx.Err() == nil && l.tenures == tenures {
 		return l, nil
 	}
-	for _, other := range c.loads {
+	for _, other := range c.groups {
 		if slices.ContainsFunc(other.names, func(name string) bool { return slices.Contains(names, name) }) {
 			other.cancel()
 		}
 	}
-	l := &load{Copies: c, names: names, tenures: tenures, turn: make(chan struct{}, 1), to: map[peer.ID]*remote{}, arrived: make(chan struct{}, 1)}
+	l := &volumeGroup{Copies: c, names: names, tenures: tenures, lock: make(chan struct{}, 1), remotes: map[peer.ID]*remote{}, caughtUp: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	l.expire = time.AfterFunc(keptOpen, l.cancel)
+	l.expire = time.AfterFunc(idleTimeout, l.cancel)
 	c.open.Add(1)
 	context.AfterFunc(l.ctx, func() {
 		defer c.open.Done()
 		c.mu.Lock()
-		if c.loads[key] == l {
-			delete(c.loads, key)
+		if c.groups[key] == l {
+			delete(c.groups, key)
 		}
 		c.mu.Unlock()
-		l.turn <- struct{}{}
+		l.lock <- struct{}{}
 		l.close()
-		<-l.turn
+		<-l.lock
 	})
-	c.loads[key] = l
+	c.groups[key] = l
 	return l, nil
 }
 
-func (l *load) close() {
-	for _, r := range l.to {
+func (l *volumeGroup) close() {
+	for _, r := range l.remotes {
 		r.close()
 	}
 	for _, v := range l.volumes {
@@ -137,7 +137,7 @@ func (l *load) close() {
 }
 
 // open opens the volumes, or looks whether they are still the same.
-func (l *load) open(ctx context.Context) error {
+func (l *volumeGroup) open(ctx context.Context) error {
 	for i, name := range l.names {
 		files, err := l.cfg.Engine.VolumeFiles(ctx, name)
 		if err != nil {
@@ -148,8 +148,8 @@ func (l *load) open(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if last := v.timeline.Last(); last.After(l.last) {
-				l.last = last
+			if last := v.timeline.Last(); last.After(l.latest) {
+				l.latest = last
 			}
 			l.volumes = append(l.volumes, v)
 			continue
@@ -175,9 +175,9 @@ func (c *Copies) openVolume(ctx context.Context, name string, files runtime.Volu
 		_ = p.Close()
 		return nil, err
 	}
-	v := &volume{place: p, data: data, dir: files.Stands()}
+	v := &volume{parent: p, data: data, dir: files.Stands()}
 	if v.timeline, err = timeline.Load(p); err == nil {
-		err = c.clearCopy(ctx, name, p) // from the time when this node had one
+		err = c.removeReplica(ctx, name, p) // from the time when this node had one
 	}
 	if err != nil {
 		v.close()
@@ -186,31 +186,31 @@ func (c *Copies) openVolume(ctx context.Context, name string, files runtime.Volu
 	return v, nil
 }
 
-// want begins with new nodes, and ends with those that are not to have copies any more.
-func (l *load) want(u Update) {
-	for id, r := range l.to {
+// setPeers begins with new nodes, and ends with those that are not to have copies any more.
+func (l *volumeGroup) setPeers(u Update) {
+	for id, r := range l.remotes {
 		if !slices.Contains(u.To, id) {
 			r.close()
-			delete(l.to, id)
+			delete(l.remotes, id)
 		}
 	}
 	for _, id := range u.To {
-		if l.to[id] == nil {
-			l.to[id] = l.begin(id, u)
+		if l.remotes[id] == nil {
+			l.remotes[id] = l.connect(id, u)
 		}
 	}
 }
 
 // reconnect begins anew with the nodes to which the connection broke. It reports whether these were all that had copies.
-func (l *load) reconnect(u Update) bool {
+func (l *volumeGroup) reconnect(u Update) bool {
 	some := false
-	for id, r := range l.to {
-		if r.isNear() && r.err != nil && r.sources == nil && r.made != nil {
+	for id, r := range l.remotes {
+		if r.isCaughtUp() && r.err != nil && r.sources == nil && r.made != nil {
 			r.close()
-			l.to[id], some = l.begin(id, u), true
+			l.remotes[id], some = l.connect(id, u), true
 		}
 	}
-	if !some || len(l.joined()) > 0 {
+	if !some || len(l.inSync()) > 0 {
 		return false
 	}
 	l.sources = nil
@@ -218,11 +218,11 @@ func (l *load) reconnect(u Update) bool {
 }
 
 // dropFailed forgets the nodes that the next update has to connect to again.
-func (l *load) dropFailed() {
-	for id, r := range l.to {
-		if r.isNear() && r.err != nil {
+func (l *volumeGroup) dropFailed() {
+	for id, r := range l.remotes {
+		if r.isCaughtUp() && r.err != nil {
 			r.close()
-			delete(l.to, id)
+			delete(l.remotes, id)
 		}
 	}
 }

@@ -12,21 +12,21 @@ import (
 // A copy goes with its volume if somebody prunes the volumes of the engine. So the node notes in its own directory of which volumes it
 // has whole copies: each file there has the life of the volume whose name it has, or nothing if the copy has gone as it should.
 
-// noteWhole notes that this node has a whole copy of a volume.
-func (c *Copies) noteWhole(volume string) { c.noteLife(volume, fmt.Sprint(c.known(volume).Life)) }
+// markComplete notes that this node has a whole copy of a volume.
+func (c *Copies) markComplete(volume string) { c.writeMarker(volume, fmt.Sprint(c.known(volume).Life)) }
 
-// noteGone notes that nothing is amiss if this node has no whole copy of a volume.
-func (c *Copies) noteGone(volume string) { c.noteLife(volume, "") }
+// markGone notes that nothing is amiss if this node has no whole copy of a volume.
+func (c *Copies) markGone(volume string) { c.writeMarker(volume, "") }
 
-// noteMissing is told that this node has no whole copy of a volume, and makes an event of it if it had one.
-func (c *Copies) noteMissing(volume string) {
-	if c.notedLife(volume) == fmt.Sprint(c.known(volume).Life) {
+// reportIfLost is told that this node has no whole copy of a volume, and makes an event of it if it had one.
+func (c *Copies) reportIfLost(volume string) {
+	if c.markedIncarnation(volume) == fmt.Sprint(c.known(volume).Life) {
 		c.notify(volume, api.EventVolumeDamaged, "its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
-		c.noteGone(volume)
+		c.markGone(volume)
 	}
 }
 
-func (c *Copies) notedLife(volume string) string {
+func (c *Copies) markedIncarnation(volume string) string {
 	if c.cfg.Dir == "" {
 		return ""
 	}
@@ -34,8 +34,8 @@ func (c *Copies) notedLife(volume string) string {
 	return string(b)
 }
 
-func (c *Copies) noteLife(volume, life string) {
-	if c.cfg.Dir == "" || c.notedLife(volume) == life {
+func (c *Copies) writeMarker(volume, life string) {
+	if c.cfg.Dir == "" || c.markedIncarnation(volume) == life {
 		return
 	}
 	err := os.MkdirAll(c.cfg.Dir, 0o700)

@@ -9,29 +9,29 @@ import (
 // clockSlack is how far two clocks may differ and still count as agreeing.
 const clockSlack = time.Minute
 
-// clock is what a node with copies has said the time is, when it said so, and what this node's wall clock showed then.
-type clock struct{ said, when, own time.Time }
+// clockSample is what a node with copies has said the time is, when it said so, and what this node's wall clock showed then.
+type clockSample struct{ remote, received, local time.Time }
 
-// moment returns the time for a copy that is begun now.
-func (l *load) moment() time.Time {
+// nextSnapshotTime returns the time for a copy that is begun now.
+func (l *volumeGroup) nextSnapshotTime() time.Time {
 	var others []time.Time
 	own := l.now()
-	for _, r := range l.to {
-		if r.isNear() && r.err == nil && !r.clock.said.IsZero() {
-			since := time.Since(r.clock.when)
-			others = append(others, r.clock.said.Add(since))
-			if steady := r.clock.own.Add(since); own.Sub(steady).Abs() > clockSlack {
+	for _, r := range l.remotes {
+		if r.isCaughtUp() && r.err == nil && !r.clock.remote.IsZero() {
+			since := time.Since(r.clock.received)
+			others = append(others, r.clock.remote.Add(since))
+			if steady := r.clock.local.Add(since); own.Sub(steady).Abs() > clockSlack {
 				own = steady // what another node said before this clock jumped does not confirm the jump
 			}
 		}
 	}
-	return nextMoment(l.last, own, others)
+	return chooseSnapshotTime(l.latest, own, others)
 }
 
-// nextMoment returns a time after last, since the newest copy has to be the one with the latest time. It is that of the home's own
+// chooseSnapshotTime returns a time after last, since the newest copy has to be the one with the latest time. It is that of the home's own
 // clock, unless no node with a copy agrees. Then it is the earliest time that some clock tells: a moment in the future would make all
 // later ones wrong until that time has come.
-func nextMoment(last, own time.Time, others []time.Time) time.Time {
+func chooseSnapshotTime(last, own time.Time, others []time.Time) time.Time {
 	fits := func(t time.Time) bool { return t.Truncate(time.Millisecond).After(last) }
 	at := own
 	for _, t := range others {
@@ -49,21 +49,21 @@ func nextMoment(last, own time.Time, others []time.Time) time.Time {
 	return at.UTC().Truncate(time.Millisecond) // as the table has it
 }
 
-// note adds a moment to the timelines of the volumes, before any copy hears of it. If the disk is full, the copies go on all the same.
-func (l *load) note(at time.Time) {
+// recordInTimelines adds a moment to the timelines of the volumes, before any copy hears of it. If the disk is full, the copies go on all the same.
+func (l *volumeGroup) recordInTimelines(at time.Time) {
 	for i, v := range l.volumes {
-		if l.unbroken {
-			v.timeline = v.timeline.Until(at)
+		if l.continuous {
+			v.timeline = v.timeline.Extend(at)
 		} else {
 			v.timeline = v.timeline.Resume(at)
 		}
 		const what = "it cannot be noted what the copies have, so after a restart a person may have to confirm this node as their home"
-		err := timeline.Save(v.place, v.timeline)
-		if l.tried(l.names[i], what, err); err != nil {
+		err := timeline.Save(v.parent, v.timeline)
+		if l.reportAttempt(l.names[i], what, err); err != nil {
 			l.cfg.Log.WithError(err).WithField("volume", l.names[i]).Warn(what)
 		}
 	}
-	l.unbroken, l.last = true, at
+	l.continuous, l.latest = true, at
 }
 
 // now returns the time of this node's wall clock.

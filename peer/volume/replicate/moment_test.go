@@ -27,7 +27,7 @@ func TestNextMoment(t *testing.T) {
 		for _, ahead := range tt.others {
 			others = append(others, now.Add(ahead))
 		}
-		if got := nextMoment(last, now.Add(tt.own), others); !got.Equal(now.Add(tt.want)) {
+		if got := chooseSnapshotTime(last, now.Add(tt.own), others); !got.Equal(now.Add(tt.want)) {
 			t.Errorf("%s: got %v, want %v", tt.name, got, now.Add(tt.want))
 		}
 	}

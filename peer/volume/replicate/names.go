@@ -7,32 +7,32 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// partNames is how many names a message has at most, for a node that takes them in parts. Package gob keeps the buffer of its
+// namesPerMessage is how many names a message has at most, for a node that takes them in parts. Package gob keeps the buffer of its
 // largest message for as long as the connection lasts.
-var partNames = 4096
+var namesPerMessage = 4096
 
-// namer returns what makes the message with the names of the last round, for each node that is joined. Only one that is new, or
+// namesMessage returns what makes the message with the names of the last round, for each node that is joined. Only one that is new, or
 // of version 0, gets all names.
-func (l *load) namer() func(*remote) message {
+func (l *volumeGroup) namesMessage() func(*remote) message {
 	var changes []map[string]dirsync.Entry
 	for _, s := range l.sources {
 		changes = append(changes, s.Changes())
 	}
 	return func(r *remote) (m message) {
 		for i, s := range l.sources {
-			if r.named && r.version > 0 {
+			if r.hasNames && r.version > 0 {
 				m.Changes = append(m.Changes, r.ids[i].Names(changes[i]))
 			} else {
 				m.Names = append(m.Names, r.sendNames(i, s))
 			}
 		}
-		r.named = true
+		r.hasNames = true
 		return m
 	}
 }
 
-// count returns how many names the volumes had in the last round.
-func (l *load) count() (names int) {
+// countNames returns how many names the volumes had in the last round.
+func (l *volumeGroup) countNames() (names int) {
 	for _, s := range l.sources {
 		names += s.Len()
 	}
@@ -43,9 +43,9 @@ func (l *load) count() (names int) {
 func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Entry {
 	names := map[string]dirsync.Entry{}
 	s.Each(func(name string, e dirsync.Entry) {
-		if names[name] = e; r.version > 0 && len(names) == partNames {
+		if names[name] = e; r.version > 0 && len(names) == namesPerMessage {
 			if r.err == nil {
-				r.err = r.line.Send(message{Volume: volume, Part: r.ids[volume].Names(names)})
+				r.err = r.client.Send(message{Volume: volume, Part: r.ids[volume].Names(names)})
 			}
 			clear(names)
 		}
@@ -53,10 +53,10 @@ func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Ent
 	return r.ids[volume].Names(names)
 }
 
-// parts has the names that have come ahead of a moment, by volume.
-type parts map[int]map[string]dirsync.Entry
+// nameBatches has the names that have come ahead of a moment, by volume.
+type nameBatches map[int]map[string]dirsync.Entry
 
-func (p parts) add(volume int, names map[string]dirsync.Entry) {
+func (p nameBatches) add(volume int, names map[string]dirsync.Entry) {
 	if p[volume] == nil {
 		p[volume] = map[string]dirsync.Entry{}
 	}
@@ -64,7 +64,7 @@ func (p parts) add(volume int, names map[string]dirsync.Entry) {
 }
 
 // complete moves the parts into the names of a moment, and returns how many names they had.
-func (p parts) complete(names []map[string]dirsync.Entry) (moved int) {
+func (p nameBatches) complete(names []map[string]dirsync.Entry) (moved int) {
 	for volume, rest := range names {
 		moved += len(p[volume])
 		p.add(volume, rest)

@@ -16,14 +16,14 @@ func TestOnlyNamesThatChangeAreSent(t *testing.T) {
 	root, err := os.OpenRoot(dir)
 	testkit.Must(t, err)
 	defer root.Close()
-	l := &load{sources: []*dirsync.Source{dirsync.NewStoreSource(root, dirsync.State{})}}
+	l := &volumeGroup{sources: []*dirsync.Source{dirsync.NewStoreSource(root, dirsync.State{})}}
 	moment := func(file, content string) func(*remote) message {
 		testkit.Write(t, filepath.Join(dir, file), content)
 		_, err := l.sources[0].Round(true, func(dirsync.Step) error { return nil })
 		testkit.Must(t, err)
-		return l.namer()
+		return l.namesMessage()
 	}
-	node := func(version int) *remote { return &remote{version: version, ids: []*dirsync.Translation{{}}} }
+	node := func(version int) *remote { return &remote{version: version, ids: []*dirsync.IDMap{{}}} }
 	known, old := node(version), node(0)
 	testkit.Write(t, filepath.Join(dir, "still"), "1")
 	first := moment("busy", "1")

@@ -140,7 +140,7 @@ func (r *rig) start(t testing.TB, p volumetest.Program, flags ...string) *atomic
 
 func (r *rig) update(t testing.TB) replicate.Updated {
 	t.Helper()
-	out, err := r.home.Update(t.Context(), replicate.Update{Volumes: []string{r.volume}, To: order(&node{Node: r.to}).To, MaxPause: 10 * time.Second})
+	out, err := r.home.Update(t.Context(), replicate.Update{Volumes: []string{r.volume}, To: updateFor(&node{Node: r.to}).To, MaxPause: 10 * time.Second})
 	testkit.Must(t, err)
 	for _, why := range out.Failed {
 		t.Fatal(why)

@@ -20,7 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-const copyDir = paths.CopyDir
+const replicaDir = paths.ReplicaDir
 
 // serve keeps copies of the volumes of a load, as the other node says.
 func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
@@ -33,13 +33,13 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	if err := in.Decode(&first); err != nil {
 		return err
 	}
-	if !isLoad(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
+	if !isValidGroup(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
 		return out.Encode(reply{Error: "these volumes cannot be copied together"})
 	}
-	ctx, end := c.turns(ctx, first.Volumes)
+	ctx, end := c.lockVolumes(ctx, first.Volumes)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
-	answer := sayBusy(out)
+	answer := startKeepalive(out)
 	r, has, err := c.receive(ctx, first, home)
 	answer()
 	if err != nil {
@@ -51,31 +51,31 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 		return err
 	}
 	f := &follower{c, first, map[string]string{}, map[string]string{}}
-	return c.follow(r, in, out, func(m message) error {
+	return c.receiveDeltas(r, in, out, func(m message) error {
 		for _, name := range first.Volumes {
-			if _, err := c.takes(name, home); err != nil {
+			if _, err := c.accepts(name, home); err != nil {
 				return err
 			}
 		}
-		if err := f.usable(); err != nil {
+		if err := f.checkPromotable(); err != nil {
 			return err
 		}
-		if err := show(r, m); err != nil {
+		if err := prepare(r, m); err != nil {
 			return err
 		}
-		return f.followed(ctx, time.Unix(0, m.At))
+		return f.recordFollowing(ctx, time.Unix(0, m.At))
 	})
 }
 
-// busyEvery is how often a node says that it is still at work.
-var busyEvery = stream.Silence / 20
+// keepaliveInterval is how often a node says that it is still at work.
+var keepaliveInterval = stream.IdleTimeout / 20
 
-// sayBusy says so until the returned function is called.
-func sayBusy(out *gob.Encoder) (end func()) {
+// startKeepalive says so until the returned function is called.
+func startKeepalive(out *gob.Encoder) (end func()) {
 	over, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		ticks := time.NewTicker(busyEvery)
+		ticks := time.NewTicker(keepaliveInterval)
 		defer ticks.Stop()
 		for {
 			select {
@@ -89,8 +89,8 @@ func sayBusy(out *gob.Encoder) (end func()) {
 	return func() { close(over); <-ended }
 }
 
-// takes returns the life of a volume of which this node is to have a copy.
-func (c *Copies) takes(name string, home peer.ID) (life int64, err error) {
+// accepts returns the life of a volume of which this node is to have a copy.
+func (c *Copies) accepts(name string, home peer.ID) (life int64, err error) {
 	life, ok := c.cfg.Takes(name, home)
 	if !ok {
 		return 0, fmt.Errorf("it is not to have a copy of volume %s from there, as far as it knows", name)
@@ -98,11 +98,11 @@ func (c *Copies) takes(name string, home peer.ID) (life int64, err error) {
 	return life, nil
 }
 
-// turns takes the turns of several volumes.
-func (c *Copies) turns(ctx context.Context, volumes []string) (own context.Context, end func()) {
+// lockVolumes takes the turns of several volumes.
+func (c *Copies) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
 	var ends []func()
 	for _, name := range volumes {
-		ctx, end = c.cfg.Turns.Take(ctx, name)
+		ctx, end = c.cfg.Turns.Acquire(ctx, name)
 		ends = append(ends, end)
 	}
 	return ctx, func() {
@@ -131,11 +131,11 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		}
 	}()
 	for i, name := range m.Volumes {
-		p, made, err := c.volume(ctx, api.NamedVolume(name, m.Dirs[i]), home)
+		p, made, err := c.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), home)
 		if err != nil {
 			return all, has, err
 		}
-		has.Made, has.Free = append(has.Made, made), dirsync.Free(p.Root)
+		has.Made, has.Free = append(has.Made, made), dirsync.FreeBytes(p.Root)
 		s, err := openStore(p, ctx.Err)
 		_ = p.Close()
 		if err != nil {
@@ -144,7 +144,7 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		s.Notify = c.historyNotifier(name)
 		all = append(all, s)
 	}
-	if err := c.settle(all); err != nil {
+	if err := c.commitOrAbort(all); err != nil {
 		return all, has, err
 	}
 	if err := c.admit(ctx, m, home, all); err != nil {
@@ -155,7 +155,7 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 			return all, has, err
 		}
 	}
-	at, err := snapshot.Shown(all) // only now: a store whose index has turned out to be damaged shows no moment
+	at, err := snapshot.TimeOfStores(all) // only now: a store whose index has turned out to be damaged shows no moment
 	if err == nil && !at.IsZero() {
 		has.At = at.UnixNano()
 	}
@@ -177,8 +177,8 @@ func (r *reply) describe(s *snapshot.Store, home int) error {
 	return err
 }
 
-func openStore(p *paths.Place, alive func() error) (*snapshot.Store, error) {
-	dir := p.Beside(copyDir)
+func openStore(p *paths.Parent, alive func() error) (*snapshot.Store, error) {
+	dir := p.Sibling(replicaDir)
 	if err := p.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
@@ -193,11 +193,11 @@ func openStore(p *paths.Place, alive func() error) (*snapshot.Store, error) {
 	return s, err
 }
 
-// follow carries out what the home sends, until the stream ends. It calls show with each message that has a moment.
-func (c *Copies) follow(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, show func(message) error) error {
+// receiveDeltas carries out what the home sends, until the stream ends. It calls show with each message that has a moment.
+func (c *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, show func(message) error) error {
 	var fault error // the other node reads it when it has sent all
 	var data []byte // is used again
-	ahead := parts{}
+	ahead := nameBatches{}
 	for {
 		m := message{Step: dirsync.Step{Data: data[:0]}}
 		if err := in.Decode(&m); err != nil {
@@ -217,7 +217,7 @@ func (c *Copies) follow(all []*snapshot.Store, in *stream.Decoder, out *gob.Enco
 			}
 			continue
 		case fault == nil:
-			answer := sayBusy(out) // the history may take long
+			answer := startKeepalive(out) // the history may take long
 			named = ahead.complete(m.Names)
 			fault, m.Names = show(m), nil
 			answer()
@@ -229,22 +229,22 @@ func (c *Copies) follow(all []*snapshot.Store, in *stream.Decoder, out *gob.Enco
 		if err := out.Encode(r); err != nil || fault != nil {
 			return err
 		}
-		if err := c.settle(all); err != nil { // after the answer, since all is on the disk
+		if err := c.commitOrAbort(all); err != nil { // after the answer, since all is on the disk
 			return err
 		}
 		releaseMemory(named)
 	}
 }
 
-// settle is store.Settle, while nobody makes a view.
-func (c *Copies) settle(all []*snapshot.Store) error {
+// commitOrAbort is store.Settle, while nobody makes a view.
+func (c *Copies) commitOrAbort(all []*snapshot.Store) error {
 	c.changing.RLock()
 	defer c.changing.RUnlock()
-	return snapshot.Settle(all)
+	return snapshot.CommitOrAbort(all)
 }
 
-// show notes the moment that the copies show now. When it returns, the differences are on the disk.
-func show(all []*snapshot.Store, m message) error {
+// prepare notes the moment that the copies show now. When it returns, the differences are on the disk.
+func prepare(all []*snapshot.Store, m message) error {
 	at := time.Unix(0, m.At).UTC()
 	for i, s := range all {
 		var err error
@@ -254,7 +254,7 @@ func show(all []*snapshot.Store, m message) error {
 		case m.Changes != nil:
 			err = s.PrepareChange(at, m.Changes[i])
 		default:
-			err = s.Still(at)
+			err = s.MarkUnchanged(at)
 		}
 		if err != nil {
 			return err
@@ -295,10 +295,10 @@ func (c *Copies) root(ctx context.Context, name string) (*os.Root, error) {
 		return nil, err
 	}
 	defer p.Close()
-	if has, err := p.Has(); err != nil || has == paths.Foreign {
+	if has, err := p.Content(); err != nil || has == paths.Foreign {
 		return nil, err
 	}
-	root, err := p.OpenRoot(p.Beside(copyDir))
+	root, err := p.OpenRoot(p.Sibling(replicaDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -20,12 +20,12 @@ import (
 // are none.
 func (c *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
 	var past []time.Time
-	err := c.inPlace(ctx, volume, func(p *paths.Place) error {
-		if is, _, err := conditionOf(p); is != whole {
+	err := c.withParent(ctx, volume, func(p *paths.Parent) error {
+		if is, _, err := statusOf(p); is != complete {
 			return err
 		}
-		return inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) (err error) {
-			past, err = snapshot.Past(root)
+		return withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) (err error) {
+			past, err = snapshot.List(root)
 			return err
 		})
 	})
@@ -38,13 +38,13 @@ func (c *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
 // Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
 func (c *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
 	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	return aside.Beside(files, as), err
+	return aside.OnSameDisk(files, as), err
 }
 
 // Restore gives the empty volume as the data that another volume had at a moment, of which this node has a copy. The copy stays
 // as it is, and can be brought up to date meanwhile. The caller must have made the volume that [Copies.Beside] returns.
 func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) error {
-	ctx, end := c.cfg.Turns.Take(ctx, as)
+	ctx, end := c.cfg.Turns.Acquire(ctx, as)
 	defer end()
 	from, err := c.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
@@ -64,24 +64,24 @@ func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) e
 		return err
 	}
 	defer p.Close()
-	has, err := p.Has()
+	has, err := p.Content()
 	if err != nil {
 		return err
 	}
-	if has != paths.None || !p.IsEmpty(p.Beside(copyDir)) || len(to.Writers) > 0 {
+	if has != paths.Empty || !p.IsEmpty(p.Sibling(replicaDir)) || len(to.Writers) > 0 {
 		return fmt.Errorf("volume %s has data already, or is in use", as)
 	}
-	err = fill(ctx, p, source, at)
-	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Beside(copyDir)))
+	err = restoreInto(ctx, p, source, at)
+	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Sibling(replicaDir)))
 }
 
-// fill gives an empty volume what the copy of another one had at a moment.
-func fill(ctx context.Context, p, source *paths.Place, at time.Time) error {
-	dir := p.Beside(copyDir)
+// restoreInto gives an empty volume what the copy of another one had at a moment.
+func restoreInto(ctx context.Context, p, source *paths.Parent, at time.Time) error {
+	dir := p.Sibling(replicaDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, dir), p.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	err := paths.Between(filepath.Join(source.Name(), source.Beside(copyDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
+	err := paths.InCommonRoot(filepath.Join(source.Name(), source.Sibling(replicaDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
 		return snapshot.Clone(ctx, above, from, to)
 	})
 	if err != nil {
@@ -93,14 +93,14 @@ func fill(ctx context.Context, p, source *paths.Place, at time.Time) error {
 	}
 	all := []*snapshot.Store{s}
 	defer closeAll(all)
-	if err := snapshot.Settle(all); err != nil {
+	if err := snapshot.CommitOrAbort(all); err != nil {
 		return err
 	}
-	if err := s.Rewind(at); err != nil {
+	if err := s.Rollback(at); err != nil {
 		return err
 	}
-	if err := put([]*paths.Place{p}, all); err != nil {
+	if err := installTrees([]*paths.Parent{p}, all); err != nil {
 		return err
 	}
-	return p.Keep()
+	return p.MarkForeign()
 }

@@ -27,7 +27,7 @@ func (c *Copies) Moment(ctx context.Context, volumes []string) (at time.Time, er
 		return at, err
 	}
 	defer closeRoots(roots)
-	return snapshot.Moment(roots)
+	return snapshot.Time(roots)
 }
 
 // Taking says how copies are taken.
@@ -46,7 +46,7 @@ func (c *Copies) Take(ctx context.Context, volumes []string) (time.Time, error) 
 // TakeAs is Take for a planned move, or for damaged copies.
 func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at time.Time, err error) {
 	volumes = slices.Sorted(slices.Values(volumes))
-	_, end := c.turns(ctx, volumes) // a home that comes back has to wait
+	_, end := c.lockVolumes(ctx, volumes) // a home that comes back has to wait
 	defer end()
 	if at, err = c.Moment(ctx, volumes); err != nil {
 		return at, err
@@ -54,7 +54,7 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 	if at.IsZero() {
 		return at, fmt.Errorf("this node has no whole copy of %s", strings.Join(volumes, ", "))
 	}
-	var places []*paths.Place
+	var places []*paths.Parent
 	var all []*snapshot.Store
 	defer func() {
 		closeAll(all)
@@ -72,12 +72,12 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 			return at, err
 		}
 		places = append(places, p)
-		if err := p.Replaceable(); err != nil {
+		if err := p.CheckReplaceable(); err != nil {
 			return at, err
 		}
-		if has, err := p.Has(); err != nil {
+		if has, err := p.Content(); err != nil {
 			return at, err
-		} else if has == paths.None && len(files.Writers) > 0 {
+		} else if has == paths.Empty && len(files.Writers) > 0 {
 			return at, fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), name)
 		}
 		s, err := openStore(p, ctx.Err)
@@ -88,7 +88,7 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 	}
 	c.changing.RLock()
 	defer c.changing.RUnlock()
-	if err := snapshot.Settle(all); err != nil {
+	if err := snapshot.CommitOrAbort(all); err != nil {
 		return at, err
 	}
 	bad, err := c.damaged(ctx, volumes, !how.Planned)
@@ -96,25 +96,25 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 		return at, err
 	}
 	if len(bad) > 0 && !how.Damaged {
-		return at, fmt.Errorf("%w: %s", snapshot.ErrDamaged, few(bad))
+		return at, fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(bad))
 	}
 	if len(bad) > 0 {
-		c.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged, "tasks go on with a copy in which files are damaged or missing: %s", few(bad))
+		c.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged, "tasks go on with a copy in which files are damaged or missing: %s", quoteFew(bad))
 	}
 	for i, p := range places {
-		if is, _, _ := conditionOf(p); is == whole {
-			c.endHistory(volumes[i], p)
+		if is, _, _ := statusOf(p); is == complete {
+			c.notifyHistoryEnds(volumes[i], p)
 		}
-		if err := editFollowing(p, func(f *following) { f.TakenAt = c.now() }); err != nil {
+		if err := updateReplicaState(p, func(f *following) { f.TakenAt = c.now() }); err != nil {
 			return at, err
 		}
 	}
-	if err := put(places, all); err != nil {
+	if err := installTrees(places, all); err != nil {
 		return at, err
 	}
 	for i, p := range places {
-		c.noteGone(volumes[i])
-		if err := c.begin(ctx, p, at, !how.Planned, len(bad) > 0); err != nil {
+		c.markGone(volumes[i])
+		if err := c.initPrimary(ctx, p, at, !how.Planned, len(bad) > 0); err != nil {
 			return at, err
 		}
 	}
@@ -126,14 +126,14 @@ func (c *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at t
 // since no list would show it any more.
 func (c *Copies) Revive(ctx context.Context, volume string, how Taking) error {
 	hollow, hidden := false, false
-	_ = c.inPlace(ctx, volume, func(p *paths.Place) error { // who needs a volume that cannot be opened says so
-		is, _, err := conditionOf(p)
+	_ = c.withParent(ctx, volume, func(p *paths.Parent) error { // who needs a volume that cannot be opened says so
+		is, _, err := statusOf(p)
 		empty := p.IsEmpty(p.Data)
-		hollow, hidden = is == whole && empty, is == whole && !empty
+		hollow, hidden = is == complete && empty, is == complete && !empty
 		return err
 	})
 	if hidden {
-		_, end := c.cfg.Turns.Take(ctx, volume)
+		_, end := c.cfg.Turns.Acquire(ctx, volume)
 		defer end()
 		return c.Vacate(ctx, volume)
 	}
@@ -146,20 +146,20 @@ func (c *Copies) Revive(ctx context.Context, volume string, how Taking) error {
 	return nil
 }
 
-// put puts the trees of copies in the places of their volumes.
-func put(places []*paths.Place, all []*snapshot.Store) error {
+// installTrees puts the trees of copies in the places of their volumes.
+func installTrees(places []*paths.Parent, all []*snapshot.Store) error {
 	var rest []int // that an earlier call has not put there
 	for i, p := range places {
-		has, err := p.Has()
+		has, err := p.Content()
 		if err != nil {
 			return err
 		}
-		if has == paths.Left {
+		if has == paths.Transferred {
 			continue
 		}
 		rest = append(rest, i)
 		if !all[i].Detached() {
-			if err := all[i].Arrange(); err != nil {
+			if err := all[i].BuildTree(); err != nil {
 				return err
 			}
 		}
@@ -168,7 +168,7 @@ func put(places []*paths.Place, all []*snapshot.Store) error {
 		if err := all[i].Detach(); err != nil {
 			return err
 		}
-		if err := places[i].Put(path.Join(places[i].Beside(copyDir), snapshot.Whole)); err != nil {
+		if err := places[i].Install(path.Join(places[i].Sibling(replicaDir), snapshot.DetachedTree)); err != nil {
 			return err
 		}
 	}
@@ -178,9 +178,9 @@ func put(places []*paths.Place, all []*snapshot.Store) error {
 // Hidden returns why the copy of one of the volumes can be neither used nor brought up to date, or nil.
 func (c *Copies) Hidden(ctx context.Context, volumes []string) (why error) {
 	for _, name := range volumes {
-		err := c.inPlace(ctx, name, func(p *paths.Place) error {
-			if is, _, _ := conditionOf(p); is == whole && !p.IsEmpty(p.Data) {
-				why = inTheWay(errHidden, p)
+		err := c.withParent(ctx, name, func(p *paths.Parent) error {
+			if is, _, _ := statusOf(p); is == complete && !p.IsEmpty(p.Data) {
+				why = foreignDataError(errHidden, p)
 			}
 			return nil
 		})
@@ -209,7 +209,7 @@ var errLarge = errors.New("the copy is too large to be read now")
 func (c *Copies) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
 	roots, err := c.roots(ctx, volumes)
 	defer closeRoots(roots)
-	for _, root := range slices.DeleteFunc(slices.Clone(roots), snapshot.Spent) {
+	for _, root := range slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed) {
 		if read {
 			_, err := snapshot.Verify(ctx, root, func(_, size int64) error {
 				if size > quickBytes {
@@ -230,25 +230,25 @@ func (c *Copies) damaged(ctx context.Context, volumes []string, read bool) (all 
 	return all, err
 }
 
-// begin notes what the new home of a volume has to know of the copy of a moment that it has taken, before any task writes to it. Damaged
+// initPrimary notes what the new home of a volume has to know of the copy of a moment that it has taken, before any task writes to it. Damaged
 // data descend from no moment, so that each other copy sets aside the files that are better there.
-func (c *Copies) begin(ctx context.Context, p *paths.Place, at time.Time, read, damaged bool) error {
+func (c *Copies) initPrimary(ctx context.Context, p *paths.Parent, at time.Time, read, damaged bool) error {
 	var f following
-	if _, err := p.Load(paths.Following, &f); err != nil {
+	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	past := f.Timeline.Until(at)
+	past := f.Timeline.Extend(at)
 	if damaged {
 		past = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
 	}
 	if err := timeline.Save(p, past); err != nil || !read {
-		return errors.Join(err, p.Forget(paths.Taken))
+		return errors.Join(err, p.RemoveMeta(paths.PromotionFile))
 	}
 	id, err := p.Identity()
 	if err != nil {
 		return err
 	}
-	return inRoot(p.Root, p.Data, func(data *os.Root) error {
+	return withRoot(p.Root, p.Data, func(data *os.Root) error {
 		room, names := int64(quickBytes), quickNames
 		files, err := dirsync.Checksums(ctx, data, func(_ string, size int64) bool {
 			if names--; names < 0 || size > room {
@@ -261,6 +261,6 @@ func (c *Copies) begin(ctx context.Context, p *paths.Place, at time.Time, read, 
 			return err
 		}
 		maps.DeleteFunc(files, func(_ string, item dirsync.Item) bool { return item.Sum == 0 && item.Link == "" })
-		return p.Save(paths.Taken, taken{id, files})
+		return p.SaveMeta(paths.PromotionFile, taken{id, files})
 	})
 }

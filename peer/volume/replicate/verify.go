@@ -16,7 +16,7 @@ import (
 // up to date meanwhile. Verify ends with the error of progress, which it tells how many bytes it has read. It fails with ErrNoCopy
 // unless the copy is whole.
 func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
-	root, err := c.rootOfCopy(ctx, volume)
+	root, err := c.openReplica(ctx, volume)
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +24,7 @@ func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, 
 	lostBefore := lostHistory(root)
 	damaged, err = snapshot.Verify(ctx, root, progress)
 	switch {
-	case errors.Is(err, snapshot.ErrNoView):
+	case errors.Is(err, snapshot.ErrIncomplete):
 		return nil, ErrNoCopy
 	case errors.Is(err, snapshot.ErrDamaged):
 		damaged, err = []string{"."}, nil
@@ -40,7 +40,7 @@ func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, 
 
 // LostHistory returns a sentence if Verify has found damage in the history of the copy of a volume, and otherwise "".
 func (c *Copies) LostHistory(ctx context.Context, volume string) string {
-	root, err := c.rootOfCopy(ctx, volume)
+	root, err := c.openReplica(ctx, volume)
 	if err != nil {
 		return ""
 	}
@@ -62,7 +62,7 @@ func historyDamaged(volume string) string {
 
 // Verified returns when Verify last got to the end of the copy of a volume, or zero.
 func (c *Copies) Verified(ctx context.Context, volume string) (time.Time, error) {
-	root, err := c.rootOfCopy(ctx, volume)
+	root, err := c.openReplica(ctx, volume)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -72,7 +72,7 @@ func (c *Copies) Verified(ctx context.Context, volume string) (time.Time, error)
 
 // Check returns an error unless the copy of a volume is whole, and all damage that is known has been repaired. It is quick.
 func (c *Copies) Check(ctx context.Context, volume string) error {
-	root, err := c.rootOfCopy(ctx, volume)
+	root, err := c.openReplica(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -84,15 +84,15 @@ func (c *Copies) Check(ctx context.Context, volume string) error {
 	if len(damaged) > 0 {
 		return fmt.Errorf("%.200q has not been fetched again yet", damaged[0])
 	}
-	at, err := snapshot.Moment([]*os.Root{root})
+	at, err := snapshot.Time([]*os.Root{root})
 	if err == nil && at.IsZero() {
 		err = ErrNoCopy
 	}
 	return err
 }
 
-// rootOfCopy opens the directory with the copy of a volume, or fails with ErrNoCopy.
-func (c *Copies) rootOfCopy(ctx context.Context, volume string) (*os.Root, error) {
+// openReplica opens the directory with the copy of a volume, or fails with ErrNoCopy.
+func (c *Copies) openReplica(ctx context.Context, volume string) (*os.Root, error) {
 	root, err := c.root(ctx, volume)
 	if root == nil && err == nil {
 		err = ErrNoCopy

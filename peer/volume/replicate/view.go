@@ -47,7 +47,7 @@ func (c *Copies) View(ctx context.Context, name string, volumes []string) (dirs 
 }
 
 // view makes a view of one copy in a new directory.
-func (c *Copies) view(ctx context.Context, volume string, p *paths.Place, dir string) error {
+func (c *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
 	from, err := c.root(ctx, volume)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (c *Copies) view(ctx context.Context, volume string, p *paths.Place, dir st
 	}
 	defer to.Close()
 	switch err := s.View(to); {
-	case errors.Is(err, snapshot.ErrNoView):
+	case errors.Is(err, snapshot.ErrIncomplete):
 		return ErrNoCopy
 	case errors.Is(err, syscall.EXDEV):
 		return errors.New("it stands for a directory, and the copy of that is on another disk than the volumes of the engine: tasks cannot read it")
@@ -79,7 +79,7 @@ func (c *Copies) view(ctx context.Context, volume string, p *paths.Place, dir st
 }
 
 // openViews opens the place that has viewsDir.
-func (c *Copies) openViews(ctx context.Context) (*paths.Place, error) {
+func (c *Copies) openViews(ctx context.Context) (*paths.Parent, error) {
 	files, err := c.cfg.Engine.VolumeFiles(ctx, runtime.EngineVolume)
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", runtime.EngineVolume, err)

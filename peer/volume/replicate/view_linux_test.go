@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// shown returns what views show of the two files of the test.
-func shown(t *testing.T, views map[string]string) string {
+// readViews returns what views show of the two files of the test.
+func readViews(t *testing.T, views map[string]string) string {
 	t.Helper()
 	return testkit.Read(t, filepath.Join(views["db"], "rows")) + testkit.Read(t, filepath.Join(views["log"], "lines"))
 }
@@ -44,17 +44,17 @@ func TestView(t *testing.T) {
 	second := view("second")
 	write("3")
 	again := view("second")
-	if got := shown(t, first) + shown(t, again); got != "1133" || second["db"] != again["db"] {
+	if got := readViews(t, first) + readViews(t, again); got != "1133" || second["db"] != again["db"] {
 		t.Errorf("the views show %s, want 1133", got)
 	}
 
-	b.take(t)
+	b.promote(t)
 	b.write(t, "db", "rows", "4")
 	testkit.Must(t, b.RemoveVolume(t.Context(), "log", 8))
-	if got := shown(t, first) + shown(t, again); got != "1133" {
+	if got := readViews(t, first) + readViews(t, again); got != "1133" {
 		t.Errorf("after tasks have taken one volume, and another one was removed, the views show %s", got)
 	}
-	if some, err := b.DropViews(t.Context(), func(name string, _ time.Time) bool { return name == "first" }); !some || err != nil || shown(t, first) != "11" {
+	if some, err := b.DropViews(t.Context(), func(name string, _ time.Time) bool { return name == "first" }); !some || err != nil || readViews(t, first) != "11" {
 		t.Errorf("some are left: %t, %v", some, err)
 	}
 	if _, err := os.Stat(again["db"]); !os.IsNotExist(err) {

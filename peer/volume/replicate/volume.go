@@ -36,8 +36,8 @@ func (c *Copies) known(volume string) Known {
 	return c.cfg.Known(volume)
 }
 
-// inPlace calls do with the place of a volume.
-func (c *Copies) inPlace(ctx context.Context, volume string, do func(*paths.Place) error) error {
+// withParent calls do with the place of a volume.
+func (c *Copies) withParent(ctx context.Context, volume string, do func(*paths.Parent) error) error {
 	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
 		return err
@@ -50,8 +50,8 @@ func (c *Copies) inPlace(ctx context.Context, volume string, do func(*paths.Plac
 	return do(p)
 }
 
-// inRoot calls do with the directory dir below root.
-func inRoot(root *os.Root, dir string, do func(*os.Root) error) error {
+// withRoot calls do with the directory dir below root.
+func withRoot(root *os.Root, dir string, do func(*os.Root) error) error {
 	below, err := root.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -60,28 +60,28 @@ func inRoot(root *os.Root, dir string, do func(*os.Root) error) error {
 	return do(below)
 }
 
-// condition says how far the copy beside a volume is.
-type condition int
+// replicaStatus says how far the copy beside a volume is.
+type replicaStatus int
 
 const (
-	absent     condition = iota
-	unfinished           // it never was whole
-	whole
-	spent // its files have become those of the volume, or have gone
+	absent     replicaStatus = iota
+	incomplete               // it never was whole
+	complete
+	consumed // its files have become those of the volume, or have gone
 )
 
-// conditionOf says how far the copy beside a volume is, and which moment it shows or has shown. A copy whose names cannot be read
+// statusOf says how far the copy beside a volume is, and which moment it shows or has shown. A copy whose names cannot be read
 // counts as whole.
-func conditionOf(p *paths.Place) (is condition, at time.Time, err error) {
-	err = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error {
+func statusOf(p *paths.Parent) (is replicaStatus, at time.Time, err error) {
+	err = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error {
 		var unreadable error
-		switch at, unreadable = snapshot.Moment([]*os.Root{root}); {
+		switch at, unreadable = snapshot.Time([]*os.Root{root}); {
 		case at.IsZero() && unreadable == nil:
-			is = unfinished
-		case snapshot.Spent(root):
-			is = spent
+			is = incomplete
+		case snapshot.Consumed(root):
+			is = consumed
 		default:
-			is = whole
+			is = complete
 		}
 		return nil
 	})
@@ -91,19 +91,19 @@ func conditionOf(p *paths.Place) (is condition, at time.Time, err error) {
 	return is, at, err
 }
 
-// volume returns the place of a volume that has no data, so that a copy can be beside it. It makes the volume if there is none.
-func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *paths.Place, made int64, err error) {
+// prepareVolume returns the place of a volume that has no data, so that a copy can be beside it. It makes the volume if there is none.
+func (c *Copies) prepareVolume(ctx context.Context, v api.Volume, home peer.ID) (p *paths.Parent, made int64, err error) {
 	name := v.Source
 	if !api.ValidVolumeName(name) {
 		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
 	}
-	life, err := c.takes(name, home)
+	life, err := c.accepts(name, home)
 	if err != nil {
 		return nil, 0, err
 	}
 	known := c.known(name)
 	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoDirectory) && c.notedLife(name) == fmt.Sprint(known.Life) { // a new one would fill another disk, and vanish below the mount
+	if errors.Is(err, runtime.ErrNoDirectory) && c.markedIncarnation(name) == fmt.Sprint(known.Life) { // a new one would fill another disk, and vanish below the mount
 		return nil, 0, fmt.Errorf("%w: mount its disk; or orch volume rm %s --node %s gives that copy up", err, name, known.Node)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -120,56 +120,56 @@ func (c *Copies) volume(ctx context.Context, v api.Volume, home peer.ID) (p *pat
 	if p, err = paths.Open(files.Dir); err != nil {
 		return nil, 0, err
 	}
-	if err := c.makeWay(ctx, name, p); err != nil {
+	if err := c.emptyVolume(ctx, name, p); err != nil {
 		_ = p.Close()
 		return nil, 0, err
 	}
 	return p, files.Made, nil
 }
 
-// takenFor is how long nobody may change a copy after [Copies.Take]. Soon after that, the table says that this node is the home.
-const takenFor = 10 * time.Minute
+// promotionGrace is how long nobody may change a copy after [Copies.Take]. Soon after that, the table says that this node is the home.
+const promotionGrace = 10 * time.Minute
 
-// makeWay empties a volume that is to have a copy beside it. Data that orch or its tasks have left there become the copy. With data
+// emptyVolume empties a volume that is to have a copy beside it. Data that orch or its tasks have left there become the copy. With data
 // of somebody else it fails.
-func (c *Copies) makeWay(ctx context.Context, name string, p *paths.Place) error {
+func (c *Copies) emptyVolume(ctx context.Context, name string, p *paths.Parent) error {
 	var f following
-	if _, err := p.Load(paths.Following, &f); err != nil {
+	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	is, shown, err := conditionOf(p)
+	is, shown, err := statusOf(p)
 	if err != nil {
 		return err
 	}
 	refusal := errForeign
-	if is == whole && !f.Adopting {
+	if is == complete && !f.Adopting {
 		refusal = errHidden
 	}
-	if err := p.Replaceable(); err != nil {
+	if err := p.CheckReplaceable(); err != nil {
 		return fmt.Errorf("%w: %w", refusal, err)
 	}
 	left := c.known(name).Left
-	if is == spent && left.Before(f.TakenAt) && c.now().Sub(f.TakenAt).Abs() < takenFor {
+	if is == consumed && left.Before(f.TakenAt) && c.now().Sub(f.TakenAt).Abs() < promotionGrace {
 		return errors.New("tasks are about to use its copy")
 	}
-	has, err := p.Has()
+	has, err := p.Content()
 	if err != nil {
 		return err
 	}
 	switch {
-	case has == paths.None && is == spent:
-		return c.clearCopy(ctx, name, p)
-	case has == paths.None:
+	case has == paths.Empty && is == consumed:
+		return c.removeReplica(ctx, name, p)
+	case has == paths.Empty:
 		return c.endAdoption(ctx, name, p, f)
-	case has == paths.Left && is == spent && left.Before(f.TakenAt): // it was taken, and the tasks have not come
+	case has == paths.Transferred && is == consumed && left.Before(f.TakenAt): // it was taken, and the tasks have not come
 		left = shown
-	case has == paths.Foreign && !f.Adopting && (left.IsZero() || is == whole):
-		return inTheWay(refusal, p)
+	case has == paths.Foreign && !f.Adopting && (left.IsZero() || is == complete):
+		return foreignDataError(refusal, p)
 	}
 	return c.adopt(ctx, name, p, left, false)
 }
 
-func inTheWay(refusal error, p *paths.Place) error {
+func foreignDataError(refusal error, p *paths.Parent) error {
 	return fmt.Errorf("%w: %s has other data there, and they have to be moved away first", refusal, filepath.Join(p.Name(), p.Data))
 }
 
@@ -181,20 +181,20 @@ var (
 
 // Vacate sets aside the copy of a volume that is about to get data in another way. The caller must have the turn of the volume.
 func (c *Copies) Vacate(ctx context.Context, volume string) error {
-	return c.inPlace(ctx, volume, func(p *paths.Place) error { return c.clearCopy(ctx, volume, p) })
+	return c.withParent(ctx, volume, func(p *paths.Parent) error { return c.removeReplica(ctx, volume, p) })
 }
 
-// clearCopy removes the copy beside a volume, since tasks use the volume or it is about to become another copy. Whole data are set aside.
-func (c *Copies) clearCopy(ctx context.Context, name string, p *paths.Place) error {
+// removeReplica removes the copy beside a volume, since tasks use the volume or it is about to become another copy. Whole data are set aside.
+func (c *Copies) removeReplica(ctx context.Context, name string, p *paths.Parent) error {
 	var f following
-	if _, err := p.Load(paths.Following, &f); err != nil {
+	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	is, at, err := conditionOf(p)
+	is, at, err := statusOf(p)
 	if err != nil || is == absent {
 		return err
 	}
-	has, err := p.Has()
+	has, err := p.Content()
 	if err != nil {
 		return err
 	}
@@ -203,14 +203,14 @@ func (c *Copies) clearCopy(ctx context.Context, name string, p *paths.Place) err
 		return err
 	}
 	nameless := false
-	dir, why := p.Beside(copyDir), erase.Thinned // the history of a copy ends when the copy becomes a volume
+	dir, why := p.Sibling(replicaDir), erase.Pruned // the history of a copy ends when the copy becomes a volume
 	switch {
-	case f.Adopting && f.Adopted == id && has != paths.None:
+	case f.Adopting && f.Adopted == id && has != paths.Empty:
 		why = erase.Scratch // the volume is still the tree that has all these files
-	case is == unfinished:
+	case is == incomplete:
 		why = erase.Unfinished
-		err = inRoot(p.Root, dir, func(root *os.Root) error { nameless = snapshot.WasWhole(root); return nil })
-	case is == whole:
+		err = withRoot(p.Root, dir, func(root *os.Root) error { nameless = snapshot.WasComplete(root); return nil })
+	case is == complete:
 		err = c.detach(ctx, name, p)
 		nameless = errors.Is(err, snapshot.ErrDamaged)
 	}
@@ -220,37 +220,37 @@ func (c *Copies) clearCopy(ctx context.Context, name string, p *paths.Place) err
 	if err != nil {
 		return err
 	}
-	if tree := path.Join(dir, snapshot.Whole); !p.IsEmpty(tree) {
+	if tree := path.Join(dir, snapshot.DetachedTree); !p.IsEmpty(tree) {
 		text := fmt.Sprintf("the copy of %s of %s that this node had, which no task has started with", name, at.Format(time.RFC3339))
 		if err := c.cfg.Aside.Move(ctx, name, p, tree, text); err != nil {
 			return err
 		}
 	}
-	c.noteGone(name)
-	return errors.Join(erase.Tree(why, p.Root, dir), p.Forget(paths.Following))
+	c.markGone(name)
+	return errors.Join(erase.Tree(why, p.Root, dir), p.RemoveMeta(paths.ReplicaStateFile))
 }
 
 // detach makes the copy beside a volume a plain tree at store.Whole.
-func (c *Copies) detach(ctx context.Context, name string, p *paths.Place) error {
+func (c *Copies) detach(ctx context.Context, name string, p *paths.Parent) error {
 	s, err := openStore(p, ctx.Err)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if err := c.settle([]*snapshot.Store{s}); err != nil {
+	if err := c.commitOrAbort([]*snapshot.Store{s}); err != nil {
 		return err
 	}
-	if err := s.Arrange(); err != nil {
+	if err := s.BuildTree(); err != nil {
 		return err
 	}
-	c.endHistory(name, p)
+	c.notifyHistoryEnds(name, p)
 	return s.Detach()
 }
 
-// endHistory tells the cluster that the earlier moments of a copy are about to go, if it has any.
-func (c *Copies) endHistory(name string, p *paths.Place) {
-	_ = inRoot(p.Root, p.Beside(copyDir), func(root *os.Root) error { // a history that cannot be listed is none
-		past, err := snapshot.Past(root)
+// notifyHistoryEnds tells the cluster that the earlier moments of a copy are about to go, if it has any.
+func (c *Copies) notifyHistoryEnds(name string, p *paths.Parent) {
+	_ = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error { // a history that cannot be listed is none
+		past, err := snapshot.List(root)
 		if len(past) > 1 {
 			c.notify(name, api.EventVolumeHistory, "its copy becomes a volume, so its %d earlier moments since %s go; other copies keep theirs", len(past)-1, past[0].Format(time.RFC3339))
 		}
@@ -260,9 +260,9 @@ func (c *Copies) endHistory(name string, p *paths.Place) {
 
 // IsEmpty reports whether a volume is known to have no data.
 func (c *Copies) IsEmpty(ctx context.Context, volume string) (empty bool, err error) {
-	err = c.inPlace(ctx, volume, func(p *paths.Place) error {
-		has, err := p.Has()
-		empty = has == paths.None
+	err = c.withParent(ctx, volume, func(p *paths.Parent) error {
+		has, err := p.Content()
+		empty = has == paths.Empty
 		return err
 	})
 	return empty && err == nil, err
@@ -284,12 +284,12 @@ func (c *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, 
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, point := range points[:min(len(points), mostMounts)] {
+		for _, point := range points[:min(len(points), maxMounts)] {
 			below[name] = append(below[name], filepath.Join(files.Dir, point))
 		}
 	}
 	return lost, below, nil
 }
 
-// mostMounts is how many mount points below one volume are named. The table has them.
-const mostMounts = 8
+// maxMounts is how many mount points below one volume are named. The table has them.
+const maxMounts = 8

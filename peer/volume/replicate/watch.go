@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// watchFrom is from how many names on a volume is watched. A walk of fewer takes about 10 ms, and a watch would not save that.
-var watchFrom = 5000
+// minNamesToWatch is from how many names on a volume is watched. A walk of fewer takes about 10 ms, and a watch would not save that.
+var minNamesToWatch = 5000
 
 // watcher knows what has changed in a volume during an update. The zero value is for a volume that is not worth watching.
 type watcher struct {
@@ -21,12 +21,12 @@ type watcher struct {
 type watchers []watcher
 
 // watch begins to watch the volumes that are large. The caller must close the watchers.
-func (l *load) watch() watchers {
+func (l *volumeGroup) watch() watchers {
 	all := make(watchers, len(l.volumes))
 	_, named := l.cfg.Freezer.(runtime.ProcessFreezer)
 	for i, s := range l.anySources() {
 		switch {
-		case s.Len() < watchFrom || s.Blind():
+		case s.Len() < minNamesToWatch || s.CtimeUnreliable():
 		case !named:
 			all[i].err = errors.New("the driver does not name the processes of containers")
 		default:
@@ -37,9 +37,9 @@ func (l *load) watch() watchers {
 }
 
 // anySources returns sources that have had a round of the volumes, or nil.
-func (l *load) anySources() []*dirsync.Source {
-	for _, r := range l.to {
-		if l.sources == nil && r.isNear() && r.err == nil {
+func (l *volumeGroup) anySources() []*dirsync.Source {
+	for _, r := range l.remotes {
+		if l.sources == nil && r.isCaughtUp() && r.err == nil {
 			return r.sources
 		}
 	}

@@ -22,9 +22,9 @@ const (
 	reportEvery = 250 * time.Millisecond
 	maxFiles    = 100 // that a report names
 
-	askPause    = time.Second      // after the home was first asked for an update; it doubles
-	askPauseMax = 10 * time.Second // each update can make the tasks stand still
-	repairWait  = 2 * time.Minute  // for a home that does not get on
+	minRetryDelay = time.Second      // after the home was first asked for an update; it doubles
+	maxRetryDelay = 10 * time.Second // each update can make the tasks stand still
+	repairTimeout = 2 * time.Minute  // for a home that does not get on
 )
 
 // Config configures a Scrubber. All fields are needed.
@@ -59,8 +59,8 @@ type Scrubber struct {
 
 // A run is the verification of one copy.
 type run struct {
-	yield context.CancelFunc // ends a run in the background; nil for others
-	over  chan struct{}
+	preempt context.CancelFunc // ends a run in the background; nil for others
+	done    chan struct{}
 }
 
 // New returns a Scrubber that does nothing by itself until Run is called.
@@ -113,11 +113,11 @@ func (s *Scrubber) begin(ctx context.Context, volume string, yield context.Cance
 		if other == nil {
 			break
 		}
-		if other.yield != nil {
-			other.yield()
+		if other.preempt != nil {
+			other.preempt()
 		}
 		select {
-		case <-other.over:
+		case <-other.done:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -126,7 +126,7 @@ func (s *Scrubber) begin(ctx context.Context, volume string, yield context.Cance
 		s.mu.Lock()
 		delete(s.running, volume)
 		s.mu.Unlock()
-		close(own.over)
+		close(own.done)
 	}, nil
 }
 
@@ -194,7 +194,7 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 // the home of the damage.
 func (s *Scrubber) repair(ctx context.Context, volume string) error {
 	fault, since := "", time.Now()
-	for pause := askPause; ; pause = min(2*pause, askPauseMax) {
+	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
 		home, err := s.cfg.Update(ctx, volume)
 		if err != nil {
 			return err
@@ -208,7 +208,7 @@ func (s *Scrubber) repair(ctx context.Context, volume string) error {
 		switch err := s.cfg.Check(ctx, volume); {
 		case err == nil:
 			return nil
-		case time.Since(since) < repairWait:
+		case time.Since(since) < repairTimeout:
 		case fault != "":
 			return errors.New(fault)
 		default:

@@ -25,12 +25,12 @@ const (
 // A disk has copies, and reads a tenth of one in a second.
 type disk struct {
 	mu      sync.Mutex
-	copies  map[string]*copyOf
+	copies  map[string]*replica
 	reading int // copies at this moment
 	most    int // at any moment
 }
 
-type copyOf struct {
+type replica struct {
 	size     int64
 	damaged  []string
 	failing  bool  // a repair does not last
@@ -42,10 +42,10 @@ type copyOf struct {
 	reads    []time.Duration // how long each took that got to the end
 }
 
-// willing is a home that learns of the damage with one update, and repairs it with the next.
-func willing(asked int) (bool, scrub.Home, error) { return asked >= 2, scrub.Home{}, nil }
+// healthyPrimary is a home that learns of the damage with one update, and repairs it with the next.
+func healthyPrimary(asked int) (bool, scrub.Home, error) { return asked >= 2, scrub.Home{}, nil }
 
-func (d *disk) with(volume string, do func(*copyOf)) {
+func (d *disk) with(volume string, do func(*replica)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	do(d.copies[volume])
@@ -53,8 +53,8 @@ func (d *disk) with(volume string, do func(*copyOf)) {
 
 func (d *disk) verify(_ context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
 	began, size := time.Now(), int64(0)
-	d.with(volume, func(c *copyOf) { size, err, d.reading, d.most = c.size, c.err, d.reading+1, max(d.most, d.reading+1) })
-	defer d.with(volume, func(*copyOf) { d.reading-- })
+	d.with(volume, func(c *replica) { size, err, d.reading, d.most = c.size, c.err, d.reading+1, max(d.most, d.reading+1) })
+	defer d.with(volume, func(*replica) { d.reading-- })
 	for i := int64(1); i <= 10 && err == nil; i++ {
 		time.Sleep(time.Second)
 		err = progress(size*i/10, size)
@@ -62,7 +62,7 @@ func (d *disk) verify(_ context.Context, volume string, progress func(read, size
 	if err != nil {
 		return nil, err
 	}
-	d.with(volume, func(c *copyOf) {
+	d.with(volume, func(c *replica) {
 		damaged, c.noted, c.verified, c.reads = c.damaged, len(c.damaged) > 0, time.Now(), append(c.reads, time.Since(began))
 	})
 	return damaged, nil
@@ -73,11 +73,11 @@ func (d *disk) scrubber() *scrub.Scrubber {
 		Volumes: func() []string { return slices.Sorted(maps.Keys(d.copies)) },
 		Verify:  d.verify,
 		Verified: func(_ context.Context, volume string) (at time.Time, _ error) {
-			d.with(volume, func(c *copyOf) { at = c.verified })
+			d.with(volume, func(c *replica) { at = c.verified })
 			return at, nil
 		},
 		Check: func(_ context.Context, volume string) (err error) {
-			d.with(volume, func(c *copyOf) {
+			d.with(volume, func(c *replica) {
 				if c.noted {
 					err = errors.New("it is damaged")
 				}
@@ -85,7 +85,7 @@ func (d *disk) scrubber() *scrub.Scrubber {
 			return err
 		},
 		Update: func(_ context.Context, volume string) (says scrub.Home, err error) {
-			d.with(volume, func(c *copyOf) {
+			d.with(volume, func(c *replica) {
 				c.asked++
 				var repaired bool
 				if repaired, says, err = c.home(c.asked); repaired {
@@ -112,25 +112,25 @@ func ignore(api.Verification) error { return nil }
 func TestVerify(t *testing.T) {
 	rows := []string{"rows"}
 	for name, tt := range map[string]struct {
-		copy   copyOf
+		copy   replica
 		repair bool
 		want   api.VerificationState
 		reason string
 	}{
-		"intact":                 {copyOf{}, true, api.CopyIntact, ""},
-		"damaged":                {copyOf{damaged: rows, home: willing}, true, api.CopyRepaired, ""},
-		"for a home that moves":  {copyOf{damaged: rows}, false, api.CopyDamaged, ""},
-		"unreadable":             {copyOf{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
-		"on a disk that fails":   {copyOf{damaged: rows, failing: true, home: willing}, true, api.CopyDamaged, `"rows" differs after the repair`},
-		"whose home is away":     {copyOf{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{}, errors.New("n1 is away") }}, true, api.CopyDamaged, "n1 is away"},
-		"whose home cannot send": {copyOf{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{Fault: "no room"}, nil }}, true, api.CopyDamaged, "no room"},
-		"whose home takes hours": {copyOf{damaged: rows, home: func(asked int) (bool, scrub.Home, error) { return asked > 1000, scrub.Home{Busy: true}, nil }}, true, api.CopyRepaired, ""},
+		"intact":                 {replica{}, true, api.CopyIntact, ""},
+		"damaged":                {replica{damaged: rows, home: healthyPrimary}, true, api.CopyRepaired, ""},
+		"for a home that moves":  {replica{damaged: rows}, false, api.CopyDamaged, ""},
+		"unreadable":             {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
+		"on a disk that fails":   {replica{damaged: rows, failing: true, home: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`},
+		"whose home is away":     {replica{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{}, errors.New("n1 is away") }}, true, api.CopyDamaged, "n1 is away"},
+		"whose home cannot send": {replica{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{Fault: "no room"}, nil }}, true, api.CopyDamaged, "no room"},
+		"whose home takes hours": {replica{damaged: rows, home: func(asked int) (bool, scrub.Home, error) { return asked > 1000, scrub.Home{Busy: true}, nil }}, true, api.CopyRepaired, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, last := tt.copy, time.Now()
 				c.size = 1000
-				d := &disk{copies: map[string]*copyOf{"db": &c}}
+				d := &disk{copies: map[string]*replica{"db": &c}}
 				got, err := d.scrubber().Verify(t.Context(), "db", tt.repair, func(v api.Verification) error {
 					if v.State.Final() || time.Since(last) > time.Second {
 						t.Errorf("got %+v after %s, want a report that is not final each second", v, time.Since(last))
@@ -148,7 +148,7 @@ func TestVerify(t *testing.T) {
 
 func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*copyOf{"db": {damaged: make([]string, 5000)}}}
+		d := &disk{copies: map[string]*replica{"db": {damaged: make([]string, 5000)}}}
 		if got, _ := d.scrubber().Verify(t.Context(), "db", false, ignore); got.Damaged != 5000 || len(got.Files) != 100 {
 			t.Errorf("got %d damaged files and %d names, want 5000 and 100", got.Damaged, len(got.Files))
 		}
@@ -157,7 +157,7 @@ func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 
 func TestVerifyStopsIfNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*copyOf{"db": {}}}
+		d := &disk{copies: map[string]*replica{"db": {}}}
 		got, _ := d.scrubber().Verify(t.Context(), "db", true, func(api.Verification) error { return errors.New("gone") })
 		if got.State != api.CopyUnverified || len(d.copies["db"].reads) > 0 {
 			t.Errorf("got %+v, want the copy not to be read to its end", got)
@@ -168,7 +168,7 @@ func TestVerifyStopsIfNobodyListens(t *testing.T) {
 // Nobody waits for hours because the slow run of the week is under way, and two who ask do not end each other.
 func TestVerifyGoesBeforeTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*copyOf{"db": {size: 1 << 40}}}
+		d := &disk{copies: map[string]*replica{"db": {size: 1 << 40}}}
 		s := d.scrubber()
 		go s.Run(t.Context())
 		time.Sleep(time.Hour)
@@ -192,10 +192,10 @@ func TestWeekly(t *testing.T) {
 	for name, uptime := range map[string]time.Duration{"on a machine that runs": 20 * day, "on one that restarts twice a day": day / 2} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := &disk{copies: map[string]*copyOf{
+				d := &disk{copies: map[string]*replica{
 					"broken": {err: errors.New("input/output error")},
 					"large":  {size: 4 << 40},
-					"rotten": {size: 80 << 20, damaged: []string{"rows"}, home: willing},
+					"rotten": {size: 80 << 20, damaged: []string{"rows"}, home: healthyPrimary},
 					"small":  {size: 800 << 20},
 				}}
 				for range 20 * day / uptime {

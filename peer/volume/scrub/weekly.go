@@ -8,21 +8,21 @@ import (
 )
 
 const (
-	period     = 7 * 24 * time.Hour
-	firstLook  = 10 * time.Minute // a machine that has just started has other things to do
-	lookPause  = time.Hour        // between two looks at which copies are due
-	errorPause = 6 * time.Hour    // before a copy is tried again that could not be read
+	period        = 7 * 24 * time.Hour
+	firstCheck    = 10 * time.Minute // a machine that has just started has other things to do
+	checkInterval = time.Hour        // between two looks at which copies are due
+	errorDelay    = 6 * time.Hour    // before a copy is tried again that could not be read
 
 	// A copy is read at slowRate bytes a second, or faster if that would take longer than longest. A run begins anew after a
 	// restart, so a machine that is on for a working day has to get through.
-	slowRate = 8 << 20
-	longest  = 6 * time.Hour
+	slowRate    = 8 << 20
+	maxDuration = 6 * time.Hour
 )
 
 // Run verifies each copy once a week, slowly and one at a time, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
 	known := map[string]*schedule{}
-	for pause := firstLook; sleep(ctx, pause) == nil; pause = lookPause {
+	for pause := firstCheck; sleep(ctx, pause) == nil; pause = checkInterval {
 		before := known
 		known = map[string]*schedule{}
 		for _, volume := range s.cfg.Volumes() {
@@ -36,9 +36,9 @@ func (s *Scrubber) Run(ctx context.Context) {
 
 // A schedule says when a copy is due. Its own times have readings of the monotonic clock, which nobody sets.
 type schedule struct {
-	verified time.Time // as the copy has noted it
-	seen     time.Time // when that was first read
-	rests    time.Time // it is not due before, whatever it has noted
+	verified  time.Time // as the copy has noted it
+	seen      time.Time // when that was first read
+	notBefore time.Time // it is not due before, whatever it has noted
 }
 
 // due reports whether a copy is to be verified that says that it last was at verified. The clock of the machine may be wrong, or
@@ -47,7 +47,7 @@ func (d *schedule) due(verified, now time.Time) bool {
 	if d.seen.IsZero() || !verified.Equal(d.verified) {
 		d.verified, d.seen = verified, now
 	}
-	if now.Before(d.rests) {
+	if now.Before(d.notBefore) {
 		return false
 	}
 	return verified.After(now) || now.Sub(verified) >= period || now.Sub(d.seen) >= period
@@ -76,10 +76,10 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 	switch v := r.get(); {
 	case ctx.Err() != nil:
 	case err != nil:
-		d.rests = time.Now().Add(errorPause)
+		d.notBefore = time.Now().Add(errorDelay)
 		log.WithError(err).Warn("a copy could not be verified")
 	default:
-		d.rests = time.Now().Add(period)
+		d.notBefore = time.Now().Add(period)
 		log.WithField("state", v.State).WithField("reason", v.Reason).Info("a copy was read against its checksums")
 	}
 }
@@ -88,7 +88,7 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 func slowly(ctx context.Context) pace {
 	var paid int64 // bytes for which it has waited
 	return func(read, size int64) error {
-		rate := max(slowRate, float64(size)/longest.Seconds())
+		rate := max(slowRate, float64(size)/maxDuration.Seconds())
 		wait := time.Duration(float64(read-paid) / rate * float64(time.Second))
 		if wait < 10*time.Millisecond { // timers are no finer
 			return ctx.Err()

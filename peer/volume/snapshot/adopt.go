@@ -27,7 +27,7 @@ import (
 // Root must be empty, or have what Adopt has left. If that is a whole copy of the same moment, Adopt does nothing: a part of the
 // tree may have gone by now.
 func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) error {
-	if shown, err := moment(root, namesFile); err != nil {
+	if shown, err := readTime(root, indexFile); err != nil {
 		return err
 	} else if shown.Equal(at) && !at.IsZero() {
 		return syncFile(root, ".")
@@ -38,7 +38,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 	if err != nil {
 		return err
 	}
-	err = s.inOrder(s.remove(erase.Unfinished, nextFile), s.remove(erase.Unfinished, sureFile), s.remove(erase.Unfinished, filesDir),
+	err = s.inOrder(s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, committedFile), s.remove(erase.Unfinished, filesDir),
 		func() error { return root.Mkdir(filesDir, 0o700) })
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 	x := &index{}
 	return s.inOrder(
 		func() error { return a.walk(volume, ".") },
-		func() error { return dirsync.Sync(root) },
+		func() error { return dirsync.SyncFS(root) },
 		func() error { return x.fill(at, a.names) },
 		func() error { return s.replaceNames(x, at) },
 	)

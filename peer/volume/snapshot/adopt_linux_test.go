@@ -18,11 +18,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
 )
 
-// meddled returns a directory with all kinds of names, also those that the store uses itself.
-func meddled(t *testing.T) string {
+// mutatedTree returns a directory with all kinds of names, also those that the store uses itself.
+func mutatedTree(t *testing.T) string {
 	dir, rng := t.TempDir(), rand.New(rand.NewPCG(3, 4))
 	for range 150 {
-		dirtest.Meddle(dir, rng)
+		dirtest.Mutate(dir, rng)
 	}
 	root := openRoot(t, dir)
 	testkit.Must(t, errors.Join(root.MkdirAll("tree/parked", 0o750), root.WriteFile("tree/parked/x", []byte("x"), 0o640), root.Link("tree/parked/x", "-first"),
@@ -50,7 +50,7 @@ func dieAfter(steps int) func() error {
 
 // TestAdopt interrupts Adopt at each step, and then wants a copy of the volume that has its inodes.
 func TestAdopt(t *testing.T) {
-	from, dir, at := meddled(t), t.TempDir(), time.Unix(1000, 0).UTC()
+	from, dir, at := mutatedTree(t), t.TempDir(), time.Unix(1000, 0).UTC()
 	want, volume, root := describe(t, from), openRoot(t, from), openRoot(t, dir)
 	for steps, err := 0, errKilled; err != nil; steps++ {
 		if err = snapshot.Adopt(root, volume, at, dieAfter(steps)); err != nil && !errors.Is(err, errKilled) {
@@ -69,22 +69,22 @@ func TestAdopt(t *testing.T) {
 	testkit.Must(t, os.RemoveAll(from))
 	r := rigIn(t, dir)
 	r.wantVerify()
-	if got, err := snapshot.Shown([]*snapshot.Store{r.store}); err != nil || !got.Equal(at) {
+	if got, err := snapshot.TimeOfStores([]*snapshot.Store{r.store}); err != nil || !got.Equal(at) {
 		t.Errorf("the copy shows %v, %v; want %v", got, err, at)
 	}
-	testkit.Must(t, r.store.Arrange())
+	testkit.Must(t, r.store.BuildTree())
 	if got := describe(t, filepath.Join(dir, snapshot.Tree)); got != want {
 		t.Errorf("the copy has\n%s\nwant\n%s", got, want)
 	}
 	if got := stat(t, dir, snapshot.Tree, "sparse").Ino; got != inode {
 		t.Errorf("a file has the inode %d, want %d", got, inode)
 	}
-	spoil(t, filepath.Join(dir, snapshot.Tree, "-first"), 0)
+	corrupt(t, filepath.Join(dir, snapshot.Tree, "-first"), 0)
 	r.wantVerify("-first", "tree/parked/x")
 }
 
 func TestExport(t *testing.T) {
-	from, dir := meddled(t), t.TempDir()
+	from, dir := mutatedTree(t), t.TempDir()
 	want := dirtest.Describe(t, from)
 	testkit.Must(t, snapshot.Adopt(openRoot(t, dir), openRoot(t, from), time.Unix(1000, 0), alive))
 	r, all, some := rigIn(t, dir), t.TempDir(), t.TempDir()

@@ -10,16 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// Tree is where [Store.Arrange] puts the tree, in the directory of the copy.
+// Tree is where [Store.BuildTree] puts the tree, in the directory of the copy.
 const Tree = dirsync.Dir
 
-// Whole is the name of the tree after [Store.Detach].
-const Whole = "whole"
+// DetachedTree is the name of the tree after [Store.Detach].
+const DetachedTree = "whole"
 
-// Arrange makes the tree of the copy at Tree, as the volume had it. Its files are links to those of the copy, and no view has
+// BuildTree makes the tree of the copy at Tree, as the volume had it. Its files are links to those of the copy, and no view has
 // them. What an earlier call has left is made anew. Damaged files are taken as they are, and missing ones are left out: see [Check].
-func (s *Store) Arrange() error {
-	x, err := openIndex(s.root, namesFile)
+func (s *Store) BuildTree() error {
+	x, err := openIndex(s.root, indexFile)
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (s *Store) Arrange() error {
 		return err
 	}
 	err = x.eachFile(func(id uint64, _ file) error {
-		return s.withRoom(func() error { return s.files.own(fileOf(id)) })
+		return s.retryIfFull(func() error { return s.files.unshare(fileOf(id)) })
 	})
 	if err != nil {
 		return err
@@ -43,12 +43,12 @@ func (s *Store) link(x *index, to *os.Root) error {
 		return err
 	}
 	defer files.Close()
-	return s.arrange(x, to, nil, func(t *dirsync.Target, name string, id uint64) error { return t.Link(files, formatID(id), name) })
+	return s.buildTree(x, to, nil, func(t *dirsync.Target, name string, id uint64) error { return t.Link(files, formatID(id), name) })
 }
 
-// arrange makes the tree of an index at Tree in the directory to, with the names that only wants, or all if that is nil. Put
+// buildTree makes the tree of an index at Tree in the directory to, with the names that only wants, or all if that is nil. Put
 // makes a regular file, which is left out if the error is fs.ErrNotExist.
-func (s *Store) arrange(x *index, to *os.Root, only func(string) bool, put func(t *dirsync.Target, name string, id uint64) error) error {
+func (s *Store) buildTree(x *index, to *os.Root, only func(string) bool, put func(t *dirsync.Target, name string, id uint64) error) error {
 	t, err := dirsync.OpenTarget(to)
 	if err != nil {
 		return err
@@ -58,14 +58,14 @@ func (s *Store) arrange(x *index, to *os.Root, only func(string) bool, put func(
 		if only != nil && !only(name) {
 			return nil
 		}
-		set, err := dirsync.Step{Do: dirsync.Set, Name: name, Entry: e}, s.alive()
+		set, err := dirsync.Step{Do: dirsync.SetAttributes, Name: name, Entry: e}, s.alive()
 		switch {
 		case err != nil:
 		case name == ".":
 			dirs = slices.Insert(dirs, 0, set)
 			return nil
 		case e.ID == 0:
-			err = t.Apply(dirsync.Step{Do: dirsync.Make, Name: name, Entry: e})
+			err = t.Apply(dirsync.Step{Do: dirsync.Create, Name: name, Entry: e})
 		default:
 			if err = put(t, name, e.ID); errors.Is(err, fs.ErrNotExist) {
 				return nil
@@ -86,11 +86,11 @@ func (s *Store) arrange(x *index, to *os.Root, only func(string) bool, put func(
 	return errors.Join(err, t.Close())
 }
 
-// Detach gives the tree that Arrange has made the name [Whole], and removes the files of the copy, so that the tree alone has
+// Detach gives the tree that Arrange has made the name [DetachedTree], and removes the files of the copy, so that the tree alone has
 // them. The moment stays. From then on the copy cannot be brought up to date. Detach can be called again after an error.
 func (s *Store) Detach() error {
 	if !s.Detached() {
-		if err := s.inOrder(func() error { return dirsync.Sync(s.root) }, s.rename(Tree, Whole)); err != nil {
+		if err := s.inOrder(func() error { return dirsync.SyncFS(s.root) }, s.rename(Tree, DetachedTree)); err != nil {
 			return err
 		}
 	}
@@ -99,20 +99,20 @@ func (s *Store) Detach() error {
 
 // Detached reports whether the tree is there, with all files.
 func (s *Store) Detached() bool {
-	_, err := s.root.Lstat(Whole)
+	_, err := s.root.Lstat(DetachedTree)
 	return err == nil
 }
 
-// Spent reports whether the files of a copy have gone, or are about to.
-func Spent(root *os.Root) bool {
-	_, whole := root.Lstat(Whole)
+// Consumed reports whether the files of a copy have gone, or are about to.
+func Consumed(root *os.Root) bool {
+	_, whole := root.Lstat(DetachedTree)
 	_, files := root.Lstat(filesDir)
 	return whole == nil || errors.Is(files, fs.ErrNotExist)
 }
 
-// WasWhole reports whether a copy that shows no moment may have shown one before it lost its names.
-func WasWhole(root *os.Root) bool {
-	return slices.ContainsFunc([]string{asideFile, historyDir}, func(name string) bool {
+// WasComplete reports whether a copy that shows no moment may have shown one before it lost its names.
+func WasComplete(root *os.Root) bool {
+	return slices.ContainsFunc([]string{damagedIndexFile, historyDir}, func(name string) bool {
 		_, err := root.Lstat(name)
 		return !errors.Is(err, fs.ErrNotExist)
 	})

@@ -22,9 +22,9 @@ const (
 
 // Clone makes the copy in the empty directory to equal to the one in the directory from, earlier moments included. Both lie
 // below above, on one disk. They share the data of their files until one of them changes these. Others may bring the copy at
-// from up to date meanwhile. The error is ErrNoView if that is not whole.
+// from up to date meanwhile. The error is ErrIncomplete if that is not whole.
 //
-// A clone is for [Store.Rewind], and its history is never thinned.
+// A clone is for [Store.Rollback], and its history is never thinned.
 func Clone(ctx context.Context, above *os.Root, from, to string) error {
 	root, err := above.OpenRoot(from)
 	if err != nil {
@@ -51,36 +51,36 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 type cloner struct {
 	above, root *os.Root
 	from, to    string
-	sure        bool // the copy has a difference that is
+	committed   bool // the copy has a difference that is
 }
 
 // try reports whether nothing has changed meanwhile. Files of a copy only change between the time when a moment is sure and the
 // time when the copy shows it. What an earlier try has linked stays if it is still right, so each try is quicker than the first.
 func (c cloner) try(patient bool) (same bool, err error) {
-	before, err := outline(c.root)
+	before, err := stateKey(c.root)
 	if err != nil {
 		return false, err
 	}
-	if c.sure, err = exists(c.root, sureFile); err != nil || c.sure && patient {
+	if c.committed, err = exists(c.root, committedFile); err != nil || c.committed && patient {
 		return false, err
 	}
-	if whole, err := exists(c.root, namesFile); err != nil || !whole {
-		return false, errors.Join(err, ErrNoView)
+	if whole, err := exists(c.root, indexFile); err != nil || !whole {
+		return false, errors.Join(err, ErrIncomplete)
 	}
 	if err := c.mirror("."); err != nil {
 		return false, unlessMissing(err)
 	}
-	after, err := outline(c.root)
+	after, err := stateKey(c.root)
 	return after == before, err
 }
 
 // cloned reports whether a clone has a name of the copy.
 func (c cloner) cloned(name string) bool {
 	switch name {
-	case namesFile, filesDir, historyDir, legacyDir, damageDir:
+	case indexFile, filesDir, historyDir, legacyDir, damageDir:
 		return true
-	case sureFile, difference, draftFile:
-		return c.sure
+	case committedFile, deltaFile, draftFile:
+		return c.committed
 	case mergedFile:
 		return false
 	}

@@ -20,8 +20,8 @@ const (
 	tempSuffix = ".new" // of a file that is being written
 )
 
-// mostNamed is how many damaged files an error names.
-const mostNamed = 10
+// maxNamed is how many damaged files an error names.
+const maxNamed = 10
 
 // span is the blocks from From on, and before To.
 type span struct{ From, To int64 }
@@ -98,8 +98,8 @@ func (d damage) addConfirmed(root *os.Root, x *index, id uint64, f file, blocks 
 	return nil
 }
 
-// damaged returns an ErrDamaged that names the files.
-func damaged(x *index, bad damage) error {
+// damageError returns an ErrDamaged that names the files.
+func damageError(x *index, bad damage) error {
 	names, err := x.namesOf(bad)
 	if err != nil {
 		return err
@@ -108,8 +108,8 @@ func damaged(x *index, bad damage) error {
 		return ErrDamaged
 	}
 	more := ""
-	if len(names) > mostNamed {
-		names, more = names[:mostNamed], fmt.Sprintf(" and %d more", len(names)-mostNamed)
+	if len(names) > maxNamed {
+		names, more = names[:maxNamed], fmt.Sprintf(" and %d more", len(names)-maxNamed)
 	}
 	for i, name := range names {
 		names[i] = fmt.Sprintf("%.300q", name)
@@ -117,7 +117,7 @@ func damaged(x *index, bad damage) error {
 	return fmt.Errorf("%w in %s%s", ErrDamaged, strings.Join(names, ", "), more)
 }
 
-func notesOf(root *os.Root) ([]string, error) {
+func damageNotes(root *os.Root) ([]string, error) {
 	names, err := list(root, damageDir)
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, tempSuffix) }), err
 }
@@ -125,13 +125,13 @@ func notesOf(root *os.Root) ([]string, error) {
 // readDamage returns what all notes say, and their names. A note that is damaged itself says nothing.
 func readDamage(root *os.Root) (all damage, notes []string, err error) {
 	for {
-		if notes, err = notesOf(root); err != nil {
+		if notes, err = damageNotes(root); err != nil {
 			return nil, nil, err
 		}
 		all = damage{}
 		for _, name := range notes {
 			var one damage
-			if err = readNote(root, path.Join(damageDir, name), &one); errors.Is(err, ErrDamaged) {
+			if err = readJSON(root, path.Join(damageDir, name), &one); errors.Is(err, ErrDamaged) {
 				err = nil
 			} else if err != nil {
 				break
@@ -151,7 +151,7 @@ func writeDamage(root *os.Root, note string, bad damage) error {
 		return err
 	}
 	name := path.Join(damageDir, note)
-	if err := writeNote(root, name+tempSuffix, name, bad); err != nil {
+	if err := writeJSON(root, name+tempSuffix, name, bad); err != nil {
 		return err
 	}
 	return errors.Join(syncFile(root, damageDir), syncFile(root, "."))
@@ -161,7 +161,7 @@ func writeDamage(root *os.Root, note string, bad damage) error {
 func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error) {
 	if len(bad) > 0 {
 		note = rand.Text()
-		if err := s.withRoom(func() error { return writeDamage(s.root, note, bad) }); err != nil {
+		if err := s.retryIfFull(func() error { return writeDamage(s.root, note, bad) }); err != nil {
 			return "", err
 		}
 	}
@@ -173,33 +173,33 @@ func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error
 	return note, nil
 }
 
-// noticeDamage returns an ErrDamaged if a note that is not among the known ones tells of damage that is still there.
-func (s *Store) noticeDamage(known map[string]bool) error {
-	notes, err := notesOf(s.root)
-	if err != nil || !s.whole || !slices.ContainsFunc(notes, func(note string) bool { return !known[note] }) {
+// checkNewDamage returns an ErrDamaged if a note that is not among the known ones tells of damage that is still there.
+func (s *Store) checkNewDamage(known map[string]bool) error {
+	notes, err := damageNotes(s.root)
+	if err != nil || !s.complete || !slices.ContainsFunc(notes, func(note string) bool { return !known[note] }) {
 		return err
 	}
-	bad, notes, err := s.noted()
+	bad, notes, err := s.confirmedDamage()
 	if err != nil {
 		return err
 	}
 	if len(bad) > 0 {
-		return damaged(s.shown, bad)
+		return damageError(s.current, bad)
 	}
-	x, err := openIndex(s.root, namesFile) // a note without files is about the index
+	x, err := openIndex(s.root, indexFile) // a note without files is about the index
 	if err != nil {
 		return err
 	}
 	defer x.close()
-	if err := x.read(); err != nil {
+	if err := x.verify(); err != nil {
 		return err
 	}
 	_, err = s.replaceNotes(notes, nil)
 	return err
 }
 
-// noted returns the damage that notes tell of and that is still there, and the names of the notes.
-func (s *Store) noted() (bad damage, notes []string, err error) {
+// confirmedDamage returns the damage that notes tell of and that is still there, and the names of the notes.
+func (s *Store) confirmedDamage() (bad damage, notes []string, err error) {
 	suspect, notes, err := readDamage(s.root)
 	if err != nil || len(notes) == 0 {
 		return nil, nil, err
@@ -212,10 +212,10 @@ func (s *Store) noted() (bad damage, notes []string, err error) {
 	return bad, notes, err
 }
 
-// noteRepairs takes what a difference has repaired out of the notes. The rest is news to the home.
-func (s *Store) noteRepairs() error {
+// dropRepaired takes what a difference has repaired out of the notes. The rest is news to the home.
+func (s *Store) dropRepaired() error {
 	s.reported = nil
-	bad, notes, err := s.noted()
+	bad, notes, err := s.confirmedDamage()
 	if err == nil {
 		_, err = s.replaceNotes(notes, bad)
 	}
@@ -225,7 +225,7 @@ func (s *Store) noteRepairs() error {
 // fixSizes gives damaged files the sizes with which the difference reckons.
 func (s *Store) fixSizes() error {
 	suspect, _, err := readDamage(s.root)
-	if err != nil || len(suspect) == 0 || !s.whole {
+	if err != nil || len(suspect) == 0 || !s.complete {
 		return err
 	}
 	x, err := s.index()

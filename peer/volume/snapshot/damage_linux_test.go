@@ -26,20 +26,20 @@ func wantDamaged(t testing.TB, what string, err error, names ...string) {
 func TestRepair(t *testing.T) {
 	r := newRig(t)
 	r.files = volume{"flipped": noise(1, 300*block), "short": noise(2, 3*block+5), "long": noise(3, 100), "missing": noise(4, 2*block), "empty": nil, "good": noise(5, block)}
-	first := r.turn()
+	first := r.update()
 	r.files["good"] = noise(6, block)
-	second := r.turn()
+	second := r.update()
 	r.wantVerify()
 	if snapshot.Verified(r.root).IsZero() {
 		t.Error("the verification is not noted")
 	}
-	spoil(t, r.path("flipped"), 200*block+7)
+	corrupt(t, r.path("flipped"), 200*block+7)
 	testkit.Must(t, errors.Join(os.Truncate(r.path("short"), 2*block+1), os.Truncate(r.path("long"), 5000), os.Remove(r.path("missing")), os.Remove(r.path("empty"))))
 	r.wantCheck("empty", "long", "missing", "short")
 	all := []string{"empty", "flipped", "long", "missing", "short"}
 	r.wantVerify(all...)
 	r.wantCheck(all...)
-	wantDamaged(t, "Still", r.store.Still(r.at), all...)
+	wantDamaged(t, "Still", r.store.MarkUnchanged(r.at), all...)
 	wantDamaged(t, "Prepare", r.try(), all...)
 	wantDamaged(t, "View", r.store.View(openRoot(t, t.TempDir())), all...)
 	_, err := r.restore(first)
@@ -47,13 +47,13 @@ func TestRepair(t *testing.T) {
 
 	testkit.Must(t, r.connect())
 	r.sent = 0
-	third := r.turn()
+	third := r.update()
 	if want := block + (block + 5) + 2*block; r.sent != want {
 		t.Errorf("the repair took %d bytes, want %d", r.sent, want)
 	}
 	r.wantCheck()
 	r.wantVerify()
-	testkit.Must(t, r.store.Still(r.at))
+	testkit.Must(t, r.store.MarkUnchanged(r.at))
 	r.wantBack(first, second, third)
 }
 
@@ -61,9 +61,9 @@ func TestRepair(t *testing.T) {
 func TestStateReadsNoData(t *testing.T) {
 	r := newRig(t)
 	r.files["a"] = noise(1, 3*block)
-	r.turn()
+	r.update()
 	want := r.has.Sums[r.id("a")]
-	spoil(t, r.path("a"), 0)
+	corrupt(t, r.path("a"), 0)
 	testkit.Must(t, r.connect())
 	if got := r.has.Sums[r.id("a")]; !slices.Equal(got, want) {
 		t.Errorf("got the checksums %x, want %x", got, want)
@@ -75,18 +75,18 @@ func TestDamageIsReplaced(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		r := newRig(t)
 		r.files = volume{"db": noise(1, 4*block)}
-		before := r.turn()
+		before := r.update()
 		r.files["db"] = patch(r.files["db"], block, noise(2, block))
-		bad := r.turn()
-		spoil(t, r.path("db"), block)
+		bad := r.update()
+		corrupt(t, r.path("db"), block)
 		r.files["db"] = patch(r.files["db"], block, noise(3, block))
 		if deleted {
 			r.wantVerify("db")
 			testkit.Must(t, r.connect())
 			delete(r.files, "db")
 		}
-		after := r.turn()
-		if got := r.past(); slices.Contains(got, bad) || len(r.told) != 1 {
+		after := r.update()
+		if got := r.snapshots(); slices.Contains(got, bad) || len(r.told) != 1 {
 			t.Errorf("the copy lists %v and has told %q, want one sentence and no %v", got, r.told, bad)
 		}
 		r.wantBack(before, after)
@@ -96,8 +96,8 @@ func TestDamageIsReplaced(t *testing.T) {
 func TestPartOfDamagedBlock(t *testing.T) {
 	r := newRig(t)
 	r.files["a"] = noise(1, block)
-	r.turn()
-	spoil(t, r.path("a"), 0)
+	r.update()
+	corrupt(t, r.path("a"), 0)
 	testkit.Must(t, r.store.Add(dirsync.Step{Do: dirsync.Write, Name: "1", Offset: 100, Data: []byte("x")}))
 	wantDamaged(t, "a write to a part of a damaged block", r.store.PrepareChange(r.at.Add(1), nil), "a")
 }
@@ -105,10 +105,10 @@ func TestPartOfDamagedBlock(t *testing.T) {
 func TestRestoreWithoutDamagedFile(t *testing.T) {
 	r := newRig(t)
 	r.files["old"] = noise(1, block)
-	before := r.turn()
+	before := r.update()
 	r.files["new"] = noise(2, block)
-	after := r.turn()
-	spoil(t, r.path("new"), 0)
+	after := r.update()
+	corrupt(t, r.path("new"), 0)
 	r.wantBack(before)
 	_, err := r.restore(after)
 	wantDamaged(t, "Rewind", err, "new")
@@ -117,8 +117,8 @@ func TestRestoreWithoutDamagedFile(t *testing.T) {
 func TestArrangeDamaged(t *testing.T) {
 	r := newRig(t)
 	r.files = volume{"a": noise(1, 10), "b": noise(2, 10), "c": noise(3, 10)}
-	r.turn()
-	testkit.Must(t, errors.Join(os.Remove(r.path("a")), os.Truncate(r.path("b"), 4), r.store.Arrange()))
+	r.update()
+	testkit.Must(t, errors.Join(os.Remove(r.path("a")), os.Truncate(r.path("b"), 4), r.store.BuildTree()))
 	if got, want := readVolume(t, filepath.Join(r.dir, snapshot.Tree)), (volume{"b": r.files["b"][:4], "c": r.files["c"]}); !got.equal(want) {
 		t.Errorf("got %x, want %x", got, want)
 	}
@@ -129,13 +129,13 @@ func TestDamagedNames(t *testing.T) {
 	for what, do := range map[string]func(t *testing.T, names string, size int64){
 		"empty":  func(t *testing.T, names string, _ int64) { testkit.Must(t, os.Truncate(names, 0)) },
 		"short":  func(t *testing.T, names string, _ int64) { testkit.Must(t, os.Truncate(names, 60)) },
-		"moment": func(t *testing.T, names string, _ int64) { spoil(t, names, 22) },
-		"table":  func(t *testing.T, names string, size int64) { spoil(t, names, size-130) },
+		"moment": func(t *testing.T, names string, _ int64) { corrupt(t, names, 22) },
+		"table":  func(t *testing.T, names string, size int64) { corrupt(t, names, size-130) },
 	} {
 		t.Run(what, func(t *testing.T) {
 			r := newRig(t)
 			r.files = volume{"a": noise(1, 3*block), "b": noise(2, 10)}
-			r.turn()
+			r.update()
 			info, err := r.root.Stat("names")
 			testkit.Must(t, err)
 			do(t, filepath.Join(r.dir, "names"), info.Size())
@@ -143,15 +143,15 @@ func TestDamagedNames(t *testing.T) {
 			wantDamaged(t, "Check", err)
 			_, err = snapshot.Verify(t.Context(), r.root, nil)
 			wantDamaged(t, "Verify", err)
-			wantDamaged(t, "Still", r.store.Still(r.at))
+			wantDamaged(t, "Still", r.store.MarkUnchanged(r.at))
 			testkit.Must(t, r.connect())
-			if at, err := snapshot.Shown([]*snapshot.Store{r.store}); err != nil || !at.IsZero() {
+			if at, err := snapshot.TimeOfStores([]*snapshot.Store{r.store}); err != nil || !at.IsZero() {
 				t.Errorf("the copy shows %v, %v; want none", at, err)
 			}
 			_, err = snapshot.Check(r.root)
 			wantDamaged(t, "Check until the copy is rebuilt", err)
 			r.sent = 0
-			r.wantBack(r.turn())
+			r.wantBack(r.update())
 			r.wantVerify()
 			if r.sent != 0 {
 				t.Errorf("the home has sent %d bytes, want none", r.sent)
@@ -171,7 +171,7 @@ func (r *rig) churn(i int) {
 func TestVerifyAtEachStep(t *testing.T) {
 	r := memoryRig(t)
 	r.churn(0)
-	r.turn()
+	r.update()
 	r.alive = func() error {
 		r.wantVerify()
 		r.wantCheck()
@@ -179,7 +179,7 @@ func TestVerifyAtEachStep(t *testing.T) {
 	}
 	for i := range 4 {
 		r.churn(i + 1)
-		r.turn()
+		r.update()
 	}
 }
 
@@ -188,8 +188,8 @@ func TestVerifyIsSlow(t *testing.T) {
 	r := newRig(t)
 	r.churn(0)
 	r.files["photo"] = noise(1, 300*block)
-	r.turn()
-	spoil(t, r.path("photo"), 299*block)
+	r.update()
+	corrupt(t, r.path("photo"), 299*block)
 	i, last := 0, int64(0)
 	got, err := snapshot.Verify(t.Context(), r.root, func(read, size int64) error {
 		if i++; read < last || read > size {
@@ -210,7 +210,7 @@ func TestVerifyIsSlow(t *testing.T) {
 func TestVerifyMeanwhile(t *testing.T) {
 	r := memoryRig(t)
 	r.churn(0)
-	r.turn()
+	r.update()
 	done := make(chan struct{})
 	var looking sync.WaitGroup
 	defer looking.Wait()
@@ -231,16 +231,16 @@ func TestVerifyMeanwhile(t *testing.T) {
 	})
 	for i := range 30 {
 		r.churn(i + 1)
-		r.turn()
+		r.update()
 	}
 }
 
 func TestVerifyTaken(t *testing.T) {
 	r := newRig(t)
 	r.files = volume{"a": noise(1, 10), "b": noise(2, 10)}
-	r.turn()
-	take := sync.OnceValue(func() error { return errors.Join(r.store.Arrange(), r.store.Detach()) })
-	if got, err := snapshot.Verify(t.Context(), r.root, func(_, _ int64) error { return take() }); !errors.Is(err, snapshot.ErrNoView) {
+	r.update()
+	take := sync.OnceValue(func() error { return errors.Join(r.store.BuildTree(), r.store.Detach()) })
+	if got, err := snapshot.Verify(t.Context(), r.root, func(_, _ int64) error { return take() }); !errors.Is(err, snapshot.ErrIncomplete) {
 		t.Errorf("got %q, %v; want ErrNoView", got, err)
 	}
 	r.wantCheck()

@@ -97,15 +97,15 @@ func (t *tables) close() {
 	t.Stack, t.files = nil, nil
 }
 
-// writeNote replaces a small file with a value, by way of the name temp.
-func writeNote(root *os.Root, temp, name string, value any) error {
+// writeJSON replaces a small file with a value, by way of the name temp.
+func writeJSON(root *os.Root, temp, name string, value any) error {
 	if err := createTable(root, temp, value, func(*sstable.Writer) error { return nil }); err != nil {
 		return err
 	}
 	return root.Rename(temp, name)
 }
 
-func readNote(root *os.Root, name string, value any) error {
+func readJSON(root *os.Root, name string, value any) error {
 	var t tables
 	defer t.close()
 	return t.open(root, name, value)

@@ -22,12 +22,12 @@ import (
 //
 // Nobody may change the copy meanwhile. After an error, the directory may have a part of the tree.
 func (s *Store) Export(to *os.Root, only func(name string) bool) error {
-	if Spent(s.root) {
-		return ErrNoView
+	if Consumed(s.root) {
+		return ErrIncomplete
 	}
-	x, err := openIndex(s.root, namesFile)
+	x, err := openIndex(s.root, indexFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return ErrNoView
+		return ErrIncomplete
 	}
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 		func() error { return hoist(to, path.Join(work, Tree)) },
 		func() error { return erase.Tree(erase.Scratch, to, work) },
 		func() error { return setRoot(to, x) },
-		func() error { return dirsync.Sync(to) },
+		func() error { return dirsync.SyncFS(to) },
 	)
 }
 
@@ -73,9 +73,9 @@ func (s *Store) copyTree(x *index, to *os.Root, dir string, only func(string) bo
 	}
 	defer work.Close()
 	first := map[uint64]string{}
-	return s.arrange(x, work, only, func(t *dirsync.Target, name string, id uint64) error {
+	return s.buildTree(x, work, only, func(t *dirsync.Target, name string, id uint64) error {
 		if from, ok := first[id]; ok {
-			return t.Apply(dirsync.Step{Do: dirsync.Hard, Name: name, From: from})
+			return t.Apply(dirsync.Step{Do: dirsync.Hardlink, Name: name, From: from})
 		}
 		err := copyFile(work, path.Join(Tree, name), s.root, fileOf(id), false)
 		if err == nil {

@@ -7,9 +7,9 @@ var ReadStep, WriteStep = readStep, writeStep
 // SetFree replaces what tells how many bytes the disk has free.
 func (s *Store) SetFree(free func() int64) { s.free = free }
 
-// Die closes all files, and leaves the disk as it is, as a process does that is killed.
-func (s *Store) Die() error {
-	_ = s.endDifference()
+// Crash closes all files, and leaves the disk as it is, as a process does that is killed.
+func (s *Store) Crash() error {
+	_ = s.closeDelta()
 	return s.Close()
 }
 

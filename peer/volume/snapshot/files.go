@@ -29,11 +29,11 @@ func idOf(s dirsync.Step) (uint64, error) {
 	switch {
 	case !ok:
 		return 0, fmt.Errorf("%.300q is not the name of a file in a copy", s.Name)
-	case s.Do != dirsync.Make && s.Do != dirsync.Remove && s.Do != dirsync.Resize && s.Do != dirsync.Write:
+	case s.Do != dirsync.Create && s.Do != dirsync.Remove && s.Do != dirsync.Resize && s.Do != dirsync.Write:
 		return 0, fmt.Errorf("this node does not know step %d of a copy", s.Do)
-	case min(s.Offset, s.Entry.Size) < 0 || max(s.Offset, s.Entry.Size) > mostSize/2:
+	case min(s.Offset, s.Entry.Size) < 0 || max(s.Offset, s.Entry.Size) > maxFileSize/2:
 		return 0, fmt.Errorf("no file can have the size %d or the offset %d", s.Entry.Size, s.Offset)
-	case len(s.Name)+len(s.Data) > mostData:
+	case len(s.Name)+len(s.Data) > maxStepBytes:
 		return 0, errors.New("a step is too large")
 	}
 	return id, nil
@@ -45,16 +45,16 @@ type files struct {
 	file *os.File // the last one that was written to, or nil
 	id   uint64   // of that file
 
-	packer  dirsync.Packer
-	written map[uint64]bool // not on the disk yet; at most manyFiles
-	loose   bool            // nothing is lost if these files are
+	compressor dirsync.Compressor
+	written    map[uint64]bool // not on the disk yet; at most manyFiles
+	disposable bool            // nothing is lost if these files are
 }
 
 // sync waits until all that was written is on the disk. Other programs use the disk too, so it asks for their files only if the
 // copy has many.
 func (f *files) sync() error {
 	if len(f.written) == manyFiles {
-		if err := dirsync.Sync(f.root); err != nil {
+		if err := dirsync.SyncFS(f.root); err != nil {
 			return err
 		}
 		clear(f.written)
@@ -77,19 +77,19 @@ func (f *files) close() error {
 	return err
 }
 
-// own sees to it that no other name shares a file with the copy, since that would see what is written.
-func (f *files) own(name string) error {
+// unshare sees to it that no other name shares a file with the copy, since that would see what is written.
+func (f *files) unshare(name string) error {
 	info, err := f.root.Lstat(name)
 	if err != nil || dirsync.Links(info) == 1 {
 		return unlessMissing(err)
 	}
-	if err := erase.File(erase.Scratch, f.root, ownFile); err != nil {
+	if err := erase.File(erase.Scratch, f.root, unshareFile); err != nil {
 		return err
 	}
-	if err := copyFile(f.root, ownFile, f.root, name, !f.loose); err != nil {
-		return errors.Join(err, erase.File(erase.Scratch, f.root, ownFile))
+	if err := copyFile(f.root, unshareFile, f.root, name, !f.disposable); err != nil {
+		return errors.Join(err, erase.File(erase.Scratch, f.root, unshareFile))
 	}
-	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(ownFile, name) })
+	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(unshareFile, name) })
 }
 
 // copyFile makes a new file with the content and the holes of another one. If durable, it waits until that is on the disk.
@@ -103,19 +103,19 @@ func copyFile(to *os.Root, as string, from *os.Root, name string, durable bool) 
 	if err != nil {
 		return err
 	}
-	if err = dirsync.Copy(out, in); err == nil && durable {
+	if err = dirsync.CopySparse(out, in); err == nil && durable {
 		err = out.Sync()
 	}
 	return errors.Join(err, out.Close())
 }
 
-// do carries out a step. Why is the reason to give up what that replaces.
-func (f *files) do(why erase.Reason, s dirsync.Step) error {
+// apply carries out a step. Why is the reason to give up what that replaces.
+func (f *files) apply(why erase.Reason, s dirsync.Step) error {
 	id, err := idOf(s)
 	if err != nil {
 		return err
 	}
-	anew := s.Do == dirsync.Remove || s.Do == dirsync.Make || s.Do == dirsync.Resize && s.Entry.Size == 0
+	anew := s.Do == dirsync.Remove || s.Do == dirsync.Create || s.Do == dirsync.Resize && s.Entry.Size == 0
 	if f.id != id || anew {
 		if err := f.close(); err != nil {
 			return err
@@ -129,8 +129,8 @@ func (f *files) do(why erase.Reason, s dirsync.Step) error {
 	if err := f.open(id); err != nil || anew {
 		return err
 	}
-	if s, err = f.packer.Unpack(s); err != nil {
-		return unreadable(difference, err)
+	if s, err = f.compressor.Decompress(s); err != nil {
+		return unreadable(deltaFile, err)
 	}
 	return erase.Do(why, s.Name, func() error {
 		if s.Do == dirsync.Resize {
@@ -145,7 +145,7 @@ func (f *files) open(id uint64) error {
 	if f.file != nil {
 		return nil
 	}
-	if err := f.own(fileOf(id)); err != nil {
+	if err := f.unshare(fileOf(id)); err != nil {
 		return err
 	}
 	file, err := f.root.OpenFile(fileOf(id), os.O_WRONLY|os.O_CREATE, 0o600)

@@ -20,9 +20,9 @@ import (
 func FuzzValues(f *testing.F) {
 	f.Add(encodeEntry(dirsync.Entry{ID: 7, Mode: 0o600, Size: 5, Modified: -1, Link: "a", Extended: "{}"}))
 	f.Add(file{exists: true, size: 1 << 40}.encode())
-	f.Add(undo{renamed: true, size: 9, left: 1, from: -5, digest: 7}.encode())
+	f.Add(undo{renamed: true, size: 9, keptBlocks: 1, from: -5, digest: 7}.encode())
 	f.Add(sums{1, zeroSum, 2}.encode())
-	f.Add(encodeData(nil, new(dirsync.Packer).Pack(dirsync.Step{Data: zeros})))
+	f.Add(encodeData(nil, new(dirsync.Compressor).Compress(dirsync.Step{Data: zeros})))
 	f.Add(partKey(dataKind, 1, 2))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		roundTrip(t, b, decodeFile, file.encode)
@@ -33,7 +33,7 @@ func FuzzValues(f *testing.F) {
 		if s, err := decodeSums(b); err == nil && !bytes.HasPrefix(b, s.encode()) {
 			t.Errorf("%x are the sums %x", b, s)
 		}
-		if data, err := decodeData(b, new(dirsync.Packer)); err == nil && len(data) > block {
+		if data, err := decodeData(b, new(dirsync.Compressor)); err == nil && len(data) > block {
 			t.Errorf("a block has %d bytes", len(data))
 		}
 		if id, n, err := splitKey(b); err == nil && n >= 0 && !bytes.Equal(b, partKey(b[0], id, n)) {
@@ -76,13 +76,13 @@ func FuzzNames(f *testing.F) {
 	testkit.Must(f, err)
 	defer root.Close()
 	x := &index{}
-	testkit.Must(f, errors.Join(x.fill(time.Unix(1, 0), map[string]dirsync.Entry{"a": {ID: 1, Size: 3}}), x.save(root, namesFile)))
-	b, err := root.ReadFile(namesFile)
+	testkit.Must(f, errors.Join(x.fill(time.Unix(1, 0), map[string]dirsync.Entry{"a": {ID: 1, Size: 3}}), x.save(root, indexFile)))
+	b, err := root.ReadFile(indexFile)
 	testkit.Must(f, err)
 	f.Add(b)
 	f.Add(slices.Clone(b[:len(b)-1]))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		testkit.Must(t, root.WriteFile(namesFile, b, 0o600))
+		testkit.Must(t, root.WriteFile(indexFile, b, 0o600))
 		if _, err := Check(root); err != nil && !errors.Is(err, ErrDamaged) {
 			t.Errorf("got %v, want none or ErrDamaged", err)
 		}

@@ -33,7 +33,7 @@ func (r *rig) addPhotos(size int) {
 func (r *rig) log() time.Time {
 	r.Helper()
 	r.files["log"] = noise(uint64(r.at.Unix()), 100)
-	return r.turn()
+	return r.update()
 }
 
 // history returns the files of the history, and the bytes that they take.
@@ -78,7 +78,7 @@ func TestLargeLoss(t *testing.T) {
 						r.log()
 					}
 					r.wantBack(before)
-					if got := r.past(); len(got) > 15 {
+					if got := r.snapshots(); len(got) > 15 {
 						t.Errorf("after a week the copy has %d moments", len(got))
 					}
 					r.idle(day + 7*time.Hour)
@@ -95,11 +95,11 @@ func TestLargeLoss(t *testing.T) {
 func TestDeletedIsRenamed(t *testing.T) {
 	r := newRig(t)
 	r.addPhotos(6 * block)
-	before := r.turn()
+	before := r.update()
 	inode := stat(t, r.path(photo(0))).Ino
 	r.store.SetFree(func() int64 { return 2 * block })
 	clear(r.files)
-	r.turn()
+	r.update()
 	if all, _ := r.history(); !slices.ContainsFunc(all, func(path string) bool { return stat(t, path).Ino == inode }) {
 		t.Errorf("the history does not have the inode of a photo")
 	}
@@ -113,7 +113,7 @@ func TestHomeClock(t *testing.T) {
 	for range 6 {
 		all = append(all, r.log(), r.log())
 		r.at = r.at.Add(400 * day)
-		testkit.Must(t, r.store.Still(r.at))
+		testkit.Must(t, r.store.MarkUnchanged(r.at))
 	}
 	r.wantBack(all...)
 	if err := r.store.PrepareChange(all[len(all)-1], nil); err == nil {
@@ -134,7 +134,7 @@ func TestDowntime(t *testing.T) {
 		r.log()
 		r.idle(2 * day)
 		r.wantBack(first)
-		if r.idle(2 * day); slices.Contains(r.past(), first) {
+		if r.idle(2 * day); slices.Contains(r.snapshots(), first) {
 			t.Error("the days before the restart do not count")
 		}
 	})
@@ -156,16 +156,16 @@ func TestRoomIsShort(t *testing.T) {
 			r.files[photo(i)] = noise(99, 6*block)
 		}
 		logs()
-		for moments := r.past(); len(moments) > 1; moments = r.past() {
+		for moments := r.snapshots(); len(moments) > 1; moments = r.snapshots() {
 			r.wantBack(before)
 			_, size := r.history()
 			r.store.SetFree(func() int64 { return size - 1 })
 			r.told = nil
-			if r.idle(time.Minute); len(r.past()) >= len(moments) || len(r.told) != 1 {
-				t.Fatalf("of %d moments %d are left, and the store has told %q", len(moments), len(r.past()), r.told)
+			if r.idle(time.Minute); len(r.snapshots()) >= len(moments) || len(r.told) != 1 {
+				t.Fatalf("of %d moments %d are left, and the store has told %q", len(moments), len(r.snapshots()), r.told)
 			}
 			if len(moments) > 2 {
-				r.wantBack(r.past()[0], before)
+				r.wantBack(r.snapshots()[0], before)
 			}
 		}
 	})
@@ -197,10 +197,10 @@ func TestFullDisk(t *testing.T) {
 	for _, prepared := range []bool{false, true} {
 		r := rigIn(t, smallDisk(t, 6<<20))
 		r.addPhotos(6 * block)
-		r.turn()
+		r.update()
 		for i := range 6 {
 			delete(r.files, photo(i))
-			r.turn()
+			r.update()
 		}
 		r.files["new"] = noise(1, 5*block)
 		if prepared {
@@ -208,15 +208,15 @@ func TestFullDisk(t *testing.T) {
 		}
 		free := fill(t, r.dir, 0)
 		if prepared {
-			testkit.Must(t, r.settle())
+			testkit.Must(t, r.commit())
 		} else {
-			r.turn()
+			r.update()
 		}
 		free()
-		if got := r.past(); len(got) < 3 || len(got) > 7 || len(r.told) == 0 || !strings.Contains(r.told[0], "full") {
+		if got := r.snapshots(); len(got) < 3 || len(got) > 7 || len(r.told) == 0 || !strings.Contains(r.told[0], "full") {
 			t.Errorf("the copy has %d of 8 moments, and has told %q", len(got), r.told)
 		}
-		r.wantBack(r.past()...)
+		r.wantBack(r.snapshots()...)
 	}
 }
 
@@ -228,14 +228,14 @@ func TestNoRoomForHistory(t *testing.T) {
 	r.log()
 	r.files["db"] = noise(2, 2<<20-block)
 	free := fill(t, r.dir, 2<<20+1<<19)
-	if err := r.try(); !errors.Is(err, syscall.ENOSPC) || len(r.past()) != 2 {
-		t.Errorf("a difference that may not fit: got %v and %d moments, want a full disk and 2", err, len(r.past()))
+	if err := r.try(); !errors.Is(err, syscall.ENOSPC) || len(r.snapshots()) != 2 {
+		t.Errorf("a difference that may not fit: got %v and %d moments, want a full disk and 2", err, len(r.snapshots()))
 	}
 	free()
 	r.free = func() int64 { return 2 << 20 } // as if the difference left so much
 	testkit.Must(t, r.connect())
-	at := r.turn()
-	if got := r.past(); len(got) != 1 || len(r.told) == 0 {
+	at := r.update()
+	if got := r.snapshots(); len(got) != 1 || len(r.told) == 0 {
 		t.Errorf("the copy lists %v, and has told %q", got, r.told)
 	}
 	r.wantBack(at)
@@ -269,7 +269,7 @@ func TestErrorKeepsHistory(t *testing.T) {
 // and the copy goes on until the damage is too old to matter.
 func TestDamagedHistory(t *testing.T) {
 	for how, do := range map[string]func(t *testing.T, path string){
-		"flipped": func(t *testing.T, path string) { spoil(t, path, 9) },
+		"flipped": func(t *testing.T, path string) { corrupt(t, path, 9) },
 		"cut":     func(t *testing.T, path string) { testkit.Must(t, os.Truncate(path, 20)) },
 		"removed": func(t *testing.T, path string) { testkit.Must(t, os.Remove(path)) },
 	} {
@@ -300,12 +300,12 @@ func damageHistory(t *testing.T, file int, do func(*testing.T, string)) {
 	case 1:
 		r.idle(3 * time.Hour)
 	}
-	for _, at := range r.past() {
+	for _, at := range r.snapshots() {
 		if got, err := r.restore(at); !errors.Is(err, snapshot.ErrDamaged) && (err != nil || !got.equal(r.moments[at])) {
 			t.Fatalf("the moment %v comes back wrong: %v", at, err)
 		}
 	}
-	r.wantBack(r.past()...)
+	r.wantBack(r.snapshots()...)
 	before := r.log()
 	r.log()
 	r.wantBack(before)
@@ -325,7 +325,7 @@ func TestDamagedLedger(t *testing.T) {
 		before := r.log()
 		clear(r.files)
 		r.log()
-		spoil(t, filepath.Join(r.dir, "ledger"), 12)
+		corrupt(t, filepath.Join(r.dir, "ledger"), 12)
 		r.idle(7 * day)
 		r.wantBack(before)
 	})
@@ -338,5 +338,5 @@ func TestShortDifference(t *testing.T) {
 	testkit.Must(t, errors.Join(r.prepare(), os.Truncate(filepath.Join(r.dir, "difference"), 0), r.connect()))
 	_, err := snapshot.Check(r.root)
 	wantDamaged(t, "Check", err)
-	r.wantBack(r.turn())
+	r.wantBack(r.update())
 }

@@ -21,23 +21,23 @@ import (
 // A file with names has two values of package gob, the moment and a map of all names, and then a table. Releases without
 // checksums know only the two values. The table has what differs from a larger one, the base, so a turn writes little.
 const (
-	basePrefix = "base."
-	leastDelta = 256 << 10 // bytes of differences that never call for a new base
-	deltaShare = 32        // nor does one such part of the base
-	// mostMapped is how many names the map has at most. For more there is a string in its place: a release without checksums
+	basePrefix      = "base."
+	minOverlayBytes = 256 << 10 // bytes of differences that never call for a new base
+	overlayShare    = 32        // nor does one such part of the base
+	// maxLegacyNames is how many names the map has at most. For more there is a string in its place: a release without checksums
 	// then cannot use the copy until it has brought it up to date, and never uses names that are out of date.
-	mostMapped = 2000
+	maxLegacyNames = 2000
 )
 
 // index is the names, files and checksums of a moment. The zero index is empty.
 type index struct {
 	tables
-	head
-	mapped bool // its file has no table
+	indexMeta
+	legacy bool // its file has no table
 }
 
-// head is the meta of the table in a file with names.
-type head struct {
+// indexMeta is the meta of the table in a file with names.
+type indexMeta struct {
 	At         int64  // in ns since 1970
 	Base       string `json:",omitempty"` // the name of its file
 	Bytes      int64  // in blocks that are not zeros
@@ -56,8 +56,8 @@ func openIndex(root *os.Root, name string) (*index, error) {
 }
 
 func (x *index) load(root *os.Root, name string) error {
-	err := x.open(root, name, &x.head)
-	if x.mapped = errors.Is(err, sstable.ErrNone); err != nil && !x.mapped {
+	err := x.open(root, name, &x.indexMeta)
+	if x.legacy = errors.Is(err, sstable.ErrNoTable); err != nil && !x.legacy {
 		return err
 	}
 	decode := gob.NewDecoder(bufio.NewReader(x.files[0]))
@@ -66,7 +66,7 @@ func (x *index) load(root *os.Root, name string) error {
 		return unreadable(name, err)
 	}
 	switch {
-	case x.mapped:
+	case x.legacy:
 		var names map[string]dirsync.Entry
 		if err := decode.Decode(&names); err != nil {
 			return unreadable(name, err)
@@ -85,7 +85,7 @@ func (x *index) load(root *os.Root, name string) error {
 
 // fill gives an empty index names whose files have no checksums. It keeps them in memory.
 func (x *index) fill(at time.Time, names map[string]dirsync.Entry) error {
-	x.head = head{At: at.UnixNano(), Unsummed: true}
+	x.indexMeta = indexMeta{At: at.UnixNano(), Unsummed: true}
 	sizes := map[uint64]int64{}
 	for _, e := range names {
 		if e.ID != 0 {
@@ -118,13 +118,13 @@ func addNames(w *sstable.Writer, names map[string]dirsync.Entry) error {
 	return nil
 }
 
-// under returns the index as it is after changes, of which the first is the latest. It must not be closed.
-func (x *index) under(changes sstable.Stack) *index {
-	return &index{tables: tables{Stack: slices.Concat(changes, x.Stack)}, head: x.head}
+// withChanges returns the index as it is after changes, of which the first is the latest. It must not be closed.
+func (x *index) withChanges(changes sstable.Stack) *index {
+	return &index{tables: tables{Stack: slices.Concat(changes, x.Stack)}, indexMeta: x.indexMeta}
 }
 
-// read reads all of the tables, and so finds out whether they are damaged.
-func (t *tables) read() error { return t.Changes(nil, nil, func(_, _ []byte) error { return nil }) }
+// verify reads all of the tables, and so finds out whether they are damaged.
+func (t *tables) verify() error { return t.Changes(nil, nil, func(_, _ []byte) error { return nil }) }
 
 // eachName calls do for all names, sorted. So a directory comes before what is in it, but "." may come later.
 func (x *index) eachName(do func(name string, e dirsync.Entry) error) error {
@@ -199,10 +199,10 @@ func (x *index) namesOf(files damage) (names []string, err error) {
 
 // save writes the index to a file with names, whose time is its moment. It writes a new base when that pays.
 func (x *index) save(root *os.Root, name string) error {
-	delta, h, most := x.Stack, x.head, int64(leastDelta)
+	delta, h, most := x.Stack, x.indexMeta, int64(minOverlayBytes)
 	if h.Base != "" {
 		delta = delta[:len(delta)-1]
-		most = max(most, x.Stack[len(delta)].Size/deltaShare)
+		most = max(most, x.Stack[len(delta)].Size/overlayShare)
 	}
 	for _, t := range delta {
 		most -= t.Size
@@ -213,7 +213,7 @@ func (x *index) save(root *os.Root, name string) error {
 			return err
 		}
 	}
-	names, err := x.few()
+	names, err := x.legacyNames()
 	if err != nil {
 		return err
 	}
@@ -239,16 +239,16 @@ func (x *index) save(root *os.Root, name string) error {
 	return root.Chtimes(name, at, at)
 }
 
-// few returns what releases without checksums read as the names, see mostMapped.
-func (x *index) few() (any, error) {
+// legacyNames returns what releases without checksums read as the names, see maxLegacyNames.
+func (x *index) legacyNames() (any, error) {
 	n := 0
 	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {
-		if n++; n > mostMapped {
+		if n++; n > maxLegacyNames {
 			return sstable.ErrStop
 		}
 		return nil
 	})
-	if err != nil || n > mostMapped {
+	if err != nil || n > maxLegacyNames {
 		return "the names are in the table", err
 	}
 	return x.names()

@@ -40,7 +40,7 @@ func splitKey(key []byte) (id uint64, n int64, err error) {
 	case idKeySize:
 		return binary.BigEndian.Uint64(key[1:]), -1, nil
 	case partKeySize:
-		if n := binary.BigEndian.Uint64(key[idKeySize:]); n <= mostSize/block {
+		if n := binary.BigEndian.Uint64(key[idKeySize:]); n <= maxFileSize/block {
 			return binary.BigEndian.Uint64(key[1:]), int64(n), nil
 		}
 	}
@@ -113,7 +113,7 @@ func decodeFile(b []byte) (file, error) {
 		return file{}, nil
 	}
 	var n [2]uint64
-	if _, err := readNumbers(b, n[:]); err != nil || n[0] > mostSize {
+	if _, err := readNumbers(b, n[:]); err != nil || n[0] > maxFileSize {
 		return file{}, errValue
 	}
 	return file{exists: true, size: int64(n[0]), unsummed: n[1] != 0}, nil

@@ -33,7 +33,7 @@ func (r *rig) change(names map[string]dirsync.Entry, steps ...dirsync.Step) {
 		testkit.Must(r, r.store.Add(s))
 	}
 	r.at = r.at.Add(time.Minute)
-	testkit.Must(r, errors.Join(r.store.PrepareChange(r.at, names), r.settle()))
+	testkit.Must(r, errors.Join(r.store.PrepareChange(r.at, names), r.commit()))
 }
 
 // TestManyNames has an index with a base. A turn allocates little, and deletions hide what the base has.
@@ -69,7 +69,7 @@ func TestManyNames(t *testing.T) {
 	wantNames()
 
 	bases, _ := filepath.Glob(filepath.Join(r.dir, "base.*"))
-	spoil(t, bases[0], 1<<20)
+	corrupt(t, bases[0], 1<<20)
 	_, err := snapshot.Check(r.root)
 	wantDamaged(t, "Check", err)
 	testkit.Must(t, r.connect())
@@ -96,7 +96,7 @@ func TestSparse(t *testing.T) {
 		r.wantVerify()
 		e.Size = block
 		r.change(map[string]dirsync.Entry{"disk": e}, dirsync.Step{Do: dirsync.Resize, Name: "1", Entry: e})
-		dir, err := rewind(t, r.dir, full)
+		dir, err := rollback(t, r.dir, full)
 		testkit.Must(t, err)
 		if st := stat(t, dir, "disk"); st.Size != size || st.Blocks*512 > 1<<20 {
 			t.Errorf("it comes back with %d bytes in %d sectors", st.Size, st.Blocks)

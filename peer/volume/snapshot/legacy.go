@@ -28,7 +28,7 @@ const (
 )
 
 // withLegacy adds the files of legacyDir to the records of a copy.
-func withLegacy(root *os.Root, all []record) ([]record, error) {
+func withLegacy(root *os.Root, all []undoRecord) ([]undoRecord, error) {
 	names, err := list(root, legacyDir)
 	if err != nil || len(names) == 0 {
 		return all, err
@@ -42,8 +42,8 @@ func withLegacy(root *os.Root, all []record) ([]record, error) {
 	for _, r := range all {
 		moments = append(moments, r.at)
 	}
-	for _, name := range []string{sureFile, namesFile} {
-		if at, err := soundMoment(root, name); err != nil {
+	for _, name := range []string{committedFile, indexFile} {
+		if at, err := readTimeOrZero(root, name); err != nil {
 			return nil, err
 		} else if !at.IsZero() {
 			moments = append(moments, at.UnixNano())
@@ -53,14 +53,14 @@ func withLegacy(root *os.Root, all []record) ([]record, error) {
 	slices.Sort(moments)
 	for _, at := range own {
 		if i, _ := slices.BinarySearch(moments, at+1); i < len(moments) {
-			all = append(all, record{name: path.Join(legacyDir, strconv.FormatInt(at, 10)), at: at, next: moments[i], legacy: true})
+			all = append(all, undoRecord{name: path.Join(legacyDir, strconv.FormatInt(at, 10)), at: at, next: moments[i], legacy: true})
 		}
 	}
 	return all, nil
 }
 
-// adoptLegacy gives the files of legacyDir the names of records.
-func (s *Store) adoptLegacy() error {
+// importLegacy gives the files of legacyDir the names of records.
+func (s *Store) importLegacy() error {
 	if there, err := exists(s.root, legacyDir); err != nil || !there {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Store) adoptLegacy() error {
 		if path.Dir(r.name) != legacyDir {
 			continue
 		}
-		err := s.withRoom(func() error {
+		err := s.retryIfFull(func() error {
 			if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
 				return err
 			}
@@ -94,19 +94,19 @@ func (s *Store) adoptLegacy() error {
 // prepareLegacy does what Prepare would have done for a difference of a release without checksums, unless that release has
 // written down what the difference replaces.
 func (s *Store) prepareLegacy() error {
-	sure, err := openIndex(s.root, sureFile)
+	sure, err := openIndex(s.root, committedFile)
 	if err != nil {
 		return err
 	}
 	defer sure.close()
-	if !sure.mapped || !s.whole {
+	if !sure.legacy || !s.complete {
 		return nil
 	}
 	all, err := recordsOf(s.root)
-	if err != nil || slices.ContainsFunc(all, func(r record) bool { return r.next == sure.At }) {
+	if err != nil || slices.ContainsFunc(all, func(r undoRecord) bool { return r.next == sure.At }) {
 		return err
 	}
-	x, err := s.summed()
+	x, err := s.checksummedIndex()
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (s *Store) prepareLegacy() error {
 		return err
 	}
 	s.size = 0
-	return s.inOrder(func() error { return s.writeNext(time.Unix(0, sure.At), change) }, s.rename(newFile, sureFile), s.sync("."))
+	return s.inOrder(func() error { return s.writeNext(time.Unix(0, sure.At), change) }, s.rename(newFile, committedFile), s.sync("."))
 }
 
 // legacyRecord is a file of a release without checksums, without the data of its blocks.
@@ -154,7 +154,7 @@ func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 		case !known && step.Do == dirsync.Remove:
 			l.undos[id] = undo{absent: true, unsummed: true}
 		case !known && step.Do == dirsync.Resize:
-			l.undos[id] = undo{size: step.Entry.Size, left: blocksIn(step.Entry.Size), unsummed: true}
+			l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
 		case !known || step.Do != dirsync.Write || step.Offset%block != 0 || step.Len() > block || step.Packed < 0:
 			return unreadable(name, errors.New("it has a step that no history has"))
 		case len(step.Data) > 0:
@@ -195,7 +195,7 @@ func (l legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
 }
 
 // convert replaces a record of a release without checksums.
-func (s *Store) convert(r *record) error {
+func (s *Store) convert(r *undoRecord) error {
 	name := recordName(r.at, r.next)
 	if done, err := exists(s.root, name); err != nil {
 		return err
@@ -209,7 +209,7 @@ func (s *Store) convert(r *record) error {
 		if err != nil {
 			return err
 		}
-		meta := recordMeta{Turn: retain.Turn{At: r.at}, Next: r.next, Undated: true}
+		meta := recordMeta{Transition: retain.Transition{At: r.at}, Next: r.next, Undated: true}
 		write := func() error {
 			return createTable(s.root, mergedFile, meta, func(w *sstable.Writer) error { return l.write(w, f) })
 		}

@@ -41,7 +41,7 @@ func released(t testing.TB) string {
 	}
 }
 
-func parseMoment(t testing.TB, s string) time.Time {
+func parseTime(t testing.TB, s string) time.Time {
 	n, err := strconv.ParseInt(s, 10, 64)
 	testkit.Must(t, err)
 	return time.Unix(n, 0).UTC()
@@ -54,14 +54,14 @@ func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
 	all, err := filepath.Glob(filepath.Join(dir, "..", "want", "*"))
 	testkit.Must(t, err)
 	for _, want := range all {
-		r.at = parseMoment(t, filepath.Base(want))
+		r.at = parseTime(t, filepath.Base(want))
 		r.moments[r.at] = readVolume(t, want)
 	}
 	r.files = maps.Clone(r.moments[r.at])
 	b, err := os.ReadFile(dir + ".past")
 	testkit.Must(t, err)
 	for _, s := range strings.Fields(string(b)) {
-		listed = append(listed, parseMoment(t, s))
+		listed = append(listed, parseTime(t, s))
 	}
 	return r, listed
 }
@@ -78,7 +78,7 @@ func TestReleased(t *testing.T) {
 			t.Parallel()
 			r, listed := releasedRig(t, dir)
 			r.wantCheck()
-			shown, err := snapshot.Moment([]*os.Root{r.root})
+			shown, err := snapshot.Time([]*os.Root{r.root})
 			testkit.Must(t, err)
 			for steps, err := 0, errKilled; err != nil; steps++ {
 				r.alive = dieAfter(steps)
@@ -91,7 +91,7 @@ func TestReleased(t *testing.T) {
 				r.wantVerify()
 			}
 			r.files["2"] = patch(r.files["2"], 5, []byte("new"))
-			r.wantBack(append(listed, r.turn())...)
+			r.wantBack(append(listed, r.update())...)
 			r.wantVerify()
 			if len(r.told) > 0 {
 				t.Errorf("the store has told %q", r.told)
@@ -106,8 +106,8 @@ func TestReleasedUntouched(t *testing.T) {
 	for _, name := range []string{"copy-both", "copy-5-0"} {
 		r, listed := releasedRig(t, filepath.Join(dir, name))
 		r.wantBack(listed...)
-		r.wantBack(r.past()...)
-		if got := len(r.past()); got != 5 {
+		r.wantBack(r.snapshots()...)
+		if got := len(r.snapshots()); got != 5 {
 			t.Errorf("%s lists %d moments, want 5", name, got)
 		}
 		testkit.Must(t, r.open())
@@ -119,11 +119,11 @@ func TestReleasedAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, listed := releasedRig(t, filepath.Join(released(t), "copy-5-0"))
 		testkit.Must(t, r.connect())
-		r.turn()
+		r.update()
 		r.idle(7 * day)
 		r.wantBack(listed...)
 		r.idle(2 * day)
-		if got := r.past(); len(got) != 1 || len(r.told) > 0 {
+		if got := r.snapshots(); len(got) != 1 || len(r.told) > 0 {
 			t.Errorf("after nine days the copy lists %v, and has told %q", got, r.told)
 		}
 	})
@@ -132,19 +132,19 @@ func TestReleasedAges(t *testing.T) {
 // TestReleasedIsMerged thins the moments of a release together with new ones.
 func TestReleasedIsMerged(t *testing.T) {
 	r, _ := releasedRig(t, filepath.Join(released(t), "copy-both"))
-	listed := r.past()
+	listed := r.snapshots()
 	r.files = maps.Clone(r.moments[listed[len(listed)-1]])
 	testkit.Must(t, r.connect())
 	for range 7 {
-		r.turn()
+		r.update()
 	}
 	_, size := r.history()
 	r.store.SetFree(func() int64 { return size - 400 })
-	r.turn()
-	if got := r.past(); len(got) > 10 || got[0] != listed[0] {
+	r.update()
+	if got := r.snapshots(); len(got) > 10 || got[0] != listed[0] {
 		t.Errorf("the copy lists %v, want fewer moments, from %v on", got, listed[0])
 	}
-	r.wantBack(r.past()...)
+	r.wantBack(r.snapshots()...)
 }
 
 // TestReleasedDied restores from a copy whose node died in the middle of a difference, and that nobody has opened since.
@@ -168,7 +168,7 @@ func TestReleasedShortFile(t *testing.T) {
 	r.wantCheck("2")
 	testkit.Must(t, r.connect())
 	r.wantCheck("2")
-	r.wantBack(r.turn())
-	r.wantBack(r.past()...)
+	r.wantBack(r.update())
+	r.wantBack(r.snapshots()...)
 	r.wantVerify()
 }

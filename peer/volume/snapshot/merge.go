@@ -15,15 +15,15 @@ func (u undo) then(later undo) undo {
 	if u.absent || u.renamed {
 		return u
 	}
-	if u.left = min(u.left, later.left); u.left > 0 && later.renamed {
-		later.size, later.left, later.unsummed = u.size, u.left, u.unsummed
+	if u.keptBlocks = min(u.keptBlocks, later.keptBlocks); u.keptBlocks > 0 && later.renamed {
+		later.size, later.keptBlocks, later.unsummed = u.size, u.keptBlocks, u.unsummed
 		return later
 	}
 	return u
 }
 
-// carry returns the blocks that the moment of a record lacks: its own gaps, and those of the next moment that it does not fill.
-func carry(t sstable.Stack, own, later damage) (damage, error) {
+// propagateGaps returns the blocks that the moment of a record lacks: its own gaps, and those of the next moment that it does not fill.
+func propagateGaps(t sstable.Stack, own, later damage) (damage, error) {
 	gaps := damage{}
 	gaps.join(own)
 	for id, blocks := range later {
@@ -50,7 +50,7 @@ func carry(t sstable.Stack, own, later damage) (damage, error) {
 
 // merge writes a record that covers several which follow each other, so that only the moment of the first remains. If one is
 // damaged, it marks that and returns an ErrDamaged.
-func (s *Store) merge(group []record) error {
+func (s *Store) merge(group []undoRecord) error {
 	var t tables
 	defer t.close()
 	err := s.openRecords(&t, group)
@@ -67,7 +67,7 @@ func (s *Store) merge(group []record) error {
 }
 
 // openRecords opens records as a stack, and first converts those of releases without checksums.
-func (s *Store) openRecords(t *tables, group []record) error {
+func (s *Store) openRecords(t *tables, group []undoRecord) error {
 	for i := range group {
 		r := &group[i]
 		if r.legacy {
@@ -83,12 +83,12 @@ func (s *Store) openRecords(t *tables, group []record) error {
 }
 
 // markRecords reads records, and marks those that are damaged.
-func (s *Store) markRecords(group []record) error {
+func (s *Store) markRecords(group []undoRecord) error {
 	for _, r := range group {
 		var t tables
-		err := s.openRecords(&t, []record{r})
+		err := s.openRecords(&t, []undoRecord{r})
 		if err == nil {
-			err = t.read()
+			err = t.verify()
 		}
 		if t.close(); errors.Is(err, ErrDamaged) {
 			err = markDamaged(s.root, r.name)
@@ -100,8 +100,8 @@ func (s *Store) markRecords(group []record) error {
 	return nil
 }
 
-// merging is a file for which some of several records have an undo.
-type merging struct {
+// fileMerge is a file for which some of several records have an undo.
+type fileMerge struct {
 	undo undo
 	cuts []cut // at most one for each record, in their order
 }
@@ -112,26 +112,26 @@ type cut struct {
 	left  int64
 }
 
-func (s *Store) writeMerged(t sstable.Stack, group []record) error {
+func (s *Store) writeMerged(t sstable.Stack, group []undoRecord) error {
 	meta := group[0].recordMeta
 	meta.Next, meta.Renamed, meta.Gaps = group[len(group)-1].next, 0, nil
 	for i := len(group) - 1; i >= 0; i-- {
 		var err error
-		if meta.Gaps, err = carry(t[i:i+1], group[i].Gaps, meta.Gaps); err != nil {
+		if meta.Gaps, err = propagateGaps(t[i:i+1], group[i].Gaps, meta.Gaps); err != nil {
 			return err
 		}
 	}
-	files := map[uint64]*merging{}
+	files := map[uint64]*fileMerge{}
 	for i := range t {
 		err := eachUndo(t[i:i+1], func(id uint64, u undo) error {
 			f := files[id]
 			if f == nil {
-				f = &merging{undo: u}
+				f = &fileMerge{undo: u}
 				files[id] = f
 			} else {
 				f.undo = f.undo.then(u)
 			}
-			left := f.undo.left
+			left := f.undo.keptBlocks
 			if f.undo.absent || f.undo.renamed {
 				left = 0
 			}
@@ -157,7 +157,7 @@ func (s *Store) writeMerged(t sstable.Stack, group []record) error {
 			case key[0] == undoKind:
 				meta.Renamed += f.undo.bytes
 				value = f.undo.encode()
-			case !f.takes(rank, b):
+			case !f.keepsBlock(rank, b):
 				return nil
 			}
 			return errors.Join(s.alive(), w.Add(key, value))
@@ -165,8 +165,8 @@ func (s *Store) writeMerged(t sstable.Stack, group []record) error {
 	})
 }
 
-// takes reports whether a block of one of the records is a part of the first moment.
-func (f *merging) takes(rank int, b int64) bool {
+// keepsBlock reports whether a block of one of the records is a part of the first moment.
+func (f *fileMerge) keepsBlock(rank int, b int64) bool {
 	for _, c := range f.cuts {
 		if rank >= c.first && b >= c.left {
 			return false
@@ -176,7 +176,7 @@ func (f *merging) takes(rank int, b int64) bool {
 }
 
 // dropCovered removes the records that another one covers, after the files that only they needed.
-func (s *Store) dropCovered(all []record) error {
+func (s *Store) dropCovered(all []undoRecord) error {
 	for first, end := 0, 1; first < len(all); first, end = end, end+1 {
 		for end < len(all) && all[end].covered {
 			end++
@@ -188,7 +188,7 @@ func (s *Store) dropCovered(all []record) error {
 			return err
 		}
 		for _, r := range all[first+1 : end] {
-			if err := s.inOrder(s.remove(erase.Thinned, r.name)); err != nil {
+			if err := s.inOrder(s.remove(erase.Pruned, r.name)); err != nil {
 				return err
 			}
 		}
@@ -208,7 +208,7 @@ func (s *Store) renamedIn(first, end int64) (moments []int64, err error) {
 }
 
 // dropUnneeded removes the files that were renamed after the moment of a record, and that it does not need.
-func (s *Store) dropUnneeded(r record) error {
+func (s *Store) dropUnneeded(r undoRecord) error {
 	moments, err := s.renamedIn(r.at+1, r.next)
 	if err != nil || len(moments) == 0 {
 		return err
@@ -241,7 +241,7 @@ func (s *Store) dropFiles(at int64, needed map[uint64]int64) error {
 		id, _ := parseID(name)
 		if from, ok := needed[id]; ok && from == at {
 			empty = false
-		} else if err := s.inOrder(s.remove(erase.Thinned, path.Join(renamedOf(at), name))); err != nil {
+		} else if err := s.inOrder(s.remove(erase.Pruned, path.Join(renamedOf(at), name))); err != nil {
 			return err
 		}
 	}

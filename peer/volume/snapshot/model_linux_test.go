@@ -45,7 +45,7 @@ func (m model) step() dirsync.Step {
 		s.Do = dirsync.Remove
 		delete(m.files, name)
 	case n == 1:
-		s.Do, m.files[name] = dirsync.Make, nil
+		s.Do, m.files[name] = dirsync.Create, nil
 	case n < 5:
 		s.Do, s.Entry.Size = dirsync.Resize, int64(m.size())
 		m.files[name] = resized(m.files[name], int(s.Entry.Size))
@@ -63,7 +63,7 @@ func (m model) step() dirsync.Step {
 func (m model) raw() error {
 	had, err := m.store.Names()
 	for n := m.rng.IntN(7); n >= 0 && err == nil; n-- {
-		err = m.store.Add(new(dirsync.Packer).Pack(m.step()))
+		err = m.store.Add(new(dirsync.Compressor).Compress(m.step()))
 	}
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (m model) raw() error {
 	if err := m.store.PrepareChange(m.at, change); err != nil {
 		return err
 	}
-	return m.settle()
+	return m.commit()
 }
 
 // damage damages a file of the copy, and has it found. The home may change the file before it repairs it.
@@ -103,7 +103,7 @@ func (m model) damage() {
 			return
 		}
 	default:
-		spoil(m, m.path(name), int64(m.rng.IntN(size)))
+		corrupt(m, m.path(name), int64(m.rng.IntN(size)))
 	}
 	m.wantVerify(name)
 	for range m.rng.IntN(4) {
@@ -121,7 +121,7 @@ func (m model) survive(sound bool, do func() error) (err error) {
 			m.Fatal(err)
 		}
 		if sound && m.free == nil { // a restore does not wait for a home
-			listed := m.past()
+			listed := m.snapshots()
 			m.wantBack(listed[m.rng.IntN(len(listed))])
 		}
 		if m.alive = nil; m.rng.IntN(2) == 0 {
@@ -145,11 +145,11 @@ func TestModel(t *testing.T) {
 }
 
 func (m model) run() {
-	m.turn()
+	m.update()
 	replaced := map[time.Time]time.Time{}
 	for i := range 40 {
 		time.Sleep([]time.Duration{time.Second, time.Minute, time.Minute, 20 * time.Minute, 20 * time.Minute, 3 * time.Hour, 2 * day}[m.rng.IntN(7)])
-		before, told := m.past(), len(m.told)
+		before, told := m.snapshots(), len(m.told)
 		replaced[before[len(before)-1]] = time.Now()
 		if m.free = nil; m.rng.IntN(10) == 0 {
 			m.free = func() int64 { _, size := m.history(); return max(30*block, size/2) }
@@ -166,10 +166,10 @@ func (m model) run() {
 		}
 		if err != nil { // the home goes on from what the copy has
 			m.store.SetFree(func() int64 { return 1 << 40 })
-			m.turn()
+			m.update()
 		}
 		m.wantVerify()
-		now := m.past()
+		now := m.snapshots()
 		for _, at := range before {
 			if !slices.Contains(now, at) && time.Since(replaced[at]) < time.Hour && len(m.told) == told && err == nil {
 				m.Fatalf("turn %d: the moment %v has gone without a word", i, at)
@@ -199,7 +199,7 @@ func TestKilledAtEachStep(t *testing.T) {
 			delete(base.files, photo(1+i))
 			base.log()
 		}
-		spoil(t, base.path("db"), 0)
+		corrupt(t, base.path("db"), 0)
 		base.wantVerify("db")
 		base.files["db"] = patch(base.files["db"], block, []byte("new"))
 		delete(base.files, photo(5))
@@ -217,11 +217,11 @@ func TestKilledAtEachStep(t *testing.T) {
 			}
 			r.alive = nil
 			testkit.Must(t, r.connect())
-			r.turn()
+			r.update()
 			r.wantVerify()
 			r.wantBack(kept, base.at, r.at)
-			if files, _ := r.history(); len(r.past()) > 5 || len(files) > 9 || len(r.told) > 0 {
-				t.Fatalf("step %d: the copy lists %v, has %q, and has told %q", steps, r.past(), files, r.told)
+			if files, _ := r.history(); len(r.snapshots()) > 5 || len(files) > 9 || len(r.told) > 0 {
+				t.Fatalf("step %d: the copy lists %v, has %q, and has told %q", steps, r.snapshots(), files, r.told)
 			}
 			testkit.Must(t, r.store.Close())
 		}

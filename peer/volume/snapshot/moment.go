@@ -14,23 +14,23 @@ func rootsOf(all []*Store) (roots []*os.Root) {
 	return roots
 }
 
-// Shown is like Moment, but a copy whose moment cannot be read shows none. Call it after [Store.State], which may find a copy not to
+// TimeOfStores is like Moment, but a copy whose moment cannot be read shows none. Call it after [Store.State], which may find a copy not to
 // be whole.
-func Shown(all []*Store) (time.Time, error) {
-	at, err := Moment(rootsOf(all))
+func TimeOfStores(all []*Store) (time.Time, error) {
+	at, err := Time(rootsOf(all))
 	if errors.Is(err, ErrDamaged) {
 		return time.Time{}, nil
 	}
 	return at, err
 }
 
-// newest returns the last moment for which all copies have what they need, or zero.
-func newest(copies []*os.Root) (last time.Time, err error) {
+// newestCommon returns the last moment for which all copies have what they need, or zero.
+func newestCommon(copies []*os.Root) (last time.Time, err error) {
 	count := map[time.Time]int{}
 	for _, root := range copies {
 		own := map[time.Time]bool{}
-		for _, name := range []string{nextFile, sureFile, namesFile} { // in the order in which one becomes the other
-			at, err := soundMoment(root, name)
+		for _, name := range []string{preparedFile, committedFile, indexFile} { // in the order in which one becomes the other
+			at, err := readTimeOrZero(root, name)
 			if err != nil {
 				return last, err
 			}
@@ -48,16 +48,16 @@ func newest(copies []*os.Root) (last time.Time, err error) {
 	return last, nil
 }
 
-// Moment returns the moment that the copies of volumes that belong together show, or zero if they show none. It changes
+// Time returns the moment that the copies of volumes that belong together show, or zero if they show none. It changes
 // nothing, and may be called while somebody changes them. The error is ErrDamaged if the moment cannot be read.
-func Moment(copies []*os.Root) (time.Time, error) {
-	at, err := newest(copies)
+func Time(copies []*os.Root) (time.Time, error) {
+	at, err := newestCommon(copies)
 	if err != nil {
 		return at, err
 	}
 	if at.IsZero() {
 		for _, root := range copies {
-			if _, err := moment(root, namesFile); err != nil {
+			if _, err := readTime(root, indexFile); err != nil {
 				return at, err
 			}
 		}
@@ -65,11 +65,11 @@ func Moment(copies []*os.Root) (time.Time, error) {
 	}
 	var still time.Time // until when no volume had changed
 	for _, root := range copies {
-		names, err := soundMoment(root, namesFile)
+		names, err := readTimeOrZero(root, indexFile)
 		if err != nil || !names.Equal(at) {
 			return at, err // they are about to be replaced
 		}
-		info, err := root.Stat(namesFile)
+		info, err := root.Stat(indexFile)
 		if err != nil {
 			return at, err
 		}
@@ -80,8 +80,8 @@ func Moment(copies []*os.Root) (time.Time, error) {
 	return still, nil
 }
 
-// moment returns that of a file with names, or zero if there is none.
-func moment(root *os.Root, name string) (at time.Time, err error) {
+// readTime returns that of a file with names, or zero if there is none.
+func readTime(root *os.Root, name string) (at time.Time, err error) {
 	f, err := root.Open(name)
 	if err != nil {
 		return at, unlessMissing(err)
@@ -93,9 +93,9 @@ func moment(root *os.Root, name string) (at time.Time, err error) {
 	return at.UTC(), nil
 }
 
-// soundMoment is like moment, but takes a damaged file for none.
-func soundMoment(root *os.Root, name string) (time.Time, error) {
-	at, err := moment(root, name)
+// readTimeOrZero is like moment, but takes a damaged file for none.
+func readTimeOrZero(root *os.Root, name string) (time.Time, error) {
+	at, err := readTime(root, name)
 	if errors.Is(err, ErrDamaged) {
 		return time.Time{}, nil
 	}

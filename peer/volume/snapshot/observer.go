@@ -10,51 +10,51 @@ import (
 // observer reads a copy that somebody else may bring up to date meanwhile. It takes no lock: files only change while a
 // difference is sure, and then only where that says.
 type observer struct {
-	root    *os.Root
-	stamp   stamp
-	index   *index   // of the stamp; nil if none is open
-	transit *pending // the difference that is sure, or nil
+	root     *os.Root
+	version  stateVersion
+	index    *index   // of the stamp; nil if none is open
+	inFlight *pending // the difference that is sure, or nil
 }
 
-// stamp is another one whenever a copy begins or ends to carry out a difference, or gets another index.
-type stamp struct {
-	sure, names int64 // moments, in ns since 1970
-	isSure      bool
-	base        string
+// stateVersion is another one whenever a copy begins or ends to carry out a difference, or gets another index.
+type stateVersion struct {
+	committed, names int64 // moments, in ns since 1970
+	isCommitted      bool
+	base             string
 }
 
-func stampOf(root *os.Root) (s stamp, err error) {
-	sure, err := moment(root, sureFile) // first, since it becomes the names
+func versionOf(root *os.Root) (s stateVersion, err error) {
+	sure, err := readTime(root, committedFile) // first, since it becomes the names
 	if err != nil {
 		return s, err
 	}
-	names, err := moment(root, namesFile)
+	names, err := readTime(root, indexFile)
 	if err != nil {
 		return s, err
 	}
-	var h head
-	if err := unlessMissing(readNote(root, namesFile, &h)); err != nil && !errors.Is(err, ErrDamaged) {
+	var h indexMeta
+	if err := unlessMissing(readJSON(root, indexFile, &h)); err != nil && !errors.Is(err, ErrDamaged) {
 		return s, err
 	}
-	return stamp{sure.UnixNano(), names.UnixNano(), !sure.IsZero(), h.Base}, nil
+	return stateVersion{sure.UnixNano(), names.UnixNano(), !sure.IsZero(), h.Base}, nil
 }
 
 func (o *observer) close() {
 	if o.index != nil {
 		o.index.close()
 	}
-	o.index, o.transit = nil, nil
+	o.index, o.inFlight = nil, nil
 }
 
 func (o *observer) open() (err error) {
-	if o.index, err = openIndex(o.root, namesFile); errors.Is(err, fs.ErrNotExist) {
-		if aside, _ := exists(o.root, asideFile); aside {
+	if o.index, err = openIndex(o.root, indexFile); errors.Is(err, fs.ErrNotExist) {
+		if aside, _ := exists(o.root, damagedIndexFile); aside {
 			return fmt.Errorf("%w: its list of names could not be read, and its home has not sent a new one yet", ErrDamaged)
 		}
-		return ErrNoView
+		return ErrIncomplete
 	}
-	if err == nil && o.stamp.isSure {
-		o.transit, err = readPending(o.root, o.index)
+	if err == nil && o.version.isCommitted {
+		o.inFlight, err = readPending(o.root, o.index)
 	}
 	if err != nil {
 		o.close()
@@ -62,20 +62,20 @@ func (o *observer) open() (err error) {
 	return err
 }
 
-// steady calls look until the index was that of the files from its beginning to its end.
-func (o *observer) steady(look func() error) error {
-	now, err := stampOf(o.root)
+// readConsistent calls look until the index was that of the files from its beginning to its end.
+func (o *observer) readConsistent(look func() error) error {
+	now, err := versionOf(o.root)
 	for err == nil {
-		if now != o.stamp || o.index == nil {
+		if now != o.version || o.index == nil {
 			o.close()
-			o.stamp = now
+			o.version = now
 			err = o.open()
 		}
 		if err == nil {
 			err = look()
 		}
 		fault := err
-		if now, err = stampOf(o.root); err == nil && now == o.stamp {
+		if now, err = versionOf(o.root); err == nil && now == o.version {
 			return fault
 		}
 	}
@@ -84,11 +84,11 @@ func (o *observer) steady(look func() error) error {
 
 // confirm is [damage.confirm], without what a difference is changing.
 func (o *observer) confirm(suspect damage) (bad damage, err error) {
-	err = o.steady(func() error {
-		if bad, err = suspect.confirm(o.root, o.index); err != nil || o.transit == nil {
+	err = o.readConsistent(func() error {
+		if bad, err = suspect.confirm(o.root, o.index); err != nil || o.inFlight == nil {
 			return err
 		}
-		for id, f := range o.transit.files {
+		for id, f := range o.inFlight.files {
 			blocks := bad[id]
 			delete(bad, id)
 			for _, one := range blocks {
@@ -104,13 +104,13 @@ func (o *observer) confirm(suspect damage) (bad damage, err error) {
 	return bad, err
 }
 
-// quick returns the files that are missing, have the wrong size, or are noted as damaged. It reads the whole index.
-func (o *observer) quick() (damage, error) {
+// quickCheck returns the files that are missing, have the wrong size, or are noted as damaged. It reads the whole index.
+func (o *observer) quickCheck() (damage, error) {
 	suspect, _, err := readDamage(o.root)
 	if err != nil {
 		return nil, err
 	}
-	if err := o.steady(func() error { return nil }); err != nil {
+	if err := o.readConsistent(func() error { return nil }); err != nil {
 		return nil, err
 	}
 	err = o.index.eachFile(func(id uint64, f file) error {
@@ -121,7 +121,7 @@ func (o *observer) quick() (damage, error) {
 		return err
 	})
 	if err == nil {
-		err = o.index.read()
+		err = o.index.verify()
 	}
 	if err != nil {
 		return nil, err
@@ -133,13 +133,13 @@ func (o *observer) quick() (damage, error) {
 // yet, sorted. It changes nothing, reads only the blocks that were found damaged, and may be called while somebody changes the copy.
 // The error is ErrDamaged if the names cannot be read. A copy that has no names yet, or is [Store.Detached], has no damage.
 func Check(root *os.Root) (damaged []string, err error) {
-	if detached, err := exists(root, Whole); err != nil || detached {
+	if detached, err := exists(root, DetachedTree); err != nil || detached {
 		return nil, err
 	}
 	o := observer{root: root}
 	defer o.close()
-	bad, err := o.quick()
-	if errors.Is(err, ErrNoView) {
+	bad, err := o.quickCheck()
+	if errors.Is(err, ErrIncomplete) {
 		return nil, nil
 	}
 	if err != nil {

@@ -23,8 +23,8 @@ const (
 	mergedFile = historyDir + "/merged"
 )
 
-// record is a file of the history.
-type record struct {
+// undoRecord is a file of the history.
+type undoRecord struct {
 	name     string
 	at, next int64 // it leads from next back to at
 	size     int64 // of its file, in bytes
@@ -43,13 +43,13 @@ func renamedOf(at int64) string { return path.Join(renamedDir, strconv.FormatInt
 func markDamaged(root *os.Root, name string) error { return root.Chmod(name, 0o400) }
 
 // recordsOf lists the records of a copy without reading them, the oldest first.
-func recordsOf(root *os.Root) (all []record, err error) {
+func recordsOf(root *os.Root) (all []undoRecord, err error) {
 	names, err := list(root, historyDir)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		r := record{name: path.Join(historyDir, name)}
+		r := undoRecord{name: path.Join(historyDir, name)}
 		name, r.legacy = strings.CutSuffix(name, legacySuffix)
 		at, next, _ := strings.Cut(name, "_")
 		var bad [2]error
@@ -62,7 +62,7 @@ func recordsOf(root *os.Root) (all []record, err error) {
 	if all, err = withLegacy(root, all); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b record) int {
+	slices.SortFunc(all, func(a, b undoRecord) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.next, a.next), cmp.Compare(bit(a.legacy), bit(b.legacy)))
 	})
 	for i, cover := 1, 0; i < len(all); i++ {
@@ -74,7 +74,7 @@ func recordsOf(root *os.Root) (all []record, err error) {
 }
 
 // historyOf is like recordsOf, with what the records say of themselves. Known has that by name, and is brought up to date.
-func historyOf(root *os.Root, known map[string]recordMeta) (all []record, err error) {
+func historyOf(root *os.Root, known map[string]recordMeta) (all []undoRecord, err error) {
 	for {
 		if all, err = recordsOf(root); err != nil {
 			return nil, err
@@ -92,7 +92,7 @@ func historyOf(root *os.Root, known map[string]recordMeta) (all []record, err er
 	return all, err
 }
 
-func (r *record) describe(root *os.Root, known map[string]recordMeta) error {
+func (r *undoRecord) describe(root *os.Root, known map[string]recordMeta) error {
 	info, err := root.Lstat(r.name)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (r *record) describe(root *os.Root, known map[string]recordMeta) error {
 	if r.recordMeta, ok = known[r.name]; ok || r.legacy {
 		return nil
 	}
-	err = readNote(root, r.name, &r.recordMeta)
+	err = readJSON(root, r.name, &r.recordMeta)
 	if errors.Is(err, ErrDamaged) || err == nil && (r.At != r.at || r.Next != r.next) || !info.Mode().IsRegular() {
 		r.damaged, r.recordMeta = true, recordMeta{}
 		return nil
@@ -115,7 +115,7 @@ func (r *record) describe(root *os.Root, known map[string]recordMeta) error {
 
 // chain returns the records that lead back from a moment without a gap, the oldest first. Unless hopeful, it ends before a
 // damaged one.
-func chain(all []record, from int64, hopeful bool) (out []record) {
+func chain(all []undoRecord, from int64, hopeful bool) (out []undoRecord) {
 	for _, r := range slices.Backward(all) {
 		if r.covered || r.next != from {
 			continue
@@ -129,26 +129,26 @@ func chain(all []record, from int64, hopeful bool) (out []record) {
 	return out
 }
 
-// Past returns the moments that [Store.Rewind] can bring back, the oldest first. The last one is what the copy shows.
+// List returns the moments that [Store.Rollback] can bring back, the oldest first. The last one is what the copy shows.
 //
 // It leaves out moments that need a part of the history that is known to be damaged or missing. Damage of the copy itself does
 // not count, since the home repairs that.
-func Past(root *os.Root) (moments []time.Time, err error) {
+func List(root *os.Root) (moments []time.Time, err error) {
 	for {
-		before, err := outline(root)
+		before, err := stateKey(root)
 		if err != nil {
 			return nil, err
 		}
-		moments, fault := past(root)
-		if after, err := outline(root); err != nil || after == before {
+		moments, fault := listOnce(root)
+		if after, err := stateKey(root); err != nil || after == before {
 			return moments, errors.Join(fault, err)
 		}
 	}
 }
 
-// outline returns a text that is another one after the copy or its history has changed.
-func outline(root *os.Root) (string, error) {
-	s, err := stampOf(root)
+// stateKey returns a text that is another one after the copy or its history has changed.
+func stateKey(root *os.Root) (string, error) {
+	s, err := versionOf(root)
 	if err != nil {
 		return "", err
 	}
@@ -160,8 +160,8 @@ func outline(root *os.Root) (string, error) {
 	return fmt.Sprint(s, b.String()), err
 }
 
-func past(root *os.Root) ([]time.Time, error) {
-	at, err := moment(root, namesFile)
+func listOnce(root *os.Root) ([]time.Time, error) {
+	at, err := readTime(root, indexFile)
 	if err != nil || at.IsZero() {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func past(root *os.Root) ([]time.Time, error) {
 	}
 	moments, gaps := []time.Time{at}, damage{}
 	for _, r := range slices.Backward(chain(all, at.UnixNano(), false)) {
-		if gaps, err = r.lacks(root, gaps); errors.Is(err, ErrDamaged) {
+		if gaps, err = r.gaps(root, gaps); errors.Is(err, ErrDamaged) {
 			break
 		} else if err != nil {
 			return nil, err
@@ -184,8 +184,8 @@ func past(root *os.Root) ([]time.Time, error) {
 	return moments, nil
 }
 
-// lacks returns the blocks that the moment of a record lacks, given those that the next one lacks.
-func (r record) lacks(root *os.Root, later damage) (damage, error) {
+// gaps returns the blocks that the moment of a record lacks, given those that the next one lacks.
+func (r undoRecord) gaps(root *os.Root, later damage) (damage, error) {
 	if r.legacy || len(later) == 0 && r.Renamed == 0 {
 		gaps := maps.Clone(later)
 		gaps.join(r.Gaps)
@@ -196,17 +196,17 @@ func (r record) lacks(root *os.Root, later damage) (damage, error) {
 	if err := t.open(root, r.name, nil); err != nil {
 		return nil, err
 	}
-	gaps, err := carry(t.Stack, r.Gaps, later)
+	gaps, err := propagateGaps(t.Stack, r.Gaps, later)
 	if err != nil {
 		return nil, err
 	}
 	return gaps, eachUndo(t.Stack, func(id uint64, u undo) error {
-		if !u.renamed || u.flawed {
+		if !u.renamed || u.damaged {
 			return nil
 		}
 		has, err := sizeOf(root, u.file(id))
 		if has != u.fileSize {
-			gaps.join(damage{id: {{0, max(1, u.left)}}})
+			gaps.join(damage{id: {{0, max(1, u.keptBlocks)}}})
 		}
 		return err
 	})

@@ -19,15 +19,15 @@ const (
 
 // pending follows the steps of a difference, and makes the checksums of their data.
 type pending struct {
-	before *index
-	files  map[uint64]*pendingFile
-	packer dirsync.Packer
+	before     *index
+	files      map[uint64]*pendingFile
+	compressor dirsync.Compressor
 }
 
 // pendingFile is a file as the steps so far leave it.
 type pendingFile struct {
 	size    int64
-	least   int64 // the smallest size that it had: from there on, nothing is left of what it was
+	minSize int64 // the smallest size that it had: from there on, nothing is left of what it was
 	removed bool
 	chunks  []pendingChunk // sorted
 }
@@ -52,7 +52,7 @@ func (p *pending) add(step dirsync.Step) error {
 	if err != nil {
 		return err
 	}
-	if step, err = p.packer.Unpack(step); err != nil {
+	if step, err = p.compressor.Decompress(step); err != nil {
 		return err
 	}
 	f := p.files[id]
@@ -61,7 +61,7 @@ func (p *pending) add(step dirsync.Step) error {
 		if err != nil {
 			return err
 		}
-		f = &pendingFile{size: old.size, least: old.size}
+		f = &pendingFile{size: old.size, minSize: old.size}
 		p.files[id] = f
 	}
 	switch f.removed = step.Do == dirsync.Remove; step.Do {
@@ -99,14 +99,14 @@ func (f *pendingFile) set(b int64, sum uint64) {
 }
 
 // touches reports whether the steps change a block.
-func (f *pendingFile) touches(b int64) bool { return b >= blocksIn(f.least) || f.sum(b) != unwritten }
+func (f *pendingFile) touches(b int64) bool { return b >= blocksIn(f.minSize) || f.sum(b) != unwritten }
 
 func (f *pendingFile) resize(size int64) {
 	if size == f.size {
 		return
 	}
 	edge := min(size, f.size)
-	f.size, f.least = size, min(f.least, size)
+	f.size, f.minSize = size, min(f.minSize, size)
 	end := blocksIn(edge)
 	i, ok := f.find(end / chunkBlocks)
 	if ok {
@@ -115,7 +115,7 @@ func (f *pendingFile) resize(size int64) {
 		i++
 	}
 	f.chunks = f.chunks[:i]
-	if last := end - 1; edge%block != 0 && (last < blocksIn(f.least) || f.sum(last) != unwritten) {
+	if last := end - 1; edge%block != 0 && (last < blocksIn(f.minSize) || f.sum(last) != unwritten) {
 		f.set(last, partial)
 	}
 }
@@ -189,7 +189,7 @@ func (p *pending) completeFromSteps(root *os.Root) (damage, error) {
 	err = readSteps(root, func(step dirsync.Step) error {
 		id, err := idOf(step)
 		if err == nil && blocks[id] != nil {
-			step, err = p.packer.Unpack(step)
+			step, err = p.compressor.Decompress(step)
 		}
 		for _, one := range blocks[id] {
 			one.apply(step)
@@ -260,7 +260,7 @@ func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) 
 			return 0, 0, err
 		}
 		err := p.eachChunk(id, func(n int64, old, now sums) error {
-			if grown += now.bytes() - old.bytes(); f.least == 0 { // the old file stays, in the history
+			if grown += now.bytes() - old.bytes(); f.minSize == 0 { // the old file stays, in the history
 				old = nil
 			}
 			fresh += max(0, now.bytes()-old.bytes())
@@ -277,7 +277,7 @@ func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) 
 func (p *pending) eachChunk(id uint64, do func(n int64, old, now sums) error) error {
 	f := p.files[id]
 	var changed []int64
-	left := blocksIn(f.least)
+	left := blocksIn(f.minSize)
 	err := p.before.eachChunk(id, left/chunkBlocks, func(n int64, _ sums) error {
 		changed = append(changed, n)
 		return nil
@@ -310,8 +310,8 @@ func (p *pending) eachChunk(id uint64, do func(n int64, old, now sums) error) er
 	return nil
 }
 
-// survey returns the files of a copy that has no names, as if steps had just written them.
-func survey(root *os.Root, before *index, alive func() error) (*pending, error) {
+// scanFiles returns the files of a copy that has no names, as if steps had just written them.
+func scanFiles(root *os.Root, before *index, alive func() error) (*pending, error) {
 	p, buf := newPending(before), make([]byte, chunk)
 	names, err := list(root, filesDir)
 	if err != nil {

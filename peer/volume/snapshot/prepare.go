@@ -18,7 +18,7 @@ func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
 	if err := s.inOrder(s.begin); err != nil {
 		return err
 	}
-	change, err := changeTo(s.shown, names)
+	change, err := changeTo(s.current, names)
 	if err != nil {
 		return err
 	}
@@ -57,34 +57,34 @@ func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entr
 // PrepareChange is like Prepare, with only the names that differ from those of [Store.Names]. The zero Entry says that a name
 // has gone.
 func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) error {
-	if err := s.inOrder(s.begin, func() error { return s.noticeDamage(s.reported) }, s.files.close); err != nil {
+	if err := s.inOrder(s.begin, func() error { return s.checkNewDamage(s.reported) }, s.files.close); err != nil {
 		return err
 	}
-	if shown := time.Unix(0, s.shown.At); s.whole && !at.After(shown) {
+	if shown := time.Unix(0, s.current.At); s.complete && !at.After(shown) {
 		return fmt.Errorf("the copy shows %s, and %s is not later", shown.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
-	err := s.inOrder(s.complete, func() error { return s.writeNext(at, change) }, s.endDifference, s.rename(newFile, nextFile), s.sync("."))
+	err := s.inOrder(s.flushDelta, func() error { return s.writeNext(at, change) }, s.closeDelta, s.rename(newFile, preparedFile), s.sync("."))
 	s.prepared = err == nil
 	return err
 }
 
-// complete waits until all steps are on the disk, and finds the checksums that they have left open.
-func (s *Store) complete() error {
-	if !s.whole {
-		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.Sync(s.root)) // many files at once
+// flushDelta waits until all steps are on the disk, and finds the checksums that they have left open.
+func (s *Store) flushDelta() error {
+	if !s.complete {
+		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.SyncFS(s.root)) // many files at once
 	}
-	if s.arrive == nil {
+	if s.delta == nil {
 		s.size = 0
 		return nil
 	}
-	if err := s.inOrder(s.buffer.Flush, s.arrive.Sync); err != nil {
+	if err := s.inOrder(s.buffer.Flush, s.delta.Sync); err != nil {
 		return err
 	}
 	bad, err := s.pending.completeFromSteps(s.root)
 	if err != nil || len(bad) == 0 {
 		return err
 	}
-	return errors.Join(noteDamage(s.root, bad), damaged(s.shown, bad))
+	return errors.Join(noteDamage(s.root, bad), damageError(s.current, bad))
 }
 
 // writeNext writes the index of the next moment to newFile, and the record that leads back from there.
@@ -100,24 +100,24 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 		return err
 	}
 	defer changes.close()
-	next := s.shown.under(changes.Stack)
+	next := s.current.withChanges(changes.Stack)
 	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
-	if next.Difference, err = sizeOf(s.root, difference); err != nil {
+	if next.Difference, err = sizeOf(s.root, deltaFile); err != nil {
 		return err
 	}
 	// It must be possible to carry out a difference that is sure, also where the file system overwrites nothing in place.
 	fresh = min(fresh, s.size)
 	return s.inOrder(
-		func() error { return s.makeRoom(fresh, s.size) },
-		func() error { return s.withRoom(func() error { return next.save(s.root, newFile) }) },
-		func() error { return s.remember(changes.Stack, next.head, fresh) },
+		func() error { return s.ensureFree(fresh, s.size) },
+		func() error { return s.retryIfFull(func() error { return next.save(s.root, newFile) }) },
+		func() error { return s.writeDraft(changes.Stack, next.indexMeta, fresh) },
 	)
 }
 
 // writeChange returns a table of changes to the index. It has no name on the disk, and the caller must close it.
 func (s *Store) writeChange(fill func(*sstable.Writer) error) (*tables, error) {
 	t := &tables{}
-	err := s.withRoom(func() error {
+	err := s.retryIfFull(func() error {
 		f, err := s.root.Create(changeFile)
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ import (
 
 // recordMeta is the meta of a record.
 type recordMeta struct {
-	retain.Turn
+	retain.Transition
 	Next    int64  // the moment from which it leads back
 	Renamed int64  // bytes in the files that were renamed for it
 	Gaps    damage `json:",omitempty"` // blocks that were damaged when they were replaced
@@ -29,14 +29,14 @@ type recordMeta struct {
 
 // undo says how a file becomes what it was. The old blocks of the record are written to it after that.
 type undo struct {
-	absent   bool  // the file did not exist
-	unsummed bool  // its checksums are not known
-	size     int64 // that it had
-	left     int64 // so many blocks at its beginning stay, and the others become zeros
+	absent     bool  // the file did not exist
+	unsummed   bool  // its checksums are not known
+	size       int64 // that it had
+	keptBlocks int64 // so many blocks at its beginning stay, and the others become zeros
 
 	// Before that, a file of the history takes its place.
 	renamed  bool
-	flawed   bool  // which was damaged already
+	damaged  bool  // which was damaged already
 	from     int64 // the moment in whose directory that is
 	fileSize int64
 	bytes    int64 // in its blocks that are not zeros
@@ -47,23 +47,23 @@ type undo struct {
 func (u undo) file(id uint64) string { return path.Join(renamedOf(u.from), formatID(id)) }
 
 func (u undo) encode() []byte {
-	flags := bit(u.absent) | bit(u.unsummed)<<1 | bit(u.renamed)<<2 | bit(u.flawed)<<3
-	return appendNumbers(nil, flags, uint64(u.size), uint64(u.left), uint64(u.from), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
+	flags := bit(u.absent) | bit(u.unsummed)<<1 | bit(u.renamed)<<2 | bit(u.damaged)<<3
+	return appendNumbers(nil, flags, uint64(u.size), uint64(u.keptBlocks), uint64(u.from), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
 }
 
 func decodeUndo(b []byte) (undo, error) {
 	var n [7]uint64
-	if _, err := readNumbers(b, n[:]); err != nil || max(n[1], n[4], n[5]) > mostSize || n[2] > mostSize/block {
+	if _, err := readNumbers(b, n[:]); err != nil || max(n[1], n[4], n[5]) > maxFileSize || n[2] > maxFileSize/block {
 		return undo{}, errValue
 	}
 	return undo{
-		absent: n[0]&1 != 0, unsummed: n[0]&2 != 0, renamed: n[0]&4 != 0, flawed: n[0]&8 != 0,
-		size: int64(n[1]), left: int64(n[2]), from: int64(n[3]), fileSize: int64(n[4]), bytes: int64(n[5]), digest: digest(n[6]),
+		absent: n[0]&1 != 0, unsummed: n[0]&2 != 0, renamed: n[0]&4 != 0, damaged: n[0]&8 != 0,
+		size: int64(n[1]), keptBlocks: int64(n[2]), from: int64(n[3]), fileSize: int64(n[4]), bytes: int64(n[5]), digest: digest(n[6]),
 	}, nil
 }
 
 // needs reports whether a block comes from the next moment, unless the record has it.
-func (u undo) needs(b int64) bool { return !u.absent && !u.renamed && b < u.left }
+func (u undo) needs(b int64) bool { return !u.absent && !u.renamed && b < u.keptBlocks }
 
 func eachUndo(t sstable.Stack, do func(id uint64, u undo) error) error {
 	return t.Scan([]byte{undoKind}, func(key, value []byte) error {
@@ -93,7 +93,7 @@ func encodeData(buf []byte, s dirsync.Step) []byte {
 	return append(appendNumbers(buf[:0], uint64(s.Packed)), s.Data...)
 }
 
-func decodeData(b []byte, packer *dirsync.Packer) ([]byte, error) {
+func decodeData(b []byte, packer *dirsync.Compressor) ([]byte, error) {
 	var packed [1]uint64
 	b, err := readNumbers(b, packed[:])
 	if err != nil || packed[0] > block || len(b) > block {
@@ -102,17 +102,17 @@ func decodeData(b []byte, packer *dirsync.Packer) ([]byte, error) {
 	if len(b) == 0 {
 		return zeros, nil
 	}
-	s, err := packer.Unpack(dirsync.Step{Packed: int(packed[0]), Data: b})
+	s, err := packer.Decompress(dirsync.Step{Packed: int(packed[0]), Data: b})
 	if err != nil {
 		return nil, errValue
 	}
 	return s.Data, nil
 }
 
-// remember writes the draft of the record that leads back from the next moment, whose index has these changes. If the disk
+// writeDraft writes the draft of the record that leads back from the next moment, whose index has these changes. If the disk
 // has no room for it and fresh bytes even without the rest of the history, there is none: what the copy shows matters more.
-func (s *Store) remember(changes sstable.Stack, next head, fresh int64) error {
-	if !s.whole {
+func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, fresh int64) error {
+	if !s.complete {
 		return nil
 	}
 	l, err := s.ledger()
@@ -123,37 +123,37 @@ func (s *Store) remember(changes sstable.Stack, next head, fresh int64) error {
 	if err != nil {
 		return err
 	}
-	err = s.withRoom(func() error {
+	err = s.retryIfFull(func() error {
 		r := &recorder{store: s, known: known, buf: make([]byte, block)}
-		r.meta = recordMeta{Turn: retain.Turn{At: s.shown.At, Clock: l.Clock, Before: s.shown.Bytes, After: next.Bytes}, Next: next.At, Gaps: damage{}}
+		r.meta = recordMeta{Transition: retain.Transition{At: s.current.At, Clock: l.Clock, Before: s.current.Bytes, After: next.Bytes}, Next: next.At, Gaps: damage{}}
 		if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
 			return err
 		}
 		return createTable(s.root, draftFile, &r.meta, func(w *sstable.Writer) error { return r.write(w, changes) })
 	})
 	if err == nil {
-		if err = s.makeRoom(fresh, fresh); err == nil {
+		if err = s.ensureFree(fresh, fresh); err == nil {
 			return s.inOrder(s.sync(historyDir))
 		}
 	}
 	if !isFull(err) {
 		return err
 	}
-	if err := s.inOrder(s.remove(erase.Thinned, draftFile), s.dropAll); err != nil {
+	if err := s.inOrder(s.remove(erase.Pruned, draftFile), s.dropAll); err != nil {
 		return err
 	}
-	s.notify(fmt.Sprintf("The disk is too full to keep the moment %s.", formatMoment(s.shown.At)))
+	s.notify(fmt.Sprintf("The disk is too full to keep the moment %s.", formatTime(s.current.At)))
 	return nil
 }
 
-func formatMoment(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339) }
+func formatTime(at int64) string { return time.Unix(0, at).UTC().Format(time.RFC3339) }
 
 // recorder writes down what the pending steps of a store replace.
 type recorder struct {
 	store      *Store
 	known      damage
 	meta       recordMeta
-	packer     dirsync.Packer
+	compressor dirsync.Compressor
 	buf, value []byte
 }
 
@@ -188,15 +188,15 @@ func (r *recorder) file(w *sstable.Writer, id uint64) (undo, error) {
 	if err != nil || old.size == 0 {
 		return undo{absent: !old.exists}, err
 	}
-	if p.files[id].least == 0 {
-		return r.whole(id, old.size)
+	if p.files[id].minSize == 0 {
+		return r.renameUndo(id, old.size)
 	}
 	c, err := openContent(r.store.root, fileOf(id), old.size)
 	if err != nil {
 		return undo{}, err
 	}
 	defer c.close()
-	u := undo{size: old.size, left: blocksIn(p.files[id].least)}
+	u := undo{size: old.size, keptBlocks: blocksIn(p.files[id].minSize)}
 	return u, p.eachChunk(id, func(n int64, was, now sums) error {
 		for i := range min(chunkBlocks, blocksIn(old.size)-n*chunkBlocks) {
 			b, without := n*chunkBlocks+i, zeroSum // what the block would become if the record left it out
@@ -227,32 +227,32 @@ func (r *recorder) block(w *sstable.Writer, c *content, id uint64, b int64, want
 			r.meta.Gaps.add(id, b)
 			return nil
 		}
-		step = r.packer.Pack(dirsync.Step{Data: data})
+		step = r.compressor.Compress(dirsync.Step{Data: data})
 	}
 	r.value = encodeData(r.value, step)
 	return w.Add(partKey(dataKind, id, b), r.value)
 }
 
-// whole returns the undo of a file of which nothing stays.
-func (r *recorder) whole(id uint64, size int64) (undo, error) {
-	u := undo{size: size, left: blocksIn(size), renamed: true, from: r.meta.At, fileSize: size}
+// renameUndo returns the undo of a file of which nothing stays.
+func (r *recorder) renameUndo(id uint64, size int64) (undo, error) {
+	u := undo{size: size, keptBlocks: blocksIn(size), renamed: true, from: r.meta.At, fileSize: size}
 	has, err := sizeOf(r.store.root, fileOf(id))
 	if err != nil {
 		return u, err
 	}
 	bad := damage{id: r.known[id]}
 	if has != size {
-		bad[id] = spans{{0, u.left}}
+		bad[id] = spans{{0, u.keptBlocks}}
 	}
 	if len(bad[id]) > 0 {
-		if bad, err = bad.confirm(r.store.root, r.store.shown); err != nil {
+		if bad, err = bad.confirm(r.store.root, r.store.current); err != nil {
 			return u, err
 		}
-		if _, u.flawed = bad[id]; len(bad[id]) > 0 {
+		if _, u.damaged = bad[id]; len(bad[id]) > 0 {
 			r.meta.Gaps.join(bad)
 		}
 	}
-	err = r.store.shown.eachChunk(id, 0, func(n int64, s sums) error {
+	err = r.store.current.eachChunk(id, 0, func(n int64, s sums) error {
 		u.digest.add(n, s)
 		u.bytes += s.bytes()
 		return nil
@@ -272,7 +272,7 @@ func (s *Store) publish() error {
 		return nil
 	}
 	if err == nil {
-		if sure, err := moment(s.root, sureFile); err != nil || sure.UnixNano() != meta.Next {
+		if sure, err := readTime(s.root, committedFile); err != nil || sure.UnixNano() != meta.Next {
 			return err // the draft is left of another difference
 		}
 		err = s.renameFiles(t.Stack, meta)
@@ -287,7 +287,7 @@ func (s *Store) publish() error {
 		return err
 	}
 	if len(meta.Gaps) > 0 {
-		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, and earlier ones that had the same data, cannot be restored any more.", formatMoment(meta.At)))
+		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, and earlier ones that had the same data, cannot be restored any more.", formatTime(meta.At)))
 	}
 	return nil
 }

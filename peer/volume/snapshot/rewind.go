@@ -11,12 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// Rewind brings back an earlier moment in a [Clone], see [Past], and forgets the history. Afterwards the copy shares no file with
+// Rollback brings back an earlier moment in a [Clone], see [List], and forgets the history. Afterwards the copy shares no file with
 // others. After an error, or if the node dies, it is of no use.
 //
 // It reads all files against their checksums. The error is ErrDamaged, with the names of the files, if the moment needs data
 // that are damaged.
-func (s *Store) Rewind(to time.Time) error {
+func (s *Store) Rollback(to time.Time) error {
 	if !s.clone {
 		return errors.New("only a clone can be taken back to an earlier moment")
 	}
@@ -30,8 +30,8 @@ func (s *Store) Rewind(to time.Time) error {
 		return err
 	}
 	back := chain(all, x.At, true)
-	first := slices.IndexFunc(back, func(r record) bool { return r.at == to.UnixNano() })
-	if !s.whole || first < 0 && x.At != to.UnixNano() {
+	first := slices.IndexFunc(back, func(r undoRecord) bool { return r.at == to.UnixNano() })
+	if !s.complete || first < 0 && x.At != to.UnixNano() {
 		return fmt.Errorf("the copy does not have %s any more", to.Format(time.RFC3339))
 	}
 	if first < 0 {
@@ -41,7 +41,7 @@ func (s *Store) Rewind(to time.Time) error {
 	var t tables
 	defer t.close()
 	if err = s.openRecords(&t, back); err == nil {
-		err = s.rewind(x, back, t.Stack, to)
+		err = s.rollback(x, back, t.Stack, to)
 	}
 	if errors.Is(err, ErrDamaged) {
 		err = errors.Join(err, s.markRecords(back))
@@ -52,16 +52,16 @@ func (s *Store) Rewind(to time.Time) error {
 	return s.inOrder(s.remove(erase.Scratch, historyDir), s.remove(erase.Scratch, damageDir), s.dropBases)
 }
 
-// rewind undoes records, of which the first leads to the moment.
-func (s *Store) rewind(x *index, back []record, records sstable.Stack, to time.Time) error {
-	then := x.under(records)
-	r := &rewinder{store: s, from: map[uint64]int{}, unsummed: map[uint64]bool{}, buf: make([]byte, chunk)}
+// rollback undoes records, of which the first leads to the moment.
+func (s *Store) rollback(x *index, back []undoRecord, records sstable.Stack, to time.Time) error {
+	then := x.withChanges(records)
+	r := &undoer{store: s, from: map[uint64]int{}, unsummed: map[uint64]bool{}, buf: make([]byte, chunk)}
 	for i := range records {
 		err := eachUndo(records[i:i+1], func(id uint64, u undo) error {
 			if u.unsummed {
 				r.unsummed[id] = true
 			}
-			if _, known := r.from[id]; !known && (u.absent || u.renamed || u.left == 0) {
+			if _, known := r.from[id]; !known && (u.absent || u.renamed || u.keptBlocks == 0) {
 				r.from[id] = i
 			}
 			return nil
@@ -78,7 +78,7 @@ func (s *Store) rewind(x *index, back []record, records sstable.Stack, to time.T
 	if err := s.files.close(); err != nil {
 		return err
 	}
-	bad, rewound := damage{}, &index{head: head{At: to.UnixNano()}}
+	bad, rewound := damage{}, &index{indexMeta: indexMeta{At: to.UnixNano()}}
 	changes, err := s.writeChange(func(w *sstable.Writer) error {
 		rewound.Bytes = 0
 		err := then.eachFile(func(id uint64, f file) error {
@@ -95,7 +95,7 @@ func (s *Store) rewind(x *index, back []record, records sstable.Stack, to time.T
 	}
 	defer changes.close()
 	if len(bad) > 0 {
-		return errors.Join(damaged(then, bad), r.blame(bad, back, records))
+		return errors.Join(damageError(then, bad), r.blame(bad, back, records))
 	}
 	rewound.Stack = changes.Stack
 	return s.replaceNames(rewound, to)
@@ -113,21 +113,21 @@ func (x *index) addFile(w *sstable.Writer, from *index, id uint64, f file) error
 	})
 }
 
-type rewinder struct {
-	store    *Store
-	from     map[uint64]int // the oldest record that makes a file anew: later ones do not matter to it
-	unsummed map[uint64]bool
-	packer   dirsync.Packer
-	buf      []byte
+type undoer struct {
+	store      *Store
+	from       map[uint64]int // the oldest record that makes a file anew: later ones do not matter to it
+	unsummed   map[uint64]bool
+	compressor dirsync.Compressor
+	buf        []byte
 }
 
 // do changes a file of the clone, which has no data of its own.
-func (r *rewinder) do(step dirsync.Step) error {
-	return r.store.inOrder(func() error { return r.store.files.do(erase.Scratch, step) })
+func (r *undoer) do(step dirsync.Step) error {
+	return r.store.inOrder(func() error { return r.store.files.apply(erase.Scratch, step) })
 }
 
 // undo carries out the record with that rank.
-func (r *rewinder) undo(t sstable.Stack, rank int) error {
+func (r *undoer) undo(t sstable.Stack, rank int) error {
 	s := r.store
 	return eachUndo(t, func(id uint64, u undo) error {
 		if from, ok := r.from[id]; ok && rank > from {
@@ -142,8 +142,8 @@ func (r *rewinder) undo(t sstable.Stack, rank int) error {
 			}
 		}
 		has, err := sizeOf(s.root, fileOf(id))
-		if err == nil && has > u.left*block {
-			err = r.do(resizeStep(id, u.left*block))
+		if err == nil && has > u.keptBlocks*block {
+			err = r.do(resizeStep(id, u.keptBlocks*block))
 		}
 		if err != nil {
 			return err
@@ -153,7 +153,7 @@ func (r *rewinder) undo(t sstable.Stack, rank int) error {
 			if err != nil {
 				return err
 			}
-			data, err := decodeData(value, &r.packer)
+			data, err := decodeData(value, &r.compressor)
 			if err != nil {
 				return err
 			}
@@ -167,14 +167,14 @@ func (r *rewinder) undo(t sstable.Stack, rank int) error {
 }
 
 // blame marks the records whose renamed files have turned out to be damaged.
-func (r *rewinder) blame(bad damage, back []record, records sstable.Stack) error {
+func (r *undoer) blame(bad damage, back []undoRecord, records sstable.Stack) error {
 	for id := range bad {
 		rank, ok := r.from[id]
-		if !ok || slices.ContainsFunc(back, func(r record) bool { return len(r.Gaps[id]) > 0 }) {
+		if !ok || slices.ContainsFunc(back, func(r undoRecord) bool { return len(r.Gaps[id]) > 0 }) {
 			continue
 		}
 		u, _, err := undoOf(records[rank:rank+1], id)
-		if err == nil && u.renamed && !u.flawed {
+		if err == nil && u.renamed && !u.damaged {
 			err = markDamaged(r.store.root, back[rank].name)
 		}
 		if err != nil {
@@ -185,9 +185,9 @@ func (r *rewinder) blame(bad damage, back []record, records sstable.Stack) error
 }
 
 // check makes a file the clone's own, and adds it to bad unless it is as an index says.
-func (r *rewinder) check(x *index, id uint64, f file, bad damage) error {
+func (r *undoer) check(x *index, id uint64, f file, bad damage) error {
 	s := r.store
-	if err := s.inOrder(func() error { return s.files.own(fileOf(id)) }); err != nil {
+	if err := s.inOrder(func() error { return s.files.unshare(fileOf(id)) }); err != nil {
 		return err
 	}
 	c, err := openContent(s.root, fileOf(id), f.size)

@@ -95,7 +95,7 @@ func (r *rig) open() (err error) {
 	root, err := os.OpenRoot(r.dir)
 	testkit.Must(r, err)
 	if r.store != nil {
-		_ = r.store.Die()
+		_ = r.store.Crash()
 	}
 	r.store, err = snapshot.Open(root, func() error {
 		if r.alive == nil {
@@ -108,10 +108,10 @@ func (r *rig) open() (err error) {
 	if r.free != nil {
 		r.store.SetFree(r.free)
 	}
-	return r.settle()
+	return r.commit()
 }
 
-func (r *rig) settle() error { return snapshot.Settle([]*snapshot.Store{r.store}) }
+func (r *rig) commit() error { return snapshot.CommitOrAbort([]*snapshot.Store{r.store}) }
 
 func (r *rig) connect() (err error) {
 	if err = r.open(); err == nil {
@@ -137,7 +137,7 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 	add := func(s dirsync.Step) {
 		if err == nil {
 			r.sent += len(s.Data)
-			err = r.store.Add(new(dirsync.Packer).Pack(s))
+			err = r.store.Add(new(dirsync.Compressor).Compress(s))
 		}
 	}
 	names, gone := map[string]dirsync.Entry{".": {Mode: os.ModeDir | 0o700, UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}}, maps.Clone(r.has.Entries)
@@ -148,7 +148,7 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 		as := strconv.FormatUint(e.ID, 10)
 		old, ok := r.has.Entries[as]
 		if !ok {
-			add(dirsync.Step{Do: dirsync.Make, Name: as})
+			add(dirsync.Step{Do: dirsync.Create, Name: as})
 		}
 		if old.Size != e.Size {
 			add(dirsync.Step{Do: dirsync.Resize, Name: as, Entry: e})
@@ -189,11 +189,11 @@ func (r *rig) try() error {
 	if err := r.prepare(); err != nil {
 		return err
 	}
-	return r.settle()
+	return r.commit()
 }
 
-// turn brings the copy up to date, and returns the moment.
-func (r *rig) turn() time.Time {
+// update brings the copy up to date, and returns the moment.
+func (r *rig) update() time.Time {
 	r.Helper()
 	testkit.Must(r, r.try())
 	return r.at
@@ -204,19 +204,19 @@ func (r *rig) idle(d time.Duration) {
 	r.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(min(6*time.Hour, time.Until(end)))
-		testkit.Must(r, r.store.Still(r.at))
+		testkit.Must(r, r.store.MarkUnchanged(r.at))
 	}
 }
 
-func (r *rig) past() []time.Time {
+func (r *rig) snapshots() []time.Time {
 	r.Helper()
-	all, err := snapshot.Past(r.root)
+	all, err := snapshot.List(r.root)
 	testkit.Must(r, err)
 	return all
 }
 
-// rewind makes a tree of a moment of the copy in dir, and returns where.
-func rewind(t testing.TB, dir string, at time.Time) (string, error) {
+// rollback makes a tree of a moment of the copy in dir, and returns where.
+func rollback(t testing.TB, dir string, at time.Time) (string, error) {
 	t.Helper()
 	to, err := os.MkdirTemp(filepath.Dir(dir), "clone")
 	testkit.Must(t, err)
@@ -226,18 +226,18 @@ func rewind(t testing.TB, dir string, at time.Time) (string, error) {
 	s, err := snapshot.Open(openRoot(t, to), alive)
 	testkit.Must(t, err)
 	defer s.Close()
-	if err := snapshot.Settle([]*snapshot.Store{s}); err != nil {
+	if err := snapshot.CommitOrAbort([]*snapshot.Store{s}); err != nil {
 		return "", err
 	}
-	if err := s.Rewind(at); err != nil {
+	if err := s.Rollback(at); err != nil {
 		return "", errors.Join(err, os.RemoveAll(to))
 	}
-	return filepath.Join(to, snapshot.Tree), s.Arrange()
+	return filepath.Join(to, snapshot.Tree), s.BuildTree()
 }
 
 func (r *rig) restore(at time.Time) (volume, error) {
 	r.Helper()
-	dir, err := rewind(r, r.dir, at)
+	dir, err := rollback(r, r.dir, at)
 	if err != nil {
 		return nil, err
 	}
@@ -260,7 +260,7 @@ func readVolume(t testing.TB, dir string) volume {
 // wantBack wants moments to be listed, and to come back as they were.
 func (r *rig) wantBack(moments ...time.Time) {
 	r.Helper()
-	listed := r.past()
+	listed := r.snapshots()
 	for _, at := range moments {
 		if !slices.Contains(listed, at) {
 			r.Fatalf("the copy lists %v, want %v too", listed, at)
@@ -271,8 +271,8 @@ func (r *rig) wantBack(moments ...time.Time) {
 	}
 }
 
-// spoil changes some bytes of a file behind the back of the store.
-func spoil(t testing.TB, path string, offset int64) {
+// corrupt changes some bytes of a file behind the back of the store.
+func corrupt(t testing.TB, path string, offset int64) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	testkit.Must(t, err)

@@ -19,26 +19,26 @@ const partBlocks = 512
 // Names returns the names of the moment that the copy shows, and none if it is not whole. If they cannot be read, the copy ceases
 // to be whole, so that a home can rebuild it.
 func (s *Store) Names() (map[string]dirsync.Entry, error) {
-	x, err := s.sound()
+	x, err := s.verifiedIndex()
 	if err != nil {
 		return nil, err
 	}
 	return x.names()
 }
 
-// sound returns the index after reading all of it, and sets it aside if it is damaged.
-func (s *Store) sound() (*index, error) {
+// verifiedIndex returns the index after reading all of it, and sets it aside if it is damaged.
+func (s *Store) verifiedIndex() (*index, error) {
 	if s.pending == nil {
 		s.release() // so that all comes from the disk
 	}
 	x, err := s.index()
 	if err == nil {
-		err = x.read()
+		err = x.verify()
 	}
-	if !errors.Is(err, ErrDamaged) || s.arrive != nil || s.prepared {
+	if !errors.Is(err, ErrDamaged) || s.delta != nil || s.prepared {
 		return x, err
 	}
-	if err := s.setAside(); err != nil {
+	if err := s.invalidateIndex(); err != nil {
 		return nil, err
 	}
 	return s.index()
@@ -55,14 +55,14 @@ func (s *Store) State() (dirsync.State, error) {
 // It reads only files that have no checksums yet, and looks at the sizes of the others. Blocks that are known to be damaged or
 // missing have the checksum 0, so that the home sends them again. Files with large holes are in Sparse.
 func (s *Store) SparseState() (dirsync.State, error) {
-	r := report{State: dirsync.State{Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
-	if _, err := s.sound(); err != nil {
+	r := stateBuilder{State: dirsync.State{Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
+	if _, err := s.verifiedIndex(); err != nil {
 		return r.State, err
 	}
 	if err := s.begin(); err != nil {
 		return r.State, err
 	}
-	if !s.whole {
+	if !s.complete {
 		for id, f := range s.pending.files {
 			if f.removed {
 				continue
@@ -79,9 +79,9 @@ func (s *Store) SparseState() (dirsync.State, error) {
 	if err != nil {
 		return r.State, err
 	}
-	err = s.shown.eachFile(func(id uint64, f file) error {
+	err = s.current.eachFile(func(id uint64, f file) error {
 		r.begin(f.size)
-		err := s.shown.eachChunk(id, 0, func(n int64, s sums) error {
+		err := s.current.eachChunk(id, 0, func(n int64, s sums) error {
 			r.add(n, s)
 			return nil
 		})
@@ -91,14 +91,14 @@ func (s *Store) SparseState() (dirsync.State, error) {
 	return r.State, err
 }
 
-// report makes a state, one file after the other.
-type report struct {
+// stateBuilder makes a state, one file after the other.
+type stateBuilder struct {
 	dirsync.State
 	size  int64              // of the present file
 	parts map[int64][]uint64 // its checksums, as tree.State.Sparse has them
 }
 
-func (r *report) begin(size int64) {
+func (r *stateBuilder) begin(size int64) {
 	if r.size = size; r.parts == nil {
 		r.parts = map[int64][]uint64{}
 	}
@@ -106,7 +106,7 @@ func (r *report) begin(size int64) {
 }
 
 // from returns the checksums from a block to the end of its part, for the caller to change.
-func (r *report) from(b int64) []uint64 {
+func (r *stateBuilder) from(b int64) []uint64 {
 	n := b / partBlocks
 	if b >= blocksIn(r.size) {
 		return nil
@@ -117,9 +117,9 @@ func (r *report) from(b int64) []uint64 {
 	return r.parts[n][b%partBlocks:]
 }
 
-func (r *report) add(n int64, s sums) { copy(r.from(n*chunkBlocks), s) }
+func (r *stateBuilder) add(n int64, s sums) { copy(r.from(n*chunkBlocks), s) }
 
-func (r *report) end(id uint64, bad spans) {
+func (r *stateBuilder) end(id uint64, bad spans) {
 	if short := r.from(r.size / block); len(short) > 0 && short[0] == zeroSum {
 		short[0] = xxhash.Sum64(zeros[:r.size%block])
 	}
@@ -147,7 +147,7 @@ func (r *report) end(id uint64, bad spans) {
 // findDamage returns the blocks that are known to be damaged or are missing, and leaves one note of them. A file that has the
 // wrong size and lacks no data is mended at once, since the home has nothing to send for it.
 func (s *Store) findDamage() (damage, error) {
-	x := s.shown
+	x := s.current
 	suspect, notes, err := readDamage(s.root)
 	if err != nil {
 		return nil, err
@@ -201,16 +201,16 @@ func (s *Store) fixSize(x *index, id uint64) error {
 	if has, err := sizeOf(s.root, fileOf(id)); err != nil || has == f.size {
 		return err
 	}
-	return s.withRoom(func() error { return s.files.do(erase.Followed, resizeStep(id, f.size)) })
+	return s.retryIfFull(func() error { return s.files.apply(erase.Replicated, resizeStep(id, f.size)) })
 }
 
-// summed returns the index, once all its files have checksums. It reads those that have none.
-func (s *Store) summed() (*index, error) {
+// checksummedIndex returns the index, once all its files have checksums. It reads those that have none.
+func (s *Store) checksummedIndex() (*index, error) {
 	x, err := s.index()
 	if err != nil || !x.Unsummed {
 		return x, err
 	}
-	info, err := s.root.Stat(namesFile)
+	info, err := s.root.Stat(indexFile)
 	if err != nil {
 		return nil, err
 	}
@@ -235,7 +235,7 @@ func (s *Store) summed() (*index, error) {
 		return nil, err
 	}
 	defer changes.close()
-	next := x.under(changes.Stack)
+	next := x.withChanges(changes.Stack)
 	next.Bytes, next.Unsummed = next.Bytes+grown, false
 	if err := s.replaceNames(next, info.ModTime()); err != nil {
 		return nil, err

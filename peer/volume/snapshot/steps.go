@@ -13,8 +13,8 @@ import (
 // Files have each step as six varints, and then its name and its data. A database has tens of thousands in a minute, and package gob
 // would allocate memory for each.
 
-// mostData is more than any step has, in bytes.
-const mostData = 1 << 20
+// maxStepBytes is more than any step has, in bytes.
+const maxStepBytes = 1 << 20
 
 // writeStep writes what a store needs of a step.
 func writeStep(out *bufio.Writer, s dirsync.Step) error {
@@ -54,17 +54,17 @@ func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
 
 // readSteps calls do with the steps of the difference, if there is one. The data of a step are only valid until do returns.
 func readSteps(root *os.Root, do func(dirsync.Step) error) error {
-	f, err := root.Open(difference)
+	f, err := root.Open(deltaFile)
 	if err != nil {
 		return unlessMissing(err)
 	}
 	defer f.Close()
-	return eachStep(difference, bufio.NewReaderSize(f, bufferSize), do)
+	return eachStep(deltaFile, bufio.NewReaderSize(f, bufferSize), do)
 }
 
 // eachStep calls do with the steps up to the end of the file of that name.
 func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error {
-	for buf := make([]byte, mostData); ; {
+	for buf := make([]byte, maxStepBytes); ; {
 		step, err := readStep(in, buf)
 		if errors.Is(err, io.EOF) {
 			return nil

@@ -24,7 +24,7 @@ func FuzzStep(f *testing.F) {
 		return snapshot.ReadStep(bufio.NewReader(bytes.NewReader(file)), make([]byte, 1024))
 	}
 	f.Add(encode(f, dirsync.Step{Do: dirsync.Resize, Name: "7", Entry: dirsync.Entry{Size: 1 << 40}}))
-	f.Add(encode(f, new(dirsync.Packer).Pack(dirsync.Step{Do: dirsync.Write, Name: "7", Offset: 8192, Data: make([]byte, 8192)})))
+	f.Add(encode(f, new(dirsync.Compressor).Compress(dirsync.Step{Do: dirsync.Write, Name: "7", Offset: 8192, Data: make([]byte, 8192)})))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		want, err := decode(file)
 		if err != nil {
@@ -33,7 +33,7 @@ func FuzzStep(f *testing.F) {
 		if got, err := decode(encode(t, want)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
-		if got, err := new(dirsync.Packer).Unpack(want); err == nil && got.Len() != want.Len() {
+		if got, err := new(dirsync.Compressor).Decompress(want); err == nil && got.Len() != want.Len() {
 			t.Errorf("got %d bytes, want %d", got.Len(), want.Len())
 		}
 	})

@@ -14,15 +14,15 @@ import (
 
 // The names in the directory of a copy.
 const (
-	filesDir   = "files"
-	difference = "difference"
-	namesFile  = "names"
-	nextFile   = "next"
-	sureFile   = "sure"
-	newFile    = "new"           // is about to be next
-	changeFile = "change"        // what is about to differ in the index
-	ownFile    = "own"           // is about to replace a file that somebody else has, too
-	asideFile  = "names.damaged" // until the copy is whole again
+	filesDir         = "files"
+	deltaFile        = "difference"
+	indexFile        = "names"
+	preparedFile     = "next"
+	committedFile    = "sure"
+	newFile          = "new"           // is about to be next
+	changeFile       = "change"        // what is about to differ in the index
+	unshareFile      = "own"           // is about to replace a file that somebody else has, too
+	damagedIndexFile = "names.damaged" // until the copy is whole again
 )
 
 // ErrDamaged says that a part of a copy is not as it was written. A home repairs that when it connects again.
@@ -38,28 +38,28 @@ type Store struct {
 	free  func() int64 // bytes on the disk
 
 	clone    bool // see Clone
-	whole    bool // there are names
+	complete bool // there are names
 	files    files
-	shown    *index        // nil until it is needed
+	current  *index        // nil until it is needed
 	pending  *pending      // likewise
 	prepared bool          // and not settled yet
-	arrive   *os.File      // the difference, or nil
+	delta    *os.File      // the difference, or nil
 	buffer   *bufio.Writer // to arrive
 	size     int64         // of the data that it writes
 
 	reported map[string]bool       // notes of damage that State has told the home of
 	metas    map[string]recordMeta // by the names of records
-	thinned  time.Time             // when the history was last looked at
+	prunedAt time.Time             // when the history was last looked at
 }
 
 // Open opens the copy in the directory at root, which may be empty. Before each change of the disk it calls alive, and stops
 // there if that returns an error. Settle has to be called before all else.
 func Open(root *os.Root, alive func() error) (*Store, error) {
 	// A node has died with these.
-	if err := errors.Join(erase.Tree(erase.Scratch, root, Tree), erase.File(erase.Scratch, root, ownFile)); err != nil {
+	if err := errors.Join(erase.Tree(erase.Scratch, root, Tree), erase.File(erase.Scratch, root, unshareFile)); err != nil {
 		return nil, err
 	}
-	if _, err := root.Lstat(namesFile); errors.Is(err, fs.ErrNotExist) {
+	if _, err := root.Lstat(indexFile); errors.Is(err, fs.ErrNotExist) {
 		if err := root.MkdirAll(filesDir, 0o700); err != nil {
 			return nil, err
 		}
@@ -68,36 +68,36 @@ func Open(root *os.Root, alive func() error) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	free := func() int64 { return dirsync.Free(root) }
-	return &Store{root: root, alive: alive, free: free, clone: clone, files: files{root: root, written: map[uint64]bool{}, loose: clone}}, nil
+	free := func() int64 { return dirsync.FreeBytes(root) }
+	return &Store{root: root, alive: alive, free: free, clone: clone, files: files{root: root, written: map[uint64]bool{}, disposable: clone}}, nil
 }
 
 // Close closes the files of the copy, and root. A difference that is not prepared is lost, and gives back its room on the disk.
 func (s *Store) Close() error {
 	s.release()
 	err := s.files.close()
-	if s.arrive != nil {
-		err = errors.Join(err, s.endDifference(), erase.File(erase.Unfinished, s.root, difference))
+	if s.delta != nil {
+		err = errors.Join(err, s.closeDelta(), erase.File(erase.Unfinished, s.root, deltaFile))
 	}
 	return errors.Join(err, s.root.Close())
 }
 
 // index returns that of the moment that the copy shows, which is empty while the copy is not whole.
 func (s *Store) index() (x *index, err error) {
-	if s.shown == nil && s.whole {
-		s.shown, err = openIndex(s.root, namesFile)
-	} else if s.shown == nil {
-		s.shown = &index{}
+	if s.current == nil && s.complete {
+		s.current, err = openIndex(s.root, indexFile)
+	} else if s.current == nil {
+		s.current = &index{}
 	}
-	return s.shown, err
+	return s.current, err
 }
 
 // release forgets the index, and the steps that were to change it.
 func (s *Store) release() {
-	if s.shown != nil {
-		s.shown.close()
+	if s.current != nil {
+		s.current.close()
 	}
-	s.shown, s.pending = nil, nil
+	s.current, s.pending = nil, nil
 }
 
 // begin sees to it that there are checksums of all that the copy has, and something to follow the next steps.
@@ -108,15 +108,15 @@ func (s *Store) begin() error {
 	if s.pending != nil {
 		return nil
 	}
-	x, err := s.summed()
+	x, err := s.checksummedIndex()
 	if err != nil {
 		return err
 	}
-	if s.whole {
+	if s.complete {
 		s.pending = newPending(x)
 		return nil
 	}
-	s.pending, err = survey(s.root, x, s.alive)
+	s.pending, err = scanFiles(s.root, x, s.alive)
 	return err
 }
 
@@ -128,50 +128,50 @@ func (s *Store) Add(step dirsync.Step) error {
 	if err := s.pending.add(step); err != nil {
 		return err
 	}
-	if !s.whole {
-		return s.withRoom(func() error { return s.files.do(erase.Unfinished, step) })
+	if !s.complete {
+		return s.retryIfFull(func() error { return s.files.apply(erase.Unfinished, step) })
 	}
-	if s.arrive == nil {
-		err := s.withRoom(func() (err error) {
-			s.arrive, err = s.root.Create(difference)
+	if s.delta == nil {
+		err := s.retryIfFull(func() (err error) {
+			s.delta, err = s.root.Create(deltaFile)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		s.size, s.buffer = 0, bufio.NewWriterSize(arrival{s}, bufferSize)
+		s.size, s.buffer = 0, bufio.NewWriterSize(deltaWriter{s}, bufferSize)
 	}
 	s.size += step.Len()
 	return writeStep(s.buffer, step)
 }
 
-// arrival writes to the difference of a store, and makes room if the disk is full.
-type arrival struct{ s *Store }
+// deltaWriter writes to the difference of a store, and makes room if the disk is full.
+type deltaWriter struct{ s *Store }
 
-func (a arrival) Write(b []byte) (written int, err error) {
-	err = a.s.withRoom(func() error {
-		n, err := a.s.arrive.Write(b[written:])
+func (a deltaWriter) Write(b []byte) (written int, err error) {
+	err = a.s.retryIfFull(func() error {
+		n, err := a.s.delta.Write(b[written:])
 		written += n
 		return err
 	})
 	return written, err
 }
 
-func (s *Store) endDifference() error {
-	if s.arrive == nil {
+func (s *Store) closeDelta() error {
+	if s.delta == nil {
 		return nil
 	}
-	err := s.arrive.Close()
-	s.arrive, s.buffer = nil, nil
+	err := s.delta.Close()
+	s.delta, s.buffer = nil, nil
 	return err
 }
 
-// Still notes that the volume had not changed at a later moment either. The error is ErrDamaged if damage waits for its repair.
-func (s *Store) Still(at time.Time) error {
+// MarkUnchanged notes that the volume had not changed at a later moment either. The error is ErrDamaged if damage waits for its repair.
+func (s *Store) MarkUnchanged(at time.Time) error {
 	return s.inOrder(
-		func() error { return s.noticeDamage(nil) },
-		func() error { return s.root.Chtimes(namesFile, at, at) },
-		s.thinIdle,
+		func() error { return s.checkNewDamage(nil) },
+		func() error { return s.root.Chtimes(indexFile, at, at) },
+		s.pruneIdle,
 	)
 }
 

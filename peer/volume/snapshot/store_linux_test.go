@@ -25,16 +25,16 @@ var errKilled = errors.New("killed")
 // pair is two volumes that belong together, and their copies.
 type pair struct {
 	*testing.T
-	at, copy [2]string // the directories
-	sources  [2]*dirsync.Source
-	stores   []*snapshot.Store
-	left     int // steps until the node with the copies dies; negative is never
+	at, replica [2]string // the directories
+	sources     [2]*dirsync.Source
+	stores      []*snapshot.Store
+	left        int // steps until the node with the copies dies; negative is never
 }
 
 func newPair(t *testing.T) *pair {
 	p := &pair{T: t, left: -1}
 	for i := range p.at {
-		p.at[i], p.copy[i] = t.TempDir(), t.TempDir()
+		p.at[i], p.replica[i] = t.TempDir(), t.TempDir()
 	}
 	testkit.Must(t, p.open())
 	testkit.Must(t, p.connect())
@@ -53,14 +53,14 @@ func (p *pair) alive() error {
 func (p *pair) open() error {
 	p.Helper()
 	p.close()
-	for _, dir := range p.copy {
+	for _, dir := range p.replica {
 		root, err := os.OpenRoot(dir)
 		testkit.Must(p.T, err)
 		s, err := snapshot.Open(root, p.alive)
 		testkit.Must(p.T, err)
 		p.stores = append(p.stores, s)
 	}
-	return snapshot.Settle(p.stores)
+	return snapshot.CommitOrAbort(p.stores)
 }
 
 func (p *pair) close() {
@@ -97,28 +97,28 @@ func (p *pair) send(at time.Time) error {
 			return err
 		}
 	}
-	return snapshot.Settle(p.stores)
+	return snapshot.CommitOrAbort(p.stores)
 }
 
-// shows returns what tasks would find, and the moment that the copies say they show.
-func (p *pair) shows() (string, time.Time) {
+// contents returns what tasks would find, and the moment that the copies say they show.
+func (p *pair) contents() (string, time.Time) {
 	p.Helper()
 	var roots []*os.Root
-	for _, dir := range p.copy {
+	for _, dir := range p.replica {
 		root, err := os.OpenRoot(dir)
 		testkit.Must(p.T, err)
 		defer root.Close()
 		roots = append(roots, root)
 	}
-	at, err := snapshot.Moment(roots)
+	at, err := snapshot.Time(roots)
 	testkit.Must(p.T, err)
 	if at.IsZero() {
 		return "", at
 	}
 	out := ""
 	for i, s := range p.stores {
-		testkit.Must(p.T, s.Arrange())
-		out += describe(p.T, filepath.Join(p.copy[i], snapshot.Tree))
+		testkit.Must(p.T, s.BuildTree())
+		out += describe(p.T, filepath.Join(p.replica[i], snapshot.Tree))
 	}
 	return out, at
 }
@@ -146,7 +146,7 @@ func TestKilled(t *testing.T) {
 		var seen views
 		for i := range 25 {
 			for range rng.IntN(20) {
-				dirtest.Meddle(p.at[rng.IntN(2)], rng)
+				dirtest.Mutate(p.at[rng.IntN(2)], rng)
 			}
 			at := time.Unix(int64(1000+i), 0).UTC()
 			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
@@ -167,7 +167,7 @@ func TestKilled(t *testing.T) {
 				}
 			}
 			p.left = -1
-			got, shown := p.shows()
+			got, shown := p.contents()
 			if got != states[shown.Unix()] || !shown.Equal(last) && !shown.Equal(at) {
 				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s", seed, i, shown, last, at, got, states[shown.Unix()])
 			}
@@ -184,33 +184,33 @@ func TestKilled(t *testing.T) {
 			t.Errorf("seed %d: nothing was killed", seed)
 		}
 		p.close()
-		p.checkPast(states)
+		p.checkHistory(states)
 	}
 }
 
-// checkPast brings back each moment that the copies remember, and returns how many these are.
-func (p *pair) checkPast(states map[int64]string) (all []time.Time) {
+// checkHistory brings back each moment that the copies remember, and returns how many these are.
+func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 	p.Helper()
 	above, err := os.OpenRoot("/")
 	testkit.Must(p.T, err)
 	defer above.Close()
-	first, err := above.OpenRoot(p.copy[0][1:])
+	first, err := above.OpenRoot(p.replica[0][1:])
 	testkit.Must(p.T, err)
 	defer first.Close()
-	all, err = snapshot.Past(first)
+	all, err = snapshot.List(first)
 	testkit.Must(p.T, err)
 	for _, at := range all {
 		got := ""
-		for _, dir := range p.copy {
+		for _, dir := range p.replica {
 			to := p.TempDir()
 			testkit.Must(p.T, snapshot.Clone(p.Context(), above, dir[1:], to[1:]))
 			root, err := os.OpenRoot(to)
 			testkit.Must(p.T, err)
 			s, err := snapshot.Open(root, func() error { return nil })
 			testkit.Must(p.T, err)
-			testkit.Must(p.T, snapshot.Settle([]*snapshot.Store{s}))
-			testkit.Must(p.T, s.Rewind(at))
-			testkit.Must(p.T, s.Arrange())
+			testkit.Must(p.T, snapshot.CommitOrAbort([]*snapshot.Store{s}))
+			testkit.Must(p.T, s.Rollback(at))
+			testkit.Must(p.T, s.BuildTree())
 			got += describe(p.T, filepath.Join(to, snapshot.Tree))
 			testkit.Must(p.T, s.Close())
 		}
@@ -230,7 +230,7 @@ func TestPast(t *testing.T) {
 		var all []time.Time
 		for end := began.Add(10 * day); ; {
 			for range 1 + rng.IntN(5) {
-				dirtest.Meddle(p.at[rng.IntN(2)], rng)
+				dirtest.Mutate(p.at[rng.IntN(2)], rng)
 			}
 			at := time.Now().UTC()
 			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
@@ -247,7 +247,7 @@ func TestPast(t *testing.T) {
 			time.Sleep(step/2 + time.Duration(rng.Int64N(int64(step/2))))
 		}
 		p.close()
-		got, now := p.checkPast(states), time.Now()
+		got, now := p.checkHistory(states), time.Now()
 		for i, at := range all[:len(all)-1] {
 			next := all[i+1]
 			age := now.Sub(next)

@@ -16,7 +16,7 @@ const (
 	block       = 8 << 10 // bytes that have one checksum, as in package tree
 	chunkBlocks = 128     // blocks whose checksums are stored together
 	chunk       = chunkBlocks * block
-	mostSize    = 1 << 60 // of a file, so that no offset overflows
+	maxFileSize = 1 << 60 // of a file, so that no offset overflows
 )
 
 // unknown is the checksum of a block whose true content the copy never had. No block matches it.

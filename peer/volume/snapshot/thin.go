@@ -15,8 +15,8 @@ import (
 
 const ledgerFile = "ledger"
 
-// idleThinning is how often the history of a volume that does not change is looked at.
-const idleThinning = time.Minute
+// idlePruneInterval is how often the history of a volume that does not change is looked at.
+const idlePruneInterval = time.Minute
 
 // The monotonic clock of this process tells how much time has passed. No clock can tell that of the time between two processes.
 var (
@@ -37,7 +37,7 @@ type ledger struct {
 // ledger reads the ledger, and puts its clock forward. One that is missing or damaged begins anew, and learns from the records.
 func (s *Store) ledger() (*ledger, error) {
 	l := &ledger{}
-	if err := readNote(s.root, ledgerFile, l); errors.Is(err, ErrDamaged) {
+	if err := readJSON(s.root, ledgerFile, l); errors.Is(err, ErrDamaged) {
 		l = &ledger{}
 	} else if unlessMissing(err) != nil {
 		return nil, err
@@ -59,15 +59,15 @@ func (s *Store) ledger() (*ledger, error) {
 	return l, nil
 }
 
-// shelf is the history of a copy, as thinning sees it.
-type shelf struct {
+// history is the history of a copy, as thinning sees it.
+type history struct {
 	*ledger
-	usable []record // the chain that leads back from the newest moment, the oldest first
-	broken []record // all others, likewise
+	usable []undoRecord // the chain that leads back from the newest moment, the oldest first
+	broken []undoRecord // all others, likewise
 }
 
-// shelf finishes a merge that was interrupted, and returns the history.
-func (s *Store) shelf(l *ledger) (*shelf, error) {
+// loadHistory finishes a merge that was interrupted, and returns the history.
+func (s *Store) loadHistory(l *ledger) (*history, error) {
 	if s.metas == nil {
 		s.metas = map[string]recordMeta{}
 	}
@@ -78,9 +78,9 @@ func (s *Store) shelf(l *ledger) (*shelf, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(r record) bool { return r.covered })
-	l.date(all)
-	shown, err := soundMoment(s.root, namesFile)
+	all = slices.DeleteFunc(all, func(r undoRecord) bool { return r.covered })
+	l.assignClocks(all)
+	shown, err := readTimeOrZero(s.root, indexFile)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (s *Store) shelf(l *ledger) (*shelf, error) {
 	if n := len(all); n > 0 && all[n-1].at == newest { // its difference is being carried out
 		newest = all[n-1].next
 	}
-	h := &shelf{ledger: l, usable: chain(all, newest, false)}
+	h := &history{ledger: l, usable: chain(all, newest, false)}
 	for i, n := 0, 0; i < len(all); i++ {
 		if n < len(h.usable) && h.usable[n].name == all[i].name {
 			n++
@@ -99,14 +99,14 @@ func (s *Store) shelf(l *ledger) (*shelf, error) {
 	return h, nil
 }
 
-// date has the ledger take note of new records, and gives a time to those that do not tell theirs: rather too late than too early.
-func (l *ledger) date(all []record) {
+// assignClocks has the ledger take note of new records, and gives a time to those that do not tell theirs: rather too late than too early.
+func (l *ledger) assignClocks(all []undoRecord) {
 	for i, r := range all {
 		if all[i].Undated = r.Undated || r.legacy; !all[i].Undated && r.Next != 0 {
-			l.Note(r.Turn)
+			l.Observe(r.Transition)
 		}
 	}
-	if !slices.ContainsFunc(all, func(r record) bool { return r.Undated }) {
+	if !slices.ContainsFunc(all, func(r undoRecord) bool { return r.Undated }) {
 		l.Undated = nil
 	} else if l.Undated == nil {
 		l.Undated = new(l.Clock)
@@ -122,63 +122,63 @@ func (l *ledger) date(all []record) {
 	}
 }
 
-func (h *shelf) moments() (all []retain.Moment) {
+func (h *history) snapshots() (all []retain.Snapshot) {
 	for _, r := range h.usable {
-		all = append(all, retain.Moment{At: r.at, Clock: r.Clock, Pinned: r.Undated})
+		all = append(all, retain.Snapshot{At: r.at, Clock: r.Clock, Pinned: r.Undated})
 	}
 	return all
 }
 
 // bytes returns the room that the history takes.
-func (h *shelf) bytes() (copied, renamed int64) {
+func (h *history) bytes() (copied, renamed int64) {
 	for _, r := range slices.Concat(h.broken, h.usable) {
 		copied, renamed = copied+r.size, renamed+r.Renamed
 	}
 	return copied, renamed
 }
 
-func (s *Store) thinIdle() error {
-	if !s.thinned.IsZero() && time.Since(s.thinned) < idleThinning {
+func (s *Store) pruneIdle() error {
+	if !s.prunedAt.IsZero() && time.Since(s.prunedAt) < idlePruneInterval {
 		return nil
 	}
-	return s.thin(true)
+	return s.prune(true)
 }
 
-// thin forgets the earlier moments that are too old, too many, or take too much room. Still says that the volume has not changed.
-func (s *Store) thin(still bool) error {
-	if s.thinned = time.Now(); s.clone {
+// prune forgets the earlier moments that are too old, too many, or take too much room. Still says that the volume has not changed.
+func (s *Store) prune(still bool) error {
+	if s.prunedAt = time.Now(); s.clone {
 		return nil
 	}
 	l, err := s.ledger()
 	if err != nil {
 		return err
 	}
-	h, err := s.shelf(l)
+	h, err := s.loadHistory(l)
 	if err != nil {
 		return err
 	}
 	if still {
-		l.Still()
+		l.ObserveIdle()
 	}
 	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
 		l.Broken = h.broken[n-1].name
-		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.", formatMoment(h.broken[n-1].at)))
+		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.", formatTime(h.broken[n-1].at)))
 	}
-	if err := s.withRoom(func() error { return writeNote(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
+	if err := s.retryIfFull(func() error { return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
 		return err
 	}
-	if h, err = s.shelf(l); err != nil { // a full disk may have thinned it
+	if h, err = s.loadHistory(l); err != nil { // a full disk may have thinned it
 		return err
 	}
-	if err := s.thinByTime(h); err != nil && !isFull(err) { // a merge can wait for room
+	if err := s.pruneByAge(h); err != nil && !isFull(err) { // a merge can wait for room
 		return err
 	}
-	return s.spare("The history has outgrown its room", func(h *shelf) bool { return h.fits(s.free()) })
+	return s.evict("The history has outgrown its room", func(h *history) bool { return h.fits(s.free()) })
 }
 
 // fits is [retain.Ledger.Fits]. The ledger does not know how large the volume was under an earlier release, which has seen to that
 // limit itself. So what that has left counts only against the free disk.
-func (h *shelf) fits(free int64) bool {
+func (h *history) fits(free int64) bool {
 	copied, renamed := h.bytes()
 	for _, r := range slices.Concat(h.broken, h.usable) {
 		if r.Undated {
@@ -188,7 +188,7 @@ func (h *shelf) fits(free int64) bool {
 	return h.Fits(copied, renamed, free)
 }
 
-func (s *Store) thinByTime(h *shelf) error {
+func (s *Store) pruneByAge(h *history) error {
 	for _, r := range h.broken {
 		if !h.Expired(r.Clock) {
 			break
@@ -197,12 +197,12 @@ func (s *Store) thinByTime(h *shelf) error {
 			return err
 		}
 	}
-	return s.keepOnly(h, h.Keep(h.moments()))
+	return s.keepOnly(h, h.Keep(h.snapshots()))
 }
 
 // keepOnly forgets all usable moments but some. What leads back to one that goes is added to the record of the one before it.
 // It stops without an error at a record that turns out to be damaged, and is marked then.
-func (s *Store) keepOnly(h *shelf, keep []bool) error {
+func (s *Store) keepOnly(h *history, keep []bool) error {
 	for first, end := 0, 1; first < len(keep); first, end = end, end+1 {
 		if !keep[first] {
 			if err := s.drop(h.usable[first]); err != nil {
@@ -233,7 +233,7 @@ func (s *Store) keepOnly(h *shelf, keep []bool) error {
 }
 
 // drop removes a record that no usable one comes before, with its files.
-func (s *Store) drop(r record) error {
+func (s *Store) drop(r undoRecord) error {
 	all, err := recordsOf(s.root)
 	if err != nil {
 		return err
@@ -252,15 +252,15 @@ func (s *Store) drop(r record) error {
 		}
 	}
 	for _, at := range moments {
-		if err := s.inOrder(s.remove(erase.Thinned, renamedOf(at))); err != nil {
+		if err := s.inOrder(s.remove(erase.Pruned, renamedOf(at))); err != nil {
 			return err
 		}
 	}
-	return s.inOrder(s.remove(erase.Thinned, r.name))
+	return s.inOrder(s.remove(erase.Pruned, r.name))
 }
 
-// spare gives up earlier moments before their time, until enough says so or none is left. It tells of that, beginning with why.
-func (s *Store) spare(why string, enough func(*shelf) bool) error {
+// evict gives up earlier moments before their time, until enough says so or none is left. It tells of that, beginning with why.
+func (s *Store) evict(why string, enough func(*history) bool) error {
 	l, err := s.ledger()
 	if err != nil || s.clone { // its history takes no room
 		return err
@@ -272,7 +272,7 @@ func (s *Store) spare(why string, enough func(*shelf) bool) error {
 		}
 	}()
 	for before := ""; ; {
-		h, err := s.shelf(l)
+		h, err := s.loadHistory(l)
 		if err != nil {
 			return err
 		}
@@ -287,8 +287,8 @@ func (s *Store) spare(why string, enough func(*shelf) bool) error {
 		before = now
 		if len(h.broken) > 0 {
 			err = s.drop(h.broken[0])
-		} else if err = s.keepOnly(h, h.Spare(h.moments())); isFull(err) { // there is no room to merge
-			if h, err = s.shelf(l); err == nil && len(h.usable) > 0 {
+		} else if err = s.keepOnly(h, h.KeepUnderPressure(h.snapshots())); isFull(err) { // there is no room to merge
+			if h, err = s.loadHistory(l); err == nil && len(h.usable) > 0 {
 				err = s.drop(h.usable[0])
 			}
 		}
@@ -301,10 +301,10 @@ func (s *Store) spare(why string, enough func(*shelf) bool) error {
 const diskFull = "The disk of the copy is full"
 
 // dropAll gives up the whole history, since the disk has no room for the record that would lead to it.
-func (s *Store) dropAll() error { return s.spare(diskFull, func(*shelf) bool { return false }) }
+func (s *Store) dropAll() error { return s.evict(diskFull, func(*history) bool { return false }) }
 
-// withRoom calls do, and again while that fails for a full disk and the history has something to give.
-func (s *Store) withRoom(do func() error) error {
+// retryIfFull calls do, and again while that fails for a full disk and the history has something to give.
+func (s *Store) retryIfFull(do func() error) error {
 	if err := s.alive(); err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func (s *Store) withRoom(do func() error) error {
 		return err
 	}
 	thinned := false
-	fault := s.spare(diskFull, func(*shelf) bool {
+	fault := s.evict(diskFull, func(*history) bool {
 		if thinned {
 			err = do()
 		}
@@ -323,14 +323,14 @@ func (s *Store) withRoom(do func() error) error {
 	return errors.Join(err, fault)
 }
 
-// makeRoom thins the history until the disk has need bytes free. It fails and keeps the history if even without that the disk
+// ensureFree thins the history until the disk has need bytes free. It fails and keeps the history if even without that the disk
 // would have less than worst, which is not less than need.
-func (s *Store) makeRoom(need, worst int64) error {
+func (s *Store) ensureFree(need, worst int64) error {
 	if s.free() >= worst {
 		return nil
 	}
 	hopeless := false
-	err := s.spare(diskFull, func(h *shelf) bool {
+	err := s.evict(diskFull, func(h *history) bool {
 		copied, renamed := h.bytes()
 		free := s.free()
 		hopeless = free+copied+renamed < worst

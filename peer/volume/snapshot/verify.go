@@ -15,7 +15,7 @@ const verifiedFile = "verified"
 
 // Verified returns when Verify last read the copy to its end, by the clock of this node, or zero.
 func Verified(root *os.Root) (at time.Time) {
-	if readNote(root, verifiedFile, &at) != nil {
+	if readJSON(root, verifiedFile, &at) != nil {
 		return time.Time{}
 	}
 	return at
@@ -23,14 +23,14 @@ func Verified(root *os.Root) (at time.Time) {
 
 // Verify reads a copy and its history against their checksums, and returns the names of the damaged files, sorted. It notes
 // the damage on the disk as it finds it: the Store that keeps the copy up to date then fails with ErrDamaged, and [Store.State]
-// has the home repair it. [Past] leaves out moments whose history is damaged. Files without checksums are only read.
+// has the home repair it. [List] leaves out moments whose history is damaged. Files without checksums are only read.
 //
 // Somebody else may bring the copy up to date meanwhile. Progress, which may be nil, is called after each MiB and each file. It
-// may wait, and its error ends Verify. The error is ErrNoView if the copy is not whole, and ErrDamaged if its names cannot be read.
+// may wait, and its error ends Verify. The error is ErrIncomplete if the copy is not whole, and ErrDamaged if its names cannot be read.
 func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) error) (damaged []string, err error) {
 	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
 	defer v.close()
-	v.tell = func(read int64) error {
+	v.progress = func(read int64) error {
 		if v.stop = ctx.Err(); v.stop == nil && progress != nil {
 			v.stop = progress(min(read, v.size), v.size)
 		}
@@ -38,8 +38,8 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	}
 	if err = v.run(); v.stop != nil {
 		return nil, err
-	} else if Spent(root) {
-		return nil, ErrNoView
+	} else if Consumed(root) {
+		return nil, ErrIncomplete
 	} else if errors.Is(err, ErrDamaged) {
 		err = errors.Join(err, noteDamage(root, damage{})) // has the Store look at its names
 	}
@@ -53,7 +53,7 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	if damaged, err = v.index.namesOf(bad); err != nil {
 		return nil, err
 	}
-	return damaged, writeNote(root, verifiedFile+"."+rand.Text(), verifiedFile, time.Now().UTC())
+	return damaged, writeJSON(root, verifiedFile+"."+rand.Text(), verifiedFile, time.Now().UTC())
 }
 
 type verifier struct {
@@ -61,15 +61,15 @@ type verifier struct {
 	buf        []byte
 	found      damage
 	read, size int64 // bytes: of the files that are done, and of all
-	tell       func(read int64) error
+	progress   func(read int64) error
 	stop       error // that tell has returned
 }
 
 func (v *verifier) run() error {
-	if Spent(v.root) {
-		return ErrNoView
+	if Consumed(v.root) {
+		return ErrIncomplete
 	}
-	bad, err := v.quick()
+	bad, err := v.quickCheck()
 	if err == nil {
 		err = v.note(bad)
 	}
@@ -105,15 +105,15 @@ func (v *verifier) run() error {
 			return err
 		}
 	}
-	return v.tell(v.size)
+	return v.progress(v.size)
 }
 
 func (v *verifier) note(bad damage) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	if Spent(v.root) { // the copy was taken or removed meanwhile
-		return ErrNoView
+	if Consumed(v.root) { // the copy was taken or removed meanwhile
+		return ErrIncomplete
 	}
 	v.found.join(bad)
 	return noteDamage(v.root, bad)
@@ -131,7 +131,7 @@ func (v *verifier) file(id uint64, size int64) error {
 			bad.join(suspect)
 		}
 		if err == nil {
-			err = v.tell(v.read + min(size, (n+1)*chunk))
+			err = v.progress(v.read + min(size, (n+1)*chunk))
 		}
 		if err != nil {
 			return errors.Join(err, v.note(bad))
@@ -186,7 +186,7 @@ func compareChunk(c *content, x *index, id uint64, f file, first int64, buf []by
 }
 
 // record reads a record of the history and the files that were renamed for it, and marks it if they are damaged.
-func (v *verifier) record(r record) error {
+func (v *verifier) record(r undoRecord) error {
 	end := v.read + r.size + r.Renamed
 	defer func() { v.read = end }()
 	if r.legacy || r.damaged {
@@ -202,12 +202,12 @@ func (v *verifier) record(r record) error {
 				return nil
 			}
 			told = v.read
-			return v.tell(min(v.read, end))
+			return v.progress(min(v.read, end))
 		})
 	}
 	if err == nil {
 		err = eachUndo(t.Stack, func(id uint64, u undo) error {
-			if !u.renamed || u.flawed {
+			if !u.renamed || u.damaged {
 				return nil
 			}
 			return v.renamed(id, u, end)
@@ -233,7 +233,7 @@ func (v *verifier) renamed(id uint64, u undo, end int64) error {
 	err = c.each(v.buf, func(n int64, s sums) error {
 		got.add(n, s)
 		v.read += s.bytes()
-		return v.tell(min(v.read, end))
+		return v.progress(min(v.read, end))
 	})
 	if err == nil && (got != u.digest || c.has != u.fileSize) {
 		return ErrDamaged

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// ErrNoView is returned for a copy that shows no moment: it is not whole yet, or tasks have taken it.
-var ErrNoView = errors.New("the copy is not whole")
+// ErrIncomplete is returned for a copy that shows no moment: it is not whole yet, or tasks have taken it.
+var ErrIncomplete = errors.New("the copy is not whole")
 
 // View makes a view of the copy in the directory at to, with the name [Tree]: the tree as it is now, for programs that only read.
 // Its files are links to those of the copy, so it takes no room at first, and stands still when the copy changes or is removed.
@@ -16,27 +16,27 @@ var ErrNoView = errors.New("the copy is not whole")
 //
 // The error is ErrDamaged, with the names of the files, if [Check] finds any.
 func (s *Store) View(to *os.Root) error {
-	if sure, err := exists(s.root, sureFile); err != nil {
+	if sure, err := exists(s.root, committedFile); err != nil {
 		return err
 	} else if sure { // the node has died while it carried that out
-		if _, err := s.settle(); err != nil {
+		if _, err := s.applyOrDiscard(); err != nil {
 			return err
 		}
 	}
-	if Spent(s.root) {
-		return ErrNoView
+	if Consumed(s.root) {
+		return ErrIncomplete
 	}
 	o := observer{root: s.root}
 	defer o.close()
-	bad, err := o.quick()
+	bad, err := o.quickCheck()
 	if err != nil {
 		return err
 	}
 	if len(bad) > 0 {
-		return damaged(o.index, bad)
+		return damageError(o.index, bad)
 	}
 	err = o.index.eachName(func(_ string, e dirsync.Entry) error {
-		return s.inOrder(func() error { return s.files.ownUnless(e) })
+		return s.inOrder(func() error { return s.files.unshareIfDifferent(e) })
 	})
 	if err != nil {
 		return err
@@ -44,8 +44,8 @@ func (s *Store) View(to *os.Root) error {
 	return s.link(o.index, to)
 }
 
-// ownUnless is like own, but leaves a file alone whose attributes are those of e: all its links have the same.
-func (f *files) ownUnless(e dirsync.Entry) error {
+// unshareIfDifferent is like own, but leaves a file alone whose attributes are those of e: all its links have the same.
+func (f *files) unshareIfDifferent(e dirsync.Entry) error {
 	if e.ID == 0 {
 		return nil
 	}
@@ -57,5 +57,5 @@ func (f *files) ownUnless(e dirsync.Entry) error {
 	if has.ID = e.ID; err != nil || has == e {
 		return err
 	}
-	return f.own(fileOf(e.ID))
+	return f.unshare(fileOf(e.ID))
 }

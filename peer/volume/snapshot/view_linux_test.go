@@ -51,25 +51,25 @@ func TestViewStandsStill(t *testing.T) {
 	root, err := os.OpenRoot(t.TempDir())
 	testkit.Must(t, err)
 	defer root.Close()
-	if err := p.stores[0].View(root); !errors.Is(err, snapshot.ErrNoView) {
+	if err := p.stores[0].View(root); !errors.Is(err, snapshot.ErrIncomplete) {
 		t.Errorf("a view of a copy that is not whole: %v", err)
 	}
 	var seen views
 	for i := range 30 {
 		for range 20 {
-			dirtest.Meddle(p.at[rng.IntN(2)], rng)
+			dirtest.Mutate(p.at[rng.IntN(2)], rng)
 		}
 		testkit.Must(t, p.send(time.Unix(int64(i), 0)))
 		seen.add(t, p, describe(t, p.at[0])+describe(t, p.at[1]))
 	}
 	for i, s := range p.stores {
-		testkit.Must(t, errors.Join(s.Arrange(), s.Detach()))
+		testkit.Must(t, errors.Join(s.BuildTree(), s.Detach()))
 		for range 200 {
-			dirtest.Meddle(filepath.Join(p.copy[i], snapshot.Whole), rng)
+			dirtest.Mutate(filepath.Join(p.replica[i], snapshot.DetachedTree), rng)
 		}
 	}
 	seen.check(t)
-	if err := p.stores[0].View(root); !errors.Is(err, snapshot.ErrNoView) {
+	if err := p.stores[0].View(root); !errors.Is(err, snapshot.ErrIncomplete) {
 		t.Errorf("a view of a copy that tasks have taken: %v", err)
 	}
 }

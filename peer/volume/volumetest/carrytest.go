@@ -25,10 +25,10 @@ type Engine struct {
 	Flat bool // the volumes stand for directories with the same parent
 	dir  string
 
-	mu      sync.Mutex // guards the fields below
-	made    map[string]int64
-	writers []string
-	blind   error
+	mu         sync.Mutex // guards the fields below
+	made       map[string]int64
+	writers    []string
+	unreadable error
 }
 
 // NewEngine returns an engine without volumes.
@@ -37,18 +37,18 @@ func NewEngine(t testing.TB) *Engine {
 	return &Engine{dir: t.TempDir(), made: map[string]int64{}}
 }
 
-// Write says which containers write to all volumes.
-func (e *Engine) Write(containers ...string) {
+// SetWriters says which containers write to all volumes.
+func (e *Engine) SetWriters(containers ...string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.writers = containers
 }
 
-// Blind says why the volumes cannot be read; nil if they can.
-func (e *Engine) Blind(why error) {
+// SetUnreadable says why the volumes cannot be read; nil if they can.
+func (e *Engine) SetUnreadable(why error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.blind = why
+	e.unreadable = why
 }
 
 // At returns the directory with the data of a volume.
@@ -65,8 +65,8 @@ func (e *Engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFile
 	defer e.mu.Unlock()
 	made, ok := e.made[name]
 	switch {
-	case e.blind != nil:
-		return runtime.VolumeFiles{}, e.blind
+	case e.unreadable != nil:
+		return runtime.VolumeFiles{}, e.unreadable
 	case !ok:
 		return runtime.VolumeFiles{}, runtime.ErrNoVolume
 	}
@@ -113,8 +113,8 @@ func (e *Engine) LostVolumes(_ context.Context, names []string) (lost []string, 
 	return lost, nil
 }
 
-// Keeper returns what sets data aside on the engine. It calls the volumes VOLUME.aside1, VOLUME.aside2 and so on.
-func (e *Engine) Keeper() *aside.Keeper {
+// Saver returns what sets data aside on the engine. It calls the volumes VOLUME.aside1, VOLUME.aside2 and so on.
+func (e *Engine) Saver() *aside.Keeper {
 	count := 0
 	return &aside.Keeper{
 		Engine: e,

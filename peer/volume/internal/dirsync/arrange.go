@@ -6,57 +6,57 @@ import (
 	"slices"
 )
 
-// arrangement gives the copy the names of the original, and their attributes.
-type arrangement struct {
+// treeSync gives the copy the names of the original, and their attributes.
+type treeSync struct {
 	source  *Source
 	now     map[string]Entry
 	send    func(Step) error
 	touched map[string]bool // directories of the copy whose times have changed by what was done in them
 }
 
-// fillTree sends the steps of a round to a copy that is a tree.
-func (s *Source) fillTree(in *reader, stale []*inode) error {
-	a := arrangement{source: s, now: s.Names(), send: in.send}
-	if err := a.names(); err != nil {
+// syncTree sends the steps of a round to a copy that is a tree.
+func (s *Source) syncTree(in *reader, stale []*inode) error {
+	a := treeSync{source: s, now: s.Names(), send: in.send}
+	if err := a.syncNames(); err != nil {
 		return err
 	}
 	if err := in.read(stale); err != nil {
 		return err
 	}
-	err := a.attributes()
+	err := a.syncAttributes()
 	for _, f := range stale {
 		f.written = false
 	}
-	s.has.Entries = a.now
+	s.target.Entries = a.now
 	return err
 }
 
-// adoptTree is adopt for a copy that is a tree. Its files have other IDs: one counts as the file that has its name here.
-func (s *Source) adoptTree() {
+// importTreeState is adopt for a copy that is a tree. Its files have other IDs: one counts as the file that has its name here.
+func (s *Source) importTreeState() {
 	const foreign = 1 << 63 // no inode has such a number
 	ids, taken := map[uint64]uint64{}, map[uint64]bool{}
-	for _, name := range slices.Sorted(maps.Keys(s.has.Entries)) {
-		old := s.has.Entries[name]
+	for _, name := range slices.Sorted(maps.Keys(s.target.Entries)) {
+		old := s.target.Entries[name]
 		if old.ID == 0 {
 			continue
 		}
 		id, known := ids[old.ID]
 		if f := s.lookup(name); !known && f != nil && f.mode.IsRegular() && !taken[f.id] {
 			id, taken[f.id] = f.id, true
-			s.inherit(f, old)
+			s.importFile(f, old)
 		} else if !known {
 			id = old.ID | foreign
-			s.inherit(nil, old)
+			s.importFile(nil, old)
 		}
 		ids[old.ID], old.ID = id, id
-		s.has.Entries[name] = old
+		s.target.Entries[name] = old
 	}
-	s.has = State{Entries: s.has.Entries}
+	s.target = State{Entries: s.target.Entries}
 }
 
-// names sends the steps that give the copy all names, and its files their sizes.
-func (a *arrangement) names() error {
-	has, at, parked := a.source.has.Entries, map[uint64]string{}, map[uint64]bool{}
+// syncNames sends the steps that give the copy all names, and its files their sizes.
+func (a *treeSync) syncNames() error {
+	has, at, parked := a.source.target.Entries, map[uint64]string{}, map[uint64]bool{}
 	a.touched = map[string]bool{}
 	alive := map[uint64]bool{}
 	for _, e := range a.now {
@@ -80,11 +80,11 @@ func (a *arrangement) names() error {
 	for _, name := range slices.Sorted(maps.Keys(a.now)) {
 		e := a.now[name]
 		if _, ok := has[name]; !ok && name != "." {
-			step := Step{Do: Make, Name: name, Entry: e}
+			step := Step{Do: Create, Name: name, Entry: e}
 			switch from := at[e.ID]; {
 			case e.ID == 0:
 			case from != "":
-				step.Do, step.From = Hard, from
+				step.Do, step.From = Hardlink, from
 			case parked[e.ID]:
 				step.Do, parked[e.ID] = Unpark, false
 			default:
@@ -103,7 +103,7 @@ func (a *arrangement) names() error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(parked)) {
 		if parked[id] {
-			if err := a.send(Step{Do: Forget, Entry: Entry{ID: id}}); err != nil {
+			if err := a.send(Step{Do: DropParked, Entry: Entry{ID: id}}); err != nil {
 				return err
 			}
 		}
@@ -112,19 +112,19 @@ func (a *arrangement) names() error {
 }
 
 // change sends a step that changes a directory.
-func (a *arrangement) change(step Step) error {
+func (a *treeSync) change(step Step) error {
 	a.touched[path.Dir(step.Name)] = true
 	return a.send(step)
 }
 
-// attributes sends the attributes of all names of which the copy has others.
-func (a *arrangement) attributes() error {
+// syncAttributes sends the attributes of all names of which the copy has others.
+func (a *treeSync) syncAttributes() error {
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(a.now))) {
 		e := a.now[name]
-		if e == a.source.has.Entries[name] && !a.touched[name] && (e.ID == 0 || !a.source.files[e.ID].written) {
+		if e == a.source.target.Entries[name] && !a.touched[name] && (e.ID == 0 || !a.source.files[e.ID].written) {
 			continue
 		}
-		if err := a.send(Step{Do: Set, Name: name, Entry: e}); err != nil {
+		if err := a.send(Step{Do: SetAttributes, Name: name, Entry: e}); err != nil {
 			return err
 		}
 	}

@@ -26,16 +26,16 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 		id            uint64
 		changed, size int64
 	}
-	out, sums, buf := Manifest{}, map[version]uint64{}, make([]byte, piece)
-	err := walk(root, false, func(dir *directory, base, name string, st status) error {
+	out, sums, buf := Manifest{}, map[version]uint64{}, make([]byte, ioSize)
+	err := walk(root, false, func(dir *directory, base, name string, st fileStat) error {
 		e, err := dir.entry(base, st)
 		if err != nil {
 			return err
 		}
 		item := Item{Entry: e}
-		if v := (version{st.id, st.changed, st.Size}); e.ID != 0 && (only == nil || only(name, e.Size)) {
+		if v := (version{st.id, st.ctime, st.Size}); e.ID != 0 && (only == nil || only(name, e.Size)) {
 			if sums[v] == 0 {
-				if sums[v], err = checksum(ctx, dir, base, st, buf); err != nil && !moved(err) {
+				if sums[v], err = checksum(ctx, dir, base, st, buf); err != nil && !isMoved(err) {
 					return err
 				}
 			}
@@ -51,19 +51,19 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 }
 
 // checksum reads a file. It fails with errMoved if the file does not have this status afterwards.
-func checksum(ctx context.Context, dir *directory, base string, st status, buf []byte) (uint64, error) {
+func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf []byte) (uint64, error) {
 	f, err := dir.open(base, st.id)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
 	sum := newFileSum(st.Size)
-	for at := int64(0); at < st.Size; at += piece {
+	for at := int64(0); at < st.Size; at += ioSize {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
 		at = min(nextData(f, at), st.Size) / block * block
-		b := buf[:min(piece, st.Size-at)]
+		b := buf[:min(ioSize, st.Size-at)]
 		if _, err := f.ReadAt(b, at); errors.Is(err, io.EOF) {
 			return 0, errMoved
 		} else if err != nil {
@@ -77,7 +77,7 @@ func checksum(ctx context.Context, dir *directory, base string, st status, buf [
 	if err != nil {
 		return 0, err
 	}
-	if now.id != st.id || now.changed != st.changed || now.Entry != st.Entry {
+	if now.id != st.id || now.ctime != st.ctime || now.Entry != st.Entry {
 		return 0, errMoved
 	}
 	return sum.value(), nil

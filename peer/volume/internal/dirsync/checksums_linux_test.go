@@ -32,9 +32,9 @@ func TestChecksumsAgreeWithState(t *testing.T) {
 	dir, rng := t.TempDir(), rand.New(rand.NewPCG(1, 0))
 	for range 20 {
 		for range 50 {
-			dirtest.Meddle(dir, rng)
+			dirtest.Mutate(dir, rng)
 		}
-		state, err := dirsync.Look(openRoot(t, dir))
+		state, err := dirsync.Scan(openRoot(t, dir))
 		testkit.Must(t, err)
 		got := checksums(t, dir)
 		if len(got) != len(state.Entries) {

@@ -36,9 +36,9 @@ func watchClock() *clock {
 	return &clock{timer: timer, steady: monotonic()}
 }
 
-// horizon returns a time, in ns since 1970, such that each change with an earlier ctime began more than settleTime ago. It is 0 if
+// quietBefore returns a time, in ns since 1970, such that each change with an earlier ctime began more than settleTime ago. It is 0 if
 // the clock may have been set within settleTime.
-func horizon() int64 {
+func quietBefore() int64 {
 	wall.mu.Lock()
 	defer wall.mu.Unlock()
 	now := wallTime()

@@ -16,19 +16,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
-// status is what an inode says of itself.
-type status struct {
+// fileStat is what an inode says of itself.
+type fileStat struct {
 	Entry         // without ID, Link and Extended
 	id            uint64
 	device, inode uint64
-	changed       int64 // the ctime, in ns since 1970
+	ctime         int64 // the ctime, in ns since 1970
 	allocated     int64 // bytes on the disk
 	mount         bool  // a file system is mounted at the name
-	sure          bool  // the kernel has said whether that is so, as Linux does since 5.8
+	mountKnown    bool  // the kernel has said whether that is so, as Linux does since 5.8
 }
 
 // omitted reports whether a copy does not have the name: it is a socket, or a file that is mounted there.
-func (st status) omitted() bool {
+func (st fileStat) omitted() bool {
 	return st.Mode&fs.ModeSocket != 0 || st.mount && !st.Mode.IsDir()
 }
 
@@ -46,10 +46,10 @@ func idOf(top, device, inode uint64) uint64 {
 
 // directory is an open directory of a tree. Its methods follow no symbolic link, and cross no mount.
 type directory struct {
-	file   *os.File
-	name   string   // in the tree
-	top    uint64   // the device of the root of the tree
-	mounts []string // the mount points below the root, sorted
+	file       *os.File
+	name       string   // in the tree
+	rootDevice uint64   // the device of the root of the tree
+	mounts     []string // the mount points below the root, sorted
 }
 
 // openTop opens the root of a tree. The caller must close it.
@@ -60,10 +60,10 @@ func openTop(root *os.Root) (*directory, error) {
 	}
 	d := &directory{file: f, name: "."}
 	st, err := statAt(f, "", false)
-	if d.top = st.device; err == nil {
+	if d.rootDevice = st.device; err == nil {
 		d.mounts, err = mounts.Below("/proc/self/fd/" + strconv.Itoa(int(f.Fd()))) // root may have been renamed
 	}
-	if err != nil && !st.sure {
+	if err != nil && !st.mountKnown {
 		d.close()
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (d *directory) list() ([]string, error) {
 
 // stat returns the status of a name. Of a mount point it has only the type, the owner and the permissions, so that nothing that
 // happens beyond it is a change of the tree.
-func (d *directory) stat(base string) (status, error) {
+func (d *directory) stat(base string) (fileStat, error) {
 	listed := false
 	if len(d.mounts) > 0 && base != "." {
 		_, listed = slices.BinarySearch(d.mounts, path.Join(d.name, base))
@@ -93,13 +93,13 @@ func (d *directory) stat(base string) (status, error) {
 	st, err := statAt(d.file, base, listed)
 	switch {
 	case err != nil && listed && !errors.Is(err, fs.ErrNotExist): // its server is down, or lets only its owner in
-		return status{Entry: Entry{Mode: fs.ModeDir | 0o755}, mount: true}, nil
+		return fileStat{Entry: Entry{Mode: fs.ModeDir | 0o755}, mount: true}, nil
 	case err != nil:
 		return st, d.fail("stat", base, err)
-	case base != "." && (st.mount || listed && !st.sure): // the list also has mounts that others cover
-		return status{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
+	case base != "." && (st.mount || listed && !st.mountKnown): // the list also has mounts that others cover
+		return fileStat{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
 	}
-	st.id, st.mount = idOf(d.top, st.device, st.inode), false
+	st.id, st.mount = idOf(d.rootDevice, st.device, st.inode), false
 	return st, nil
 }
 
@@ -120,7 +120,7 @@ func (d *directory) open(base string, id uint64) (*os.File, error) {
 	}
 	f := os.NewFile(uintptr(fd), path.Join(d.name, base))
 	st, err := statAt(f, "", false)
-	if err == nil && (idOf(d.top, st.device, st.inode) != id || st.mount && base != ".") {
+	if err == nil && (idOf(d.rootDevice, st.device, st.inode) != id || st.mount && base != ".") {
 		err = errMoved
 	}
 	if err != nil {
@@ -136,11 +136,11 @@ func (d *directory) enter(base string, id uint64) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &directory{file: f, name: f.Name(), top: d.top, mounts: d.mounts}, nil
+	return &directory{file: f, name: f.Name(), rootDevice: d.rootDevice, mounts: d.mounts}, nil
 }
 
 // entry returns all that a copy has of a name with this status.
-func (d *directory) entry(base string, st status) (e Entry, err error) {
+func (d *directory) entry(base string, st fileStat) (e Entry, err error) {
 	switch e = st.Entry; {
 	case st.mount:
 	case e.Mode&fs.ModeSymlink != 0:
@@ -159,7 +159,7 @@ func (d *directory) entry(base string, st status) (e Entry, err error) {
 			return e, err
 		}
 		defer f.Close()
-		if e.Extended, err = extended(f); err != nil {
+		if e.Extended, err = readXattrs(f); err != nil {
 			return e, fmt.Errorf("%s: %w", f.Name(), err)
 		}
 	}

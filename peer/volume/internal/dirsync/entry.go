@@ -24,15 +24,15 @@ type Do uint8
 
 // The steps.
 const (
-	Remove Do = iota + 1 // removes Name, which is no directory with content
-	Park                 // takes the file at Name out of the tree, since it is about to get another name
-	Unpark               // puts the parked file of that ID at Name
-	Forget               // removes the parked file of that ID
-	Make                 // makes Name, an empty file or anything else that Entry describes
-	Hard                 // makes Name another link to the file at From
-	Resize               // gives the file at Name the size in Entry
-	Write                // writes Data at Offset
-	Set                  // gives Name its owner, permissions, times and extended attributes
+	Remove        Do = iota + 1 // removes Name, which is no directory with content
+	Park                        // takes the file at Name out of the tree, since it is about to get another name
+	Unpark                      // puts the parked file of that ID at Name
+	DropParked                  // removes the parked file of that ID
+	Create                      // makes Name, an empty file or anything else that Entry describes
+	Hardlink                    // makes Name another link to the file at From
+	Resize                      // gives the file at Name the size in Entry
+	Write                       // writes Data at Offset
+	SetAttributes               // gives Name its owner, permissions, times and extended attributes
 )
 
 // Step is one change of a copy. Names are relative to the tree, whose own name is ".".
@@ -43,5 +43,5 @@ type Step struct {
 	Entry  Entry
 	Offset int64
 	Data   []byte
-	Packed int // the size of Data before a [Packer] compressed it; 0 if none did
+	Packed int // the size of Data before a [Compressor] compressed it; 0 if none did
 }

@@ -18,12 +18,12 @@ var (
 func (s *Source) RememberTimes(name string, file *os.File) error {
 	st, err := statAt(file, "", false)
 	f := s.lookup(name)
-	f.changed, f.modified = st.changed, st.Modified
+	f.ctime, f.mtime = st.ctime, st.Modified
 	return err
 }
 
-// Pass moves both clocks ahead until the test ends. No round may be going on.
-func Pass(t testing.TB, d time.Duration) {
+// AdvanceClocks moves both clocks ahead until the test ends. No round may be going on.
+func AdvanceClocks(t testing.TB, d time.Duration) {
 	ahead(t, &uptime, d)
 	ahead(t, &wallTime, d)
 }

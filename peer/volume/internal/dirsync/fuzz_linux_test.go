@@ -20,18 +20,18 @@ import (
 func FuzzSteps(f *testing.F) {
 	own := dirsync.Entry{Mode: 0o640, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), Extended: `{"user.a":"Yg=="}`}
 	link := func(to string) dirsync.Step {
-		return dirsync.Step{Do: dirsync.Make, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: to}}
+		return dirsync.Step{Do: dirsync.Create, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: to}}
 	}
 	change := func(name string) []dirsync.Step {
 		return []dirsync.Step{
 			{Do: dirsync.Write, Name: name, Offset: 2, Data: []byte("new")}, {Do: dirsync.Resize, Name: name, Entry: dirsync.Entry{Size: 1}},
-			{Do: dirsync.Set, Name: name, Entry: own}, {Do: dirsync.Hard, Name: "hard", From: name}, {Do: dirsync.Write, Name: "hard", Data: []byte("new")},
-			{Do: dirsync.Park, Name: name}, {Do: dirsync.Unpark, Name: "moved"}, {Do: dirsync.Forget}, {Do: dirsync.Remove, Name: name}, {Do: dirsync.Make, Name: name},
+			{Do: dirsync.SetAttributes, Name: name, Entry: own}, {Do: dirsync.Hardlink, Name: "hard", From: name}, {Do: dirsync.Write, Name: "hard", Data: []byte("new")},
+			{Do: dirsync.Park, Name: name}, {Do: dirsync.Unpark, Name: "moved"}, {Do: dirsync.DropParked}, {Do: dirsync.Remove, Name: name}, {Do: dirsync.Create, Name: name},
 		}
 	}
 	types, _ := testkit.Gob[dirsync.Step](f)
 	for _, steps := range [][]dirsync.Step{
-		append([]dirsync.Step{{Do: dirsync.Make, Name: "dir", Entry: dirsync.Entry{Mode: fs.ModeDir}}, {Do: dirsync.Make, Name: "dir/file"}}, change("dir/file")...),
+		append([]dirsync.Step{{Do: dirsync.Create, Name: "dir", Entry: dirsync.Entry{Mode: fs.ModeDir}}, {Do: dirsync.Create, Name: "dir/file"}}, change("dir/file")...),
 		change("../../kept/file"),
 		append([]dirsync.Step{link("../../kept")}, change("link/file")...),
 		append([]dirsync.Step{link("../../kept/file")}, change("link")...),
@@ -73,7 +73,7 @@ func FuzzState(f *testing.F) {
 	testkit.Must(f, os.WriteFile(filepath.Join(dir, "file"), []byte(content), 0o600))
 	testkit.Must(f, os.Symlink("file", filepath.Join(dir, "link")))
 	root := openRoot(f, dir)
-	same, err := dirsync.LookSparse(root)
+	same, err := dirsync.ScanSparse(root)
 	testkit.Must(f, err)
 	types, _ := testkit.Gob[dirsync.State](f)
 	for _, has := range []dirsync.State{
@@ -108,19 +108,19 @@ func FuzzState(f *testing.F) {
 
 // FuzzUnpack checks that packed data have the size that they announce, which is bounded, and that packing loses nothing.
 func FuzzUnpack(f *testing.F) {
-	packed := new(dirsync.Packer).Pack(dirsync.Step{Data: bytes.Repeat([]byte("row "), 1000)})
+	packed := new(dirsync.Compressor).Compress(dirsync.Step{Data: bytes.Repeat([]byte("row "), 1000)})
 	f.Add(packed.Data, packed.Packed)
 	f.Add(packed.Data, -1)
 	f.Add([]byte("\xff\xff\xff\xff\x07"), 1<<31-1)
 	f.Fuzz(func(t *testing.T, data []byte, size int) {
-		got, err := new(dirsync.Packer).Unpack(dirsync.Step{Data: data, Packed: size})
+		got, err := new(dirsync.Compressor).Decompress(dirsync.Step{Data: data, Packed: size})
 		if err != nil {
 			return
 		}
 		if size != 0 && (len(got.Data) != size || size > 16<<20) {
 			t.Errorf("unpacked %d bytes, want the %d that were announced, and no more than 16 MiB", len(got.Data), size)
 		}
-		if again, err := new(dirsync.Packer).Unpack(new(dirsync.Packer).Pack(got)); err != nil || !bytes.Equal(again.Data, got.Data) {
+		if again, err := new(dirsync.Compressor).Decompress(new(dirsync.Compressor).Compress(got)); err != nil || !bytes.Equal(again.Data, got.Data) {
 			t.Errorf("packed and unpacked again: got %.40q, %v, want %.40q", again.Data, err, got.Data)
 		}
 	})

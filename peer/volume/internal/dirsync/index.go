@@ -11,12 +11,12 @@ import (
 // index is what a tree had when it was last looked at. It is changed in place, and keeps each base name and each inode once, since
 // a tree can have millions.
 type index struct {
-	top      *node                             // nil until the first look
-	device   uint64                            // of top
-	files    map[uint64]*inode                 // the regular ones, by ID
-	inodes   map[fs.FileMode]map[uint64]*inode // all, by type and ID: a walk can meet a number again as another type
-	nameless []*inode                          // files that have lost their last name, and may get one again in the same look
-	count    int                               // of names
+	top     *node                             // nil until the first look
+	device  uint64                            // of top
+	files   map[uint64]*inode                 // the regular ones, by ID
+	inodes  map[fs.FileMode]map[uint64]*inode // all, by type and ID: a walk can meet a number again as another type
+	orphans []*inode                          // files that have lost their last name, and may get one again in the same look
+	count   int                               // of names
 
 	missed  []node          // the parents and bases of names that the last walk has left out, since they moved
 	differs bool            // an Entry has come, gone or changed since this was last set to false
@@ -25,11 +25,11 @@ type index struct {
 
 // node is a name.
 type node struct {
-	parent *node // nil for the root
-	base   string
-	inode  *inode   // nil once the name has gone
-	next   *node    // another name of the inode
-	below  *[]*node // of a directory, sorted by base; nil for other types
+	parent  *node // nil for the root
+	base    string
+	inode   *inode   // nil once the name has gone
+	next    *node    // another name of the inode
+	entries *[]*node // of a directory, sorted by base; nil for other types
 }
 
 // inode is what is known of a file of any type, and of its copy.
@@ -43,17 +43,17 @@ type inode struct {
 	stored   bool  // the store has the file
 	written  bool  // in this round
 
-	size              int64
-	modified, changed int64         // mtime and ctime
-	since             time.Duration // when that ctime was first seen, see uptime
-	rare              *rare         // nil if all of it is zero
+	size         int64
+	mtime, ctime int64         // mtime and ctime
+	ctimeSeen    time.Duration // when that ctime was first seen, see uptime
+	extra        *inodeExtra   // nil if all of it is zero
 
-	copied int64 // the size of the copy
-	sums   sums  // of the copy
+	targetSize int64 // the size of the copy
+	sums       sums  // of the copy
 }
 
-// rare has what few inodes need.
-type rare struct {
+// inodeExtra has what few inodes need.
+type inodeExtra struct {
 	holes          int64 // bytes of the size that take no room on the disk
 	device         uint64
 	link, extended string
@@ -66,28 +66,28 @@ func newIndex() index {
 
 func newInode(id uint64) *inode { return &inode{id: id, sums: noSums} }
 
-// room returns how many bytes of a file are on the disk.
-func (f *inode) room() int64 {
-	if f.rare == nil {
+// allocated returns how many bytes of a file are on the disk.
+func (f *inode) allocated() int64 {
+	if f.extra == nil {
 		return f.size
 	}
-	return f.size - f.rare.holes
+	return f.size - f.extra.holes
 }
 
 func (f *inode) entry() Entry {
-	e := Entry{Mode: f.mode, UID: f.uid, GID: f.gid, Size: f.size, Modified: f.modified}
+	e := Entry{Mode: f.mode, UID: f.uid, GID: f.gid, Size: f.size, Modified: f.mtime}
 	if f.mode.IsRegular() {
 		e.ID = f.id
 	}
-	if f.rare != nil {
-		e.Device, e.Link, e.Extended = f.rare.device, f.rare.link, f.rare.extended
+	if f.extra != nil {
+		e.Device, e.Link, e.Extended = f.extra.device, f.extra.link, f.extra.extended
 	}
 	return e
 }
 
-// shows reports whether a status says nothing new.
-func (f *inode) shows(st status) bool {
-	return f.changed == st.changed && f.modified == st.Modified && f.size == st.Size && f.mode == st.Mode && f.uid == st.UID && f.gid == st.GID
+// matches reports whether a status says nothing new.
+func (f *inode) matches(st fileStat) bool {
+	return f.ctime == st.ctime && f.mtime == st.Modified && f.size == st.Size && f.mode == st.Mode && f.uid == st.UID && f.gid == st.GID
 }
 
 // path returns the name in the tree.
@@ -100,10 +100,10 @@ func (n *node) path() string {
 
 // children returns the names in a directory, sorted.
 func (n *node) children() []*node {
-	if n.below == nil {
+	if n.entries == nil {
 		return nil
 	}
-	return *n.below
+	return *n.entries
 }
 
 // find returns where a base name is in a directory, or would be.
@@ -142,9 +142,9 @@ func (x *index) touch(n *node) {
 // set gives an inode an Entry, and the room that it takes.
 func (x *index) set(f *inode, e Entry, room int64) {
 	same := f.entry() == e
-	f.mode, f.uid, f.gid, f.size, f.modified, f.rare = e.Mode, e.UID, e.GID, e.Size, e.Modified, nil
-	if r := (rare{e.Size - room, e.Device, e.Link, e.Extended}); r != (rare{}) {
-		f.rare = new(r)
+	f.mode, f.uid, f.gid, f.size, f.mtime, f.extra = e.Mode, e.UID, e.GID, e.Size, e.Modified, nil
+	if r := (inodeExtra{e.Size - room, e.Device, e.Link, e.Extended}); r != (inodeExtra{}) {
+		f.extra = new(r)
 	}
 	if same {
 		return
@@ -164,7 +164,7 @@ func (x *index) link(parent *node, base string, f *inode) *node {
 		x.inodes[f.mode.Type()][f.id] = f
 	}
 	if f.mode.IsDir() {
-		n.below = new([]*node)
+		n.entries = new([]*node)
 	}
 	x.count++
 	x.touch(n)
@@ -185,11 +185,11 @@ func (x *index) unlink(n *node) {
 		at = &(*at).next
 	}
 	if *at = n.next; f.names == nil && f.mode.IsRegular() {
-		x.nameless = append(x.nameless, f)
+		x.orphans = append(x.orphans, f)
 	} else if f.names == nil {
 		delete(x.inodes[f.mode.Type()], f.id)
 	}
-	n.inode, n.below = nil, nil
+	n.inode, n.entries = nil, nil
 	x.count--
 	x.touch(n)
 }

@@ -10,27 +10,27 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/watch"
 )
 
-// looker brings an index up to date. The index is a tree also after an error.
-type looker struct {
+// scanner brings an index up to date. The index is a tree also after an error.
+type scanner struct {
 	*index
-	still bool // nobody writes, so no name vanishes
+	quiescent bool // nobody writes, so no name vanishes
 }
 
 // walk looks at all names.
-func (l looker) walk(root *os.Root) error {
+func (l scanner) walk(root *os.Root) error {
 	top, err := openTop(root)
 	if err != nil {
 		return err
 	}
 	defer top.close()
-	l.device, l.missed = top.top, nil
+	l.device, l.missed = top.rootDevice, nil
 	l.top, err = l.visit(top, nil, ".", l.top, true)
 	return err
 }
 
 // visit looks at a name in a directory, and with deep also at all below it. It returns the node that the name has now in place of old,
 // also after an error. Both may be nil.
-func (l looker) visit(dir *directory, parent *node, base string, old *node, deep bool) (*node, error) {
+func (l scanner) visit(dir *directory, parent *node, base string, old *node, deep bool) (*node, error) {
 	st, err := dir.stat(base)
 	if err != nil {
 		return old, err
@@ -65,31 +65,31 @@ func (l looker) visit(dir *directory, parent *node, base string, old *node, deep
 }
 
 // refresh has an inode show a status.
-func (l looker) refresh(dir *directory, base string, f *inode, st status) error {
-	same := f.since != 0 && f.shows(st) // a write sets the ctime when it begins, so a file can grow after that
+func (l scanner) refresh(dir *directory, base string, f *inode, st fileStat) error {
+	same := f.ctimeSeen != 0 && f.matches(st) // a write sets the ctime when it begins, so a file can grow after that
 	if same && !f.racy {
 		return nil
 	}
-	racy := f.isRacy(st.changed, time.Now())
+	racy := f.isRacy(st.ctime, time.Now())
 	e, err := dir.entry(base, st)
 	if err != nil {
 		return err
 	}
 	l.set(f, e, min(st.allocated, st.Size))
 	if f.racy = racy; !same {
-		f.changed, f.since, f.trust = st.changed, uptime(), unread
+		f.ctime, f.ctimeSeen, f.trust = st.ctime, uptime(), unread
 	}
 	return nil
 }
 
 // list looks at all names in and below a directory.
-func (l looker) list(dir *directory, n *node) error {
+func (l scanner) list(dir *directory, n *node) error {
 	names, err := dir.list()
 	if err != nil {
 		return err
 	}
-	before, now := *n.below, make([]*node, 0, len(names))
-	defer func() { *n.below = append(now, before...) }()
+	before, now := *n.entries, make([]*node, 0, len(names))
+	defer func() { *n.entries = append(now, before...) }()
 	for _, base := range slices.Compact(names) { // one that is renamed meanwhile can come twice
 		var old *node
 		for ; len(before) > 0 && before[0].base < base; before = before[1:] {
@@ -99,7 +99,7 @@ func (l looker) list(dir *directory, n *node) error {
 			old, before = before[0], before[1:]
 		}
 		child, err := l.visit(dir, n, base, old, true)
-		if err != nil && !l.still && moved(err) {
+		if err != nil && !l.quiescent && isMoved(err) {
 			l.unlink(child)
 			l.missed = append(l.missed, node{parent: n, base: base})
 			continue
@@ -118,9 +118,9 @@ func (l looker) list(dir *directory, n *node) error {
 	return nil
 }
 
-// reported looks at the names that a report lists. The report must have begun before the last walk did. It fails with errMoved if the
+// rescanReported looks at the names that a report lists. The report must have begun before the last walk did. It fails with errMoved if the
 // tree has changed in a way that the report does not explain.
-func (l looker) reported(root *os.Root, r *watch.Report) error {
+func (l scanner) rescanReported(root *os.Root, r *watch.Report) error {
 	top, err := openTop(root)
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func (l looker) reported(root *os.Root, r *watch.Report) error {
 		if parent.inode == nil { // it has gone with a directory above it, which came first
 			continue
 		}
-		if err := l.recheck(top, parent, suspects[parent]); err != nil {
+		if err := l.rescan(top, parent, suspects[parent]); err != nil {
 			return err
 		}
 	}
@@ -148,7 +148,7 @@ func (l looker) reported(root *os.Root, r *watch.Report) error {
 
 // suspects returns the base names that a report lists, by their directories. They are true if all below them is in doubt, too: a
 // directory that was away for a moment may have been missed by the walk.
-func (l looker) suspects(r *watch.Report) map[*node]map[string]bool {
+func (l scanner) suspects(r *watch.Report) map[*node]map[string]bool {
 	out := map[*node]map[string]bool{}
 	add := func(parent *node, base string, deep bool) {
 		if out[parent] == nil {
@@ -180,16 +180,16 @@ func (l looker) suspects(r *watch.Report) map[*node]map[string]bool {
 	return out
 }
 
-// recheck looks at some names in a directory.
-func (l looker) recheck(top *directory, parent *node, names map[string]bool) error {
-	dir, err := reach(top, parent)
+// rescan looks at some names in a directory.
+func (l scanner) rescan(top *directory, parent *node, names map[string]bool) error {
+	dir, err := openNode(top, parent)
 	if err != nil {
 		return err
 	}
 	defer dir.close()
 	for base, deep := range names {
 		var old *node
-		below := *parent.below
+		below := *parent.entries
 		i, had := parent.find(base)
 		if had {
 			old = below[i]
@@ -203,9 +203,9 @@ func (l looker) recheck(top *directory, parent *node, names map[string]bool) err
 		case now != nil && had:
 			below[i] = now
 		case now != nil:
-			*parent.below = slices.Insert(below, i, now)
+			*parent.entries = slices.Insert(below, i, now)
 		case had:
-			*parent.below = slices.Delete(below, i, i+1)
+			*parent.entries = slices.Delete(below, i, i+1)
 		}
 		if err != nil {
 			return err
@@ -214,12 +214,12 @@ func (l looker) recheck(top *directory, parent *node, names map[string]bool) err
 	return nil
 }
 
-// reach opens the directory of a node. The caller must close it.
-func reach(top *directory, n *node) (*directory, error) {
+// openNode opens the directory of a node. The caller must close it.
+func openNode(top *directory, n *node) (*directory, error) {
 	if n.parent == nil {
 		return top.enter(".", n.inode.id)
 	}
-	parent, err := reach(top, n.parent)
+	parent, err := openNode(top, n.parent)
 	if err != nil {
 		return nil, err
 	}

@@ -7,21 +7,21 @@ import (
 	"strconv"
 )
 
-// Translation gives the IDs that a store has for the files of a tree. They differ when the store was filled from another disk, such as
+// IDMap gives the IDs that a store has for the files of a tree. They differ when the store was filled from another disk, such as
 // that of an earlier home. No two files get the same one, not even files that the tree does not have yet. The zero value changes nothing.
-type Translation struct {
+type IDMap struct {
 	pairs []idPair // sorted by from. They are a permutation, and all other IDs stay
 }
 
 type idPair struct{ from, to uint64 }
 
-func sorted(pairs []idPair) Translation {
+func sorted(pairs []idPair) IDMap {
 	slices.SortFunc(pairs, func(a, b idPair) int { return cmp.Compare(a.from, b.from) })
-	return Translation{pairs}
+	return IDMap{pairs}
 }
 
-// translate returns a translation that has these pairs of an ID in the tree and one in the store. No ID is twice on one side.
-func translate(ids map[uint64]uint64) Translation {
+// newIDMap returns a translation that has these pairs of an ID in the tree and one in the store. No ID is twice on one side.
+func newIDMap(ids map[uint64]uint64) IDMap {
 	var pairs []idPair
 	taken := map[uint64]bool{}
 	for from, to := range ids {
@@ -42,7 +42,7 @@ func translate(ids map[uint64]uint64) Translation {
 	return sorted(slices.Clone(pairs)) // without the room that append has left
 }
 
-func (t *Translation) inverse() Translation {
+func (t *IDMap) inverse() IDMap {
 	pairs := make([]idPair, len(t.pairs))
 	for i, p := range t.pairs {
 		pairs[i] = idPair{p.to, p.from}
@@ -50,7 +50,7 @@ func (t *Translation) inverse() Translation {
 	return sorted(pairs)
 }
 
-func (t *Translation) id(id uint64) uint64 {
+func (t *IDMap) id(id uint64) uint64 {
 	if i, ok := slices.BinarySearchFunc(t.pairs, id, func(p idPair, id uint64) int { return cmp.Compare(p.from, id) }); ok {
 		return t.pairs[i].to
 	}
@@ -58,7 +58,7 @@ func (t *Translation) id(id uint64) uint64 {
 }
 
 // Step returns a step of a source as the store needs it.
-func (t *Translation) Step(s Step) Step {
+func (t *IDMap) Step(s Step) Step {
 	if id, err := strconv.ParseUint(s.Name, 10, 64); err == nil && len(t.pairs) > 0 {
 		s.Name, s.Entry.ID = storeName(t.id(id)), 0
 	}
@@ -66,7 +66,7 @@ func (t *Translation) Step(s Step) Step {
 }
 
 // Names returns names of a source as the store needs them. It does not change them, and may return the same map.
-func (t *Translation) Names(names map[string]Entry) map[string]Entry {
+func (t *IDMap) Names(names map[string]Entry) map[string]Entry {
 	if len(t.pairs) == 0 {
 		return names
 	}
@@ -78,30 +78,30 @@ func (t *Translation) Names(names map[string]Entry) map[string]Entry {
 	return out
 }
 
-// likeness is what two files have in common that count as the same one.
-type likeness struct {
+// matchKey is what two files have in common that count as the same one.
+type matchKey struct {
 	name           string
 	id             uint64
 	size, modified int64
 }
 
-// likenesses are tried in this order. Blocks are compared in any case, so a wrong guess only has more sent.
-var likenesses = []func(name string, e Entry) likeness{
-	func(name string, e Entry) likeness { return likeness{name: name, size: e.Size, modified: e.Modified} }, // unchanged
-	func(_ string, e Entry) likeness { return likeness{id: e.ID, size: e.Size, modified: e.Modified} },      // renamed on this disk
-	func(_ string, e Entry) likeness { return likeness{size: e.Size, modified: e.Modified} },                // renamed
-	func(name string, _ Entry) likeness { return likeness{name: name} },                                     // changed
+// matchKeys are tried in this order. Blocks are compared in any case, so a wrong guess only has more sent.
+var matchKeys = []func(name string, e Entry) matchKey{
+	func(name string, e Entry) matchKey { return matchKey{name: name, size: e.Size, modified: e.Modified} }, // unchanged
+	func(_ string, e Entry) matchKey { return matchKey{id: e.ID, size: e.Size, modified: e.Modified} },      // renamed on this disk
+	func(_ string, e Entry) matchKey { return matchKey{size: e.Size, modified: e.Modified} },                // renamed
+	func(name string, _ Entry) matchKey { return matchKey{name: name} },                                     // changed
 }
 
-// pair returns for files of the tree the IDs that they have in a store with these names.
-func (x *index) pair(names map[string]Entry) map[uint64]uint64 {
+// matchFiles returns for files of the tree the IDs that they have in a store with these names.
+func (x *index) matchFiles(names map[string]Entry) map[uint64]uint64 {
 	ids, taken := map[uint64]uint64{}, map[uint64]bool{0: true}
 	left := slices.Sorted(maps.Keys(names))
-	for _, like := range likenesses {
+	for _, like := range matchKeys {
 		if left = slices.DeleteFunc(left, func(name string) bool { return taken[names[name].ID] }); len(left) == 0 {
 			break
 		}
-		offered := make(map[likeness]uint64, len(left))
+		offered := make(map[matchKey]uint64, len(left))
 		for _, name := range left {
 			offered[like(name, names[name])] = names[name].ID
 		}

@@ -33,17 +33,17 @@ func TestNothingCrossesAMount(t *testing.T) {
 	root, want := openRoot(t, p.at), []string{".", "a", "a/archive", "own"}
 
 	p.round(true)
-	if got := slices.Sorted(maps.Keys(dirtest.Describe(t, filepath.Join(p.copy, dirsync.Dir)))); !slices.Equal(got, want) {
+	if got := slices.Sorted(maps.Keys(dirtest.Describe(t, filepath.Join(p.targetDir, dirsync.Dir)))); !slices.Equal(got, want) {
 		t.Errorf("names of the copy: got %q, want %q", got, want)
 	}
 	if got := slices.Sorted(maps.Keys(checksums(t, p.at))); !slices.Equal(got, want) {
 		t.Errorf("names with checksums: got %q, want %q", got, want)
 	}
-	before, err := dirsync.Mark(root)
+	before, err := dirsync.Fingerprint(root)
 	testkit.Must(t, err)
 	testkit.Write(t, filepath.Join(other, "photo"), []byte("changed"))
 	testkit.Write(t, filepath.Join(other, "new"), "")
-	if got, err := dirsync.Mark(root); got != before || err != nil {
+	if got, err := dirsync.Fingerprint(root); got != before || err != nil {
 		t.Errorf("mark after changes beyond the mounts: got %s, %v, want %s", got, err, before)
 	}
 }

@@ -21,16 +21,16 @@ func TestPacker(t *testing.T) {
 		{"rows", bytes.Repeat([]byte("1,a row\n"), 1024), 64},
 		{"noise", noise, len(noise)},
 	} {
-		var from, to dirsync.Packer
-		packed := from.Pack(dirsync.Step{Do: dirsync.Write, Data: tt.data})
+		var from, to dirsync.Compressor
+		packed := from.Compress(dirsync.Step{Do: dirsync.Write, Data: tt.data})
 		if len(packed.Data) > tt.most || packed.Len() != int64(len(tt.data)) {
 			t.Errorf("%s: got %d bytes for %d, want at most %d for %d", tt.name, len(packed.Data), packed.Len(), tt.most, len(tt.data))
 		}
-		if got, err := to.Unpack(packed); err != nil || !bytes.Equal(got.Data, tt.data) {
+		if got, err := to.Decompress(packed); err != nil || !bytes.Equal(got.Data, tt.data) {
 			t.Errorf("%s: got other data back, or %v", tt.name, err)
 		}
 		if packed.Packed++; len(tt.data) > 0 {
-			if _, err := to.Unpack(packed); err == nil {
+			if _, err := to.Decompress(packed); err == nil {
 				t.Errorf("%s: a step with a wrong size was unpacked", tt.name)
 			}
 		}

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	readers     = 2
-	lastReaders = 8 // readers while nobody writes, if there are as many processors: programs wait for them
+	readers          = 2
+	quiescentReaders = 8 // readers while nobody writes, if there are as many processors: programs wait for them
 
-	leastRest = 5 * time.Millisecond // a timer would make a shorter one much longer
+	minSleep = 5 * time.Millisecond // a timer would make a shorter one much longer
 )
 
 // reader sends the changed blocks of files, for one round.
 type reader struct {
-	source  *Source
-	still   bool  // nobody writes
-	horizon int64 // see the function
+	source      *Source
+	quiescent   bool  // nobody writes
+	quietBefore int64 // see the function
 
 	mu    sync.Mutex // guards the fields below, the trust and written of inodes, and calls of send and Progress
 	send  func(Step) error
@@ -32,39 +32,39 @@ type reader struct {
 	err   error
 }
 
-// opened is a file that is being read.
-type opened struct {
+// sharedFile is a file that is being read.
+type sharedFile struct {
 	*os.File
-	inode *inode
-	as    string       // its name in the copy
-	users atomic.Int32 // the last one closes it
+	inode      *inode
+	targetName string       // its name in the copy
+	refs       atomic.Int32 // the last one closes it
 }
 
-func (o *opened) release() {
-	if o.users.Add(-1) == 0 {
+func (o *sharedFile) release() {
+	if o.refs.Add(-1) == 0 {
 		_ = o.Close()
 	}
 }
 
-// job is a chunk that is to be read.
-type job struct {
-	file   *opened
+// chunkJob is a chunk that is to be read.
+type chunkJob struct {
+	file   *sharedFile
 	offset int64
 	sums   []uint64 // of the chunk in the copy; the job keeps them up to date
 }
 
 // read reads files, whose copies have their sizes already. After an error, all count as unread.
 func (r *reader) read(files []*inode) error {
-	jobs, hands := make(chan job), readers
-	if r.still {
-		hands = max(readers, min(runtime.NumCPU(), lastReaders))
+	jobs, hands := make(chan chunkJob), readers
+	if r.quiescent {
+		hands = max(readers, min(runtime.NumCPU(), quiescentReaders))
 	}
 	var working sync.WaitGroup
 	for range hands {
 		working.Go(func() { r.work(jobs) })
 	}
 	for _, f := range files {
-		if !r.note(f, 0, r.deal(f, jobs)) {
+		if !r.record(f, 0, r.dispatch(f, jobs)) {
 			break
 		}
 	}
@@ -74,19 +74,19 @@ func (r *reader) read(files []*inode) error {
 		if r.err != nil {
 			f.trust = unread
 		}
-		if f.trust == unread && !r.still {
-			r.round.Open++
+		if f.trust == unread && !r.quiescent {
+			r.round.Unstable++
 		}
 	}
 	return r.err
 }
 
-// note notes how reading a part of a file has ended, and reports whether the round goes on.
-func (r *reader) note(f *inode, read int64, fault error) bool {
+// record notes how reading a part of a file has ended, and reports whether the round goes on.
+func (r *reader) record(f *inode, read int64, fault error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.round.Read += read
-	if fault != nil && !r.still && moved(fault) {
+	if fault != nil && !r.quiescent && isMoved(fault) {
 		f.trust, fault = unread, nil // the next round looks again
 	}
 	if r.err == nil {
@@ -98,15 +98,15 @@ func (r *reader) note(f *inode, read int64, fault error) bool {
 	return r.err == nil
 }
 
-// deal hands out the chunks of a file, but for holes where the copy has zeros.
-func (r *reader) deal(f *inode, jobs chan<- job) error {
+// dispatch hands out the chunks of a file, but for holes where the copy has zeros.
+func (r *reader) dispatch(f *inode, jobs chan<- chunkJob) error {
 	in, err := r.open(f)
 	if err != nil {
 		return err
 	}
 	defer in.release()
-	if !r.still { // else it stays unread: this would take too long now
-		if f.trust, err = f.settle(in.File, r.horizon); err != nil && !moved(err) {
+	if !r.quiescent { // else it stays unread: this would take too long now
+		if f.trust, err = f.settle(in.File, r.quietBefore); err != nil && !isMoved(err) {
 			return err
 		}
 	}
@@ -120,17 +120,17 @@ func (r *reader) deal(f *inode, jobs chan<- job) error {
 				continue
 			}
 		}
-		if offset > 0 && !r.note(f, 0, nil) {
+		if offset > 0 && !r.record(f, 0, nil) {
 			return nil
 		}
-		in.users.Add(1)
-		jobs <- job{in, offset, f.sums.list(offset/chunk, f.size)}
+		in.refs.Add(1)
+		jobs <- chunkJob{in, offset, f.sums.list(offset/chunk, f.size)}
 	}
 	return nil
 }
 
 // open opens a file for one user.
-func (r *reader) open(f *inode) (*opened, error) {
+func (r *reader) open(f *inode) (*sharedFile, error) {
 	name := f.names.path()
 	file, err := r.source.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -147,21 +147,21 @@ func (r *reader) open(f *inode) (*opened, error) {
 	if r.source.store != nil {
 		name = storeName(f.id)
 	}
-	in := &opened{File: file, inode: f, as: name}
-	in.users.Add(1)
+	in := &sharedFile{File: file, inode: f, targetName: name}
+	in.refs.Add(1)
 	return in, nil
 }
 
 // work does jobs until there are no more.
-func (r *reader) work(jobs <-chan job) {
-	buf := make([]byte, piece)
+func (r *reader) work(jobs <-chan chunkJob) {
+	buf := make([]byte, ioSize)
 	var owed time.Duration // to the programs that use the disk
 	for j := range jobs {
 		began := time.Now()
 		read, err := r.readChunk(j, buf)
 		j.file.release()
-		r.note(j.file.inode, read, err)
-		if owed += time.Since(began); r.source.Gentle && !r.still && owed >= leastRest {
+		r.record(j.file.inode, read, err)
+		if owed += time.Since(began); r.source.Throttled && !r.quiescent && owed >= minSleep {
 			<-time.After(owed)
 			owed = 0
 		}
@@ -169,9 +169,9 @@ func (r *reader) work(jobs <-chan job) {
 }
 
 // readChunk sends what the copy does not have of a chunk.
-func (r *reader) readChunk(j job, buf []byte) (read int64, err error) {
-	for offset, end := j.offset, min(j.offset+chunk, j.file.inode.size); offset < end; offset += piece {
-		b := buf[:min(piece, end-offset)]
+func (r *reader) readChunk(j chunkJob, buf []byte) (read int64, err error) {
+	for offset, end := j.offset, min(j.offset+chunk, j.file.inode.size); offset < end; offset += ioSize {
+		b := buf[:min(ioSize, end-offset)]
 		if nextData(j.file.File, offset) >= offset+int64(len(b)) {
 			copy(b, zeros)
 		} else {
@@ -182,7 +182,7 @@ func (r *reader) readChunk(j job, buf []byte) (read int64, err error) {
 				return read, err
 			}
 		}
-		err := compare(j.sums[(offset-j.offset)/block:], b, func(at int, data []byte) error { return r.put(j.file, offset+int64(at), data) })
+		err := compare(j.sums[(offset-j.offset)/block:], b, func(at int, data []byte) error { return r.sendBlocks(j.file, offset+int64(at), data) })
 		if err != nil {
 			return read, err
 		}
@@ -190,12 +190,12 @@ func (r *reader) readChunk(j job, buf []byte) (read int64, err error) {
 	return read, nil
 }
 
-func (r *reader) put(to *opened, offset int64, data []byte) error {
+func (r *reader) sendBlocks(to *sharedFile, offset int64, data []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.round.Sent += int64(len(data))
 	to.inode.written = true
-	if err := r.send(Step{Do: Write, Name: to.as, Offset: offset, Data: data}); err != nil {
+	if err := r.send(Step{Do: Write, Name: to.targetName, Offset: offset, Data: data}); err != nil {
 		return errors.New(err.Error()) // which says nothing about the tree, see moved
 	}
 	return nil

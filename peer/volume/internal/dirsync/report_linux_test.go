@@ -28,7 +28,7 @@ func (p *pair) watched(during func(round func()), between func()) {
 	during(func() { p.round(false) })
 	between()
 	testkit.Must(p, errors.Join(w.Report().AddOpen([]int{os.Getpid()}, 1e6), w.Collect()))
-	_, err = p.source.Paused(w.Report(), p.target.Apply)
+	_, err = p.source.PausedRound(w.Report(), p.target.Apply)
 	testkit.Must(p, err)
 }
 
@@ -52,16 +52,16 @@ func TestReportedChanges(t *testing.T) {
 				case 1:
 					_ = os.Link(ends[i], ends[1-i])
 				case 2, 3:
-					dirtest.Meddle(out, rng)
+					dirtest.Mutate(out, rng)
 				default:
-					dirtest.Meddle(in, rng)
+					dirtest.Mutate(in, rng)
 				}
 			}
 		}
 		for i := range 12 {
 			meddle()
 			if i%2 == 0 {
-				p.watched(func(round func()) { meddleDuring(in, rng, round) }, meddle)
+				p.watched(func(round func()) { mutateDuring(in, rng, round) }, meddle)
 			} else {
 				p.watched(func(round func()) { round() }, meddle)
 			}
@@ -124,8 +124,8 @@ func TestPauseLooksOnlyAtWhatIsReported(t *testing.T) {
 	p, name := newFile(t)
 	p.round(false)
 	writeAt(t, name, "new", 0)
-	want := dirsync.Round{Size: fileSize, Room: fileSize, Same: true}
-	if got, err := p.source.Paused(&watch.Report{}, p.target.Apply); got != want || err != nil {
+	want := dirsync.Round{Size: fileSize, Allocated: fileSize, Unchanged: true}
+	if got, err := p.source.PausedRound(&watch.Report{}, p.target.Apply); got != want || err != nil {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
 }

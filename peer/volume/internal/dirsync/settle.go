@@ -16,9 +16,9 @@ const (
 )
 
 const (
-	settleTime = time.Minute           // after which a write has landed
-	tick       = 20 * time.Millisecond // two changes within it can leave the same ctime
-	coarseTick = 2 * time.Second       // the same on a file system whose times have whole seconds
+	settleTime        = time.Minute           // after which a write has landed
+	ctimeGranularity  = 20 * time.Millisecond // two changes within it can leave the same ctime
+	coarseGranularity = 2 * time.Second       // the same on a file system whose times have whole seconds
 )
 
 // uptime returns the time on the monotonic clock of the kernel, and is never 0. Package time would not do: a test can make it virtual,
@@ -27,12 +27,12 @@ var uptime = monotonic
 
 // isRacy reports whether a change of the inode at this time could leave it the ctime changed.
 func (f *inode) isRacy(changed int64, now time.Time) bool {
-	within := tick
+	within := ctimeGranularity
 	if changed%int64(time.Second) == 0 {
-		within = coarseTick
+		within = coarseGranularity
 	}
 	ahead := changed > now.Add(within).UnixNano() // the clock was set back
-	if ahead && changed == f.changed && f.isQuiet(0) {
+	if ahead && changed == f.ctime && f.isQuiet(0) {
 		return false
 	}
 	return changed > now.Add(-within).UnixNano()
@@ -40,19 +40,19 @@ func (f *inode) isRacy(changed int64, now time.Time) bool {
 
 // isQuiet reports whether the last change of a file is at least settleTime ago. That is so for all ctimes before horizon.
 func (f *inode) isQuiet(horizon int64) bool {
-	return f.changed < horizon || uptime()-f.since >= settleTime
+	return f.ctime < horizon || uptime()-f.ctimeSeen >= settleTime
 }
 
 // settle returns what a read of a file proves that begins now. It sees to it that each later write changes the ctime, also one through
 // a mapping: there, only the first write to a page after the page was written to the disk does.
 func (f *inode) settle(in *os.File, horizon int64) (trust, error) {
-	racy, quiet := f.isRacy(f.changed, time.Now()), f.isQuiet(horizon)
+	racy, quiet := f.isRacy(f.ctime, time.Now()), f.isQuiet(horizon)
 	if err := flush(in); err != nil {
 		return unread, err
 	}
 	st, err := statAt(in, "", false)
 	switch {
-	case err != nil || racy || !f.shows(st):
+	case err != nil || racy || !f.matches(st):
 		return unread, err
 	case quiet:
 		return settled, nil

@@ -21,7 +21,7 @@ func newFile(t *testing.T) (*pair, string) {
 	name := filepath.Join(p.at, "file")
 	testkit.Write(t, name, strings.Repeat("x", fileSize))
 	dirtest.Age()
-	if p.source.Blind() {
+	if p.source.CtimeUnreliable() {
 		t.Skip("the times of files prove nothing on this file system")
 	}
 	return p, name
@@ -31,7 +31,7 @@ func TestWriteLandsLate(t *testing.T) {
 	for name, next := range map[string]func(*pair){
 		"the last round":         func(p *pair) { p.round(true) },
 		"a thorough round":       func(p *pair) { p.source.Thorough = true; p.round(false) },
-		"a round a minute later": func(p *pair) { dirsync.Pass(p, time.Minute); p.round(false) },
+		"a round a minute later": func(p *pair) { dirsync.AdvanceClocks(p, time.Minute); p.round(false) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, name := newFile(t)
@@ -53,11 +53,11 @@ func TestWhatIsReadAgain(t *testing.T) {
 		want   int64 // bytes that the last round reads
 	}{
 		{"read at once", first, fileSize},
-		{"read again too early", func(p *pair) { first(p); dirsync.Pass(p, 30*time.Second); p.round(false) }, fileSize},
-		{"a minute without a read", func(p *pair) { first(p); dirsync.Pass(p, time.Minute) }, fileSize},
-		{"read again after a minute", func(p *pair) { first(p); dirsync.Pass(p, time.Minute); p.round(false) }, 0},
-		{"old at first sight", func(p *pair) { dirsync.Pass(p, day); first(p) }, 0},
-		{"old by a clock that was just set", func(p *pair) { dirsync.Pass(p, time.Minute); dirsync.SetClock(p, day); first(p) }, fileSize},
+		{"read again too early", func(p *pair) { first(p); dirsync.AdvanceClocks(p, 30*time.Second); p.round(false) }, fileSize},
+		{"a minute without a read", func(p *pair) { first(p); dirsync.AdvanceClocks(p, time.Minute) }, fileSize},
+		{"read again after a minute", func(p *pair) { first(p); dirsync.AdvanceClocks(p, time.Minute); p.round(false) }, 0},
+		{"old at first sight", func(p *pair) { dirsync.AdvanceClocks(p, day); first(p) }, 0},
+		{"old by a clock that was just set", func(p *pair) { dirsync.AdvanceClocks(p, time.Minute); dirsync.SetClock(p, day); first(p) }, fileSize},
 		{"clock set between two reads", func(p *pair) { first(p); dirsync.SetClock(p, day); p.round(false) }, fileSize},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func TestWhatIsReadAgain(t *testing.T) {
 func TestPauseLeavesUnsettledFilesAlone(t *testing.T) {
 	p, _ := newFile(t)
 	p.round(false)
-	if r, err := p.source.Paused(nil, p.target.Apply); r.Read != 0 || err != nil {
+	if r, err := p.source.PausedRound(nil, p.target.Apply); r.Read != 0 || err != nil {
 		t.Errorf("got %d bytes read, %v, want none", r.Read, err)
 	}
 }
@@ -94,7 +94,7 @@ func TestWholeSeconds(t *testing.T) {
 		dirtest.Age()
 		p.round(false)
 		same = change("new") == before
-		_, err := p.source.Paused(nil, p.target.Apply)
+		_, err := p.source.PausedRound(nil, p.target.Apply)
 		testkit.Must(t, err)
 		p.equal()
 	}

@@ -17,8 +17,8 @@ func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
 	name := filepath.Join(p.at, "disk.img")
 	writeAt(t, name, "data", 100<<30)
 	testkit.Must(t, os.Truncate(name, 200<<30))
-	if r := p.round(false); r.Size != 200<<30 || r.Room > 1<<20 {
-		t.Errorf("got a size of %d and a room of %d, want 200 GiB and at most 1 MiB", r.Size, r.Room)
+	if r := p.round(false); r.Size != 200<<30 || r.Allocated > 1<<20 {
+		t.Errorf("got a size of %d and a room of %d, want 200 GiB and at most 1 MiB", r.Size, r.Allocated)
 	}
 	state, err := p.target.SparseState()
 	testkit.Must(t, err)
@@ -27,7 +27,7 @@ func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
 		t.Errorf("the state of the copy has %d bytes, want at most 10 KiB", wire.Len())
 	}
 	p.connect()
-	if r := p.round(true); r.Sent != 0 || r.Had != r.Room {
+	if r := p.round(true); r.Sent != 0 || r.Present != r.Allocated {
 		t.Errorf("after a new start: got %+v, want nothing sent, and that the copy had all", r)
 	}
 }

@@ -15,14 +15,14 @@ type State struct {
 	Sparse map[uint64]map[int64][]uint64
 }
 
-// Look returns what a tree has, to which nobody writes. All files are in Sums.
-func Look(root *os.Root) (State, error) {
-	state, err := LookSparse(root)
+// Scan returns what a tree has, to which nobody writes. All files are in Sums.
+func Scan(root *os.Root) (State, error) {
+	state, err := ScanSparse(root)
 	return state.Dense(), err
 }
 
-// LookSparse is like [Look], but has files with large holes in Sparse.
-func LookSparse(root *os.Root) (State, error) {
+// ScanSparse is like [Scan], but has files with large holes in Sparse.
+func ScanSparse(root *os.Root) (State, error) {
 	s := NewStoreSource(root, State{})
 	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
 		return State{}, err
@@ -83,7 +83,7 @@ func (s State) sumsOf(e Entry) sums {
 				out.put(n, listed[:min(len(listed), perChunk)])
 			}
 		}
-		out.cut(e.Size)
+		out.truncate(e.Size)
 		return out
 	}
 	all := s.Sums[e.ID]

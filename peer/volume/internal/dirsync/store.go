@@ -10,7 +10,7 @@ import (
 type store struct {
 	gone  []uint64         // the IDs of files that it has, and the tree does not
 	names map[string]Entry // see Source.Match; nil after the first round
-	ids   *Translation
+	ids   *IDMap
 }
 
 // NewStoreSource returns the tree at root, whose copy is a store: a directory that has each regular file once, with its ID
@@ -19,7 +19,7 @@ type store struct {
 // After an error of [Source.Round], the next round goes on, if send has kept each step that it was called with.
 func NewStoreSource(root *os.Root, has State) *Source {
 	s := NewSource(root, has)
-	s.store = &store{ids: &Translation{}}
+	s.store = &store{ids: &IDMap{}}
 	return s
 }
 
@@ -29,33 +29,33 @@ func storeName(id uint64) string { return strconv.FormatUint(id, 10) }
 // Match has the files of a store count as those of the tree that have their names, whatever their IDs. Names are those of the store,
 // with its IDs. Match must be called before the first round, which fills in the translation before its first step. The caller has to
 // translate all steps and names for this store, also those of a Source that this one joins.
-func (s *Source) Match(names map[string]Entry) *Translation {
+func (s *Source) Match(names map[string]Entry) *IDMap {
 	s.store.names = names
 	return s.store.ids
 }
 
-// adoptStore is adopt for a store.
-func (s *Source) adoptStore() {
-	*s.store.ids = translate(s.pair(s.store.names))
+// importStoreState is adopt for a store.
+func (s *Source) importStoreState() {
+	*s.store.ids = newIDMap(s.matchFiles(s.store.names))
 	back := s.store.ids.inverse()
-	for name, old := range s.has.Entries {
+	for name, old := range s.target.Entries {
 		there, err := strconv.ParseUint(name, 10, 64)
 		if err != nil {
 			continue // the directory itself
 		}
 		f := s.files[back.id(there)]
-		if s.inherit(f, old); f != nil {
+		if s.importFile(f, old); f != nil {
 			f.stored = true
 		} else {
 			s.store.gone = append(s.store.gone, back.id(there))
 		}
 	}
 	slices.Sort(s.store.gone)
-	s.has, s.store.names = State{}, nil
+	s.target, s.store.names = State{}, nil
 }
 
-// fillStore sends the steps of a round to a store.
-func (s *Source) fillStore(in *reader, stale []*inode) error {
+// syncStore sends the steps of a round to a store.
+func (s *Source) syncStore(in *reader, stale []*inode) error {
 	for len(s.store.gone) > 0 {
 		id := s.store.gone[0]
 		s.store.gone = s.store.gone[1:]
@@ -67,7 +67,7 @@ func (s *Source) fillStore(in *reader, stale []*inode) error {
 	for _, f := range stale {
 		if !f.stored {
 			f.stored = true
-			if err := in.send(Step{Do: Make, Name: storeName(f.id)}); err != nil {
+			if err := in.send(Step{Do: Create, Name: storeName(f.id)}); err != nil {
 				return err
 			}
 		}
@@ -78,10 +78,10 @@ func (s *Source) fillStore(in *reader, stale []*inode) error {
 	return in.read(stale)
 }
 
-// Join makes s the source of the stores that o had, too. Both have just had a round of the same tree, without an error. Afterwards,
+// Merge makes s the source of the stores that o had, too. Both have just had a round of the same tree, without an error. Afterwards,
 // o is of no use. The steps that make the stores alike go to own, for those that s had, and to others. Where contents differ, the next
 // round sends them to all.
-func (s *Source) Join(o *Source, own, others func(Step) error) error {
+func (s *Source) Merge(o *Source, own, others func(Step) error) error {
 	for id := range o.files {
 		if s.files[id] == nil {
 			if err := others(Step{Do: Remove, Name: storeName(id)}); err != nil {
@@ -93,23 +93,23 @@ func (s *Source) Join(o *Source, own, others func(Step) error) error {
 		there := o.files[id]
 		if there == nil {
 			there = newInode(id)
-			if err := others(Step{Do: Make, Name: storeName(id)}); err != nil {
+			if err := others(Step{Do: Create, Name: storeName(id)}); err != nil {
 				return err
 			}
 		}
-		if err := f.join(there, own, others); err != nil {
+		if err := f.merge(there, own, others); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// join gives two copies of a file the lesser of their sizes, and marks the blocks in which they differ.
-func (f *inode) join(there *inode, own, others func(Step) error) error {
-	size := min(f.copied, there.copied)
-	if f.copied != there.copied {
+// merge gives two copies of a file the lesser of their sizes, and marks the blocks in which they differ.
+func (f *inode) merge(there *inode, own, others func(Step) error) error {
+	size := min(f.targetSize, there.targetSize)
+	if f.targetSize != there.targetSize {
 		longer, send := f, own
-		if f.copied == size {
+		if f.targetSize == size {
 			longer, send = there, others
 		}
 		if err := send(Step{Do: Resize, Name: storeName(f.id), Entry: Entry{Size: size}}); err != nil {
@@ -121,7 +121,7 @@ func (f *inode) join(there *inode, own, others func(Step) error) error {
 	for _, n := range append(f.sums.chunks(), there.sums.chunks()...) {
 		for i := n * perChunk; i < min((n+1)*perChunk, blocksIn(size)); i++ {
 			if f.sums.at(i) != there.sums.at(i) {
-				f.sums.forget(i, size)
+				f.sums.invalidate(i, size)
 				f.trust = unread
 			}
 		}

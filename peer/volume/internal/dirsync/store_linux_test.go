@@ -20,7 +20,7 @@ type store struct {
 	*testing.T
 	dir   string
 	names map[string]dirsync.Entry
-	ids   *dirsync.Translation
+	ids   *dirsync.IDMap
 	sent  int64
 }
 
@@ -28,7 +28,7 @@ func newStore(t *testing.T) *store { return &store{T: t, dir: t.TempDir()} }
 
 // connect returns a source of a tree for the store.
 func (s *store) connect(dir string) *dirsync.Source {
-	has, err := dirsync.LookSparse(openRoot(s, s.dir))
+	has, err := dirsync.ScanSparse(openRoot(s, s.dir))
 	testkit.Must(s, err)
 	source := dirsync.NewStoreSource(openRoot(s, dir), has)
 	s.ids, s.sent = source.Match(s.names), 0
@@ -38,7 +38,7 @@ func (s *store) connect(dir string) *dirsync.Source {
 func (s *store) apply(step dirsync.Step) error {
 	name := filepath.Join(s.dir, s.ids.Step(step).Name)
 	switch s.sent += step.Len(); step.Do {
-	case dirsync.Make:
+	case dirsync.Create:
 		return os.WriteFile(name, nil, 0o600)
 	case dirsync.Remove:
 		return os.Remove(name)
@@ -105,7 +105,7 @@ func TestStoresWithAnyIDs(t *testing.T) {
 		dir, rng, a, b := t.TempDir(), rand.New(rand.NewPCG(seed, 0)), newStore(t), newStore(t)
 		meddle := func() {
 			for range 100 {
-				dirtest.Meddle(dir, rng)
+				dirtest.Mutate(dir, rng)
 			}
 		}
 		both := func(step dirsync.Step) error { return errors.Join(a.apply(step), b.apply(step)) }
@@ -119,10 +119,10 @@ func TestStoresWithAnyIDs(t *testing.T) {
 			s.renumber(dir, rng)
 		}
 		source, other := a.connect(dir), b.connect(dir)
-		meddleDuring(dir, rng, func() { round(source, a.apply); round(other, b.apply) })
-		testkit.Must(t, source.Join(other, a.apply, b.apply))
+		mutateDuring(dir, rng, func() { round(source, a.apply); round(other, b.apply) })
+		testkit.Must(t, source.Merge(other, a.apply, b.apply))
 		for i := range 5 {
-			_, err := source.Paused(nil, both)
+			_, err := source.PausedRound(nil, both)
 			testkit.Must(t, err)
 			changes := source.Changes()
 			for _, s := range []*store{a, b} {
@@ -135,7 +135,7 @@ func TestStoresWithAnyIDs(t *testing.T) {
 					t.Fatalf("seed %d, pause %d", seed, i)
 				}
 			}
-			meddleDuring(dir, rng, func() { round(source, both) })
+			mutateDuring(dir, rng, func() { round(source, both) })
 			meddle()
 		}
 	}
@@ -149,7 +149,7 @@ func TestOtherDiskSendsOnlyDifferences(t *testing.T) {
 	s.fill(p.at)
 	before := s.names
 	p.round(true)
-	disk := filepath.Join(p.copy, dirsync.Dir)
+	disk := filepath.Join(p.targetDir, dirsync.Dir)
 	writeAt(t, filepath.Join(disk, "changed"), "new", 0)
 	testkit.Must(t, os.Rename(filepath.Join(disk, "renamed"), filepath.Join(disk, "new name")))
 	s.fill(disk)

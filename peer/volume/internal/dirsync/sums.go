@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	block    = 8 << 10    // what is compared: a page of Postgres
-	piece    = 32 * block // what is read and sent at once
-	chunk    = 16 * piece // what one reader takes at once
+	block    = 8 << 10     // what is compared: a page of Postgres
+	ioSize   = 32 * block  // what is read and sent at once
+	chunk    = 16 * ioSize // what one reader takes at once
 	perChunk = chunk / block
 
 	// unknown is the sum of a block of which a copy has something else, whatever the original has.
@@ -18,7 +18,7 @@ const (
 )
 
 var (
-	zeros   = make([]byte, piece)
+	zeros   = make([]byte, ioSize)
 	zeroSum = xxhash.Sum64(zeros[:block])
 )
 
@@ -105,11 +105,11 @@ func (s *sums) at(i int64) uint64 {
 	return zeroSum
 }
 
-// forget makes the sum of a block unknown, in a file of that size.
-func (s *sums) forget(i, size int64) { s.list(i/perChunk, size)[i%perChunk] = unknown }
+// invalidate makes the sum of a block unknown, in a file of that size.
+func (s *sums) invalidate(i, size int64) { s.list(i/perChunk, size)[i%perChunk] = unknown }
 
-// cut drops the sums of the blocks beyond a size.
-func (s *sums) cut(size int64) {
+// truncate drops the sums of the blocks beyond a size.
+func (s *sums) truncate(size int64) {
 	for _, n := range s.chunks() {
 		listed := s.of(n)
 		s.put(n, listed[:max(0, min(int64(len(listed)), blocksIn(size)-n*perChunk))])

@@ -14,14 +14,14 @@ import (
 
 // While two directories are swapped by renames, these lie beside them.
 const (
-	swapNote  = ".orch-swap"    // beside each: a symbolic link to the other one
-	swapSpare = ".orch-swapped" // beside the second one: that directory itself, while it has neither name
+	swapMarker = ".orch-swap"    // beside each: a symbolic link to the other one
+	swapSpare  = ".orch-swapped" // beside the second one: that directory itself, while it has neither name
 )
 
 // swapping keeps [RecoverSwap] from taking a swap that is under way for one that a crash has ended.
 var swapping sync.Mutex
 
-func beside(dir, suffix string) string {
+func hiddenSibling(dir, suffix string) string {
 	return filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+suffix)
 }
 
@@ -56,25 +56,25 @@ func swapByRenames(root *os.Root, a, b string) error {
 
 // swapSteps returns the steps that swap two directories, but for the removal of the notes. Each is on the disk when it returns.
 func swapSteps(a, b string) []func() error {
-	spare := beside(b, swapSpare)
+	spare := hiddenSibling(b, swapSpare)
 	return []func() error{
-		func() error { return noteSwap(a, b) },
-		func() error { return noteSwap(b, a) },
+		func() error { return writeSwapMarker(a, b) },
+		func() error { return writeSwapMarker(b, a) },
 		func() error { return renameDir(b, spare) },
 		func() error { return renameDir(a, b) },
 		func() error { return renameDir(spare, a) },
 	}
 }
 
-func noteSwap(dir, other string) error {
+func writeSwapMarker(dir, other string) error {
 	to, err := filepath.Rel(filepath.Dir(dir), other) // the disk may be mounted elsewhere after a crash
 	if err == nil {
-		err = os.Symlink(to, beside(dir, swapNote))
+		err = os.Symlink(to, hiddenSibling(dir, swapMarker))
 	}
 	if err != nil {
 		return err
 	}
-	return syncAbove(dir)
+	return syncParent(dir)
 }
 
 // renameDir renames a directory. It replaces an empty one, unlike os.Rename, and fails for any other.
@@ -82,10 +82,10 @@ func renameDir(from, to string) error {
 	if err := syscall.Rename(from, to); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
 	}
-	return errors.Join(syncAbove(from), syncAbove(to))
+	return errors.Join(syncParent(from), syncParent(to))
 }
 
-func syncAbove(name string) error {
+func syncParent(name string) error {
 	dir, err := os.Open(filepath.Dir(name))
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func RecoverSwap(dir string) error {
 		}
 		dir = filepath.Clean(to)
 	}
-	if _, err := os.Lstat(beside(dir, swapNote)); err != nil {
+	if _, err := os.Lstat(hiddenSibling(dir, swapMarker)); err != nil {
 		return nil // whoever uses the directory is told why it cannot be looked at
 	}
 	swapping.Lock()
@@ -116,7 +116,7 @@ func RecoverSwap(dir string) error {
 }
 
 func recoverSwap(dir string) error {
-	to, err := os.Readlink(beside(dir, swapNote))
+	to, err := os.Readlink(hiddenSibling(dir, swapMarker))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -128,16 +128,16 @@ func recoverSwap(dir string) error {
 		return err
 	}
 	other := filepath.Join(above, to)
-	if err := errors.Join(placeSpare(dir, other), placeSpare(other, dir)); err != nil {
+	if err := errors.Join(restoreSpare(dir, other), restoreSpare(other, dir)); err != nil {
 		return err
 	}
-	return errors.Join(dropNote(other), dropNote(dir))
+	return errors.Join(removeSwapMarker(other), removeSwapMarker(dir))
 }
 
-// placeSpare gives the directory that was b, if it has neither name, the one that is free. An engine may have made an empty
+// restoreSpare gives the directory that was b, if it has neither name, the one that is free. An engine may have made an empty
 // directory there meanwhile.
-func placeSpare(a, b string) error {
-	spare := beside(b, swapSpare)
+func restoreSpare(a, b string) error {
+	spare := hiddenSibling(b, swapSpare)
 	if !exists(spare) {
 		return nil
 	}
@@ -159,7 +159,7 @@ func exists(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func dropNote(dir string) error {
+func removeSwapMarker(dir string) error {
 	above, err := os.OpenRoot(filepath.Dir(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -168,5 +168,5 @@ func dropNote(dir string) error {
 		return err
 	}
 	defer above.Close()
-	return erase.File(erase.Scratch, above, filepath.Base(beside(dir, swapNote)))
+	return erase.File(erase.Scratch, above, filepath.Base(hiddenSibling(dir, swapMarker)))
 }

@@ -17,7 +17,7 @@ import (
 
 // statAt returns the status of a name in a directory, without its id, or that of f itself if base is empty. With cached, no
 // server of a network file system is asked.
-func statAt(f *os.File, base string, cached bool) (status, error) {
+func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	flags, sync := unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT|unix.AT_EMPTY_PATH, unix.AT_STATX_SYNC_AS_STAT
 	if cached {
 		sync = unix.AT_STATX_DONT_SYNC
@@ -31,13 +31,13 @@ func statAt(f *os.File, base string, cached bool) (status, error) {
 		return statAt(f, base, cached)
 	}
 	if err != nil {
-		return status{}, err
+		return fileStat{}, err
 	}
-	st := status{
+	st := fileStat{
 		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: x.Mtime.Sec*1e9 + int64(x.Mtime.Nsec)},
 		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino,
-		changed: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
-		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, sure: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
+		ctime: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
+		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, mountKnown: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
 	}
 	if st.Mode.IsRegular() {
 		st.Size = int64(x.Size)
@@ -82,20 +82,20 @@ func modeOf(raw uint16) fs.FileMode {
 // Links returns how many names a file has.
 func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 
-// mappable are the file systems that change the ctime of a file when the first write goes to a mapped page that was on
+// reliableCtime are the file systems that change the ctime of a file when the first write goes to a mapped page that was on
 // the disk.
-var mappable = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
+var reliableCtime = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
 
-// Blind reports whether programs can write to files of the tree without a trace in their inodes, as on ZFS, NFS and tmpfs. Then a
+// CtimeUnreliable reports whether programs can write to files of the tree without a trace in their inodes, as on ZFS, NFS and tmpfs. Then a
 // round for which they stand still has to read all files.
-func (s *Source) Blind() bool {
+func (s *Source) CtimeUnreliable() bool {
 	f, err := s.root.Open(".")
 	if err != nil {
 		return true
 	}
 	defer f.Close()
 	var on unix.Statfs_t
-	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(mappable, on.Type)
+	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(reliableCtime, on.Type)
 }
 
 // flush writes the changed pages of a file to the disk.
@@ -116,8 +116,8 @@ func nextData(f *os.File, offset int64) int64 {
 	return max(next, offset)
 }
 
-// Copy copies a file to an empty one, and leaves out the holes.
-func Copy(to, from *os.File) error {
+// CopySparse copies a file to an empty one, and leaves out the holes.
+func CopySparse(to, from *os.File) error {
 	info, err := from.Stat()
 	if err == nil {
 		err = to.Truncate(info.Size())
@@ -142,12 +142,12 @@ func Copy(to, from *os.File) error {
 	return err
 }
 
-// unsent are extended attributes that belong to the machine.
-var unsent = []string{"security.selinux", "system.nfs4_acl"}
+// localXattrs are extended attributes that belong to the machine.
+var localXattrs = []string{"security.selinux", "system.nfs4_acl"}
 
-// extended returns the extended attributes of a file or directory.
-func extended(f *os.File) (string, error) {
-	all, err := attributesOf(f)
+// readXattrs returns the extended attributes of a file or directory.
+func readXattrs(f *os.File) (string, error) {
+	all, err := xattrsOf(f)
 	if err != nil || len(all) == 0 {
 		return "", err
 	}
@@ -155,7 +155,7 @@ func extended(f *os.File) (string, error) {
 	return string(b), err
 }
 
-func attributesOf(f *os.File) (map[string][]byte, error) {
+func xattrsOf(f *os.File) (map[string][]byte, error) {
 	n, err := unix.Flistxattr(int(f.Fd()), nil)
 	if n == 0 || errors.Is(err, unix.ENOTSUP) {
 		return nil, nil
@@ -169,7 +169,7 @@ func attributesOf(f *os.File) (map[string][]byte, error) {
 	}
 	all := map[string][]byte{}
 	for name := range strings.SplitSeq(strings.TrimSuffix(string(names[:n]), "\x00"), "\x00") {
-		if name == "" || name == unsent[0] || name == unsent[1] {
+		if name == "" || name == localXattrs[0] || name == localXattrs[1] {
 			continue
 		}
 		value := make([]byte, 64<<10) // likewise
@@ -182,8 +182,8 @@ func attributesOf(f *os.File) (map[string][]byte, error) {
 	return all, nil
 }
 
-// extend gives a file or directory the extended attributes of e, and no others.
-func extend(dir *os.File, base string, e Entry) error {
+// setXattrs gives a file or directory the extended attributes of e, and no others.
+func setXattrs(dir *os.File, base string, e Entry) error {
 	if !e.Mode.IsRegular() && !e.Mode.IsDir() {
 		return nil
 	}
@@ -193,7 +193,7 @@ func extend(dir *os.File, base string, e Entry) error {
 	}
 	f := os.NewFile(uintptr(fd), base)
 	defer f.Close()
-	has, err := attributesOf(f)
+	has, err := xattrsOf(f)
 	if err != nil {
 		return err
 	}
@@ -248,8 +248,8 @@ func link(from *os.File, base string, to *os.File, as string) error {
 	return nil
 }
 
-// Sync writes all that was written to the file system of root to its disk.
-func Sync(root *os.Root) error {
+// SyncFS writes all that was written to the file system of root to its disk.
+func SyncFS(root *os.Root) error {
 	f, err := root.Open(".")
 	if err != nil {
 		return err

@@ -38,20 +38,20 @@ func OpenTarget(root *os.Root) (*Target, error) {
 	return &Target{root: root}, nil
 }
 
-// State looks at all files, and returns what the copy has, as [Look] does.
+// State looks at all files, and returns what the copy has, as [Scan] does.
 func (t *Target) State() (State, error) {
 	state, err := t.SparseState()
 	return state.Dense(), err
 }
 
-// SparseState is like State, but as [LookSparse] does.
+// SparseState is like State, but as [ScanSparse] does.
 func (t *Target) SparseState() (State, error) {
 	root, err := t.root.OpenRoot(Dir)
 	if err != nil {
 		return State{}, err
 	}
 	defer root.Close()
-	return LookSparse(root)
+	return ScanSparse(root)
 }
 
 // Close must be called before the copy is used.
@@ -71,7 +71,7 @@ func (t *Target) closeFile() error {
 
 // Apply carries out one step.
 func (t *Target) Apply(s Step) error {
-	if s.Do != Forget && !filepath.IsLocal(s.Name) || s.Do == Hard && !filepath.IsLocal(s.From) {
+	if s.Do != DropParked && !filepath.IsLocal(s.Name) || s.Do == Hardlink && !filepath.IsLocal(s.From) {
 		return fmt.Errorf("%.300q is not a name in a tree", s.Name+s.From)
 	}
 	if s.Do == Write {
@@ -88,15 +88,15 @@ func (t *Target) Apply(s Step) error {
 		return t.root.Rename(name, parked)
 	case Unpark:
 		return t.root.Rename(parked, name)
-	case Forget:
+	case DropParked:
 		return erase.File(erase.Unfinished, t.root, parked)
-	case Make:
+	case Create:
 		return t.make(name, s.Entry)
-	case Hard:
+	case Hardlink:
 		return t.root.Link(path.Join(Dir, s.From), name)
 	case Resize:
 		return erase.Do(erase.Unfinished, s.Name, func() error { return t.resize(name, s.Entry.Size) })
-	case Set:
+	case SetAttributes:
 		return t.set(name, s.Entry)
 	}
 	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
@@ -175,7 +175,7 @@ func (t *Target) set(name string, e Entry) error {
 		err = t.root.Chmod(name, e.Mode)
 	}
 	return errors.Join(err, t.in(name, func(dir *os.File, base string) error {
-		if err := extend(dir, base, e); err != nil {
+		if err := setXattrs(dir, base, e); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		return setTime(dir, base, e.Modified)

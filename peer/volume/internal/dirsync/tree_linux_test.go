@@ -24,17 +24,17 @@ import (
 // pair is a tree and its copy.
 type pair struct {
 	*testing.T
-	at, copy string // the directories
-	source   *dirsync.Source
-	target   *dirsync.Target
-	sent     int64
+	at, targetDir string // the directories
+	source        *dirsync.Source
+	target        *dirsync.Target
+	sent          int64
 }
 
 func newPair(t *testing.T) *pair { return newPairAt(t, t.TempDir()) }
 
 func newPairAt(t *testing.T, dir string) *pair {
-	p := &pair{T: t, at: dir, copy: filepath.Join(t.TempDir(), "copy")}
-	testkit.Must(t, os.Mkdir(p.copy, 0o700))
+	p := &pair{T: t, at: dir, targetDir: filepath.Join(t.TempDir(), "copy")}
+	testkit.Must(t, os.Mkdir(p.targetDir, 0o700))
 	p.connect()
 	return p
 }
@@ -44,7 +44,7 @@ func (p *pair) connect() {
 	p.Helper()
 	from, err := os.OpenRoot(p.at)
 	testkit.Must(p.T, err)
-	to, err := os.OpenRoot(p.copy)
+	to, err := os.OpenRoot(p.targetDir)
 	testkit.Must(p.T, err)
 	p.Cleanup(func() { _, _ = from.Close(), to.Close() })
 	p.target, err = dirsync.OpenTarget(to)
@@ -68,7 +68,7 @@ func (p *pair) round(last bool) dirsync.Round {
 // equal fails the test unless the copy is equal in all that can be seen.
 func (p *pair) equal() {
 	p.Helper()
-	want, got := dirtest.Describe(p.T, p.at), dirtest.Describe(p.T, filepath.Join(p.copy, dirsync.Dir))
+	want, got := dirtest.Describe(p.T, p.at), dirtest.Describe(p.T, filepath.Join(p.targetDir, dirsync.Dir))
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if want[name] != got[name] {
 			p.Errorf("%s is\n\t%.300s\nwant\n\t%.300s", name, got[name], want[name])
@@ -131,7 +131,7 @@ func TestHoles(t *testing.T) {
 	if r := p.round(true); r.Sent > 1<<20 || r.Read > 1<<20 {
 		t.Errorf("%d bytes were read and %d sent, for 4 bytes", r.Read, r.Sent)
 	}
-	info, err := os.Stat(filepath.Join(p.copy, dirsync.Dir, "holes"))
+	info, err := os.Stat(filepath.Join(p.targetDir, dirsync.Dir, "holes"))
 	testkit.Must(t, err)
 	if st := info.Sys().(*syscall.Stat_t); info.Size() != 1<<34 || st.Blocks*512 > 1<<20 {
 		t.Errorf("the copy has %d bytes and takes %d, want %d and a few", info.Size(), st.Blocks*512, 1<<34)
@@ -188,13 +188,13 @@ func TestMapped(t *testing.T) {
 	}
 }
 
-// meddleDuring changes a tree at random until do returns.
-func meddleDuring(dir string, rng *rand.Rand, do func()) {
+// mutateDuring changes a tree at random until do returns.
+func mutateDuring(dir string, rng *rand.Rand, do func()) {
 	var meddling sync.WaitGroup
 	var stop atomic.Bool
 	meddling.Go(func() {
 		for !stop.Load() {
-			dirtest.Meddle(dir, rng)
+			dirtest.Mutate(dir, rng)
 		}
 	})
 	defer meddling.Wait()
@@ -209,7 +209,7 @@ func TestBusy(t *testing.T) {
 		p := newPair(t)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		for range 3 {
-			meddleDuring(p.at, rng, func() {
+			mutateDuring(p.at, rng, func() {
 				for range 4 {
 					p.round(false)
 				}
@@ -240,9 +240,9 @@ func TestMark(t *testing.T) {
 		func() error { return os.Remove(filepath.Join(dir, "a/c")) },
 	} {
 		testkit.Must(t, change())
-		now, err := dirsync.Mark(root)
+		now, err := dirsync.Fingerprint(root)
 		testkit.Must(t, err)
-		if again, err := dirsync.Mark(root); err != nil || again != now || now == last {
+		if again, err := dirsync.Fingerprint(root); err != nil || again != now || now == last {
 			t.Errorf("after change %d the mark is %q and then %q, and was %q", i, now, again, last)
 		}
 		last = now
@@ -251,22 +251,22 @@ func TestMark(t *testing.T) {
 
 func TestBadSteps(t *testing.T) {
 	p := newPair(t)
-	outside := filepath.Join(p.copy, "..", "outside")
+	outside := filepath.Join(p.targetDir, "..", "outside")
 	for _, s := range []dirsync.Step{
-		{Do: dirsync.Make, Name: "../../outside"}, {Do: dirsync.Make, Name: "/etc/x"}, {Do: dirsync.Hard, Name: "a", From: "../../../etc/passwd"}, {Do: 99, Name: "a"}, {Name: "a"},
+		{Do: dirsync.Create, Name: "../../outside"}, {Do: dirsync.Create, Name: "/etc/x"}, {Do: dirsync.Hardlink, Name: "a", From: "../../../etc/passwd"}, {Do: 99, Name: "a"}, {Name: "a"},
 	} {
 		if err := p.target.Apply(s); err == nil {
 			t.Errorf("%+v was carried out", s)
 		}
 	}
-	testkit.Must(t, p.target.Apply(dirsync.Step{Do: dirsync.Make, Name: "pipe", Entry: dirsync.Entry{Mode: fs.ModeNamedPipe}}))
-	for _, do := range []dirsync.Do{dirsync.Write, dirsync.Resize, dirsync.Set} {
+	testkit.Must(t, p.target.Apply(dirsync.Step{Do: dirsync.Create, Name: "pipe", Entry: dirsync.Entry{Mode: fs.ModeNamedPipe}}))
+	for _, do := range []dirsync.Do{dirsync.Write, dirsync.Resize, dirsync.SetAttributes} {
 		if err := p.target.Apply(dirsync.Step{Do: do, Name: "pipe"}); err == nil {
 			t.Errorf("step %d for a regular file was carried out on a pipe", do)
 		}
 	}
-	testkit.Must(t, p.target.Apply(dirsync.Step{Do: dirsync.Make, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
-	if err := p.target.Apply(dirsync.Step{Do: dirsync.Make, Name: "link/outside"}); err == nil {
+	testkit.Must(t, p.target.Apply(dirsync.Step{Do: dirsync.Create, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
+	if err := p.target.Apply(dirsync.Step{Do: dirsync.Create, Name: "link/outside"}); err == nil {
 		t.Error("a file was made through a link that leads out of the tree")
 	}
 	if _, err := os.Lstat(outside); err == nil {

@@ -16,7 +16,7 @@ import (
 var errMoved = errors.New("the name stands for another file by now")
 
 // visitor is told of a name. Base is the name in dir.
-type visitor func(dir *directory, base, name string, st status) error
+type visitor func(dir *directory, base, name string, st fileStat) error
 
 // walk calls visit for each name in a tree that a copy has: first for directories, and then for what is in them. Unless
 // still, programs may write to the tree, and names that vanish are left out.
@@ -47,15 +47,15 @@ func visitOne(dir *directory, base string, still bool, visit visitor) error {
 		return err
 	}
 	for _, base := range names {
-		if err := visitOne(below, base, still, visit); err != nil && (still || !moved(err)) {
+		if err := visitOne(below, base, still, visit); err != nil && (still || !isMoved(err)) {
 			return err
 		}
 	}
 	return nil
 }
 
-// moved reports whether a name has gone or is something else now. This is usual while programs write.
-func moved(err error) bool {
+// isMoved reports whether a name has gone or is something else now. This is usual while programs write.
+func isMoved(err error) bool {
 	for _, e := range []error{errMoved, syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.EISDIR, syscall.EINVAL, syscall.ENXIO} {
 		if errors.Is(err, e) {
 			return true
@@ -64,8 +64,8 @@ func moved(err error) bool {
 	return false
 }
 
-// Free returns how many bytes the disk of root has free.
-func Free(root *os.Root) int64 {
+// FreeBytes returns how many bytes the disk of root has free.
+func FreeBytes(root *os.Root) int64 {
 	var disk unix.Statfs_t
 	if unix.Statfs(root.Name(), &disk) != nil {
 		return 0
@@ -90,14 +90,14 @@ func Attributes(root *os.Root, name string) (Entry, error) {
 	return e, err
 }
 
-// Mark returns a text that is another one after any change below the root of the tree. It does not read the files.
-func Mark(root *os.Root) (string, error) {
+// Fingerprint returns a text that is another one after any change below the root of the tree. It does not read the files.
+func Fingerprint(root *os.Root) (string, error) {
 	sum := xxhash.New()
-	err := walk(root, true, func(_ *directory, _, name string, st status) error {
+	err := walk(root, true, func(_ *directory, _, name string, st fileStat) error {
 		if name == "." {
-			st.changed = 0 // the tree can get another name
+			st.ctime = 0 // the tree can get another name
 		}
-		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.changed) // devices get other numbers at a boot
+		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime) // devices get other numbers at a boot
 		_, err := sum.Write(b)
 		return err
 	})

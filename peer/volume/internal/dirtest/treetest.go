@@ -73,8 +73,8 @@ func Age() {
 	}
 }
 
-// Meddle does something to a file or directory. Errors do not matter: the name may be something else.
-func Meddle(root string, rng *rand.Rand) {
+// Mutate does something to a file or directory. Errors do not matter: the name may be something else.
+func Mutate(root string, rng *rand.Rand) {
 	name := func() string {
 		parts := []string{root}
 		for range 1 + rng.IntN(3) {

@@ -7,8 +7,8 @@ import (
 	"reflect"
 )
 
-// keptBuffer is the most bytes that a Decoder keeps for the next value.
-const keptBuffer = 4 << 20
+// maxKeptBuffer is the most bytes that a Decoder keeps for the next value.
+const maxKeptBuffer = 4 << 20
 
 // Decoder reads a gob stream from another node. Package gob makes room for all the entries that a map announces before it
 // reads one, so a few bytes could use up the memory of the machine. A Decoder first reads each value without keeping it,
@@ -32,7 +32,7 @@ func (d *Decoder) Decode(v any) error {
 		return err
 	}
 	err := d.decode.Decode(v)
-	if d.read.Cap() > keptBuffer {
+	if d.read.Cap() > maxKeptBuffer {
 		d.read = *bytes.NewBuffer(bytes.Clone(d.read.Bytes()))
 	}
 	return err

@@ -17,11 +17,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// Silence is how long a node waits for a message before it gives up: the other one may be reading a large volume.
-const Silence = 10 * time.Minute
+// IdleTimeout is how long a node waits for a message before it gives up: the other one may be reading a large volume.
+const IdleTimeout = 10 * time.Minute
 
-// Line is the end of the node that asks. It is not safe for concurrent use.
-type Line struct {
+// Client is the end of the node that asks. It is not safe for concurrent use.
+type Client struct {
 	stream *p2p.Stream
 	out    *bufio.Writer
 	encode *gob.Encoder
@@ -29,47 +29,47 @@ type Line struct {
 }
 
 // Open opens a line. The caller must close it.
-func Open(ctx context.Context, via *tunnel.Links, to peer.ID, as protocol.ID) (*Line, error) {
+func Open(ctx context.Context, via *tunnel.Links, to peer.ID, as protocol.ID) (*Client, error) {
 	s, err := via.Open(ctx, to, wire.Limits{}, as)
 	if err != nil {
 		return nil, err
 	}
 	out := bufio.NewWriterSize(s.Stream, 64<<10)
-	return &Line{stream: s, out: out, encode: gob.NewEncoder(out), decode: NewDecoder(s.Stream)}, nil
+	return &Client{stream: s, out: out, encode: gob.NewEncoder(out), decode: NewDecoder(s.Stream)}, nil
 }
 
 // Close ends the conversation, and what goes on in it. It is safe for concurrent use.
-func (l *Line) Close() { _ = l.stream.Reset() }
+func (l *Client) Close() { _ = l.stream.Reset() }
 
 // Send sends a message that gets no answer. It may arrive only when the next question does.
-func (l *Line) Send(message any) error {
-	_ = l.stream.SetWriteDeadline(time.Now().Add(Silence))
+func (l *Client) Send(message any) error {
+	_ = l.stream.SetWriteDeadline(time.Now().Add(IdleTimeout))
 	return l.encode.Encode(message)
 }
 
-// Ask sends a message, and reads the answer. The line is of no use after an error, nor after the end of ctx.
-func (l *Line) Ask(ctx context.Context, message, answer any) error {
+// Call sends a message, and reads the answer. The line is of no use after an error, nor after the end of ctx.
+func (l *Client) Call(ctx context.Context, message, answer any) error {
 	defer context.AfterFunc(ctx, l.Close)()
 	err := l.Send(message)
 	if err == nil {
 		err = l.out.Flush()
 	}
 	if err != nil {
-		return broke(ctx, err)
+		return connectionError(ctx, err)
 	}
-	return l.Next(ctx, answer)
+	return l.Receive(ctx, answer)
 }
 
-// Next reads a further answer to the last question.
-func (l *Line) Next(ctx context.Context, answer any) error {
+// Receive reads a further answer to the last question.
+func (l *Client) Receive(ctx context.Context, answer any) error {
 	defer context.AfterFunc(ctx, l.Close)()
-	_ = l.stream.SetReadDeadline(time.Now().Add(Silence))
+	_ = l.stream.SetReadDeadline(time.Now().Add(IdleTimeout))
 	if err := l.decode.Decode(answer); err != nil {
-		return broke(ctx, err)
+		return connectionError(ctx, err)
 	}
 	return nil
 }
 
-func broke(ctx context.Context, err error) error {
+func connectionError(ctx context.Context, err error) error {
 	return errors.Join(ctx.Err(), fmt.Errorf("the connection broke: %w", err))
 }

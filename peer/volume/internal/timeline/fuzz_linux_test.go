@@ -27,8 +27,8 @@ func FuzzLoad(f *testing.F) {
 	testkit.Must(f, err)
 	defer p.Close()
 	f.Fuzz(func(t *testing.T, note, sent []byte) {
-		testkit.Must(t, p.WriteFile(p.Beside(string(paths.Timeline)), slices.Concat(types, note), 0o600))
-		testkit.Must(t, p.WriteFile(p.Beside(string(paths.Sent)), sent, 0o600))
+		testkit.Must(t, p.WriteFile(p.Sibling(string(paths.TimelineFile)), slices.Concat(types, note), 0o600))
+		testkit.Must(t, p.WriteFile(p.Sibling(string(paths.LegacySentFile)), sent, 0o600))
 		if got, err := Load(p); err != nil || len(got) > 1 || len(got) == 1 && (got[0].From != 0 || !bytes.Contains(sent, []byte("T"))) {
 			t.Errorf("Load = %v, %v, want nothing, or all moments until the one that was sent", got, err)
 		}
@@ -39,7 +39,7 @@ func FuzzLoad(f *testing.F) {
 // from it ends with the new moment and does not grow beyond its bound.
 func FuzzSpans(f *testing.F) {
 	var full Timeline
-	for i := range int64(mostSpans) {
+	for i := range int64(maxSpans) {
 		full = append(full, Span{3 * i, 3*i + 1})
 	}
 	types, _ := testkit.Gob[Timeline](f)
@@ -54,8 +54,8 @@ func FuzzSpans(f *testing.F) {
 			return
 		}
 		before, now := slices.Clone(line), time.Unix(0, ns)
-		for name, got := range map[string]Timeline{"Until": line.Until(now), "Resume": line.Resume(now)} {
-			if !got.Has(now) || !got.Last().Equal(now) || len(got) > max(len(line), mostSpans) {
+		for name, got := range map[string]Timeline{"Until": line.Extend(now), "Resume": line.Resume(now)} {
+			if !got.Has(now) || !got.Last().Equal(now) || len(got) > max(len(line), maxSpans) {
 				t.Errorf("%s(%d) of %v is %v, want a bounded timeline that ends then", name, ns, before, got)
 			}
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-// mostSpans bounds a timeline. Beyond it, the shortest gaps are closed.
-const mostSpans = 256
+// maxSpans bounds a timeline. Beyond it, the shortest gaps are closed.
+const maxSpans = 256
 
 // Span is a time in which one home has sent moments without a break, in ns since 1970. Both ends belong to it.
 type Span struct{ From, To int64 }
@@ -35,9 +35,9 @@ func (t Timeline) Last() time.Time {
 	return time.Unix(0, t[len(t)-1].To).UTC()
 }
 
-// Until returns the timeline of data that are of a moment, and have followed t without a break. Of an empty timeline it knows
+// Extend returns the timeline of data that are of a moment, and have followed t without a break. Of an empty timeline it knows
 // nothing but that moment, and takes all earlier ones for its past.
-func (t Timeline) Until(at time.Time) Timeline {
+func (t Timeline) Extend(at time.Time) Timeline {
 	out := t.before(at)
 	if len(out) == 0 {
 		return Timeline{{0, at.UnixNano()}}
@@ -52,7 +52,7 @@ func (t Timeline) Resume(at time.Time) Timeline {
 	if n := len(out); n > 0 {
 		out[n-1].To = min(out[n-1].To, at.UnixNano()-1)
 	}
-	if out = append(out, Span{at.UnixNano(), at.UnixNano()}); len(out) <= mostSpans {
+	if out = append(out, Span{at.UnixNano(), at.UnixNano()}); len(out) <= maxSpans {
 		return out
 	}
 	gap := func(i int) int64 { return out[i].From - out[i-1].To }
@@ -78,32 +78,32 @@ type stored struct {
 }
 
 // Load returns the timeline of a volume. It is empty if the volume never had copies, or is another directory than it was.
-func Load(p *paths.Place) (Timeline, error) {
+func Load(p *paths.Parent) (Timeline, error) {
 	id, err := p.Identity()
 	if err != nil {
 		return nil, err
 	}
 	var s stored
-	if ok, err := p.Load(paths.Timeline, &s); err != nil || ok && s.Identity != id {
+	if ok, err := p.LoadMeta(paths.TimelineFile, &s); err != nil || ok && s.Identity != id {
 		return nil, err
 	} else if ok {
 		return s.Spans, nil
 	}
 	var sent struct{ At time.Time }
-	if b, _ := p.ReadFile(p.Beside(string(paths.Sent))); json.Unmarshal(b, &sent) == nil && !sent.At.IsZero() {
-		return Timeline(nil).Until(sent.At), nil
+	if b, _ := p.ReadFile(p.Sibling(string(paths.LegacySentFile))); json.Unmarshal(b, &sent) == nil && !sent.At.IsZero() {
+		return Timeline(nil).Extend(sent.At), nil
 	}
 	return nil, nil
 }
 
 // Save notes the timeline of a volume. When it returns, that is on the disk.
-func Save(p *paths.Place, t Timeline) error {
+func Save(p *paths.Parent, t Timeline) error {
 	id, err := p.Identity()
 	if err == nil {
-		err = p.Save(paths.Timeline, stored{id, t})
+		err = p.SaveMeta(paths.TimelineFile, stored{id, t})
 	}
 	if err != nil {
 		return err
 	}
-	return p.Forget(paths.Sent)
+	return p.RemoveMeta(paths.LegacySentFile)
 }

@@ -26,16 +26,16 @@ func has(t timeline.Timeline) (out []int) {
 }
 
 func TestTimeline(t *testing.T) {
-	sent := timeline.Timeline(nil).Resume(at(2)).Until(at(4))
-	resumed := sent.Resume(at(8)).Until(at(9))
+	sent := timeline.Timeline(nil).Resume(at(2)).Extend(at(4))
+	resumed := sent.Resume(at(8)).Extend(at(9))
 	for name, tt := range map[string]struct {
 		got  timeline.Timeline
 		want []int
 	}{
 		"without a break":         {sent, []int{2, 3, 4}},
 		"after a break":           {resumed, []int{2, 3, 4, 8, 9}},
-		"an older copy took over": {resumed.Until(at(3)).Resume(at(12)), []int{2, 3, 12}},
-		"only a moment is known":  {timeline.Timeline(nil).Until(at(3)), []int{1, 2, 3}},
+		"an older copy took over": {resumed.Extend(at(3)).Resume(at(12)), []int{2, 3, 12}},
+		"only a moment is known":  {timeline.Timeline(nil).Extend(at(3)), []int{1, 2, 3}},
 		"resumed within a span":   {resumed.Resume(at(3)), []int{2, 3}},
 	} {
 		if got := has(tt.got); !slices.Equal(got, tt.want) {

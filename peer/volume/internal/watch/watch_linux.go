@@ -12,8 +12,8 @@ import (
 
 const (
 	changes = unix.FAN_MODIFY | unix.FAN_CLOSE_WRITE | unix.FAN_ATTRIB | unix.FAN_CREATE | unix.FAN_DELETE | unix.FAN_MOVE | unix.FAN_ONDIR
-	// mostRead is how many bytes of events a Watcher takes in all. It ends a Collect that others write faster than it reads.
-	mostRead = 8 << 20
+	// maxEventBytes is how many bytes of events a Watcher takes in all. It ends a Collect that others write faster than it reads.
+	maxEventBytes = 8 << 20
 )
 
 // Watcher collects what changes on a file system. It is not safe for concurrent use.
@@ -62,7 +62,7 @@ func (w *Watcher) Collect() error {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
 			w.err = fmt.Errorf("read the events of fanotify: %w", err)
-		case w.read > mostRead:
+		case w.read > maxEventBytes:
 			w.err = ErrOverflow
 		default:
 			w.err = decode(w.buf[:n], w.add)

@@ -17,17 +17,17 @@ const (
 )
 
 const (
-	leastRoom   = 1 << 30          // bytes that the history may take, also if the volume is smaller
-	few         = 8                // of so few moments the oldest goes to save room, and not every other one
-	lull        = 10 * time.Minute // so long a loss may pause, and still be the same one
-	largeShare  = 10               // a loss is large from one such part of the volume on
-	shrinkShare = 1000             // a loss may begin when the volume shrinks by one such part, however much is overwritten all the time
-	step        = 4                // turns whose losses differ by more than this factor have different causes
-	mostLosses  = 16               // that have ended, and that go on, each
+	minBudget    = 1 << 30          // bytes that the history may take, also if the volume is smaller
+	fewSnapshots = 8                // of so few moments the oldest goes to save room, and not every other one
+	maxLossGap   = 10 * time.Minute // so long a loss may pause, and still be the same one
+	largeShare   = 10               // a loss is large from one such part of the volume on
+	shrinkShare  = 1000             // a loss may begin when the volume shrinks by one such part, however much is overwritten all the time
+	jumpFactor   = 4                // turns whose losses differ by more than this factor have different causes
+	maxLosses    = 16               // that have ended, and that go on, each
 )
 
-// Turn is the step of a copy from one moment to the next.
-type Turn struct {
+// Transition is the step of a copy from one moment to the next.
+type Transition struct {
 	At     int64         // the earlier moment, in ns since 1970
 	Clock  time.Duration // when that was replaced
 	Before int64         // bytes of data that the volume had then
@@ -35,13 +35,13 @@ type Turn struct {
 	Lost   int64         // bytes that were deleted, cut off or overwritten
 }
 
-// gone returns by how many bytes the volume shrank.
-func (t Turn) gone() int64 { return max(0, t.Before-t.After) }
+// shrinkage returns by how many bytes the volume shrank.
+func (t Transition) shrinkage() int64 { return max(0, t.Before-t.After) }
 
 // Ledger is what a copy has to remember for its decisions. The zero Ledger is that of a new copy.
 type Ledger struct {
 	Clock  time.Duration // how long agents have run with this copy
-	Last   *Turn         `json:",omitempty"`
+	Last   *Transition   `json:",omitempty"`
 	Peaks  []Peak        `json:",omitempty"` // the oldest first
 	Losses []Loss        `json:",omitempty"` // the oldest first
 }
@@ -54,7 +54,7 @@ type Peak struct {
 
 // Loss is a turn that lost more data than those before it, and the turns that went on like that.
 type Loss struct {
-	First Turn
+	First Transition
 	Last  int64         // the moment before its last turn
 	Clock time.Duration // of that turn
 	Most  int64         // bytes that one turn lost
@@ -73,28 +73,28 @@ func (l Loss) weight() int64 {
 	return min(l.Early, l.First.Before) + 2*(l.First.Before-l.Least)
 }
 
-// Note takes note of a turn, unless it has done so before.
-func (l *Ledger) Note(t Turn) {
-	var before Turn
+// Observe takes note of a turn, unless it has done so before.
+func (l *Ledger) Observe(t Transition) {
+	var before Transition
 	if l.Last != nil {
 		if before = *l.Last; t.At <= before.At {
 			return
 		}
 	}
 	l.Last, l.Clock = &t, max(l.Clock, t.Clock)
-	l.notePeak(t.Clock, max(t.Before, t.After))
+	l.observePeak(t.Clock, max(t.Before, t.After))
 	usual := int64(0)
 	for _, loss := range l.Losses {
 		if !loss.Ended {
 			usual = max(usual, loss.Most)
 		}
 	}
-	jump := t.Lost > step*usual || t.Lost >= t.Before/largeShare && t.Lost > 2*before.Lost
+	jump := t.Lost > jumpFactor*usual || t.Lost >= t.Before/largeShare && t.Lost > 2*before.Lost
 	for i := range l.Losses {
 		l.Losses[i].follow(before, t, jump)
 	}
-	shrinks := t.gone() > t.Before/shrinkShare && t.gone() > step*before.gone()
-	if t.Lost > 0 && (jump || shrinks || t.Clock-before.Clock > lull) {
+	shrinks := t.shrinkage() > t.Before/shrinkShare && t.shrinkage() > jumpFactor*before.shrinkage()
+	if t.Lost > 0 && (jump || shrinks || t.Clock-before.Clock > maxLossGap) {
 		l.Losses = append(l.Losses, Loss{First: t, Last: t.At, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Early: t.Lost, Least: min(t.Before, t.After)})
 	}
 	l.prune()
@@ -102,24 +102,24 @@ func (l *Ledger) Note(t Turn) {
 
 // follow adds a turn to a loss, or ends the loss. A jump ends it, unless the loss may be the beginning of that, or is a deletion
 // that goes on.
-func (l *Loss) follow(before, t Turn, jump bool) {
-	deletion := 2*l.First.gone() > l.First.Lost && t.gone() >= l.First.gone()/step && t.Clock-l.Clock <= lull
-	beginning := t.Clock-l.First.Clock <= lull && l.Last == before.At
+func (l *Loss) follow(before, t Transition, jump bool) {
+	deletion := 2*l.First.shrinkage() > l.First.Lost && t.shrinkage() >= l.First.shrinkage()/jumpFactor && t.Clock-l.Clock <= maxLossGap
+	beginning := t.Clock-l.First.Clock <= maxLossGap && l.Last == before.At
 	switch {
 	case l.Ended:
 	case jump && !deletion && !beginning:
 		l.Ended = true
-	case t.Lost >= l.First.Lost/step:
+	case t.Lost >= l.First.Lost/jumpFactor:
 		l.Last, l.Clock, l.Most, l.Bytes, l.Least = t.At, t.Clock, max(l.Most, t.Lost), l.Bytes+t.Lost, min(l.Least, t.After)
 		if t.Clock-l.First.Clock <= time.Hour {
 			l.Early = l.Bytes
 		}
-	case t.Clock-l.Clock > lull:
+	case t.Clock-l.Clock > maxLossGap:
 		l.Ended = true
 	}
 }
 
-func (l *Ledger) notePeak(clock time.Duration, size int64) {
+func (l *Ledger) observePeak(clock time.Duration, size int64) {
 	if n := len(l.Peaks); n > 0 && l.Peaks[n-1].Clock/(24*time.Hour) == clock/(24*time.Hour) {
 		l.Peaks[n-1] = Peak{clock, max(size, l.Peaks[n-1].Bytes)}
 	} else {
@@ -127,10 +127,10 @@ func (l *Ledger) notePeak(clock time.Duration, size int64) {
 	}
 }
 
-// Still takes note that the volume has not changed since the last turn.
-func (l *Ledger) Still() {
+// ObserveIdle takes note that the volume has not changed since the last turn.
+func (l *Ledger) ObserveIdle() {
 	for i, loss := range l.Losses {
-		l.Losses[i].Ended = loss.Ended || l.Clock-loss.Clock > lull
+		l.Losses[i].Ended = loss.Ended || l.Clock-loss.Clock > maxLossGap
 	}
 	l.prune()
 }
@@ -145,7 +145,7 @@ func (l *Ledger) prune() {
 			alike = slices.DeleteFunc(alike, func(loss Loss) bool { return l.Clock-loss.First.Clock < time.Hour })
 		}
 		slices.SortStableFunc(alike, func(a, b Loss) int { return cmp.Compare(a.weight(), b.weight()) })
-		light := alike[:max(0, len(alike)-mostLosses)]
+		light := alike[:max(0, len(alike)-maxLosses)]
 		l.Losses = slices.DeleteFunc(l.Losses, func(loss Loss) bool { return slices.Contains(light, loss) })
 	}
 }
@@ -153,15 +153,15 @@ func (l *Ledger) prune() {
 // Expired reports whether a moment that was replaced at that time is too old to be kept.
 func (l *Ledger) Expired(replaced time.Duration) bool { return l.Clock-replaced >= daily }
 
-// Moment is an earlier moment that a copy has.
-type Moment struct {
+// Snapshot is an earlier moment that a copy has.
+type Snapshot struct {
 	At     int64         // in ns since 1970
 	Clock  time.Duration // when it was replaced
 	Pinned bool          // it is kept until it expires or room is short
 }
 
 // loss returns the loss that began after a moment, if there is one that is large or may become so.
-func (l *Ledger) loss(m Moment) (Loss, bool) {
+func (l *Ledger) loss(m Snapshot) (Loss, bool) {
 	i := slices.IndexFunc(l.Losses, func(loss Loss) bool { return loss.First.At == m.At })
 	if i < 0 {
 		return Loss{}, false
@@ -171,7 +171,7 @@ func (l *Ledger) loss(m Moment) (Loss, bool) {
 
 // Keep says for each moment, the oldest first, whether its time has not come yet. These stay: all of this hour and the one
 // before, one of each hour for a day, one of each day for a week, and those before large losses.
-func (l *Ledger) Keep(all []Moment) []bool {
+func (l *Ledger) Keep(all []Snapshot) []bool {
 	keep := make([]bool, len(all))
 	for i, m := range all {
 		span := 24 * time.Hour
@@ -186,9 +186,9 @@ func (l *Ledger) Keep(all []Moment) []bool {
 	return keep
 }
 
-// Spare is like Keep when room is short: at least one moment goes. Those before large losses go last, and of them that before
+// KeepUnderPressure is like Keep when room is short: at least one moment goes. Those before large losses go last, and of them that before
 // the largest.
-func (l *Ledger) Spare(all []Moment) []bool {
+func (l *Ledger) KeepUnderPressure(all []Snapshot) []bool {
 	keep := slices.Repeat([]bool{true}, len(all))
 	var plain []int
 	lightest, least := 0, int64(-1)
@@ -201,7 +201,7 @@ func (l *Ledger) Spare(all []Moment) []bool {
 		}
 	}
 	switch {
-	case len(plain) > few:
+	case len(plain) > fewSnapshots:
 		for i := 1; i < len(plain); i += 2 {
 			keep[plain[i]] = false
 		}
@@ -217,7 +217,7 @@ func (l *Ledger) Spare(all []Moment) []bool {
 // the week, besides what the largest loss took. Those that were copied, and not renamed, may take half of the room that the disk
 // would have free without them.
 func (l *Ledger) Fits(copied, renamed, free int64) bool {
-	room, lost := int64(leastRoom), int64(0)
+	room, lost := int64(minBudget), int64(0)
 	for _, p := range l.Peaks {
 		room = max(room, p.Bytes)
 	}

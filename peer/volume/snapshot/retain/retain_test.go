@@ -18,22 +18,22 @@ const (
 type history struct {
 	retain.Ledger
 	size, at int64
-	all      []retain.Moment
+	all      []retain.Snapshot
 }
 
-// turn loses data after a while, of which some are gone and the rest overwritten. It returns the moment before.
-func (h *history) turn(after time.Duration, lost, gone int64) int64 {
+// advance loses data after a while, of which some are gone and the rest overwritten. It returns the moment before.
+func (h *history) advance(after time.Duration, lost, gone int64) int64 {
 	h.Clock += after
 	h.at++
-	h.Note(retain.Turn{At: h.at, Clock: h.Clock, Before: h.size, After: h.size - gone, Lost: lost})
+	h.Observe(retain.Transition{At: h.at, Clock: h.Clock, Before: h.size, After: h.size - gone, Lost: lost})
 	h.size -= gone
-	h.all = append(h.all, retain.Moment{At: h.at, Clock: h.Clock})
+	h.all = append(h.all, retain.Snapshot{At: h.at, Clock: h.Clock})
 	h.keep(h.Keep(h.all))
 	return h.at
 }
 
 func (h *history) keep(keep []bool) {
-	var all []retain.Moment
+	var all []retain.Snapshot
 	for i, m := range h.all {
 		if keep[i] {
 			all = append(all, m)
@@ -43,13 +43,13 @@ func (h *history) keep(keep []bool) {
 }
 
 func (h *history) has(at int64) bool {
-	return slices.ContainsFunc(h.all, func(m retain.Moment) bool { return m.At == at })
+	return slices.ContainsFunc(h.all, func(m retain.Snapshot) bool { return m.At == at })
 }
 
 func TestByTime(t *testing.T) {
 	h := &history{size: 100 * gb}
 	for range 10*24*60 + 30 {
-		h.turn(time.Minute, 0, 0)
+		h.advance(time.Minute, 0, 0)
 	}
 	if got, want := len(h.all), 91+23+7; got < want-1 || got > want+1 {
 		t.Errorf("after ten days there are %d moments, want about %d", got, want)
@@ -70,39 +70,39 @@ func TestLossGoesLast(t *testing.T) {
 		"checkpoints": func(turn int) int64 { return mb + int64(1-min(1, turn%5))*150*mb },
 	} {
 		for how, lose := range map[string]func(*history) int64{
-			"deleted":     func(h *history) int64 { return h.turn(time.Minute, 1200*mb, 1200*mb) },
-			"overwritten": func(h *history) int64 { return h.turn(time.Minute, 1200*mb, 0) },
+			"deleted":     func(h *history) int64 { return h.advance(time.Minute, 1200*mb, 1200*mb) },
+			"overwritten": func(h *history) int64 { return h.advance(time.Minute, 1200*mb, 0) },
 			"slowly": func(h *history) int64 {
-				before := h.turn(time.Minute, 20*mb, 20*mb)
+				before := h.advance(time.Minute, 20*mb, 20*mb)
 				for range 59 {
-					h.turn(time.Minute, 20*mb, 20*mb)
+					h.advance(time.Minute, 20*mb, 20*mb)
 				}
 				return before
 			},
 			"with a pause": func(h *history) int64 {
-				before := h.turn(time.Minute, 300*mb, 300*mb)
-				h.turn(time.Minute, mb, 0)
-				h.turn(time.Minute, 900*mb, 900*mb)
+				before := h.advance(time.Minute, 300*mb, 300*mb)
+				h.advance(time.Minute, mb, 0)
+				h.advance(time.Minute, 900*mb, 900*mb)
 				return before
 			},
 			"with a small beginning": func(h *history) int64 {
-				before := h.turn(time.Minute, 10*mb, 10*mb)
-				h.turn(time.Minute, 600*mb, 600*mb)
-				h.turn(time.Minute, 590*mb, 590*mb)
+				before := h.advance(time.Minute, 10*mb, 10*mb)
+				h.advance(time.Minute, 600*mb, 600*mb)
+				h.advance(time.Minute, 590*mb, 590*mb)
 				return before
 			},
 		} {
 			t.Run(busy+", "+how, func(t *testing.T) {
 				h := &history{size: 1400 * mb}
 				for i := range 1003 {
-					h.turn(time.Minute, usual(i), 0)
+					h.advance(time.Minute, usual(i), 0)
 				}
 				before := lose(h)
 				for i := range 7 * 24 * 30 {
-					h.turn(2*time.Minute, min(h.size, usual(i)), 0)
+					h.advance(2*time.Minute, min(h.size, usual(i)), 0)
 				}
 				for h.has(before) && len(h.all) > 1 {
-					h.keep(h.Spare(h.all))
+					h.keep(h.KeepUnderPressure(h.all))
 				}
 				if !h.has(before) {
 					t.Errorf("the moment before the loss has gone, and %d others are left", len(h.all))
@@ -114,7 +114,7 @@ func TestLossGoesLast(t *testing.T) {
 
 func TestRoom(t *testing.T) {
 	h := &history{size: 5 * gb}
-	h.turn(time.Minute, 5*gb, 5*gb)
+	h.advance(time.Minute, 5*gb, 5*gb)
 	for _, c := range []struct {
 		after                 time.Duration
 		copied, renamed, free int64
@@ -128,7 +128,7 @@ func TestRoom(t *testing.T) {
 		{0, gb, 0, 100 * gb, true},
 	} {
 		h.Clock += c.after
-		h.Still()
+		h.ObserveIdle()
 		if got := h.Fits(c.copied, c.renamed, c.free); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}

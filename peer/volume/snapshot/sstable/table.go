@@ -32,8 +32,8 @@ const (
 // ErrDamaged says that what was read is not what was written.
 var ErrDamaged = errors.New("the copy is damaged")
 
-// ErrNone is returned by Open for a file that does not end as a table does. It is an ErrDamaged.
-var ErrNone = fmt.Errorf("%w: a file lacks its end", ErrDamaged)
+// ErrNoTable is returned by Open for a file that does not end as a table does. It is an ErrDamaged.
+var ErrNoTable = fmt.Errorf("%w: a file lacks its end", ErrDamaged)
 
 // Table is a table that is being read. It is not safe for concurrent use.
 type Table struct {
@@ -56,13 +56,13 @@ type page struct {
 func Open(in io.ReaderAt, end int64) (*Table, error) {
 	var trailer [trailerSize]byte
 	if end -= trailerSize; end < 0 {
-		return nil, ErrNone
+		return nil, ErrNoTable
 	}
 	if err := readAt(in, trailer[:], end); err != nil {
 		return nil, err
 	}
 	if string(trailer[3*8:]) != magic {
-		return nil, ErrNone
+		return nil, ErrNoTable
 	}
 	at := [4]int64{3: end} // where the parts begin
 	for i := 2; i >= 0; i-- {
