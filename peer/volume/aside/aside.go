@@ -1,5 +1,5 @@
-// Package aside keeps data that would otherwise be replaced: it gives them a volume of their own on the same disk, which the cluster
-// lists and only a person removes.
+// Package aside preserves data that orch would otherwise overwrite or delete, such as what an old primary wrote after a failover. It
+// moves them to a new volume on the same disk, which the cluster lists and only a user removes. Users see this as "set aside".
 package aside
 
 import (
@@ -14,27 +14,27 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Keeper sets data aside. All fields are needed.
+// Saver sets data aside in new volumes. All fields are required.
 type Keeper struct {
 	Engine runtime.FilesDriver
-	// Name returns a name that no volume has, for data of that volume.
+	// Name returns an unused name for a volume that will hold data of the given volume.
 	Name func(volume string) string
-	// Record has the cluster list a new volume. It has a time limit of its own.
+	// Record adds the new volume to the cluster's table, or updates it there. It applies its own timeout.
 	Record func(context.Context, Record) error
-	// Notify tells the cluster of an event about a volume.
+	// Notify publishes a cluster event about a volume.
 	Notify func(volume string, t api.EventType, text string)
 }
 
-// Record is what the cluster lists of a volume with data that were set aside.
+// Record describes, for the cluster's table, a volume that holds data that were set aside.
 type Record struct {
 	Volume api.Volume
-	Made   int64  // what the engine has noted with it
-	Of     string // the volume whose data it keeps
-	Why    string // which data these are
-	Filled bool   // it has them by now
+	Made   int64  // the incarnation with which the engine has labelled the new volume
+	Of     string // the name of the volume that the data came from
+	Why    string // a description of the data, for users
+	Filled bool   // the data have arrived in the new volume
 }
 
-// OnSameDisk returns a volume with the name as whose data will be on the same disk as those of another volume.
+// OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as the volume that files describes.
 func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
 	dir := files.Stands()
 	if dir == "" {
@@ -46,17 +46,18 @@ func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
 	return api.NamedVolume(as, filepath.Join(filepath.Dir(dir), as))
 }
 
-// Move sets aside the tree dir in the place p of a volume, and leaves an empty directory there. It copies nothing. Why says which
-// data these are.
-func (k *Keeper) Move(ctx context.Context, volume string, p *paths.Parent, dir, why string) error {
-	return k.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
+// Move sets aside the directory dir of p, which is the parent directory of the volume, and leaves an empty directory in its place. It
+// renames and does not copy. The text why describes the data for users.
+func (s *Keeper) Move(ctx context.Context, volume string, p *paths.Parent, dir, why string) error {
+	return s.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
 }
 
-// Put makes an empty volume beside another one, whose place is p, and has fill give it data in one step. The cluster lists it
-// before, so that no data are in a volume that nobody knows if the node dies. After an error, the next call uses the same volume.
-func (k *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
+// Put creates an empty volume on the same disk as the given one, whose parent directory is p, and calls fill to install data in it
+// atomically. The new volume is recorded in the cluster first, so a crash never leaves data in a volume that nobody knows of. After an
+// error, the next call reuses the same volume.
+func (s *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
 	r := Record{Of: volume, Why: why}
-	to, err := k.openTarget(ctx, p, &r)
+	to, err := s.openTarget(ctx, p, &r)
 	if err == nil {
 		err = errors.Join(fill(to), to.Close())
 	}
@@ -65,38 +66,39 @@ func (k *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why st
 	}
 	text := fmt.Sprintf("the volume %s keeps %s", r.Volume.Source, why)
 	r.Filled = true
-	if err := k.Record(context.WithoutCancel(ctx), r); err != nil { // if Put failed now, its caller would fill a second volume
+	if err := s.Record(context.WithoutCancel(ctx), r); err != nil { // if Put failed now, its caller would fill a second volume
 		text = fmt.Sprintf("%s. It is complete, but its record does not say so: %v", text, err)
 	}
-	k.Notify(volume, api.EventVolumeSetAside, text)
+	s.Notify(volume, api.EventVolumeSetAside, text)
 	return p.RemoveMeta(paths.AsideFile)
 }
 
-// openTarget returns an empty volume that the cluster lists, and completes r.
-func (k *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
+// openTarget creates or reuses the empty volume that will receive the data of r.Of, and records it in the cluster. It sets r.Volume and
+// r.Made.
+func (s *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
 	var as string
-	files, err := k.Engine.VolumeFiles(ctx, r.Of)
+	files, err := s.Engine.VolumeFiles(ctx, r.Of)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := p.LoadMeta(paths.AsideFile, &as); err != nil {
 		return nil, err
 	}
-	if to = k.openEmpty(ctx, as); to == nil {
-		as = k.Name(r.Of)
+	if to = s.openEmpty(ctx, as); to == nil {
+		as = s.Name(r.Of)
 		if err := p.SaveMeta(paths.AsideFile, as); err != nil {
 			return nil, err
 		}
 	}
 	r.Volume = OnSameDisk(files, as)
-	made, err := k.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
+	made, err := s.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
 	if err == nil && to == nil {
-		if to = k.openEmpty(ctx, as); to == nil {
+		if to = s.openEmpty(ctx, as); to == nil {
 			return nil, fmt.Errorf("there is a volume %s already", as)
 		}
 	}
 	if r.Made = made.Made; err == nil {
-		err = k.Record(ctx, *r)
+		err = s.Record(ctx, *r)
 	}
 	if err != nil && to != nil {
 		_ = to.Close()
@@ -104,12 +106,12 @@ func (k *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to
 	return to, err
 }
 
-// openEmpty opens a volume that has no data and is not in use. It returns nil for all others.
-func (k *Keeper) openEmpty(ctx context.Context, name string) *paths.Parent {
+// openEmpty opens the parent directory of the named volume if that exists, has no data and is not in use. Otherwise it returns nil.
+func (s *Keeper) openEmpty(ctx context.Context, name string) *paths.Parent {
 	if !api.ValidVolumeName(name) {
 		return nil
 	}
-	files, err := k.Engine.VolumeFiles(ctx, name)
+	files, err := s.Engine.VolumeFiles(ctx, name)
 	if err != nil || len(files.Writers) > 0 {
 		return nil
 	}

@@ -14,9 +14,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/volumetest"
 )
 
-// The data are in the new volume by then, so Put must not fail, and has to record that also if its caller has given up.
+// When the final Record fails, the data are already in the new volume. So Put must not fail, and has to try that Record even if its
+// context has ended.
 func TestLastRecordOfPut(t *testing.T) {
-	for want, fault := range map[string]error{"keeps the rows": nil, "does not say so: the disk is full": errors.New("the disk is full")} {
+	for want, failure := range map[string]error{"keeps the rows": nil, "does not say so: the disk is full": errors.New("the disk is full")} {
 		e := volumetest.NewEngine(t)
 		_, err := e.MakeVolume(t.Context(), api.Volume{Source: "db"}, 1)
 		testkit.Must(t, err)
@@ -26,8 +27,8 @@ func TestLastRecordOfPut(t *testing.T) {
 		k, event := e.Saver(), ""
 		k.Notify = func(_ string, _ api.EventType, text string) { event = text }
 		k.Record = func(ctx context.Context, r aside.Record) error {
-			if r.Filled && fault != nil {
-				return fault
+			if r.Filled && failure != nil {
+				return failure
 			}
 			return ctx.Err()
 		}

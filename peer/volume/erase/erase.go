@@ -1,7 +1,7 @@
-// Package erase is the one place where the contents of a volume, of a copy or of a history are deleted or overwritten.
+// Package erase is the only place where the contents of a volume, of a replica or of its snapshots are deleted or overwritten.
 //
-// Whoever wants that has to give a [Reason], and there are only those of this package. Data for which none holds are set aside
-// under another name. The linter forbids the packages that handle volumes to remove files in any other way.
+// Every caller has to give a [Reason], and only this package defines reasons. Data to which none applies must be set aside under another
+// name instead. The linter forbids the other packages below peer/volume to call os.Remove and its relatives.
 package erase
 
 import (
@@ -14,25 +14,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
-// A Reason says why data may go. The zero Reason allows nothing.
+// A Reason says why data may be destroyed. The zero Reason allows nothing.
 type Reason struct{ why string }
 
-// The reasons that need no proof beyond what the caller does.
+// The reasons that need no evidence: the caller knows from its situation that they apply.
 var (
-	// Named is for data whose removal a person has asked for.
+	// Named is for data that a user has explicitly asked to remove.
 	Named = Reason{"a person named these data"}
-	// Replicated is for a copy that follows its home, once the history has what it replaces.
+	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"the copy follows its home"}
-	// Pruned is for earlier moments that the stated rule of the history gives up.
+	// Pruned is for old snapshots that the retention policy gives up.
 	Pruned = Reason{"the history thins"}
-	// Unfinished is for what has arrived of a transfer that never became whole.
+	// Unfinished is for the partial data of a transfer that never completed.
 	Unfinished = Reason{"the transfer was never finished"}
-	// Scratch is for what holds no data of its own: notes, temporary files, and further links to files that stay.
+	// Scratch is for files that hold no data of their own: metadata, temporary files, and extra hard links to files that stay.
 	Scratch = Reason{"it has no data of its own"}
 )
 
-// Identical returns the reason to give up data of which another machine has the same, given how many of their files a comparison has found to
-// differ there. Its checksums must just have been read from both disks: a mark or a record is no proof.
+// Identical returns the reason to destroy data of which another machine has an identical copy. The argument is the number of differences
+// that a comparison found; unless it is 0, the result allows nothing. The comparison must just have read both disks: a stored fingerprint
+// or a record is no proof.
 func Identical(differing int) Reason {
 	if differing != 0 {
 		return Reason{}
@@ -40,19 +41,19 @@ func Identical(differing int) Reason {
 	return Reason{"another machine has the same"}
 }
 
-// Valid reports whether the reason allows anything.
+// Valid reports whether the reason allows data to be destroyed.
 func (r Reason) Valid() bool { return r.why != "" }
 
 // String returns the reason as a clause.
 func (r Reason) String() string { return r.why }
 
-// The errors with which data stay as they are.
+// The errors with which the functions of this package refuse to destroy data.
 var (
 	ErrNoReason = errors.New("there is no reason to give up these data")
 	ErrMounted  = errors.New("another file system is mounted there")
 )
 
-// Do calls destroy, which deletes or overwrites the data called what, if the reason holds.
+// Do calls destroy, which deletes or overwrites data, if the reason is valid. Otherwise it returns [ErrNoReason], prefixed with what.
 func Do(why Reason, what string, destroy func() error) error {
 	if !why.Valid() {
 		return fmt.Errorf("%s: %w", what, ErrNoReason)
@@ -60,7 +61,7 @@ func Do(why Reason, what string, destroy func() error) error {
 	return destroy()
 }
 
-// File removes a file or an empty directory. It is no error if there is none.
+// File removes a file or an empty directory. It is no error if name does not exist.
 func File(why Reason, root *os.Root, name string) error {
 	return Do(why, name, func() error {
 		if err := root.Remove(name); !errors.Is(err, fs.ErrNotExist) {
@@ -70,7 +71,8 @@ func File(why Reason, root *os.Root, name string) error {
 	})
 }
 
-// Tree removes name and all below it. It removes nothing if a file system is mounted there. It is no error if there is no such name.
+// Tree removes name and everything below it. It removes nothing if a file system is mounted in there. It is no error if name does not
+// exist.
 func Tree(why Reason, root *os.Root, name string) error {
 	if info, err := root.Lstat(name); err != nil || !info.IsDir() {
 		return File(why, root, name)
@@ -78,7 +80,8 @@ func Tree(why Reason, root *os.Root, name string) error {
 	return Dir(why, filepath.Join(root.Name(), name), func() error { return root.RemoveAll(name) })
 }
 
-// Dir is [Do] for a directory that something else removes, such as a container engine. It fails if a file system is mounted in dir.
+// Dir is [Do] for a directory that destroy removes by other means, such as the container engine. It fails with [ErrMounted] if a file
+// system is mounted at or below dir.
 func Dir(why Reason, dir string, destroy func() error) error {
 	return Do(why, dir, func() error {
 		points, err := mounts.In(dir)

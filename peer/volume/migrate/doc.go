@@ -1,21 +1,19 @@
-// Package migrate brings named volumes from one node to another while their tasks run.
+// Package migrate moves named volumes from one node to another, and copies most of their data while the tasks still run.
 //
-// The node that has a volume opens a stream on the data connection of package links ([Carry.Begin]), and sends what
-// differs, in rounds, as package tree finds it. The last round comes when nothing writes to the volume any more.
+// The sender opens a stream on the data connection of package tunnel ([Migrator.Begin]), and sends what differs in rounds of package
+// dirsync ([Migration.Precopy]). The final round comes when nothing writes to the volume any more ([Migration.Finish]).
 //
-// The other node puts the copy beside the volume, in a directory that no container ever sees. When the last round is on
-// its disk, the copy takes the place of the volume in one step. So a volume has no data, its earlier data or all of the new
-// ones, whenever a node or an agent dies. A copy that is not whole stays for an hour. If the volume is sent again in that
-// time, only what is missing is.
+// The receiver builds the tree next to the volume, in a directory that no container ever sees. When the final round is durable, that
+// directory atomically replaces the volume's. So whenever a node or an agent crashes, the volume has no data, its earlier data, or all
+// of the new data. The data of an interrupted migration are kept for an hour, and a retry in that time sends only what is missing.
 //
-// A node sends a volume only to a node that has none of that name, or an empty one, or one that it had before the volume
-// was carried elsewhere and that nobody has changed since. What that has is set aside, unless all of it comes again. Other data
-// are somebody's, and stay.
+// A node accepts a volume only if it has none of that name, an empty one, or one that moved away from it and that nobody has changed
+// since. The old data are set aside, unless the incoming data include them all. Other data belong to somebody else, and stay.
 //
 // # Files
 //
-//   - carry.go: what a node needs to send and to receive
-//   - part.go: where a copy is until it is whole
+//   - migrate.go: the Migrator, and the messages
 //   - send.go, receive.go: the two ends of a stream
-//   - tidy.go: copies that never became whole
+//   - partial.go: the directory that receives the data
+//   - cleanup.go: removing the data of abandoned migrations
 package migrate

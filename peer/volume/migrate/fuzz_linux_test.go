@@ -20,8 +20,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/volumetest"
 )
 
-// FuzzReceive sends a node anything as a volume. A volume with its own data stays as it is, and another one gets
-// data only from a transfer that has come to its end.
+// FuzzReceive sends a node arbitrary bytes as a migration. A volume with its own data stays as it is, and another one gets data only from
+// a migration that has finished.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: timeline.Timeline{{From: 1, To: 2}}, Sparse: true}

@@ -22,9 +22,9 @@ import (
 
 var errBeingRemoved = errors.New("its earlier volume of that name is still being deleted")
 
-// serve receives a volume.
-func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := c.cfg.Links.NodeOf(s); !ok {
+// serve handles the stream of one incoming migration.
+func (mig *Carry) serve(ctx context.Context, s *p2p.Stream) error {
+	if _, ok := mig.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
 	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
@@ -35,10 +35,10 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if !api.ValidVolumeName(first.Volume) {
 		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
 	}
-	ctx, end := c.cfg.Turns.Acquire(ctx, first.Volume)
+	ctx, end := mig.cfg.Turns.Acquire(ctx, first.Volume)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
-	r, err := c.open(ctx, first)
+	r, err := mig.open(ctx, first)
 	if err != nil {
 		return out.Encode(reply{Error: err.Error()})
 	}
@@ -59,53 +59,54 @@ func (c *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	return r.receiveSteps(in, out, func() { _ = s.SetReadDeadline(time.Now().Add(stream.IdleTimeout)) })
 }
 
-// receiver is the copy of a volume that is not whole yet.
+// receiver is the state of one incoming migration.
 type receiver struct {
 	*Carry
 	name       string
 	files      runtime.VolumeFiles
 	parent     *paths.Parent
-	root       *os.Root // of target
+	root       *os.Root // the directory that target writes to
 	target     *dirsync.Target
-	outdated   bool              // see Volume
-	overwrites overwrites        // of the data that the volume has here
-	timeline   timeline.Timeline // of the data that come
+	outdated   bool              // this node's data of the volume are obsolete, see Volume.Outdated
+	overwrites overwrites        // how often the migration has changed data that the volume had here
+	timeline   timeline.Timeline // the ancestry of the incoming data
 }
 
-// open prepares to receive a volume. It returns nil if this node has one of that name with other data.
-func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
+// open prepares to receive the volume that the first message names, and creates it if necessary. It returns nil and no error if this node
+// has a volume of that name with somebody else's data.
+func (mig *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	for _, job := range m.Jobs {
-		if err := c.cfg.Prepare(ctx, job); err != nil {
+		if err := mig.cfg.Prepare(ctx, job); err != nil {
 			return nil, err
 		}
 	}
-	if c.cfg.Removed(m.Volume) {
+	if mig.cfg.Removed(m.Volume) {
 		return nil, errBeingRemoved
 	}
-	files, err := c.cfg.Engine.VolumeFiles(ctx, m.Volume)
-	if errors.Is(err, runtime.ErrNoDirectory) { // a new one would be on another disk, and vanish below the mount
+	files, err := mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
+	if errors.Is(err, runtime.ErrNoDirectory) { // a new directory would be on the wrong disk, and hidden once that is mounted
 		return nil, fmt.Errorf("%w: mount its disk, or make the directory again", err)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
-		if _, err = c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
-			err = c.saveMarker(m.Volume, m.Life)
+		if _, err = mig.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
+			err = mig.saveMarker(m.Volume, m.Life)
 		}
 		if err == nil {
-			files, err = c.cfg.Engine.VolumeFiles(ctx, m.Volume)
+			files, err = mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
 		}
-	} else if foreign, fault := c.isForeign(ctx, m.Volume); foreign && !m.Outdated || fault != nil {
-		return nil, fault
+	} else if foreign, failure := mig.isForeign(ctx, m.Volume); foreign && !m.Outdated || failure != nil {
+		return nil, failure
 	} else if err == nil {
-		err = c.saveMarker(m.Volume, 0)
+		err = mig.saveMarker(m.Volume, 0)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{Carry: c, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}}, timeline: m.Timeline, outdated: m.Outdated}
+	r := &receiver{Carry: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}}, timeline: m.Timeline, outdated: m.Outdated}
 	if r.parent, err = paths.Open(files.Dir); err != nil {
 		return nil, err
 	}
-	if !m.Sparse { // the third release keeps no timeline, and all its copies have followed it
+	if !m.Sparse { // release 585abb0 sends no timeline, so assume that all replicas descend from its data
 		r.timeline = r.timeline.Extend(time.Now())
 	}
 	fresh := false
@@ -115,7 +116,7 @@ func (c *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	if err != nil {
 		return nil, errors.Join(err, r.parent.Close())
 	}
-	if !fresh { // nobody knows what the earlier transfer has replaced
+	if !fresh { // what the interrupted migration has overwritten is unknown
 		r.overwrites.count++
 	}
 	return r, nil
@@ -128,9 +129,10 @@ func (r *receiver) close() {
 	_, _ = r.root.Close(), r.parent.Close()
 }
 
-// receiveSteps carries out what the other node sends, until the copy is whole or the stream ends.
+// receiveSteps applies the sender's steps until the last round has ended, a round has failed or the stream breaks. It calls wait before
+// each read, to extend the deadline.
 func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) error {
-	var fault error // the other node reads no answer before the end of a round
+	var failure error // kept until the end of the round, since the sender reads no reply before
 	for {
 		var m message
 		wait()
@@ -138,17 +140,17 @@ func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) 
 			return err
 		}
 		if !m.End {
-			if fault == nil {
+			if failure == nil {
 				r.overwrites.observe(m.Step)
-				fault = r.target.Apply(m.Step)
+				failure = r.target.Apply(m.Step)
 			}
 			continue
 		}
-		if m.Last && fault == nil {
-			fault = r.finish()
+		if m.Last && failure == nil {
+			failure = r.finish()
 		}
-		if fault != nil {
-			return out.Encode(reply{Error: fault.Error()})
+		if failure != nil {
+			return out.Encode(reply{Error: failure.Error()})
 		}
 		if err := out.Encode(reply{}); err != nil || m.Last {
 			return err
@@ -156,7 +158,7 @@ func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) 
 	}
 }
 
-// finish puts the copy in the place of the volume, unless somebody has begun to use that.
+// finish replaces the volume's data with the received tree. It fails if somebody has begun to use the volume meanwhile.
 func (r *receiver) finish() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -175,7 +177,7 @@ func (r *receiver) finish() error {
 		if others, err := r.hasForeignData(r.name, r.parent); err != nil || others && !r.outdated {
 			return errors.Join(err, fmt.Errorf("there, somebody has put data into volume %s meanwhile", r.name))
 		}
-		r.overwrites.count++ // it may have changed since it was compared
+		r.overwrites.count++ // the data may have changed since they were compared
 	}
 	err = r.target.Close()
 	r.target = nil
@@ -195,7 +197,8 @@ func (r *receiver) finish() error {
 	return errors.Join(timeline.Save(r.parent, r.timeline), r.parent.RemoveMeta(paths.PromotionFile), erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
-// emptyVolume empties the volume. What it has is set aside, unless the transfer has just shown that the other node has all of it.
+// emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data
+// include them all.
 func (r *receiver) emptyVolume(ctx context.Context) error {
 	p := r.parent
 	if err := p.CheckReplaceable(); err != nil || p.IsEmpty(p.Data) {
@@ -209,7 +212,7 @@ func (r *receiver) emptyVolume(ctx context.Context) error {
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755)); err != nil {
 		return err
 	}
-	if err := p.Swap(p, spare); err != nil { // else a crash would leave a part
+	if err := p.Swap(p, spare); err != nil { // deleting in place could leave half of the data after a crash
 		return err
 	}
 	return erase.Tree(same, p.Root, spare)

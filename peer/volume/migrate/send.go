@@ -19,26 +19,28 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Rounds go on until one is short, since the last round takes about as long as the one before.
+// Pre-copy repeats rounds until one takes less than shortRound, at most maxRounds times. The final round, for which the tasks are
+// stopped, takes about as long as the one before it.
 const (
 	shortRound = time.Second
 	maxRounds  = 6
 )
 
-// Volume is a named volume that is to be carried.
+// Volume describes a named volume that is to be migrated.
 type Volume struct {
 	Name string
-	Life int64    // for the engine of the other node, if it has no such volume yet
-	Jobs []string // whose tasks come with it
-	// Outdated says that tasks have left the volume of the other node, so that it is set aside whatever it has.
+	Life int64    // the incarnation with which the receiver's engine creates the volume if it is missing
+	Jobs []string // the jobs whose tasks move with the volume
+	// Outdated says that tasks have moved away from the receiver's volume of that name. Its data are then set aside and replaced, even if
+	// they have changed since.
 	Outdated bool
 }
 
-// Sending is a volume on its way to another node. It is not safe for concurrent use.
+// Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
 type Sending struct {
-	// Foreign says that the node has a volume of that name with data of somebody else. Then nothing is sent.
+	// Foreign says that the receiver has refused, because its volume of that name has somebody else's data. Nothing can be sent then.
 	Foreign bool
-	Made    int64 // what the engine of the node has noted with the volume
+	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
 
 	name   string
 	engine runtime.FilesDriver
@@ -46,13 +48,13 @@ type Sending struct {
 	parent *paths.Parent
 	data   *os.Root
 	source *dirsync.Source
-	free   int64 // on the disk of the node
+	free   int64 // free bytes on the receiver's disk
 }
 
-// Begin begins to carry a volume of this node to another one. The caller must call Close.
-func (c *Carry) Begin(ctx context.Context, to peer.ID, v Volume) (*Sending, error) {
-	s := &Sending{name: v.Name, engine: c.cfg.Engine}
-	if err := s.begin(ctx, c.cfg.Links, to, v); err != nil {
+// Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
+func (mig *Carry) Begin(ctx context.Context, to peer.ID, v Volume) (*Sending, error) {
+	s := &Sending{name: v.Name, engine: mig.cfg.Engine}
+	if err := s.begin(ctx, mig.cfg.Links, to, v); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -87,7 +89,7 @@ func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Vo
 	return nil
 }
 
-// Close ends the transfer. What the other node has stays there for a while, unless it is whole.
+// Close ends the migration. If it is unfinished, the receiver keeps the data for an hour, so that a retry can resume.
 func (s *Sending) Close() {
 	if s.client != nil {
 		s.client.Close()
@@ -107,11 +109,12 @@ func (s *Sending) call(ctx context.Context, m message) (r reply, err error) {
 	return r, r.err()
 }
 
-// Approach sends the volume while programs write to it, until little is missing. It calls tell with how far it is.
-func (s *Sending) Approach(ctx context.Context, tell func(string)) error {
+// Precopy sends the volume while programs still write to it, until little is left for Finish. It calls progress with a text such as "40%
+// of 2 GB".
+func (s *Sending) Approach(ctx context.Context, progress func(string)) error {
 	for range maxRounds {
 		began := time.Now()
-		if err := s.round(ctx, false, tell); err != nil {
+		if err := s.round(ctx, false, progress); err != nil {
 			return err
 		}
 		if time.Since(began) < shortRound {
@@ -121,7 +124,8 @@ func (s *Sending) Approach(ctx context.Context, tell func(string)) error {
 	return nil
 }
 
-// Finish sends the rest, when no program writes to the volume any more. Then the other node has all data.
+// Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
+// all data.
 func (s *Sending) Finish(ctx context.Context) error {
 	here, err := s.engine.VolumeFiles(ctx, s.name)
 	if err != nil {
@@ -136,16 +140,16 @@ func (s *Sending) Finish(ctx context.Context) error {
 	return s.parent.MarkTransferred(s.parent.Data)
 }
 
-func (s *Sending) round(ctx context.Context, last bool, tell func(string)) error {
+func (s *Sending) round(ctx context.Context, last bool, progress func(string)) error {
 	defer context.AfterFunc(ctx, s.client.Close)()
-	var told time.Time
+	var reported time.Time
 	s.source.Progress = func(r dirsync.Round) error {
 		if r.Read == 0 && r.Allocated-r.Present > s.free && !last {
 			return fmt.Errorf("its disk has only %s free, and volume %s needs %s", api.Bytes(s.free), s.name, api.Bytes(r.Allocated))
 		}
-		if now := time.Now(); now.Sub(told) >= progressInterval {
-			told = now
-			tell(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Allocated)), api.Bytes(r.Allocated)))
+		if now := time.Now(); now.Sub(reported) >= progressInterval {
+			reported = now
+			progress(fmt.Sprintf("%d%% of %s", min(99, 100*r.Read/max(1, r.Allocated)), api.Bytes(r.Allocated)))
 		}
 		return ctx.Err()
 	}

@@ -1,4 +1,4 @@
-// Package mounts finds the file systems that are mounted in and below a directory. Subvolumes of btrfs are no mounts. On systems
+// Package mounts finds the file systems that are mounted at and below a directory. Subvolumes of btrfs do not count as mounts. On systems
 // other than Linux it finds none.
 package mounts
 

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-// FuzzNotes checks that a damaged note is no error, that one that was read is saved with the same meaning, and that no
-// note makes somebody's own data count as those that orch has left.
+// FuzzNotes checks that a damaged metadata file is no error, that one that was read is saved with the same meaning, and that no such file
+// makes a user's own data count as Transferred.
 func FuzzNotes(f *testing.F) {
 	type note struct {
 		Identity string

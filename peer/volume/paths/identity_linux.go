@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Identity returns a text that stays the same as long as the volume is the same directory, also across boots. It is another one if
-// the directory was made anew, or is on another disk.
+// Identity returns a string that identifies the volume's data directory, even across reboots. It changes if the directory is recreated or
+// replaced by one on another disk.
 func (p *Parent) Identity() (string, error) {
 	dir, err := p.Open(p.Data)
 	if err != nil {
@@ -16,7 +16,7 @@ func (p *Parent) Identity() (string, error) {
 	defer dir.Close()
 	var st unix.Statx_t
 	if unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &st) == nil && st.Mask&unix.STATX_BTIME != 0 {
-		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil // a new directory often gets the inode of the old one
+		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil // with the birth time, since inode numbers are often reused
 	}
 	var old unix.Stat_t
 	err = unix.Fstat(int(dir.Fd()), &old)

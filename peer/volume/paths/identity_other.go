@@ -4,5 +4,5 @@ package paths
 
 import "errors"
 
-// Identity fails: only Linux has engines whose volumes a node can read.
+// Identity fails: a node can read the volumes of its engine only on Linux.
 func (p *Parent) Identity() (string, error) { return "", errors.ErrUnsupported }

@@ -9,11 +9,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Recovering is an engine that does not take the directory of a volume for lost if a crash in [Parent.Swap] has left it under
-// another name. That can happen on a file system that cannot exchange two names at once.
+// Recovering wraps an engine so that a volume is not reported as lost when a crash during [Parent.Swap] has left its directory under a
+// temporary name. That can happen on a file system that cannot exchange two names atomically.
 type Recovering struct{ runtime.FilesDriver }
 
-// VolumeFiles is that of runtime.FilesDriver.
+// VolumeFiles implements runtime.FilesDriver. If the volume's directory is missing, it recovers an interrupted swap and asks again.
 func (r Recovering) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
 	files, err := r.FilesDriver.VolumeFiles(ctx, name)
 	if !errors.Is(err, runtime.ErrNoDirectory) {

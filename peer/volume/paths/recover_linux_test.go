@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// bindEngine is an engine whose one volume stands for a directory.
+// bindEngine is an engine whose only volume is bound to a host directory.
 type bindEngine struct {
 	runtime.FilesDriver
 	dir string
@@ -25,7 +25,7 @@ func (s bindEngine) VolumeFiles(context.Context, string) (files runtime.VolumeFi
 	return files, nil
 }
 
-// The machine has died after the first rename of a swap of spare and data.
+// The machine has crashed after the first rename of a swap of the directories spare and data.
 func TestVolumeIsNotLostInASwap(t *testing.T) {
 	for name, find := range map[string]func(t *testing.T, top string){
 		"its place is opened": func(t *testing.T, top string) {

@@ -20,26 +20,29 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
 )
 
-// A copy follows a home whose data descend from its own, see package timeline. Otherwise it may have files that exist nowhere else.
-// If a failover or a person has chosen that home since the copy last followed one, these files are set aside, and the copy follows.
-// If not, the home has lost data, and the copy stays as it is.
+// This file decides whether a replica may follow a primary. It may if the primary's data descend from the replica's snapshot, see package
+// timeline. Otherwise the replica has diverged, and may have files that exist nowhere else. If a failover or a user has chosen that
+// primary since the replica last followed one, these files are set aside and the replica follows. If not, the primary has lost data, and
+// the replica stays as it is.
 
-// ErrNewer is in Updated.Failed for a node whose copies have data that the home never had, or has no more.
+// ErrNewer is the error in Updated.Failed for a node whose replicas have data that the primary never had or has lost.
 var ErrNewer = errors.New("its copy has data that the home lacks")
 
-// following is what a node notes beside a copy.
+// following is the persistent state of a replica, kept in [paths.ReplicaStateFile].
+//
+// It is encoded with gob, so the names and types of its fields must not change.
 type following struct {
-	Tenure   string            // of the home, when the copy last followed it or refused to
-	Timeline timeline.Timeline // of the copy's data; it goes on without a break until the moment that the copy shows
-	Unproven bool              // the copy was a volume in use, and may have writes that no moment had
-	Cleared  time.Time         // the moment of which all is set aside that had to be
-	Refused  time.Time         // the moment with which the copy has refused to follow that home
-	Adopting bool              // the volume is becoming this copy, see [Copies.Demote]
-	Adopted  string            // the identity of the directory whose files it takes over then
-	TakenAt  time.Time         // when the copy was put in the place of the volume, by the wall clock
+	Tenure   string            // the primary's Known.Tenure when the replica last followed it or refused to
+	Timeline timeline.Timeline // the ancestry of the replica's data; its last span implicitly extends to the current snapshot
+	Unproven bool              // the replica is a demoted primary, and may have writes that no snapshot included
+	Cleared  time.Time         // the snapshot time for which diverged files have already been set aside
+	Refused  time.Time         // the snapshot time at which the replica refused to follow the primary of Tenure
+	Adopting bool              // a demotion is turning the volume's data into this replica, see Replicator.Demote
+	Adopted  string            // the paths.Parent.Identity of the data directory that is being demoted
+	TakenAt  time.Time         // when the replica was promoted, by this node's wall clock
 }
 
-// updateReplicaState changes the note beside the copy of a volume.
+// updateReplicaState loads the persistent state of a volume's replica, calls change, and saves the result.
 func updateReplicaState(p *paths.Parent, change func(*following)) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
@@ -49,19 +52,20 @@ func updateReplicaState(p *paths.Parent, change func(*following)) error {
 	return p.SaveMeta(paths.ReplicaStateFile, f)
 }
 
-// admit sees to it that the copies of the volumes in the first message of a home lose nothing if they follow it.
-func (c *Copies) admit(ctx context.Context, m message, home peer.ID, all []*snapshot.Store) error {
+// admit makes sure that the replicas in all lose no data by following the primary whose first message is m. It sets diverged files aside,
+// or fails with ErrNewer.
+func (rep *Copies) admit(ctx context.Context, m message, primary peer.ID, all []*snapshot.Store) error {
 	for i, name := range m.Volumes {
 		at, err := snapshot.TimeOfStores(all[i : i+1])
 		if err != nil {
 			return err
 		}
 		if at.IsZero() {
-			c.reportIfLost(name)
+			rep.reportIfLost(name)
 			continue
 		}
-		err = c.withParent(ctx, name, func(p *paths.Parent) error {
-			return c.admitOne(ctx, admission{name, p, all[i], at, home, m.Timelines != nil, m.timeline(i)})
+		err = rep.withParent(ctx, name, func(p *paths.Parent) error {
+			return rep.admitOne(ctx, admission{name, p, all[i], at, primary, m.Timelines != nil, m.timeline(i)})
 		})
 		if err != nil {
 			return err
@@ -70,18 +74,18 @@ func (c *Copies) admit(ctx context.Context, m message, home peer.ID, all []*snap
 	return nil
 }
 
-// admission is a whole copy that a home is about to change.
+// admission is the input for deciding whether one complete replica may follow a primary.
 type admission struct {
 	volume       string
 	parent       *paths.Parent
 	store        *snapshot.Store
 	snapshotTime time.Time
 	primary      peer.ID
-	hasTimeline  bool // the home has a timeline, and compares files; one of the third release does not
+	hasTimeline  bool // the primary sends timelines and can compare files; release 585abb0 does neither
 	timeline     timeline.Timeline
 }
 
-func (c *Copies) admitOne(ctx context.Context, a admission) error {
+func (rep *Copies) admitOne(ctx context.Context, a admission) error {
 	var f following
 	if _, err := a.parent.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -89,12 +93,12 @@ func (c *Copies) admitOne(ctx context.Context, a admission) error {
 	if f.Cleared.Equal(a.snapshotTime) || !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime)) {
 		return nil
 	}
-	tenure := c.known(a.volume).Tenure
+	tenure := rep.known(a.volume).Tenure
 	decided := f.Unproven || f.Tenure != "" && f.Tenure != tenure
-	if !decided && f.Refused.Equal(a.snapshotTime) { // comparing reads all files
+	if !decided && f.Refused.Equal(a.snapshotTime) { // refused before; comparing again would read all files
 		return ErrNewer
 	}
-	files, lacking, err := c.divergedFiles(ctx, a)
+	files, lacking, err := rep.divergedFiles(ctx, a)
 	switch {
 	case err != nil:
 		return err
@@ -104,19 +108,20 @@ func (c *Copies) admitOne(ctx context.Context, a admission) error {
 		f.Tenure, f.Refused = tenure, a.snapshotTime
 		return errors.Join(ErrNewer, a.parent.SaveMeta(paths.ReplicaStateFile, f))
 	}
-	if err := c.saveDiverged(ctx, a, files, lacking, f.Unproven); err != nil {
+	if err := rep.saveDiverged(ctx, a, files, lacking, f.Unproven); err != nil {
 		return err
 	}
 	f.Cleared = a.snapshotTime
 	return a.parent.SaveMeta(paths.ReplicaStateFile, f)
 }
 
-// smallVolume is the size in bytes up to which a volume is set aside whole, however little of it differs.
+// smallVolume is the size in bytes up to which a diverged replica is set aside in full, however little of it differs.
 const smallVolume = 1 << 30
 
-// saveDiverged copies files of a copy to a volume of their own. Programs need all their files, so it takes the others too, unless these
-// are far larger or the disk is too small. Left says that the copy is a volume that tasks have left.
-func (c *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
+// saveDiverged exports a diverged replica to a new volume. lacking names the files that the primary lacks. Programs need all their files,
+// so it exports the others too, unless these are far larger or the disk is too small. left says that the replica is a demoted primary,
+// and only affects the description.
+func (rep *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
 	var all, needed int64
 	for _, item := range files {
 		all += item.Size
@@ -134,7 +139,7 @@ func (c *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Ma
 		why = fmt.Sprintf("of %s, only the files that its home lacks: %s", what, quoteFew(lacking))
 		only = func(name string) bool { _, found := slices.BinarySearch(lacking, name); return found }
 	}
-	return c.cfg.Aside.Put(ctx, a.volume, a.parent, why, func(to *paths.Parent) error {
+	return rep.cfg.Aside.Put(ctx, a.volume, a.parent, why, func(to *paths.Parent) error {
 		dir := to.Sibling(paths.PartialDir)
 		if err := errors.Join(erase.Tree(erase.Unfinished, to.Root, dir), to.MkdirAll(path.Join(dir, dirsync.Dir), 0o700)); err != nil {
 			return err
@@ -147,7 +152,7 @@ func (c *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Ma
 	})
 }
 
-// quoteFew names the first three files.
+// quoteFew formats the first three names for a message, and says how many more there are.
 func quoteFew(names []string) string {
 	text := fmt.Sprintf("%.60q", names[:min(3, len(names))])
 	if text = text[1 : len(text)-1]; len(names) > 3 {
@@ -156,15 +161,16 @@ func quoteFew(names []string) string {
 	return text
 }
 
-// follower notes for the copies of one connection whom they follow.
+// follower records, for the replicas of one connection, which primary they follow.
 type follower struct {
 	*Copies
 	first   message
-	tenures map[string]string // as noted on this connection, by volume
-	dirs    map[string]string // of the volumes, once the copies have followed
+	tenures map[string]string // the tenure last saved on this connection, by volume
+	dirs    map[string]string // the data directories of the volumes, once their replicas have followed
 }
 
-// checkPromotable fails if somebody has put data into one of the volumes since the home connected, so that its copy could not take over.
+// checkPromotable fails if somebody has put data into one of the volumes since the primary connected. Its replica could then not be
+// promoted, since that needs an empty volume.
 func (f *follower) checkPromotable() error {
 	for _, dir := range f.dirs {
 		p, err := paths.Open(dir)
@@ -179,7 +185,8 @@ func (f *follower) checkPromotable() error {
 	return nil
 }
 
-// recordFollowing is called when the copies are prepared to show a moment, and before the home hears of that.
+// recordFollowing saves the primary's tenure and timeline with each replica, if they are new. It is called when the replicas have
+// prepared the snapshot at, and before the primary gets the reply.
 func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 	for i, name := range f.first.Volumes {
 		tenure := f.known(name).Tenure
@@ -207,7 +214,7 @@ func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 	return nil
 }
 
-// timeline returns that of the volume with an index in the first message of a home.
+// timeline returns the timeline of volume i in a primary's first message, or nil if the primary has sent none.
 func (m message) timeline(i int) timeline.Timeline {
 	if i < len(m.Timelines) {
 		return m.Timelines[i]
@@ -215,21 +222,21 @@ func (m message) timeline(i int) timeline.Timeline {
 	return nil
 }
 
-// historyNotifier returns what tells the cluster that earlier moments of a volume go early. A history at its limit loses some with each
-// update, so it says so at most once an hour.
-func (c *Copies) historyNotifier(volume string) func(string) {
+// historyNotifier returns a function that publishes an event when old snapshots of a volume are dropped early. A history at its size
+// limit drops some with each update, so the function publishes at most once an hour.
+func (rep *Copies) historyNotifier(volume string) func(string) {
 	var told time.Time
 	return func(text string) {
 		if told.IsZero() || time.Since(told) >= time.Hour {
 			told = time.Now()
-			c.notify(volume, api.EventVolumeHistory, "%s", text)
+			rep.notify(volume, api.EventVolumeHistory, "%s", text)
 		}
 	}
 }
 
-// notify tells the cluster of an event about a volume.
-func (c *Copies) notify(volume string, t api.EventType, format string, args ...any) {
-	if c.cfg.Notify != nil {
-		c.cfg.Notify(volume, t, fmt.Sprintf(format, args...))
+// notify publishes a cluster event about a volume.
+func (rep *Copies) notify(volume string, t api.EventType, format string, args ...any) {
+	if rep.cfg.Notify != nil {
+		rep.cfg.Notify(volume, t, fmt.Sprintf(format, args...))
 	}
 }

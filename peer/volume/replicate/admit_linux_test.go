@@ -16,19 +16,19 @@ import (
 )
 
 func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "rows", "real")
-	was := home.update(t, b).At
-	testkit.Must(t, errors.Join(os.Rename(home.At("db"), home.At("db")+".gone"), os.Mkdir(home.At("db"), 0o755)))
-	home.write(t, "db", "rows", "new")
-	_, _ = home.Update(t.Context(), updateFor(b)) // it notices the other directory
+	primary, b := newPair(t)
+	primary.write(t, "db", "rows", "real")
+	was := primary.update(t, b).At
+	testkit.Must(t, errors.Join(os.Rename(primary.At("db"), primary.At("db")+".gone"), os.Mkdir(primary.At("db"), 0o755)))
+	primary.write(t, "db", "rows", "new")
+	_, _ = primary.Update(t.Context(), updateFor(b)) // it notices the other directory
 	for range 2 {
-		if out, _ := home.Update(t.Context(), updateFor(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.snapshotTime(t).Equal(was) {
+		if out, _ := primary.Update(t.Context(), updateFor(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.snapshotTime(t).Equal(was) {
 			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v", out.Failed, b.snapshotTime(t), replicate.ErrNewer, was)
 		}
 	}
 	b.tenure.Add(1)
-	home.update(t, b)
+	primary.update(t, b)
 	b.promote(t)
 	if got := b.read(t, "db", "rows") + " " + b.read(t, "db.aside1", "rows"); got != "new real" {
 		t.Errorf("after the decision, the copy and what was set aside have %q, want new and real", got)
@@ -37,50 +37,50 @@ func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
 
 // A large volume is not doubled for the sake of one file.
 func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "film", "film")
-	testkit.Must(t, os.Truncate(filepath.Join(home.At("db"), "film"), 2<<30))
-	home.update(t, b)
-	home.write(t, "db", "photo", "last")
+	primary, b := newPair(t)
+	primary.write(t, "db", "film", "film")
+	testkit.Must(t, os.Truncate(filepath.Join(primary.At("db"), "film"), 2<<30))
+	primary.update(t, b)
+	primary.write(t, "db", "photo", "last")
 	b.promote(t)
-	home.demote(t, replicate.Demotion{Left: time.Now()})
-	b.update(t, home)
-	if got := home.read(t, "db.aside1", "photo") + " " + home.read(t, "db.aside1", "film"); got != "last none" {
+	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	b.update(t, primary)
+	if got := primary.read(t, "db.aside1", "photo") + " " + primary.read(t, "db.aside1", "film"); got != "last none" {
 		t.Errorf("set aside were %q, want the photo and no film", got)
 	}
 }
 
-// A container that is not orch's uses the volume of the old home, during a move and after it.
+// A container that is not orch's uses the volume of the old primary, during a move and after it.
 func TestWritesAfterAMoveAreSetAside(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "rows", "moved")
-	home.write(t, "log", "lines", "moved")
-	home.update(t, b)
+	primary, b := newPair(t)
+	primary.write(t, "db", "rows", "moved")
+	primary.write(t, "log", "lines", "moved")
+	primary.update(t, b)
 	last := updateFor(b)
 	last.Last = true
-	home.SetWriters("other")
-	if _, err := home.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
+	primary.SetWriters("other")
+	if _, err := primary.Update(t.Context(), last); err == nil || !strings.Contains(err.Error(), "container other still writes") {
 		t.Errorf("the last round ends with %v, want that it names the container", err)
 	}
-	home.SetWriters()
-	_, err := home.Update(t.Context(), last)
+	primary.SetWriters()
+	_, err := primary.Update(t.Context(), last)
 	testkit.Must(t, err)
 	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
 	testkit.Must(t, err)
 	b.write(t, "log", "lines", "later")
-	home.write(t, "db", "upload", "late")
-	home.demote(t, replicate.Demotion{Left: at, Sent: at})
-	b.update(t, home)
-	if got := home.read(t, "db.aside1", "upload") + " " + home.read(t, "log.aside2", "lines"); got != "late none" {
+	primary.write(t, "db", "upload", "late")
+	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	b.update(t, primary)
+	if got := primary.read(t, "db.aside1", "upload") + " " + primary.read(t, "log.aside2", "lines"); got != "late none" {
 		t.Errorf("set aside were %q, want the late file, and nothing of the volume that stayed as it was sent", got)
 	}
 }
 
 func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
-	home, b := newPair(t)
-	home.update(t, b)
+	primary, b := newPair(t)
+	primary.update(t, b)
 	b.write(t, "db", "mine", "by hand")
-	out, _ := home.Update(t.Context(), updateFor(b))
+	out, _ := primary.Update(t.Context(), updateFor(b))
 	for _, why := range []error{out.Failed[b.Host.ID()], b.Hidden(t.Context(), volumes)} {
 		if why == nil || errors.Is(why, replicate.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
 			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)
@@ -90,9 +90,9 @@ func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
 
 func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
 	nodes := newNodes(t, 3)
-	home, b, c := nodes[0], nodes[1], nodes[2]
-	home.write(t, "db", "rows", "good")
-	home.settle(t, b, c)
+	primary, b, c := nodes[0], nodes[1], nodes[2]
+	primary.write(t, "db", "rows", "good")
+	primary.settle(t, b, c)
 	files, err := filepath.Glob(filepath.Join(b.At("db"), "../orch-copy/files/*"))
 	testkit.Must(t, errors.Join(err, os.WriteFile(files[0], []byte("bad!"), 0o600)))
 	_, err = b.TakeAs(t.Context(), volumes, replicate.Taking{Damaged: true})
@@ -106,9 +106,9 @@ func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
 }
 
 func TestOnlyAPersonDeletesWholeData(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "rows", "copied")
-	home.update(t, b)
+	primary, b := newPair(t)
+	primary.write(t, "db", "rows", "copied")
+	primary.update(t, b)
 	b.write(t, "db", "mine", "by hand")
 	testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
 	if got := b.read(t, "db.aside1", "rows") + ", " + b.read(t, "db.aside2", "mine") + ", " + b.read(t, "db", "mine"); got != "copied, by hand, none" {

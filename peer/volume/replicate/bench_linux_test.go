@@ -15,8 +15,8 @@ var (
 	every = flag.Duration("copy-every", time.Minute, "time between two copies of BenchmarkPostgres")
 )
 
-// BenchmarkPostgres copies a database each minute while pgbench writes 300 transactions a second to it. The processor time is
-// that of both nodes, and without the warden.
+// BenchmarkPostgres replicates a database each minute while pgbench writes 300 transactions a second to it. The processor time is that of
+// both nodes, without the fence process.
 func BenchmarkPostgres(b *testing.B) {
 	volumetest.Postgres.Need(b)
 	r := newRig(b)

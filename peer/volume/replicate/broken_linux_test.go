@@ -13,10 +13,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
 )
 
-// TestBroken ends connections and updates at random moments. Whatever happens, the copy is as the volumes were at one of the
-// moments that were sent, and it is never older than the one that was confirmed last.
+// TestBroken interrupts connections and updates at random times. Whatever happens, the replicas equal one of the snapshots that were
+// sent, and are never older than the last one that was confirmed.
 func TestBroken(t *testing.T) {
-	home, b := newPair(t)
+	primary, b := newPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	broken := 0
 	for round := range 4 {
@@ -26,13 +26,13 @@ func TestBroken(t *testing.T) {
 				written++
 				for _, v := range volumes {
 					for f := range 5 {
-						home.write(t, v, fmt.Sprint("file", f), fmt.Sprintf("%010d", round*100+written)+strings.Repeat("y", rng.IntN(500_000)))
+						primary.write(t, v, fmt.Sprint("file", f), fmt.Sprintf("%010d", round*100+written)+strings.Repeat("y", rng.IntN(500_000)))
 					}
 				}
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(rng.Int64N(int64(300*time.Millisecond))))
-			broke := time.AfterFunc(time.Duration(rng.Int64N(int64(100*time.Millisecond))), func() { home.Break(); b.Break() })
-			out, err := home.Update(ctx, updateFor(b))
+			broke := time.AfterFunc(time.Duration(rng.Int64N(int64(100*time.Millisecond))), func() { primary.Break(); b.Break() })
+			out, err := primary.Update(ctx, updateFor(b))
 			cancel()
 			broke.Stop()
 			if err == nil && len(out.Failed) == 0 {
@@ -42,7 +42,7 @@ func TestBroken(t *testing.T) {
 			}
 		}
 		for confirmed == 0 { // the last break may still go on
-			if out, err := home.Update(t.Context(), updateFor(b)); err == nil && len(out.Failed) == 0 {
+			if out, err := primary.Update(t.Context(), updateFor(b)); err == nil && len(out.Failed) == 0 {
 				confirmed = written
 			}
 		}
@@ -64,7 +64,7 @@ func TestBroken(t *testing.T) {
 	}
 }
 
-// expiringContext is a context that ends when it has been asked a number of times.
+// expiringContext is a context that ends when Err has been called a given number of times.
 type expiringContext struct {
 	context.Context
 	left *atomic.Int64
@@ -77,22 +77,22 @@ func (e expiringContext) Err() error {
 	return nil
 }
 
-// TestEnded ends an update at each point at which it looks whether it may go on. The next one, before which nothing more has
-// changed, brings all that is missing.
+// TestEnded cancels an update at each point at which it checks its context. The next update, before which nothing more has changed, sends
+// all that is missing.
 func TestEnded(t *testing.T) {
-	home, b := newPair(t)
+	primary, b := newPair(t)
 	ended := 0
 	for at := range 25 {
-		home.write(t, "db", "rows", "old")
-		home.update(t, b)
-		home.write(t, "db", "rows", fmt.Sprint("new", at))
+		primary.write(t, "db", "rows", "old")
+		primary.update(t, b)
+		primary.write(t, "db", "rows", fmt.Sprint("new", at))
 		ctx := expiringContext{t.Context(), &atomic.Int64{}}
 		ctx.left.Store(int64(at))
-		if _, err := home.Update(ctx, updateFor(b)); err != nil {
+		if _, err := primary.Update(ctx, updateFor(b)); err != nil {
 			ended++
 		}
 		dirtest.Age()
-		home.update(t, b)
+		primary.update(t, b)
 		b.promote(t)
 		if got, want := b.read(t, "db", "rows"), fmt.Sprint("new", at); got != want {
 			t.Errorf("after an update that ended at point %d, the copy has %q, want %q", at, got, want)

@@ -19,55 +19,62 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-const compareProtocol protocol.ID = "/orch/compare/1" // on a data connection: one comparison
+const compareProtocol protocol.ID = "/orch/compare/1" // one stream per comparison, on a data connection
 
-// comparison asks the home of a volume which files of a copy it lacks.
+// comparison is the request with which a diverged replica asks the primary which of its files the primary lacks.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
 type comparison struct {
 	Volume string
-	Files  dirsync.Manifest // the regular files and symbolic links
+	Files  dirsync.Manifest // the replica's regular files and symbolic links, with checksums
 }
 
-// compared is the answer. The fields that a reply has too mean the same.
+// compared is the response to a comparison. Busy and Error are as in reply, so that a keepalive can be decoded as either.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
 type compared struct {
 	Busy    bool
 	Error   string
 	Lacking []string
 }
 
-// taken has the checksums that a home has read from its disk when it began with a copy, before any task wrote to that.
+// taken is the content of [paths.PromotionFile]: the checksums that a new primary read from its disk right after its promotion, before
+// any task wrote to it.
+//
+// It is encoded with gob, so the names and types of its fields must not change.
 type taken struct {
-	Identity string // of the directory that it is about
+	Identity string // the paths.Parent.Identity of the data directory that the checksums belong to
 	Files    dirsync.Manifest
 }
 
-// divergedFiles returns the files of a copy, and the names of those that its home does not have, sorted. That is all of them if the home
-// cannot tell.
-func (c *Copies) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
+// divergedFiles returns all files of a replica, and the sorted paths of those that its primary lacks. If the primary is too old to
+// compare files, all count as lacking.
+func (rep *Copies) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
 	if files, err = manifestOf(a); err != nil {
 		return nil, nil, err
 	}
 	if !a.hasTimeline {
 		return files, slices.Sorted(maps.Keys(files)), nil
 	}
-	l, err := stream.Open(ctx, c.cfg.Links, a.primary, compareProtocol)
+	client, err := stream.Open(ctx, rep.cfg.Links, a.primary, compareProtocol)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer l.Close()
-	var answer compared
-	err = l.Call(ctx, comparison{a.volume, files}, &answer)
-	for err == nil && answer.Busy {
-		answer = compared{}
-		err = l.Receive(ctx, &answer)
+	defer client.Close()
+	var response compared
+	err = client.Call(ctx, comparison{a.volume, files}, &response)
+	for err == nil && response.Busy {
+		response = compared{}
+		err = client.Receive(ctx, &response)
 	}
-	if err == nil && answer.Error != "" {
-		err = fmt.Errorf("%.500s", answer.Error)
+	if err == nil && response.Error != "" {
+		err = fmt.Errorf("%.500s", response.Error)
 	}
-	slices.Sort(answer.Lacking)
-	return files, answer.Lacking, err
+	slices.Sort(response.Lacking)
+	return files, response.Lacking, err
 }
 
-// manifestOf returns the regular files and symbolic links of a copy, with their checksums.
+// manifestOf returns the regular files and symbolic links of a replica, with their checksums.
 func manifestOf(a admission) (dirsync.Manifest, error) {
 	names, err := a.store.Names()
 	if err != nil {
@@ -91,33 +98,34 @@ func manifestOf(a admission) (dirsync.Manifest, error) {
 	return files, nil
 }
 
-// serveComparison answers a comparison.
-func (c *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := c.cfg.Links.NodeOf(s); !ok {
+// serveComparison runs on the primary, and answers one comparison.
+func (rep *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
+	if _, ok := rep.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only compared for a node that asks on a data connection")
 	}
-	var q comparison
-	if err := stream.NewDecoder(s.Stream).Decode(&q); err != nil {
+	var request comparison
+	if err := stream.NewDecoder(s.Stream).Decode(&request); err != nil {
 		return err
 	}
 	out := gob.NewEncoder(s.Stream)
-	if !api.ValidVolumeName(q.Volume) {
-		return out.Encode(compared{Error: fmt.Sprintf("%.80q is not the name of a volume", q.Volume)})
+	if !api.ValidVolumeName(request.Volume) {
+		return out.Encode(compared{Error: fmt.Sprintf("%.80q is not the name of a volume", request.Volume)})
 	}
-	var answer compared
+	var response compared
 	done := startKeepalive(out)
-	err := c.withParent(ctx, q.Volume, func(p *paths.Parent) (err error) {
-		answer.Lacking, err = missingFiles(ctx, p, q.Files)
+	err := rep.withParent(ctx, request.Volume, func(p *paths.Parent) (err error) {
+		response.Lacking, err = missingFiles(ctx, p, request.Files)
 		return err
 	})
 	done()
 	if err != nil {
-		answer = compared{Error: err.Error()}
+		response = compared{Error: err.Error()}
 	}
-	return out.Encode(answer)
+	return out.Encode(response)
 }
 
-// missingFiles lists those of the files that a volume neither has now, nor had when its tasks began to use it. It takes them out of files.
+// missingFiles returns the paths of those files that the volume neither has now, nor had when it was promoted. It removes all others from
+// the map files.
 func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) ([]string, error) {
 	id, err := p.Identity()
 	if err != nil {
@@ -140,7 +148,7 @@ func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) 
 	return slices.Collect(maps.Keys(files)), err
 }
 
-// dropEqual takes those out of files that others has with the same name and content.
+// dropEqual deletes from files each path that others has with the same type and content.
 func dropEqual(files, others dirsync.Manifest) {
 	maps.DeleteFunc(files, func(name string, item dirsync.Item) bool {
 		other, ok := others[name]

@@ -12,36 +12,36 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Delete deletes a volume with its copy and history, if the engine has noted life with it. A directory that the volume stands for
-// stays. Unless a person has named it, only what never was whole is deleted, and the rest is set aside.
-// After an error it can be called again.
-func (c *Copies) Delete(ctx context.Context, volume string, life int64, why erase.Reason) error {
-	remove := func() error { return c.cfg.Engine.RemoveVolume(ctx, volume, life) }
+// Delete deletes a volume with its replica and snapshots, if the engine has labelled it with this incarnation. A host directory that the
+// volume is bound to stays. Unless why is [erase.Named], only incomplete data are deleted, and complete ones are set aside. After an
+// error, Delete can be called again.
+func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
+	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	named := why == erase.Named
-	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
-	if errors.Is(err, runtime.ErrNoDirectory) && life != 0 && files.Made == life && files.Stands() == "" { // a copy may lie beside it
-		if _, err := c.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), life); err != nil {
+	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
+	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.Stands() == "" { // a replica may lie next to it
+		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
 		}
-		files, err = c.cfg.Engine.VolumeFiles(ctx, volume)
+		files, err = rep.cfg.Engine.VolumeFiles(ctx, volume)
 	}
 	switch hidden := errors.As(err, new(runtime.HiddenError)); {
 	case hidden && !named:
-		return c.reportHidden(ctx, volume, err)
+		return rep.reportHidden(ctx, volume, err)
 	case hidden, errors.Is(err, runtime.ErrNoDirectory):
 		return erase.Do(why, volume, remove)
 	case errors.Is(err, runtime.ErrNoVolume):
 		return nil
 	case err != nil:
 		return err
-	case life == 0, files.Made != life && (files.Made != 0 || !named): // this node has put nothing there
+	case incarnation == 0, files.Made != incarnation && (files.Made != 0 || !named): // the volume is not the one that orch has created
 		return nil
 	}
-	stays := files.Stands() != "" || files.Made == 0 // the engine deletes no directory, and no volume that orch has not made
+	stays := files.Stands() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
 	if len(files.Writers) > 0 && !stays {
 		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
 	}
-	_, end := c.cfg.Turns.Acquire(ctx, volume)
+	_, end := rep.cfg.Turns.Acquire(ctx, volume)
 	defer end()
 	p, err := paths.Open(files.Dir)
 	if err != nil {
@@ -49,12 +49,12 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	}
 	defer p.Close()
 	if !named {
-		if err := c.rescue(ctx, volume, p, stays); err != nil {
+		if err := rep.rescue(ctx, volume, p, stays); err != nil {
 			return err
 		}
 	}
-	c.markGone(volume)
-	if err := p.RemoveSiblings(why); err != nil { // first, since a container that has ended can keep the volume for a day
+	rep.markGone(volume)
+	if err := p.RemoveSiblings(why); err != nil { // first, since an exited container can block the removal of the volume for a day
 		return err
 	}
 	if stays {
@@ -62,29 +62,30 @@ func (c *Copies) Delete(ctx context.Context, volume string, life int64, why eras
 	}
 	err = erase.Dir(why, files.Dir, remove)
 	if errors.Is(err, erase.ErrMounted) {
-		if _, told := c.undeleted.LoadOrStore(fmt.Sprint(volume, "/", life), true); !told {
-			c.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
+		if _, told := rep.undeleted.LoadOrStore(fmt.Sprint(volume, "/", incarnation), true); !told {
+			rep.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
 		}
 	}
 	return err
 }
 
-// reportHidden tells the cluster that a volume stays, of which nobody can say whether it has data.
-func (c *Copies) reportHidden(ctx context.Context, volume string, why error) error {
-	lost, err := c.cfg.Engine.LostVolumes(ctx, []string{volume})
+// reportHidden publishes an event that a volume is not deleted because this node cannot read it, and so cannot tell whether it has data.
+func (rep *Copies) reportHidden(ctx context.Context, volume string, why error) error {
+	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err == nil && len(lost) == 0 {
-		c.notify(volume, api.EventVolumeRemoved, "orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there", why, volume)
+		rep.notify(volume, api.EventVolumeRemoved, "orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there", why, volume)
 	}
 	return err
 }
 
-// rescue sets aside the whole data of a volume that is about to be deleted. Stays says that its directory is not deleted with it.
-func (c *Copies) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
-	if err := c.removeReplica(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
+// rescue sets aside the complete replica and the data of a volume that is about to be deleted. stays says that the data directory
+// survives the deletion, so that its data can stay where they are.
+func (rep *Copies) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
+	if err := rep.removeReplica(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
 		return err
 	}
 	if err := p.CheckReplaceable(); err != nil {
 		return err
 	}
-	return c.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
+	return rep.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
 }

@@ -48,11 +48,11 @@ func TestDeleteOfFilesThatCannotBeSeen(t *testing.T) {
 	}
 }
 
-// The engine would delete the copy with the directory above the one that is missing.
+// The engine would delete the replica with the directory above the one that is missing.
 func TestCopyBesideAMissingDirectoryIsSetAside(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "rows", "copied")
-	home.settle(t, b)
+	primary, b := newPair(t)
+	primary.write(t, "db", "rows", "copied")
+	primary.settle(t, b)
 	testkit.Must(t, os.Remove(b.At("db")))
 	testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
 	if got := b.read(t, "db.aside1", "rows"); got != "copied" {
@@ -71,7 +71,7 @@ func (h hooked) Err() error {
 	return h.Context.Err()
 }
 
-// demoteHalf makes a copy of the volume db, but cannot note that this is done, as if the node died.
+// demoteHalf demotes the volume db, but cannot record that this is done, as if the node had crashed.
 func (n *node) demoteHalf(t *testing.T) {
 	t.Helper()
 	note := filepath.Join(n.At("db"), "..", string(paths.ReplicaStateFile))
@@ -87,80 +87,80 @@ func (n *node) demoteHalf(t *testing.T) {
 }
 
 func TestWriteAfterABrokenDemotionLosesNoCopy(t *testing.T) {
-	home, b := newPair(t)
-	home.update(t, b)
-	home.write(t, "db", "rows", "only here")
-	home.demoteHalf(t)
-	home.write(t, "db", "stray", "by hand")
-	home.demote(t, replicate.Demotion{Left: time.Now()})
-	if got := home.read(t, "db.aside1", "rows") + ", " + home.read(t, "db.aside2", "stray"); got != "only here, by hand" {
+	primary, b := newPair(t)
+	primary.update(t, b)
+	primary.write(t, "db", "rows", "only here")
+	primary.demoteHalf(t)
+	primary.write(t, "db", "stray", "by hand")
+	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	if got := primary.read(t, "db.aside1", "rows") + ", " + primary.read(t, "db.aside2", "stray"); got != "only here, by hand" {
 		t.Errorf("set aside were %q, want the copy and the later file", got)
 	}
 }
 
 // A program of the machine, such as an editor, makes a file in the tree just as that is taken out of the volume.
 func TestFileThatTheCopyLacksOutlivesADemotion(t *testing.T) {
-	home, b := newPair(t)
-	home.write(t, "db", "rows", "1")
-	home.update(t, b)
-	home.demoteHalf(t)
-	spare := filepath.Join(home.At("db"), "..", paths.SpareDir)
+	primary, b := newPair(t)
+	primary.write(t, "db", "rows", "1")
+	primary.update(t, b)
+	primary.demoteHalf(t)
+	spare := filepath.Join(primary.At("db"), "..", paths.SpareDir)
 	testkit.Must(t, errors.Join(os.Mkdir(spare, 0o755), os.WriteFile(filepath.Join(spare, "notes"), []byte("late"), 0o600)))
-	home.demote(t, replicate.Demotion{Left: time.Now()})
-	if got := home.read(t, "db.aside1", "notes"); got != "late" {
+	primary.demote(t, replicate.Demotion{Left: time.Now()})
+	if got := primary.read(t, "db.aside1", "notes"); got != "late" {
 		t.Errorf("set aside was %q, want the late file", got)
 	}
 }
 
 // A service mounts the directory of its project. Its owner goes on editing there after the task has moved.
 func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
-	home, b := newPair(t)
-	home.Flat = true
+	primary, b := newPair(t)
+	primary.Flat = true
 	for _, name := range volumes {
-		testkit.Must(t, os.MkdirAll(filepath.Join(home.At(name), ".git"), 0o755))
+		testkit.Must(t, os.MkdirAll(filepath.Join(primary.At(name), ".git"), 0o755))
 	}
-	home.write(t, "db", "compose.yaml", "first")
-	home.write(t, "db", ".git/HEAD", "main")
+	primary.write(t, "db", "compose.yaml", "first")
+	primary.write(t, "db", ".git/HEAD", "main")
 	last := updateFor(b)
 	last.Last = true
-	_, err := home.Update(t.Context(), last)
+	_, err := primary.Update(t.Context(), last)
 	testkit.Must(t, err)
 	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
 	testkit.Must(t, err)
-	home.write(t, "db", "compose.yaml", "edited")
-	home.write(t, "db", ".env", "new")
-	home.demote(t, replicate.Demotion{Left: at, Sent: at})
-	b.update(t, home)
-	home.write(t, "db", "compose.yaml", "anew")
-	testkit.Must(t, home.Delete(t.Context(), "db", 1, erase.Unfinished))
+	primary.write(t, "db", "compose.yaml", "edited")
+	primary.write(t, "db", ".env", "new")
+	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	b.update(t, primary)
+	primary.write(t, "db", "compose.yaml", "anew")
+	testkit.Must(t, primary.Delete(t.Context(), "db", 1, erase.Unfinished))
 	has := func(n *node, volume string) string {
 		return n.read(t, volume, "compose.yaml") + " " + n.read(t, volume, ".env") + " " + n.read(t, volume, ".git/HEAD")
 	}
-	got := []string{has(b, "db"), has(home, "db.aside1"), has(home, "db.aside2"), has(home, "db")}
+	got := []string{has(b, "db"), has(primary, "db.aside1"), has(primary, "db.aside2"), has(primary, "db")}
 	if got, want := strings.Join(got, ", "), "first none main, edited new main, first none main, anew none none"; got != want {
 		t.Errorf("the new home, what was set aside and the old directory have %q, want %q", got, want)
 	}
 }
 
-// A file in a subvolume cannot have a link outside of it, so the copy gets a file of its own.
+// A file in a btrfs subvolume cannot have a hard link outside of it, so the replica gets a copy of the file.
 func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 	disk := dirtest.Disk(t, "mkfs.btrfs", "-q")
-	home, b := newPair(t)
+	primary, b := newPair(t)
 	testkit.Must(t, os.Mkdir(filepath.Join(disk, "_data"), 0o755))
-	dirtest.Bind(t, disk, filepath.Dir(home.At("db")))
-	if out, err := exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(home.At("db"), "sub")).CombinedOutput(); err != nil {
+	dirtest.Bind(t, disk, filepath.Dir(primary.At("db")))
+	if out, err := exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(primary.At("db"), "sub")).CombinedOutput(); err != nil {
 		t.Skipf("btrfs: %v: %s", err, out)
 	}
-	home.write(t, "db", "sub/rows", "1")
-	at := home.update(t, b).At
-	home.demote(t, replicate.Demotion{Left: at, Sent: at})
-	home.promote(t)
-	if got := home.read(t, "db", "sub/rows"); got != "1" {
+	primary.write(t, "db", "sub/rows", "1")
+	at := primary.update(t, b).At
+	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
+	primary.promote(t)
+	if got := primary.read(t, "db", "sub/rows"); got != "1" {
 		t.Errorf("the copy has %q, want 1", got)
 	}
 }
 
-// Without its names a copy cannot become a tree, but its files may be all that is left.
+// Without its index a replica cannot become a tree, but its files may be all that is left.
 func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
 	for name, spoil := range map[string]func(string) error{
 		"damaged":  func(names string) error { return os.WriteFile(names, []byte("bad"), 0o600) },
@@ -168,12 +168,12 @@ func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
 		"missing":  os.Remove,
 	} {
 		t.Run(name, func(t *testing.T) {
-			home, b := newPair(t)
+			primary, b := newPair(t)
 			for _, content := range []string{"first", "copied"} {
-				home.write(t, "db", "rows", content)
-				home.settle(t, b)
+				primary.write(t, "db", "rows", content)
+				primary.settle(t, b)
 			}
-			home.Close()
+			primary.Close()
 			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.ReplicaDir, "names")))
 			testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
 			files, _ := filepath.Glob(filepath.Join(b.At("db.aside1"), "files/*"))

@@ -20,23 +20,23 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Demotion says of which volumes this node was the home before their tasks went on with a copy.
+// Demotion names the volumes of which this node was the primary until a replica on another node was promoted.
 type Demotion struct {
 	Volumes []string
-	Left    time.Time // when the tasks left
-	Sent    time.Time // the moment that this node handed over after the tasks had stopped; zero if another node took over
+	Left    time.Time // when the tasks moved away from this node
+	Sent    time.Time // the time of the final snapshot that this node sent in a planned move; zero after a failover
 }
 
-// markTransferred marks the volumes of a load before their last round, so that Demote can tell whether anything has written to them since. It
-// fails while a container may.
-func (l *volumeGroup) markTransferred(ctx context.Context) error {
-	for i, v := range l.volumes {
-		files, err := l.cfg.Engine.VolumeFiles(ctx, l.names[i])
+// markTransferred records a fingerprint of each volume before the final round of a move, so that Demote can tell whether anything has
+// written to it since. It fails while a container could write to one.
+func (g *volumeGroup) markTransferred(ctx context.Context) error {
+	for i, v := range g.volumes {
+		files, err := g.cfg.Engine.VolumeFiles(ctx, g.names[i])
 		if err != nil {
 			return err
 		}
 		if len(files.Writers) > 0 {
-			return fmt.Errorf("container %s still writes to volume %s", strings.Join(files.Writers, ", "), l.names[i])
+			return fmt.Errorf("container %s still writes to volume %s", strings.Join(files.Writers, ", "), g.names[i])
 		}
 		if err := v.parent.MarkTransferred(v.parent.Data); err != nil {
 			return err
@@ -45,20 +45,20 @@ func (l *volumeGroup) markTransferred(ctx context.Context) error {
 	return nil
 }
 
-// Demote makes copies of volumes where they lie. It copies no data, so they are whole at once, and all show one moment. What they have
-// beyond their new home is set aside before that changes them. Demote returns the volumes without those that are lost, or have to
-// stay as they are since a file system is mounted there. It can be called again after an error.
-func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
-	_, end := c.lockVolumes(ctx, slices.Sorted(slices.Values(d.Volumes)))
+// Demote turns the volumes of a former primary into replicas, in place. It copies no data, so the replicas are complete at once, and all
+// have the same snapshot time. Files that the new primary lacks are set aside later, before it changes the replicas. Demote returns the
+// volumes that it has handled: it skips those that are lost or have a file system mounted in them. It can be called again after an error.
+func (rep *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
+	_, end := rep.lockVolumes(ctx, slices.Sorted(slices.Values(d.Volumes)))
 	defer end()
 	defer func() {
 		for _, name := range d.Volumes {
-			c.reportAttempt(name, "what its tasks have left cannot become a copy", err)
+			rep.reportAttempt(name, "what its tasks have left cannot become a copy", err)
 		}
 	}()
-	places, at := map[string]*paths.Parent{}, d.Left
+	parents, at := map[string]*paths.Parent{}, d.Left
 	for _, name := range d.Volumes {
-		files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+		files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 		if errors.Is(err, runtime.ErrNoVolume) {
 			continue
 		}
@@ -76,15 +76,15 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 		if p.CheckReplaceable() != nil {
 			continue
 		}
-		places[name], demoted = p, append(demoted, name)
+		parents[name], demoted = p, append(demoted, name)
 	}
 	if !d.Sent.IsZero() {
 		at = d.Sent
 	}
 	for _, name := range demoted {
-		has, err := places[name].Content()
+		has, err := parents[name].Content()
 		if err == nil {
-			err = c.adopt(ctx, name, places[name], at, !d.Sent.IsZero() && has != paths.Foreign)
+			err = rep.adopt(ctx, name, parents[name], at, !d.Sent.IsZero() && has != paths.Foreign)
 		}
 		if err != nil {
 			return nil, err
@@ -93,35 +93,35 @@ func (c *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err 
 	return demoted, nil
 }
 
-// adopt makes the files of a volume its copy, which shows a moment, and leaves the volume empty. Sent says that the data are those
-// that this node has sent for that moment. Data that descend from no moment are no copy: they are set aside.
-func (c *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
+// adopt turns the data of a volume into a replica with the snapshot time at, and leaves the volume empty. sent says that the data are
+// exactly those that this node has sent as that snapshot. Data without a timeline descend from no snapshot, and are set aside instead.
+func (rep *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	if is, _, err := statusOf(p); err != nil {
+	if status, _, err := statusOf(p); err != nil {
 		return err
-	} else if is == complete && p.IsEmpty(p.Data) { // an earlier call has got so far
-		return c.endAdoption(ctx, name, p, f)
+	} else if status == complete && p.IsEmpty(p.Data) { // an earlier call has already adopted the data
+		return rep.endAdoption(ctx, name, p, f)
 	}
 	past, err := timeline.Load(p)
 	if err == nil {
-		err = c.removeReplica(ctx, name, p)
+		err = rep.removeReplica(ctx, name, p)
 	}
 	switch {
 	case err != nil, len(past) == 0 && p.IsEmpty(p.Data):
 		return err
 	case len(past) == 0:
-		return c.cfg.Aside.Move(ctx, name, p, p.Data, "what this node had in "+name+" before it got a copy of that")
+		return rep.cfg.Aside.Move(ctx, name, p, p.Data, "what this node had in "+name+" before it got a copy of that")
 	}
-	if now := c.now(); !sent && at.After(now) { // the clock of another node was ahead
+	if now := rep.now(); !sent && at.After(now) { // at comes from another node, whose clock is ahead
 		at = now
 	}
 	if at = at.UTC().Truncate(time.Millisecond); at.Before(past.Last()) {
 		at = past.Last()
 	}
-	f = following{Tenure: c.known(name).Tenure, Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
+	f = following{Tenure: rep.known(name).Tenure, Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
 	if f.Adopted, err = p.Identity(); err != nil {
 		return err
 	}
@@ -137,10 +137,11 @@ func (c *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at tim
 	if err != nil {
 		return err
 	}
-	return c.endAdoption(ctx, name, p, f)
+	return rep.endAdoption(ctx, name, p, f)
 }
 
-// emptyLinked moves the tree of a volume to place.SpareDir in one step, if its copy has all its files.
+// emptyLinked empties a volume by atomically moving its data directory to [paths.SpareDir]. It fails if the new replica lacks one of the
+// files.
 func emptyLinked(ctx context.Context, p *paths.Parent) error {
 	spare := p.Sibling(paths.SpareDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.Mkdir(spare, 0o755), dirsync.SyncFS(p.Root)); err != nil {
@@ -156,8 +157,8 @@ func emptyLinked(ctx context.Context, p *paths.Parent) error {
 	return p.Swap(p, spare)
 }
 
-// unadopted lists the files in the tree dir that a copy which was just made of it lacks. The copy has links to the files, except to
-// those in subvolumes of btrfs.
+// unadopted lists the files in the tree dir that the replica just made from it lacks, because a program has created them since. The
+// replica has hard links to all other files, or copies of those in btrfs subvolumes.
 func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, error) {
 	alone := map[string]fs.FileInfo{}
 	_ = fs.WalkDir(p.FS(), dir, func(name string, entry fs.DirEntry, err error) error {
@@ -177,7 +178,7 @@ func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, erro
 		return nil, err
 	}
 	defer s.Close()
-	if err := snapshot.CommitOrAbort([]*snapshot.Store{s}); err != nil { // it has nothing to carry out yet, so views do not mind
+	if err := snapshot.CommitOrAbort([]*snapshot.Store{s}); err != nil { // there is no delta to apply, so no lock against views is needed
 		return nil, err
 	}
 	has, err := s.Names()
@@ -188,16 +189,16 @@ func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, erro
 	return slices.Sorted(maps.Keys(alone)), err
 }
 
-// endAdoption removes the tree whose files a copy has taken over, if that is still to be done. If a program has put a file there at
-// the last moment, the tree is set aside.
-func (c *Copies) endAdoption(ctx context.Context, name string, p *paths.Parent, f following) error {
+// endAdoption finishes a demotion that f says is in progress: it removes the former data directory, whose files the replica has now. If a
+// program has created a file there at the last instant, the directory is set aside instead.
+func (rep *Copies) endAdoption(ctx context.Context, name string, p *paths.Parent, f following) error {
 	if !f.Adopting {
 		return nil
 	}
 	spare := p.Sibling(paths.SpareDir)
 	late, err := unadopted(ctx, p, spare)
 	if err == nil && len(late) > 0 {
-		err = c.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
+		err = rep.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
 	}
 	if err != nil {
 		return err

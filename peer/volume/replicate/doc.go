@@ -1,40 +1,47 @@
-// Package replicate keeps copies of named volumes on other nodes up to date while their tasks run.
+// Package replicate keeps replicas of named volumes on other nodes up to date while their tasks run.
 //
-// The tasks of a load share volumes, so these are copied together. A copy shows all of them as they were at one moment, and is
-// never anything between two: see package store.
+// Volumes that the same tasks use form a volume group, and are replicated together. The replicas of a group on one node always recover
+// to one common snapshot, and never to a state between two: see package snapshot.
 //
-// The home of the volumes finds what has changed, in blocks of 8 KiB, and sends it compressed, on the data connection of package
-// links. It looks while the programs run, and then once more while their containers stand still. What it finds then is little, and stays
-// in memory until they run again. If the first look finds nothing, no container is stopped.
+// The primary finds what has changed, in blocks of 8 KiB, and sends it compressed on the data connection of package tunnel. It scans
+// once while the programs run, and once more while their containers are frozen. The second pass finds little, and keeps it in memory
+// until the containers run again. If the first pass finds nothing, no container is frozen.
 //
-// In a large tree, the second look is only at what the kernel has reported since the first one began, and at the files that the
-// containers have open. Of the names, only those that have changed are sent.
+// In a large tree, the second pass examines only what the kernel has reported since the first began, and the files that the containers
+// have open. Only the directory entries that have changed are sent.
 //
-// A copy keeps its own IDs of files. At the start of a connection it tells its names, and the home matches the files by their paths. So a
-// new home sends only differences.
+// A replica keeps its own file IDs. At the start of a connection it sends its entries, and the primary matches the files by path. So
+// even a new primary sends only differences.
 //
-// One [tree.Source] serves all copies that are up to date. A node that has none yet, or whose connection broke, is brought close
-// with a source of its own, and then joins the others.
+// One [dirsync.Source] for each volume serves all replicas that are in sync. A node that has no replica yet, or whose connection broke,
+// first catches up with sources of its own, which are then merged into the shared ones.
 //
 // # Files
 //
-//   - copies.go: what a node needs for that, and the messages
-//   - load.go: the volumes of a load at their home
-//   - round.go: what an update does
-//   - hold.go: the last round, while containers stand still
-//   - watch.go: what spares that round a walk
-//   - names.go: the names of a moment, on the wire
-//   - remote.go: a node that has a copy, as the home sees it
-//   - moment.go: which time a copy gets, and the timeline of its home
-//   - receive.go: the other end
-//   - volume.go: the volume beside which a copy lies
-//   - delete.go: the deletion of a volume with its copy
-//   - admit.go, compare.go: whether a copy may follow a home, and what it sets aside first
-//   - fault.go: work that keeps failing
-//   - missing.go: copies that have gone
-//   - verify.go: reading a copy against its checksums; package scrub says when
-//   - take.go, demote.go: from a copy to volumes that tasks use, and back
-//   - restore.go: from an earlier moment to a new volume
-//   - view.go: what tasks read of a copy
-//   - store: the files of a copy
+// Both roles:
+//
+//   - replicate.go: the Replicator, and the messages
+//   - names.go: sending and receiving the entries of a snapshot
+//   - admit.go, compare.go: whether a replica may follow a primary, and which diverged files it sets aside first
+//   - promote.go, demote.go: from a replica to a volume that tasks use, and back
+//   - delete.go: deleting a volume with its replica
+//   - failures.go: reporting work that keeps failing
+//
+// The primary:
+//
+//   - group.go: a volume group and its connections
+//   - remote.go: one node with replicas, and how it catches up
+//   - round.go: the course of an update
+//   - freeze.go: the final pass, while containers are frozen
+//   - watch.go: sparing that pass a walk
+//   - snapshottime.go: choosing the time of a snapshot, and recording it in the timeline
+//
+// A node with replicas:
+//
+//   - receive.go: receiving deltas
+//   - replica.go: the replica next to a volume, and its life cycle
+//   - markers.go: noticing that a replica has vanished
+//   - verify.go: reading a replica against its checksums; package scrub says when
+//   - restore.go: restoring an earlier snapshot to a new volume
+//   - view.go: read-only trees of replicas, for tasks
 package replicate

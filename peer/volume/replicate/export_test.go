@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// SetKeepaliveInterval sets how often a node says that it is still at work. It must not be called while copies are made.
+// SetKeepaliveInterval sets how often a node says that it is still working. It must not be called during replication.
 func SetKeepaliveInterval(d time.Duration) { keepaliveInterval = d }
 
-// AllAreLarge has volumes of any size watched, and their names sent in parts, until the test ends.
+// AllAreLarge has volumes of any size watched, and their entries sent in batches, until the test ends.
 func AllAreLarge(t *testing.T) {
 	from, part := minNamesToWatch, namesPerMessage
 	minNamesToWatch, namesPerMessage = 0, 3

@@ -24,8 +24,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/volumetest"
 )
 
-// sendToNode sends bytes to a new node that takes copies of the volumes db and own, and returns its answer. It checks that
-// own, which has a file of its own, stays as it is.
+// sendToNode sends bytes to a new node that accepts replicas of the volumes db and own, and returns its response. It checks that the
+// volume own, which has a user's file, stays as it is.
 func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node, answer *gob.Decoder) {
 	t.Helper()
 	n, send := volumetest.NewFuzzed(t)
@@ -46,8 +46,8 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 	return n, answer
 }
 
-// FuzzReceive sends a node anything as the changes of a copy. They stay out of its volumes, and it makes no other volume than
-// the one that it is to have a copy of.
+// FuzzReceive sends a node arbitrary bytes as replication messages. They must not reach the data directories of its volumes, and it must
+// create no other volume than the one of which it accepts a replica.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volumes: []string{volume}, Dirs: []string{""}, Timelines: []timeline.Timeline{{{From: 1, To: 9}}}, Version: version}
@@ -60,7 +60,7 @@ func FuzzReceive(f *testing.F) {
 	types, _ := testkit.Gob[message](f)
 	for _, messages := range [][]message{
 		slices.Concat([]message{first("db")}, fill, []message{fill[2], {At: 2, Changes: names}, {At: 3}}),
-		slices.Concat([]message{{Volumes: []string{"db"}, Dirs: []string{""}}}, fill), // of the third release
+		slices.Concat([]message{{Volumes: []string{"db"}, Dirs: []string{""}}}, fill), // as release 585abb0 sends it
 		slices.Concat([]message{first("own")}, fill),
 		{first("db"), {Step: dirsync.Step{Do: dirsync.Create, Name: "../_data/file"}}, {At: 1, Names: names}},
 		{first("db"), {Volume: 1}},
@@ -94,7 +94,7 @@ func FuzzReceive(f *testing.F) {
 	})
 }
 
-// FuzzComparison checks that a home says of each file that it does not have that it lacks it, since a copy may be replaced otherwise.
+// FuzzComparison checks that a primary reports each file that it does not have as lacking. Otherwise the only copy could be overwritten.
 func FuzzComparison(f *testing.F) {
 	files := dirsync.Manifest{"file": {Entry: dirsync.Entry{Size: 8}, Sum: 1}, "link": {Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "file"}}}
 	types, _ := testkit.Gob[comparison](f)

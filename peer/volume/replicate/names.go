@@ -7,19 +7,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// namesPerMessage is how many names a message has at most, for a node that takes them in parts. Package gob keeps the buffer of its
-// largest message for as long as the connection lasts.
+// namesPerMessage is the most entries in one message to a node that accepts them in batches. Package gob keeps the buffer of its largest
+// message for as long as the connection lasts.
 var namesPerMessage = 4096
 
-// namesMessage returns what makes the message with the names of the last round, for each node that is joined. Only one that is new, or
-// of version 0, gets all names.
-func (l *volumeGroup) namesMessage() func(*remote) message {
+// namesMessage returns a function that builds, for a node that is in sync, the message with the entries of the last round. A node that
+// has just connected, or speaks protocol version 0, gets all entries. The others get only the changes.
+func (g *volumeGroup) namesMessage() func(*remote) message {
 	var changes []map[string]dirsync.Entry
-	for _, s := range l.sources {
+	for _, s := range g.sources {
 		changes = append(changes, s.Changes())
 	}
 	return func(r *remote) (m message) {
-		for i, s := range l.sources {
+		for i, s := range g.sources {
 			if r.hasNames && r.version > 0 {
 				m.Changes = append(m.Changes, r.ids[i].Names(changes[i]))
 			} else {
@@ -31,15 +31,16 @@ func (l *volumeGroup) namesMessage() func(*remote) message {
 	}
 }
 
-// countNames returns how many names the volumes had in the last round.
-func (l *volumeGroup) countNames() (names int) {
-	for _, s := range l.sources {
+// countNames returns the number of paths that all volumes of the group had in the last round.
+func (g *volumeGroup) countNames() (names int) {
+	for _, s := range g.sources {
 		names += s.Len()
 	}
 	return names
 }
 
-// sendNames sends the names of a volume ahead, as far as they fill parts, and returns the rest. It leaves an error in r.err.
+// sendNames sends the entries of a volume in full batches, and returns the rest for the message that ends the delta. It stores a failure
+// in r.err.
 func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Entry {
 	names := map[string]dirsync.Entry{}
 	s.Each(func(name string, e dirsync.Entry) {
@@ -53,7 +54,7 @@ func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Ent
 	return r.ids[volume].Names(names)
 }
 
-// nameBatches has the names that have come ahead of a moment, by volume.
+// nameBatches collects the entries that a primary has sent ahead of a snapshot, by the index of the volume.
 type nameBatches map[int]map[string]dirsync.Entry
 
 func (p nameBatches) add(volume int, names map[string]dirsync.Entry) {
@@ -63,7 +64,8 @@ func (p nameBatches) add(volume int, names map[string]dirsync.Entry) {
 	maps.Copy(p[volume], names)
 }
 
-// complete moves the parts into the names of a moment, and returns how many names they had.
+// complete merges the collected batches into names, which has the remaining entries of each volume, and empties p. It returns the number
+// of entries that were collected.
 func (p nameBatches) complete(names []map[string]dirsync.Entry) (moved int) {
 	for volume, rest := range names {
 		moved += len(p[volume])
@@ -74,11 +76,11 @@ func (p nameBatches) complete(names []map[string]dirsync.Entry) (moved int) {
 	return moved
 }
 
-// manyNames is from how many names on the start of a connection takes tens of megabytes.
+// manyNames is the number of paths from which the start of a connection needs tens of megabytes.
 const manyNames = 50_000
 
-// releaseMemory gives back what the start of a connection has needed for so many names. That is several times what the updates need
-// afterwards, and the runtime would keep it for minutes.
+// releaseMemory returns free memory to the operating system after the start of a connection with many paths. That start needs several
+// times as much as later updates, and the Go runtime would keep it for minutes.
 func releaseMemory(names int) {
 	if names >= manyNames {
 		debug.FreeOSMemory()

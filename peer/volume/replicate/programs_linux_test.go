@@ -25,7 +25,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
 
-// TestMain lets the test binary be the process that holds containers.
+// TestMain lets the test binary act as the fence process, which freezes containers.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == fence.Command {
 		if err := fence.Serve(context.Background(), os.Stdin, os.Stdout, os.Args[2]); err != nil {
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestPrograms copies the data of programs while they write, and looks at the copies. Every row that was safe before the copy
+// TestPrograms replicates the data of programs while they write, and checks the replicas. Every row that was durable before the snapshot
 // has to be there, and none that came later. The programs run in containers of the engine on this machine.
 func TestPrograms(t *testing.T) {
 	for _, p := range volumetest.Programs {
@@ -45,7 +45,7 @@ func TestPrograms(t *testing.T) {
 			r := newRig(t)
 			safe := r.start(t, p)
 			for i := range 2 {
-				for range i { // a copy that is taken has got none, one or several differences
+				for range i { // the promoted replica has got no, one or several deltas
 					r.update(t)
 				}
 				least := safe.Load()
@@ -104,7 +104,7 @@ func inContainer(p volumetest.Program, data string, flags ...string) []string {
 	return slices.Concat([]string{"run", "--rm", "--log-driver", "none", "-v", data + ":/data", "--entrypoint", p.Command[0]}, flags, []string{p.Image}, p.Command[1:])
 }
 
-// start starts a program with these flags of docker run, and returns the number of the last row that is safe.
+// start starts a program with these flags of docker run, and returns the number of the last durable row.
 func (r *rig) start(t testing.TB, p volumetest.Program, flags ...string) *atomic.Int64 {
 	t.Helper()
 	cmd := exec.Command("docker", inContainer(p, r.volume, append(flags, "--name", r.volume)...)...)
@@ -148,7 +148,7 @@ func (r *rig) update(t testing.TB) replicate.Updated {
 	return out
 }
 
-// check takes the copy, and has the program look at it. The next update makes a new one.
+// check promotes the replica, and has the program check its data. The next update makes a new replica.
 func (r *rig) check(t testing.TB, p volumetest.Program) string {
 	t.Helper()
 	_, err := r.copy.Take(t.Context(), []string{r.volume})

@@ -22,9 +22,9 @@ import (
 
 const replicaDir = paths.ReplicaDir
 
-// serve keeps copies of the volumes of a load, as the other node says.
-func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
-	home, ok := c.cfg.Links.NodeOf(s)
+// serve handles the stream on which a primary replicates one volume group to this node.
+func (rep *Copies) serve(ctx context.Context, s *p2p.Stream) error {
+	primary, ok := rep.cfg.Links.NodeOf(s)
 	if !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
@@ -36,24 +36,24 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	if !isValidGroup(first.Volumes) || len(first.Dirs) != len(first.Volumes) {
 		return out.Encode(reply{Error: "these volumes cannot be copied together"})
 	}
-	ctx, end := c.lockVolumes(ctx, first.Volumes)
+	ctx, end := rep.lockVolumes(ctx, first.Volumes)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
-	answer := startKeepalive(out)
-	r, has, err := c.receive(ctx, first, home)
-	answer()
+	stopKeepalive := startKeepalive(out)
+	r, has, err := rep.receive(ctx, first, primary)
+	stopKeepalive()
 	if err != nil {
 		return out.Encode(reply{Error: err.Error(), Refused: errors.Is(err, errForeign), Newer: errors.Is(err, ErrNewer)})
 	}
 	defer closeAll(r)
-	has.Clock = c.now().UnixNano()
+	has.Clock = rep.now().UnixNano()
 	if err := out.Encode(has); err != nil {
 		return err
 	}
-	f := &follower{c, first, map[string]string{}, map[string]string{}}
-	return c.receiveDeltas(r, in, out, func(m message) error {
+	f := &follower{rep, first, map[string]string{}, map[string]string{}}
+	return rep.receiveDeltas(r, in, out, func(m message) error {
 		for _, name := range first.Volumes {
-			if _, err := c.accepts(name, home); err != nil {
+			if _, err := rep.accepts(name, primary); err != nil {
 				return err
 			}
 		}
@@ -67,10 +67,10 @@ func (c *Copies) serve(ctx context.Context, s *p2p.Stream) error {
 	})
 }
 
-// keepaliveInterval is how often a node says that it is still at work.
+// keepaliveInterval is how often a node that is still working on a request says so.
 var keepaliveInterval = stream.IdleTimeout / 20
 
-// startKeepalive says so until the returned function is called.
+// startKeepalive sends a reply with Busy every keepaliveInterval, until end is called. The caller must not use out before that.
 func startKeepalive(out *gob.Encoder) (end func()) {
 	over, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -82,27 +82,27 @@ func startKeepalive(out *gob.Encoder) (end func()) {
 			case <-over:
 				return
 			case <-ticks.C:
-				_ = out.Encode(reply{Busy: true}) // the answer fails, too
+				_ = out.Encode(reply{Busy: true}) // after an error, sending the real reply fails too
 			}
 		}
 	}()
 	return func() { close(over); <-ended }
 }
 
-// accepts returns the life of a volume of which this node is to have a copy.
-func (c *Copies) accepts(name string, home peer.ID) (life int64, err error) {
-	life, ok := c.cfg.Takes(name, home)
+// accepts returns the incarnation of a volume if this node should hold a replica of it for that primary, and an error otherwise.
+func (rep *Copies) accepts(name string, primary peer.ID) (incarnation int64, err error) {
+	incarnation, ok := rep.cfg.Takes(name, primary)
 	if !ok {
 		return 0, fmt.Errorf("it is not to have a copy of volume %s from there, as far as it knows", name)
 	}
-	return life, nil
+	return incarnation, nil
 }
 
-// lockVolumes takes the turns of several volumes.
-func (c *Copies) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
+// lockVolumes acquires the locks of several volumes, in the given order. The returned context ends when one of them is preempted.
+func (rep *Copies) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
 	var ends []func()
 	for _, name := range volumes {
-		ctx, end = c.cfg.Turns.Acquire(ctx, name)
+		ctx, end = rep.cfg.Turns.Acquire(ctx, name)
 		ends = append(ends, end)
 	}
 	return ctx, func() {
@@ -118,10 +118,11 @@ func closeAll(all []*snapshot.Store) {
 	}
 }
 
-// receive prepares to keep copies of volumes, and says what they have.
-func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*snapshot.Store, has reply, err error) {
+// receive handles a primary's first message: it opens or creates the replicas, checks that they may follow the primary, and returns them
+// with the reply that describes them. The caller must close the stores unless there is an error.
+func (rep *Copies) receive(ctx context.Context, m message, primary peer.ID) (all []*snapshot.Store, has reply, err error) {
 	for _, job := range m.Jobs {
-		if err := c.cfg.Prepare(ctx, job); err != nil {
+		if err := rep.cfg.Prepare(ctx, job); err != nil {
 			return nil, has, err
 		}
 	}
@@ -131,7 +132,7 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		}
 	}()
 	for i, name := range m.Volumes {
-		p, made, err := c.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), home)
+		p, made, err := rep.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), primary)
 		if err != nil {
 			return all, has, err
 		}
@@ -141,13 +142,13 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 		if err != nil {
 			return all, has, err
 		}
-		s.Notify = c.historyNotifier(name)
+		s.Notify = rep.historyNotifier(name)
 		all = append(all, s)
 	}
-	if err := c.commitOrAbort(all); err != nil {
+	if err := rep.commitOrAbort(all); err != nil {
 		return all, has, err
 	}
-	if err := c.admit(ctx, m, home, all); err != nil {
+	if err := rep.admit(ctx, m, primary, all); err != nil {
 		return all, has, err
 	}
 	for _, s := range all {
@@ -155,20 +156,20 @@ func (c *Copies) receive(ctx context.Context, m message, home peer.ID) (all []*s
 			return all, has, err
 		}
 	}
-	at, err := snapshot.TimeOfStores(all) // only now: a store whose index has turned out to be damaged shows no moment
+	at, err := snapshot.TimeOfStores(all) // only now: describe may have found an index damaged, and then there is no snapshot
 	if err == nil && !at.IsZero() {
 		has.At = at.UnixNano()
 	}
 	return all, has, err
 }
 
-// describe adds what a copy has to the reply to the first message, in a form that a home of that version knows.
-func (r *reply) describe(s *snapshot.Store, home int) error {
+// describe adds the state of one replica to the first reply, in a form that a primary with that protocol version understands.
+func (r *reply) describe(s *snapshot.Store, primary int) error {
 	state, err := s.SparseState()
 	if err != nil {
 		return err
 	}
-	if home == 0 {
+	if primary == 0 {
 		r.Has = append(r.Has, state.Dense())
 		return nil
 	}
@@ -193,10 +194,11 @@ func openStore(p *paths.Parent, alive func() error) (*snapshot.Store, error) {
 	return s, err
 }
 
-// receiveDeltas carries out what the home sends, until the stream ends. It calls show with each message that has a moment.
-func (c *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, show func(message) error) error {
-	var fault error // the other node reads it when it has sent all
-	var data []byte // is used again
+// receiveDeltas stores the steps that the primary sends, until the stream ends or fails. For each message that ends a delta it calls
+// prepare, replies, and then commits the snapshot.
+func (rep *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error) error {
+	var failure error // kept until the end of the delta, since the primary reads no reply before
+	var data []byte   // a buffer that all steps reuse
 	ahead := nameBatches{}
 	for {
 		m := message{Step: dirsync.Step{Data: data[:0]}}
@@ -212,38 +214,38 @@ func (c *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *g
 			ahead.add(m.Volume, m.Part)
 			continue
 		case m.At == 0:
-			if fault == nil {
-				fault = all[m.Volume].Add(m.Step)
+			if failure == nil {
+				failure = all[m.Volume].Add(m.Step)
 			}
 			continue
-		case fault == nil:
-			answer := startKeepalive(out) // the history may take long
+		case failure == nil:
+			stopKeepalive := startKeepalive(out) // saving the old blocks for the history may take long
 			named = ahead.complete(m.Names)
-			fault, m.Names = show(m), nil
-			answer()
+			failure, m.Names = prepare(m), nil
+			stopKeepalive()
 		}
-		r := reply{Clock: c.now().UnixNano()}
-		if fault != nil {
-			r.Error = fault.Error()
+		r := reply{Clock: rep.now().UnixNano()}
+		if failure != nil {
+			r.Error = failure.Error()
 		}
-		if err := out.Encode(r); err != nil || fault != nil {
+		if err := out.Encode(r); err != nil || failure != nil {
 			return err
 		}
-		if err := c.commitOrAbort(all); err != nil { // after the answer, since all is on the disk
+		if err := rep.commitOrAbort(all); err != nil { // after the reply, since the prepared snapshot is already durable
 			return err
 		}
 		releaseMemory(named)
 	}
 }
 
-// commitOrAbort is store.Settle, while nobody makes a view.
-func (c *Copies) commitOrAbort(all []*snapshot.Store) error {
-	c.changing.RLock()
-	defer c.changing.RUnlock()
+// commitOrAbort calls [snapshot.CommitOrAbort] while no view is being created.
+func (rep *Copies) commitOrAbort(all []*snapshot.Store) error {
+	rep.changing.RLock()
+	defer rep.changing.RUnlock()
 	return snapshot.CommitOrAbort(all)
 }
 
-// prepare notes the moment that the copies show now. When it returns, the differences are on the disk.
+// prepare prepares the snapshot that m ends in each replica. When it returns, the deltas are durable.
 func prepare(all []*snapshot.Store, m message) error {
 	at := time.Unix(0, m.At).UTC()
 	for i, s := range all {
@@ -263,10 +265,10 @@ func prepare(all []*snapshot.Store, m message) error {
 	return nil
 }
 
-// roots opens the directories with the copies of volumes. It returns none if one of them has no copy, or is in use.
-func (c *Copies) roots(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
+// roots opens the replica directories of the volumes. It returns none if one of the volumes has no replica or has foreign data.
+func (rep *Copies) roots(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
 	for _, name := range volumes {
-		root, err := c.root(ctx, name)
+		root, err := rep.root(ctx, name)
 		if root == nil || err != nil {
 			closeRoots(roots)
 			return nil, err
@@ -282,8 +284,8 @@ func closeRoots(roots []*os.Root) {
 	}
 }
 
-func (c *Copies) root(ctx context.Context, name string) (*os.Root, error) {
-	files, err := c.cfg.Engine.VolumeFiles(ctx, name)
+func (rep *Copies) root(ctx context.Context, name string) (*os.Root, error) {
+	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil
 	}

@@ -15,47 +15,48 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 )
 
-// Rounds go on until one is short, since what has changed meanwhile is found in the next one.
+// Catching up repeats rounds until one takes less than shortRound, at most maxRounds times. The next update sends the rest.
 const (
 	shortRound = time.Second
 	maxRounds  = 6
 )
 
-// remote is a node that has copies, or gets them. Until it is near, a goroutine has it for itself.
+// remote is the primary's state for one node that has or gets replicas of a volume group. It first catches up in a goroutine, which owns
+// the remote until it closes caughtUp. The next update then merges its sources into those of the group, and it is in sync.
 type remote struct {
-	caughtUp chan struct{}          // closed when little is missing, or after an error
-	detail   atomic.Pointer[string] // how far it is until then
+	caughtUp chan struct{}          // closed when little is left to send, or after an error
+	detail   atomic.Pointer[string] // the progress of catching up, for users
 	cancel   context.CancelFunc
 	now      func() time.Time // this node's wall clock
 
 	client       *stream.Client
 	compressor   dirsync.Compressor
-	made         []int64           // what its engine has noted with each volume
-	snapshotTime time.Time         // which moment its copies showed when it was connected
-	sources      []*dirsync.Source // nil once it has joined those of the load
-	ids          []*dirsync.IDMap  // for each volume, from the IDs of its files to those of the copy
+	made         []int64           // for each volume, the incarnation with which the node's engine has labelled it
+	snapshotTime time.Time         // the snapshot time of the node's replicas when it connected
+	sources      []*dirsync.Source // its own sources while it catches up; nil once it is in sync
+	ids          []*dirsync.IDMap  // for each volume, maps the primary's file IDs to those of the replica
 	version      int
 	clock        clockSample
-	hasNames     bool  // its copies have the names that the sources of the load had at the last moment
-	err          error // why its copies are not kept up to date any more
+	hasNames     bool  // its replicas have the entries of the last snapshot, so that changes are enough
+	err          error // why its replicas are no longer updated
 }
 
-// connect connects to a node, and brings its copies close in the background.
-func (l *volumeGroup) connect(to peer.ID, u Update) *remote {
-	r := &remote{now: l.now, caughtUp: make(chan struct{})}
-	ctx, cancel := context.WithCancel(l.ctx)
+// connect returns a remote for a node, and starts a goroutine that connects to it and lets its replicas catch up.
+func (g *volumeGroup) connect(to peer.ID, u Update) *remote {
+	r := &remote{now: g.now, caughtUp: make(chan struct{})}
+	ctx, cancel := context.WithCancel(g.ctx)
 	r.cancel = cancel
-	first := message{Volumes: l.names, Jobs: u.Jobs, Version: version}
-	for _, v := range l.volumes {
+	first := message{Volumes: g.names, Jobs: u.Jobs, Version: version}
+	for _, v := range g.volumes {
 		first.Dirs, first.Timelines = append(first.Dirs, v.dir), append(first.Timelines, v.timeline)
 	}
-	volumes := l.volumes
+	volumes := g.volumes
 	r.setDetail("it is asked for a copy")
 	go func() {
-		r.err = r.catchUp(ctx, l.cfg, to, first, volumes)
+		r.err = r.catchUp(ctx, g.cfg, to, first, volumes)
 		close(r.caughtUp)
 		select {
-		case l.caughtUp <- struct{}{}:
+		case g.caughtUp <- struct{}{}:
 		default:
 		}
 	}()
@@ -73,7 +74,7 @@ func (r *remote) isCaughtUp() bool {
 	}
 }
 
-// staleReason says why the copies there are not up to date, or nil.
+// staleReason returns why the node's replicas are not current, or nil if they are in sync.
 func (r *remote) staleReason() error {
 	if !r.isCaughtUp() || r.err == nil && r.sources != nil {
 		return fmt.Errorf("its first copy is on its way: %s", *r.detail.Load())
@@ -81,13 +82,13 @@ func (r *remote) staleReason() error {
 	return r.err
 }
 
-// close ends the connection, and what goes on in the background.
+// close closes the connection, and waits for the goroutine that is catching up.
 func (r *remote) close() {
 	r.cancel()
 	<-r.caughtUp
 }
 
-// catchUp sends what a node lacks, until that is little.
+// catchUp opens the stream, sends the first message, and then sends what the replicas lack until little is left.
 func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) (err error) {
 	if r.client, err = stream.Open(ctx, cfg.Links, to, replicateProtocol); err != nil {
 		return err
@@ -109,7 +110,7 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 		s := dirsync.NewStoreSource(v.data, has.Has[i])
 		s.Throttled = true
 		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, empty)
-		var names map[string]dirsync.Entry // without them, files are matched by their IDs
+		var names map[string]dirsync.Entry // nil for protocol version 0: files are then matched by their IDs
 		if r.version = has.Version; r.version > 0 {
 			names = has.Names[i]
 		}
@@ -130,7 +131,8 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 	return nil
 }
 
-// progress returns what is told of each round, and ends it if the disk is too small. Empty says that the node has nothing of any volume.
+// progress returns the Progress function for catching up one volume. It updates r.detail, and ends the round if the node's free bytes are
+// too few. empty says that the node has no data of any volume of the group; the error is an ErrRefused then.
 func (r *remote) progress(ctx context.Context, name string, free int64, empty bool) func(dirsync.Round) error {
 	return func(now dirsync.Round) error {
 		if now.Read == 0 && now.Allocated-now.Present > free {
@@ -152,7 +154,7 @@ func sizeOf(s dirsync.State) (n int64) {
 	return n
 }
 
-// round sends what the copies lack, as far as the sources of this node alone tell.
+// round runs one sync round for this node alone, with the remote's own sources.
 func (r *remote) round() error {
 	for i, s := range r.sources {
 		if _, err := s.Round(false, r.send(i)); err != nil {
@@ -162,7 +164,7 @@ func (r *remote) round() error {
 	return nil
 }
 
-// send returns what sends steps of a volume.
+// send returns a function that compresses a step of the volume with that index, and sends it to this node.
 func (r *remote) send(volume int) func(dirsync.Step) error {
 	return func(s dirsync.Step) error {
 		return r.client.Send(message{Volume: volume, Step: r.ids[volume].Step(r.compressor.Compress(s))})

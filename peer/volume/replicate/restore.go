@@ -16,41 +16,41 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Past returns the moments of a volume that [Copies.Restore] can bring back on this node, the oldest first. Without a copy, there
-// are none.
-func (c *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
-	var past []time.Time
-	err := c.withParent(ctx, volume, func(p *paths.Parent) error {
-		if is, _, err := statusOf(p); is != complete {
+// Snapshots returns the times of the snapshots of a volume that [Replicator.Restore] can restore on this node, the oldest first. It
+// returns none if this node has no complete replica.
+func (rep *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
+	var times []time.Time
+	err := rep.withParent(ctx, volume, func(p *paths.Parent) error {
+		if status, _, err := statusOf(p); status != complete {
 			return err
 		}
 		return withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) (err error) {
-			past, err = snapshot.List(root)
+			times, err = snapshot.List(root)
 			return err
 		})
 	})
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil
 	}
-	return past, err
+	return times, err
 }
 
-// Beside returns a volume with the name as whose data will be on the same disk as those of another volume.
-func (c *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
-	files, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+// OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as those of the given volume.
+func (rep *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
+	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	return aside.OnSameDisk(files, as), err
 }
 
-// Restore gives the empty volume as the data that another volume had at a moment, of which this node has a copy. The copy stays
-// as it is, and can be brought up to date meanwhile. The caller must have made the volume that [Copies.Beside] returns.
-func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) error {
-	ctx, end := c.cfg.Turns.Acquire(ctx, as)
+// Restore fills the empty volume named as with the snapshot that this node's replica of volume has for the time at. The replica does not
+// change, and can be updated meanwhile. The caller must have created the new volume as [Replicator.OnSameDisk] defines it.
+func (rep *Copies) Restore(ctx context.Context, volume, as string, at time.Time) error {
+	ctx, end := rep.cfg.Turns.Acquire(ctx, as)
 	defer end()
-	from, err := c.cfg.Engine.VolumeFiles(ctx, volume)
+	from, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
 		return err
 	}
-	to, err := c.cfg.Engine.VolumeFiles(ctx, as)
+	to, err := rep.cfg.Engine.VolumeFiles(ctx, as)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,8 @@ func (c *Copies) Restore(ctx context.Context, volume, as string, at time.Time) e
 	return errors.Join(err, erase.Tree(erase.Scratch, p.Root, p.Sibling(replicaDir)))
 }
 
-// restoreInto gives an empty volume what the copy of another one had at a moment.
+// restoreInto clones the replica in source next to the empty volume in p, rolls the clone back to the snapshot at, and installs it as the
+// volume's data.
 func restoreInto(ctx context.Context, p, source *paths.Parent, at time.Time) error {
 	dir := p.Sibling(replicaDir)
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, dir), p.Mkdir(dir, 0o700)); err != nil {

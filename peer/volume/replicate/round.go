@@ -10,14 +10,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// awaitFirstReplica waits for a first copy if there is none, and then half as long again for the others.
-func (l *volumeGroup) awaitFirstReplica(ctx context.Context, tell func(string)) {
+// awaitFirstReplica returns at once if a replica is in sync. Otherwise it waits until one node has caught up, and then half as long again
+// for the others. Unless progress is nil, it calls that twice a second.
+func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(string)) {
 	began, ticks := time.Now(), time.NewTicker(500*time.Millisecond)
 	defer ticks.Stop()
 	var late <-chan time.Time
-	for l.sources == nil {
+	for g.sources == nil {
 		var coming, near *remote
-		for _, r := range l.remotes {
+		for _, r := range g.remotes {
 			if !r.isCaughtUp() {
 				coming = r
 			} else if r.err == nil {
@@ -31,22 +32,22 @@ func (l *volumeGroup) awaitFirstReplica(ctx context.Context, tell func(string)) 
 			late = time.After(time.Since(began)/2 + time.Second)
 		}
 		select {
-		case <-l.caughtUp:
+		case <-g.caughtUp:
 		case <-late:
 			return
 		case <-ctx.Done():
 			return
 		case <-ticks.C:
-			if tell != nil {
-				tell(*coming.detail.Load())
+			if progress != nil {
+				progress(*coming.detail.Load())
 			}
 		}
 	}
 }
 
-// inSync lists the nodes whose copies the sources of the load bring up to date.
-func (l *volumeGroup) inSync() (out []*remote) {
-	for _, r := range l.remotes {
+// inSync lists the remotes that have caught up, have not failed, and are served by the group's shared sources.
+func (g *volumeGroup) inSync() (out []*remote) {
+	for _, r := range g.remotes {
 		if r.isCaughtUp() && r.err == nil && r.sources == nil {
 			out = append(out, r)
 		}
@@ -54,70 +55,72 @@ func (l *volumeGroup) inSync() (out []*remote) {
 	return out
 }
 
-// update brings all copies up to date that are near.
-func (l *volumeGroup) update(ctx context.Context, u Update) (at time.Time, pause time.Duration, err error) {
-	at = l.nextSnapshotTime()
-	if why := l.backoff.blocked(time.Now(), u.MaxPause); why != nil && !u.Last {
-		return l.snapshotTime, 0, why
+// update takes one snapshot, and sends it to all nodes that have caught up. It returns the time of the last confirmed snapshot, and how
+// long the containers were frozen.
+func (g *volumeGroup) update(ctx context.Context, u Update) (at time.Time, pause time.Duration, err error) {
+	at = g.nextSnapshotTime()
+	if why := g.backoff.blocked(time.Now(), u.MaxPause); why != nil && !u.Last {
+		return g.snapshotTime, 0, why
 	}
 	var watched watchers
 	defer watched.close()
-	if err = l.precopy(ctx, u.Last, &watched); err != nil {
-		return l.snapshotTime, 0, err
+	if err = g.precopy(ctx, u.Last, &watched); err != nil {
+		return g.snapshotTime, 0, err
 	}
-	if len(l.inSync()) == 0 {
-		l.sources = nil
+	if len(g.inSync()) == 0 {
+		g.sources = nil
 		return time.Time{}, 0, nil
 	}
-	if !l.dirty && !u.Last {
-		l.commit(ctx, at, func(*remote) message { return message{} })
-		return l.finishUpdate(at), 0, nil
+	if !g.dirty && !u.Last {
+		g.commit(ctx, at, func(*remote) message { return message{} })
+		return g.finishUpdate(at), 0, nil
 	}
-	found, at, pause, err := l.finalPass(ctx, u, watched)
-	if l.backoff.record(time.Now(), u.MaxPause, err) {
-		for _, r := range l.inSync() {
-			r.err = err // its difference would grow with each try
+	found, at, pause, err := g.finalPass(ctx, u, watched)
+	if g.backoff.record(time.Now(), u.MaxPause, err) {
+		for _, r := range g.inSync() {
+			r.err = err // disconnect it: its pending delta would grow with each attempt
 		}
 	}
-	for i, steps := range found { // also after an error: the sources count on that
+	for i, steps := range found { // even after an error, since the sources count these steps as sent
 		for _, s := range steps {
-			_ = l.send(i)(s)
+			_ = g.send(i)(s)
 		}
 	}
 	if err != nil {
-		return l.snapshotTime, pause, err
+		return g.snapshotTime, pause, err
 	}
-	fresh := slices.ContainsFunc(l.inSync(), func(r *remote) bool { return !r.hasNames })
-	if l.commit(ctx, at, l.namesMessage()); fresh {
-		releaseMemory(l.countNames())
+	fresh := slices.ContainsFunc(g.inSync(), func(r *remote) bool { return !r.hasNames })
+	if g.commit(ctx, at, g.namesMessage()); fresh {
+		releaseMemory(g.countNames())
 	}
-	return l.finishUpdate(at), pause, nil
+	return g.finishUpdate(at), pause, nil
 }
 
-// precopy does what can be done while programs write. It leaves in watched what knows of their changes since.
-func (l *volumeGroup) precopy(ctx context.Context, last bool, watched *watchers) error {
-	if last { // the last round does all, and nobody waits for less than the whole
-		return l.mergeCaughtUp(ctx)
+// precopy sends the changes that can be found while programs still write, and brings the nodes that have caught up in sync. It leaves in
+// watched the watchers that have seen all changes since then.
+func (g *volumeGroup) precopy(ctx context.Context, last bool, watched *watchers) error {
+	if last { // the tasks have stopped, so the final pass sends everything
+		return g.mergeCaughtUp(ctx)
 	}
-	for range 2 { // what has flooded the watchers may be over
+	for range 2 { // try once more if the watchers overflow: the burst may be over
 		watched.close()
-		*watched = l.watch()
-		if err := l.round(ctx); err != nil {
+		*watched = g.watch()
+		if err := g.round(ctx); err != nil {
 			return err
 		}
-		if err := l.mergeCaughtUp(ctx); err != nil || !l.dirty || watched.collect() {
+		if err := g.mergeCaughtUp(ctx); err != nil || !g.dirty || watched.collect() {
 			return err
 		}
 	}
 	return nil
 }
 
-// round looks for changes while programs write, and sends them.
-func (l *volumeGroup) round(ctx context.Context) error {
-	for i, s := range l.sources {
+// round runs one sync round for the nodes that are in sync, while programs write. It sets dirty if anything has changed.
+func (g *volumeGroup) round(ctx context.Context) error {
+	for i, s := range g.sources {
 		s.Thorough, s.Progress = true, func(dirsync.Round) error { return ctx.Err() }
-		r, err := s.Round(false, l.send(i))
-		l.dirty = l.dirty || !r.Unchanged // also after an error: a part may have been sent
+		r, err := s.Round(false, g.send(i))
+		g.dirty = g.dirty || !r.Unchanged // even a round that fails may have sent steps
 		if err != nil {
 			return err
 		}
@@ -125,12 +128,13 @@ func (l *volumeGroup) round(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// send returns what sends steps of a volume to all nodes whose copies are up to date. It never fails.
-func (l *volumeGroup) send(volume int) func(dirsync.Step) error {
-	to := l.inSync()
+// send returns a function that compresses a step of the volume with that index, and sends it to all nodes that are in sync now. The
+// function never fails: it stores an error in the remote that caused it.
+func (g *volumeGroup) send(volume int) func(dirsync.Step) error {
+	to := g.inSync()
 	return func(s dirsync.Step) error {
-		s = l.compressor.Compress(s)
-		l.sent += int64(len(s.Data))
+		s = g.compressor.Compress(s)
+		g.sent += int64(len(s.Data))
 		for _, r := range to {
 			if r.err == nil {
 				r.err = r.client.Send(message{Volume: volume, Step: r.ids[volume].Step(s)})
@@ -140,28 +144,28 @@ func (l *volumeGroup) send(volume int) func(dirsync.Step) error {
 	}
 }
 
-// mergeCaughtUp has the sources of the load look after the nodes that have come near.
-func (l *volumeGroup) mergeCaughtUp(ctx context.Context) error {
-	for _, r := range l.remotes {
+// mergeCaughtUp brings the nodes that have caught up in sync, by merging their sources into the shared ones of the group.
+func (g *volumeGroup) mergeCaughtUp(ctx context.Context) error {
+	for _, r := range g.remotes {
 		if !r.isCaughtUp() || r.err != nil || r.sources == nil {
 			continue
 		}
-		if r.err = r.round(); r.err != nil { // what has changed since it came near
+		if r.err = r.round(); r.err != nil { // sends what has changed since it caught up
 			continue
 		}
-		if r.snapshotTime.After(l.latest) {
-			l.latest = r.snapshotTime
+		if r.snapshotTime.After(g.latest) {
+			g.latest = r.snapshotTime
 		}
-		if l.dirty = true; len(l.inSync()) == 0 {
-			l.sources, r.sources, l.continuous = r.sources, nil, false
+		if g.dirty = true; len(g.inSync()) == 0 {
+			g.sources, r.sources, g.continuous = r.sources, nil, false
 			continue
 		}
-		for i, s := range l.sources {
-			r.err = errors.Join(r.err, s.Merge(r.sources[i], l.send(i), func(step dirsync.Step) error {
+		for i, s := range g.sources {
+			r.err = errors.Join(r.err, s.Merge(r.sources[i], g.send(i), func(step dirsync.Step) error {
 				if r.err == nil {
 					r.err = r.send(i)(step)
 				}
-				return nil // the others have joined all the same
+				return nil // the merge must finish for the other nodes
 			}))
 		}
 		r.sources = nil
@@ -169,12 +173,12 @@ func (l *volumeGroup) mergeCaughtUp(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// commit tells all nodes that their copies are complete, and waits until they are. Names returns the rest of the message for a node,
-// and is called for all at once.
-func (l *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remote) message) {
-	l.recordInTimelines(at)
+// commit tells all nodes that are in sync that their deltas are complete for the snapshot at, and waits until each has made its delta
+// durable or has failed. It calls names concurrently, once for each node, to build the rest of the message.
+func (g *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remote) message) {
+	g.recordInTimelines(at)
 	var asking sync.WaitGroup
-	for _, r := range l.inSync() {
+	for _, r := range g.inSync() {
 		asking.Go(func() {
 			m := names(r)
 			if m.At = at.UnixNano(); r.err == nil {
@@ -185,11 +189,11 @@ func (l *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remo
 	asking.Wait()
 }
 
-// finishUpdate notes the moment that the copies show, if there is one that does.
-func (l *volumeGroup) finishUpdate(at time.Time) time.Time {
-	if len(l.inSync()) == 0 {
-		return l.snapshotTime
+// finishUpdate makes at the group's snapshot time if at least one node has confirmed it, and returns the group's snapshot time.
+func (g *volumeGroup) finishUpdate(at time.Time) time.Time {
+	if len(g.inSync()) == 0 {
+		return g.snapshotTime
 	}
-	l.snapshotTime, l.dirty = at, false
-	return l.snapshotTime
+	g.snapshotTime, g.dirty = at, false
+	return g.snapshotTime
 }

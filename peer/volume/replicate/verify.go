@@ -11,12 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
 )
 
-// Verify reads this node's copy of a volume against its checksums, and returns the paths of the files that differ, or "." if
-// the list of its files is damaged. The damage is noted with the copy, so that the next updates repair it. The copy can be brought
-// up to date meanwhile. Verify ends with the error of progress, which it tells how many bytes it has read. It fails with ErrNoCopy
-// unless the copy is whole.
-func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
-	root, err := c.openReplica(ctx, volume)
+// Verify reads this node's replica of a volume against its checksums, and returns the paths of the files that differ, or "." if its index
+// is damaged. It records the damage with the replica, so that the next updates repair it. The replica can be updated meanwhile. Verify
+// calls progress with the bytes read and the total, and stops if that returns an error. It fails with ErrNoReplica unless the replica is
+// complete.
+func (rep *Copies) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
+	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return nil, err
 	}
@@ -30,17 +30,17 @@ func (c *Copies) Verify(ctx context.Context, volume string, progress func(read, 
 		damaged, err = []string{"."}, nil
 	}
 	if len(damaged) > 0 {
-		c.notify(volume, api.EventVolumeDamaged, "its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again", len(damaged), damaged[0])
+		rep.notify(volume, api.EventVolumeDamaged, "its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again", len(damaged), damaged[0])
 	}
 	if lostHistory(root) > lostBefore {
-		c.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
+		rep.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
 	}
 	return damaged, err
 }
 
-// LostHistory returns a sentence if Verify has found damage in the history of the copy of a volume, and otherwise "".
-func (c *Copies) LostHistory(ctx context.Context, volume string) string {
-	root, err := c.openReplica(ctx, volume)
+// LostHistory returns a sentence for users if Verify has found damage in the older snapshots of a volume's replica, and otherwise "".
+func (rep *Copies) LostHistory(ctx context.Context, volume string) string {
+	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return ""
 	}
@@ -52,7 +52,7 @@ func (c *Copies) LostHistory(ctx context.Context, volume string) string {
 }
 
 func lostHistory(root *os.Root) int {
-	n, _ := snapshot.DamagedRecords(root) // store.Verify fails with that error
+	n, _ := snapshot.DamagedRecords(root) // snapshot.Verify reports the same error
 	return n
 }
 
@@ -60,9 +60,9 @@ func historyDamaged(volume string) string {
 	return fmt.Sprintf("a part of the history of its copy is damaged, and cannot be fetched again: orch volume history %s lists the moments that remain", volume)
 }
 
-// Verified returns when Verify last got to the end of the copy of a volume, or zero.
-func (c *Copies) Verified(ctx context.Context, volume string) (time.Time, error) {
-	root, err := c.openReplica(ctx, volume)
+// Verified returns when Verify last read the replica of a volume to its end, or the zero time.
+func (rep *Copies) Verified(ctx context.Context, volume string) (time.Time, error) {
+	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -70,9 +70,9 @@ func (c *Copies) Verified(ctx context.Context, volume string) (time.Time, error)
 	return snapshot.Verified(root), nil
 }
 
-// Check returns an error unless the copy of a volume is whole, and all damage that is known has been repaired. It is quick.
-func (c *Copies) Check(ctx context.Context, volume string) error {
-	root, err := c.openReplica(ctx, volume)
+// Check returns an error unless the replica of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.
+func (rep *Copies) Check(ctx context.Context, volume string) error {
+	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -91,9 +91,9 @@ func (c *Copies) Check(ctx context.Context, volume string) error {
 	return err
 }
 
-// openReplica opens the directory with the copy of a volume, or fails with ErrNoCopy.
-func (c *Copies) openReplica(ctx context.Context, volume string) (*os.Root, error) {
-	root, err := c.root(ctx, volume)
+// openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.
+func (rep *Copies) openReplica(ctx context.Context, volume string) (*os.Root, error) {
+	root, err := rep.root(ctx, volume)
 	if root == nil && err == nil {
 		err = ErrNoCopy
 	}

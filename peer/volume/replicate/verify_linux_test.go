@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 )
 
-// rot changes a byte in the middle of each file beside a volume that is selected.
+// rot changes a byte in the middle of each selected file in the replica directory of a volume.
 func (n *node) rot(t *testing.T, volume string, selected func(path string, size int64) bool) {
 	t.Helper()
 	testkit.Must(t, filepath.Walk(filepath.Dir(n.At(volume)), func(path string, info fs.FileInfo, err error) error {
@@ -36,17 +36,17 @@ func TestVerifiedCopyIsRepaired(t *testing.T) {
 		"the list of files": {func(path string, _ int64) bool { return strings.Contains(filepath.Base(path), "names") }, "."},
 	} {
 		t.Run(name, func(t *testing.T) {
-			home, b := newPair(t)
+			primary, b := newPair(t)
 			if _, err := b.Verify(t.Context(), "db", nil); !errors.Is(err, replicate.ErrNoCopy) {
 				t.Errorf("without a copy: got %v, want %v", err, replicate.ErrNoCopy)
 			}
-			home.write(t, "db", "rows", strings.Repeat("x", size))
-			home.settle(t, b)
+			primary.write(t, "db", "rows", strings.Repeat("x", size))
+			primary.settle(t, b)
 			b.rot(t, "db", tt.selected)
 			if got, err := b.Verify(t.Context(), "db", nil); !slices.Equal(got, []string{tt.want}) || err != nil || b.Check(t.Context(), "db") == nil {
 				t.Fatalf("got %q, %v, want %q, and Check to fail", got, err, tt.want)
 			}
-			home.settle(t, b)
+			primary.settle(t, b)
 			got, err := b.Verify(t.Context(), "db", nil)
 			if err = errors.Join(err, b.Check(t.Context(), "db")); len(got) > 0 || err != nil {
 				t.Errorf("after an update: got %q, %v, want no damage", got, err)
@@ -60,11 +60,11 @@ func TestVerifiedCopyIsRepaired(t *testing.T) {
 
 func TestVerifyTellsOfDamagedHistory(t *testing.T) {
 	const size = 200_003
-	home, b := newPair(t)
-	home.write(t, "db", "deleted", strings.Repeat("x", size))
-	home.settle(t, b)
-	testkit.Must(t, os.Remove(filepath.Join(home.At("db"), "deleted")))
-	home.settle(t, b)
+	primary, b := newPair(t)
+	primary.write(t, "db", "deleted", strings.Repeat("x", size))
+	primary.settle(t, b)
+	testkit.Must(t, os.Remove(filepath.Join(primary.At("db"), "deleted")))
+	primary.settle(t, b)
 	before := b.LostHistory(t.Context(), "db")
 	b.rot(t, "db", func(_ string, n int64) bool { return n == size })
 	damaged, err := b.Verify(t.Context(), "db", nil)

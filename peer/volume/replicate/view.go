@@ -16,29 +16,31 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// viewsDir has the views of copies that tasks read. It lies beside a volume that every engine has, so a view outlives its copy.
+// viewsDir is the directory with all views of replicas. It lies next to runtime.EngineVolume, which every engine has, so that a view can
+// outlive its replica.
 const viewsDir = "orch-views"
 
-// ErrNoCopy is returned by View if this node has no whole copy of a volume.
+// ErrNoReplica says that this node has no complete replica of a volume.
 var ErrNoCopy = errors.New("this node has no whole copy")
 
-// View makes views of this node's copies of volumes, all as of one moment, and returns their directories by volume. Nobody may
-// write to them. They stand still until DropViews removes them, or View is called with the same name again.
-func (c *Copies) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
-	p, err := c.openViews(ctx)
+// View creates read-only trees of this node's replicas of the volumes, all at the same instant, for tasks to mount. It returns their
+// directories by volume. Nobody may write to them. They do not change until DropViews removes them, or View is called again with the same
+// name.
+func (rep *Copies) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
+	p, err := rep.openViews(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer p.Close()
-	c.changing.Lock()
-	defer c.changing.Unlock()
+	rep.changing.Lock()
+	defer rep.changing.Unlock()
 	if err := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)); err != nil {
 		return nil, err
 	}
 	dirs = map[string]string{}
 	for _, volume := range volumes {
 		dir := path.Join(viewsDir, name, volume)
-		if err := c.view(ctx, volume, p, dir); err != nil {
+		if err := rep.view(ctx, volume, p, dir); err != nil {
 			return nil, errors.Join(fmt.Errorf("volume %s: %w", volume, err), erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, name)))
 		}
 		dirs[volume] = filepath.Join(p.Name(), dir, snapshot.Tree)
@@ -46,9 +48,9 @@ func (c *Copies) View(ctx context.Context, name string, volumes []string) (dirs 
 	return dirs, nil
 }
 
-// view makes a view of one copy in a new directory.
-func (c *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
-	from, err := c.root(ctx, volume)
+// view creates a view of one volume's replica in the new directory dir of p.
+func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
+	from, err := rep.root(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -78,18 +80,18 @@ func (c *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir s
 	}
 }
 
-// openViews opens the place that has viewsDir.
-func (c *Copies) openViews(ctx context.Context) (*paths.Parent, error) {
-	files, err := c.cfg.Engine.VolumeFiles(ctx, runtime.EngineVolume)
+// openViews opens the directory that contains viewsDir. The caller must close it.
+func (rep *Copies) openViews(ctx context.Context) (*paths.Parent, error) {
+	files, err := rep.cfg.Engine.VolumeFiles(ctx, runtime.EngineVolume)
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", runtime.EngineVolume, err)
 	}
 	return paths.Open(files.Dir)
 }
 
-// DropViews removes the views that keep does not want, by their names and when they were made. Some is false if none is left.
-func (c *Copies) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (some bool, err error) {
-	p, err := c.openViews(ctx)
+// DropViews removes the views for which keep returns false, given their name and creation time. some is false only if no view is left.
+func (rep *Copies) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (some bool, err error) {
+	p, err := rep.openViews(ctx)
 	if err != nil {
 		return true, err
 	}
@@ -99,11 +101,11 @@ func (c *Copies) DropViews(ctx context.Context, keep func(name string, made time
 		return false, nil
 	}
 	for _, one := range all {
-		info, fault := one.Info()
-		if fault == nil && keep(one.Name(), info.ModTime()) {
+		info, failure := one.Info()
+		if failure == nil && keep(one.Name(), info.ModTime()) {
 			some = true
-		} else if fault := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, one.Name())); fault != nil {
-			some, err = true, errors.Join(err, fault)
+		} else if failure := erase.Tree(erase.Scratch, p.Root, path.Join(viewsDir, one.Name())); failure != nil {
+			some, err = true, errors.Join(err, failure)
 		}
 	}
 	return some || err != nil, err

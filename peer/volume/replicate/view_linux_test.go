@@ -12,14 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// readViews returns what views show of the two files of the test.
+// readViews returns the contents of the test's two files in the given views.
 func readViews(t *testing.T, views map[string]string) string {
 	t.Helper()
 	return testkit.Read(t, filepath.Join(views["db"], "rows")) + testkit.Read(t, filepath.Join(views["log"], "lines"))
 }
 
 func TestView(t *testing.T) {
-	home, b := newPair(t)
+	primary, b := newPair(t)
 	b.make(t, runtime.EngineVolume)
 	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, replicate.ErrNoCopy) {
 		t.Errorf("a view without a copy: %v", err)
@@ -28,10 +28,10 @@ func TestView(t *testing.T) {
 		t.Errorf("after a view that could not be made, some are left: %t, %v", some, err)
 	}
 	write := func(what string) {
-		home.write(t, "db", "rows", what)
-		home.write(t, "log", "lines", what)
-		home.update(t, b)
-		home.update(t, b) // is answered when the first one has been carried out
+		primary.write(t, "db", "rows", what)
+		primary.write(t, "log", "lines", what)
+		primary.update(t, b)
+		primary.update(t, b) // is answered only when the first update has been applied
 	}
 	view := func(name string) map[string]string {
 		views, err := b.View(t.Context(), name, volumes)

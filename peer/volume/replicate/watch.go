@@ -8,42 +8,43 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// minNamesToWatch is from how many names on a volume is watched. A walk of fewer takes about 10 ms, and a watch would not save that.
+// minNamesToWatch is the number of paths from which a volume is watched with fanotify. Walking fewer takes about 10 ms, so a watch would
+// save nothing.
 var minNamesToWatch = 5000
 
-// watcher knows what has changed in a volume during an update. The zero value is for a volume that is not worth watching.
+// watcher collects the changes of one volume during an update. The zero value is for a volume that is not worth watching.
 type watcher struct {
 	*watch.Watcher
-	err error // why there is none
+	err error // why Watcher is nil, if a watch was wanted
 }
 
-// watchers has one for each volume of a load.
+// watchers has one watcher for each volume of a group.
 type watchers []watcher
 
-// watch begins to watch the volumes that are large. The caller must close the watchers.
-func (l *volumeGroup) watch() watchers {
-	all := make(watchers, len(l.volumes))
-	_, named := l.cfg.Freezer.(runtime.ProcessFreezer)
-	for i, s := range l.anySources() {
+// watch starts to watch those volumes of the group that are large. The caller must close the result.
+func (g *volumeGroup) watch() watchers {
+	all := make(watchers, len(g.volumes))
+	_, named := g.cfg.Freezer.(runtime.ProcessFreezer)
+	for i, s := range g.anySources() {
 		switch {
 		case s.Len() < minNamesToWatch || s.CtimeUnreliable():
 		case !named:
 			all[i].err = errors.New("the driver does not name the processes of containers")
 		default:
-			all[i].Watcher, all[i].err = watch.Start(l.volumes[i].data)
+			all[i].Watcher, all[i].err = watch.Start(g.volumes[i].data)
 		}
 	}
 	return all
 }
 
-// anySources returns sources that have had a round of the volumes, or nil.
-func (l *volumeGroup) anySources() []*dirsync.Source {
-	for _, r := range l.remotes {
-		if l.sources == nil && r.isCaughtUp() && r.err == nil {
+// anySources returns sources that have scanned the group's volumes: the shared ones, else those of a remote that has caught up, else nil.
+func (g *volumeGroup) anySources() []*dirsync.Source {
+	for _, r := range g.remotes {
+		if g.sources == nil && r.isCaughtUp() && r.err == nil {
 			return r.sources
 		}
 	}
-	return l.sources
+	return g.sources
 }
 
 func (all *watchers) close() {
@@ -55,7 +56,7 @@ func (all *watchers) close() {
 	*all = nil
 }
 
-// collect takes what the kernel has reported so far, so that little is left for the pause. It reports whether there was no overflow.
+// collect reads the events that the kernel has queued so far, so that few are left for the pause. It returns false after an overflow.
 func (all *watchers) collect() bool {
 	for _, w := range *all {
 		if w.Watcher != nil && errors.Is(w.Collect(), watch.ErrOverflow) {
@@ -65,15 +66,15 @@ func (all *watchers) collect() bool {
 	return true
 }
 
-// report returns what may have changed in a volume with so many names, while its containers stand still. It returns nil if the volume
-// has to be walked, and then an error unless that is as quick.
+// report returns what may have changed in a volume with so many paths. Its containers must be frozen. A nil report means that the volume
+// has to be walked; the error then says why, and is nil if the volume was not worth watching.
 func (w watcher) report(frozen runtime.Frozen, names int) (*watch.Report, error) {
 	if w.Watcher == nil {
 		return nil, w.err
 	}
 	pids, err := frozen.Processes()
 	if err == nil {
-		err = w.Report().AddOpen(pids, max(names/2, 1000)) // a link in /proc costs about as much as two names
+		err = w.Report().AddOpen(pids, max(names/2, 1000)) // a link in /proc costs about as much as walking two paths
 	}
 	if err == nil {
 		err = w.Collect()

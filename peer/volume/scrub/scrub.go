@@ -1,8 +1,8 @@
-// Package scrub reads the copies of volumes on a node against their checksums, and has what differs fetched again: when
-// somebody asks for it, and slowly in the background once a week.
+// Package scrub verifies the replicas on a node against their checksums, and has damaged blocks fetched again: on request, and slowly in
+// the background once a week.
 //
-// A node cannot repair a copy by itself. The damage is noted with the copy, and the home of the volume sends what is needed with
-// its next updates. This package asks the home for these at once, and reads the copy again afterwards.
+// A node cannot repair a replica by itself. It records the damage with the replica, and the volume's primary resends the blocks with its
+// next updates. This package asks the primary for those updates at once, and verifies the replica again afterwards.
 package scrub
 
 import (
@@ -20,55 +20,55 @@ import (
 
 const (
 	reportEvery = 250 * time.Millisecond
-	maxFiles    = 100 // that a report names
+	maxFiles    = 100 // the most damaged files that a report names
 
-	minRetryDelay = time.Second      // after the home was first asked for an update; it doubles
-	maxRetryDelay = 10 * time.Second // each update can make the tasks stand still
-	repairTimeout = 2 * time.Minute  // for a home that does not get on
+	minRetryDelay = time.Second      // the wait after the first request for an update; it doubles each time
+	maxRetryDelay = 10 * time.Second // the longest such wait; each update may freeze the primary's tasks
+	repairTimeout = 2 * time.Minute  // how long to wait for a primary that makes no progress
 )
 
-// Config configures a Scrubber. All fields are needed.
+// Config configures a Scrubber. All fields are required.
 type Config struct {
-	// Volumes lists the volumes of which this node has copies.
+	// Volumes lists the volumes of which this node has replicas.
 	Volumes func() []string
-	// Verify reads a copy, notes with it which files differ from their checksums, and returns their paths. It ends with the
-	// error of progress, which it tells how many bytes it has read.
+	// Verify reads a replica, records which files differ from their checksums, and returns their paths. It calls progress with the bytes
+	// read so far and the total, and stops if that returns an error.
 	Verify func(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error)
-	// Verified returns when Verify last got to the end of a copy, or zero.
+	// Verified returns when Verify last read a replica to its end, or the zero time.
 	Verified func(ctx context.Context, volume string) (time.Time, error)
-	// Check returns an error as long as damage is noted with a copy. It is quick.
+	// Check returns an error as long as a replica has recorded damage that is not repaired. It must be cheap.
 	Check func(ctx context.Context, volume string) error
-	// Update asks the home of a volume to bring its copies up to date now, and does not wait for that.
+	// Update asks the primary of a volume to update its replicas now, and does not wait for the update.
 	Update func(ctx context.Context, volume string) (Home, error)
 	Log    logrus.FieldLogger
 }
 
-// Home is what the home of a volume says about the copy on this node.
+// PrimaryStatus is what the primary of a volume reports about the replica on this node.
 type Home struct {
-	Busy  bool   // an update is under way
-	Fault string // why the last one has not brought the copy up to date, or how far it is; "" if it has
+	Busy  bool   // an update is in progress
+	Fault string // why the last update has not made the replica current, or its progress; "" if it has
 }
 
-// A Scrubber verifies the copies of one node. It is safe for concurrent use.
+// A Scrubber verifies the replicas of one node. It is safe for concurrent use.
 type Scrubber struct {
 	cfg Config
 
 	mu      sync.Mutex
-	running map[string]*run // by volume
+	running map[string]*run // the verifications in progress, by volume
 }
 
-// A run is the verification of one copy.
+// A run is a verification of one replica that is in progress.
 type run struct {
-	preempt context.CancelFunc // ends a run in the background; nil for others
+	preempt context.CancelFunc // cancels a background run; nil for a run that a user has asked for
 	done    chan struct{}
 }
 
 // New returns a Scrubber that does nothing by itself until Run is called.
 func New(cfg Config) *Scrubber { return &Scrubber{cfg: cfg, running: map[string]*run{}} }
 
-// Verify reads the copy of a volume at full speed, and returns what it has found. With repair, it has what differs fetched
-// again, and waits for that. Until it returns, it calls each several times a second, also while nothing changes. It stops if each
-// fails. The reports do not name the node. The error is why the copy is unverified.
+// Verify reads the replica of a volume at full speed, and returns what it has found. With repair, it also has damaged blocks fetched
+// again, and waits for that. Until it returns, it calls each with the progress several times a second, and stops if each fails. The
+// reports do not name the node. The error says why the replica could not be verified.
 func (s *Scrubber) Verify(ctx context.Context, volume string, repair bool, each func(api.Verification) error) (api.Verification, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -99,10 +99,10 @@ func (s *Scrubber) Verify(ctx context.Context, volume string, repair bool, each 
 	}
 }
 
-// begin waits until nobody else verifies the copy of a volume. A run in the background, which has yield, is ended instead of being
-// waited for. The caller must call end.
-func (s *Scrubber) begin(ctx context.Context, volume string, yield context.CancelFunc) (end func(), err error) {
-	own := &run{yield, make(chan struct{})}
+// begin waits until no other verification of the volume's replica is running, and registers a new one. It cancels a background run
+// instead of waiting for its end. A background run passes its own cancel function as preempt, others nil. The caller must call end.
+func (s *Scrubber) begin(ctx context.Context, volume string, preempt context.CancelFunc) (end func(), err error) {
+	own := &run{preempt, make(chan struct{})}
 	for {
 		s.mu.Lock()
 		other := s.running[volume]
@@ -130,7 +130,7 @@ func (s *Scrubber) begin(ctx context.Context, volume string, yield context.Cance
 	}, nil
 }
 
-// A report is how far a run is.
+// A report holds the progress of a verification. It is safe for concurrent use.
 type report struct {
 	mu  sync.Mutex
 	now api.Verification
@@ -148,12 +148,14 @@ func (r *report) get() api.Verification {
 	return r.now
 }
 
-// A pace is told how many bytes of a copy were read, and waits for as long as these should take. Its error ends the reading.
+// A pace limits the rate of a verification. It is called with the bytes read so far and the total, and sleeps as long as necessary. An
+// error ends the reading.
 type pace func(read, size int64) error
 
 func atFullSpeed(ctx context.Context) pace { return func(int64, int64) error { return ctx.Err() } }
 
-// verify reads the copy that r is about, and gives r a final state unless it fails. Speed makes the pace of each reading.
+// verify reads the replica that r names, repairs it if asked to, and gives r a final state unless it returns an error. It calls speed for
+// the pace of each pass over the replica.
 func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed func(context.Context) pace) error {
 	volume := r.get().Volume
 	read := func() ([]string, error) {
@@ -190,17 +192,17 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 	return nil
 }
 
-// repair asks the home of a volume for updates until no damage is noted with the copy. That takes more than one: the first tells
-// the home of the damage.
+// repair asks the volume's primary for updates until the replica has no recorded damage left. That takes more than one update: the first
+// only tells the primary of the damage.
 func (s *Scrubber) repair(ctx context.Context, volume string) error {
-	fault, since := "", time.Now()
+	failure, since := "", time.Now()
 	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
-		home, err := s.cfg.Update(ctx, volume)
+		primary, err := s.cfg.Update(ctx, volume)
 		if err != nil {
 			return err
 		}
-		if home.Busy || home.Fault != fault {
-			fault, since = home.Fault, time.Now()
+		if primary.Busy || primary.Fault != failure {
+			failure, since = primary.Fault, time.Now()
 		}
 		if err := sleep(ctx, pause); err != nil {
 			return err
@@ -209,8 +211,8 @@ func (s *Scrubber) repair(ctx context.Context, volume string) error {
 		case err == nil:
 			return nil
 		case time.Since(since) < repairTimeout:
-		case fault != "":
-			return errors.New(fault)
+		case failure != "":
+			return errors.New(failure)
 		default:
 			return err
 		}

@@ -22,27 +22,27 @@ const (
 	week = 7 * day
 )
 
-// A disk has copies, and reads a tenth of one in a second.
+// A disk is a fake node with replicas, which reads a tenth of one in a second.
 type disk struct {
 	mu      sync.Mutex
 	copies  map[string]*replica
-	reading int // copies at this moment
-	most    int // at any moment
+	reading int // how many replicas are being read now
+	most    int // the most that were read at once
 }
 
 type replica struct {
 	size     int64
 	damaged  []string
 	failing  bool  // a repair does not last
-	err      error // of reading
+	err      error // the error of reading it
 	home     func(asked int) (repaired bool, says scrub.Home, err error)
 	asked    int
 	noted    bool
 	verified time.Time
-	reads    []time.Duration // how long each took that got to the end
+	reads    []time.Duration // how long each finished read took
 }
 
-// healthyPrimary is a home that learns of the damage with one update, and repairs it with the next.
+// healthyPrimary is a primary that learns of the damage with one update, and repairs it with the next.
 func healthyPrimary(asked int) (bool, scrub.Home, error) { return asked >= 2, scrub.Home{}, nil }
 
 func (d *disk) with(volume string, do func(*replica)) {
@@ -118,19 +118,19 @@ func TestVerify(t *testing.T) {
 		reason string
 	}{
 		"intact":                 {replica{}, true, api.CopyIntact, ""},
-		"damaged":                {replica{damaged: rows, home: healthyPrimary}, true, api.CopyRepaired, ""},
+		"damaged":                {replica{damaged: rows, primary: healthyPrimary}, true, api.CopyRepaired, ""},
 		"for a home that moves":  {replica{damaged: rows}, false, api.CopyDamaged, ""},
 		"unreadable":             {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
-		"on a disk that fails":   {replica{damaged: rows, failing: true, home: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`},
-		"whose home is away":     {replica{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{}, errors.New("n1 is away") }}, true, api.CopyDamaged, "n1 is away"},
-		"whose home cannot send": {replica{damaged: rows, home: func(int) (bool, scrub.Home, error) { return false, scrub.Home{Fault: "no room"}, nil }}, true, api.CopyDamaged, "no room"},
-		"whose home takes hours": {replica{damaged: rows, home: func(asked int) (bool, scrub.Home, error) { return asked > 1000, scrub.Home{Busy: true}, nil }}, true, api.CopyRepaired, ""},
+		"on a disk that fails":   {replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`},
+		"whose home is away":     {replica{damaged: rows, primary: func(int) (bool, scrub.Home, error) { return false, scrub.Home{}, errors.New("n1 is away") }}, true, api.CopyDamaged, "n1 is away"},
+		"whose home cannot send": {replica{damaged: rows, primary: func(int) (bool, scrub.Home, error) { return false, scrub.Home{Fault: "no room"}, nil }}, true, api.CopyDamaged, "no room"},
+		"whose home takes hours": {replica{damaged: rows, primary: func(asked int) (bool, scrub.Home, error) { return asked > 1000, scrub.Home{Busy: true}, nil }}, true, api.CopyRepaired, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, last := tt.copy, time.Now()
 				c.size = 1000
-				d := &disk{copies: map[string]*replica{"db": &c}}
+				d := &disk{replicas: map[string]*replica{"db": &c}}
 				got, err := d.scrubber().Verify(t.Context(), "db", tt.repair, func(v api.Verification) error {
 					if v.State.Final() || time.Since(last) > time.Second {
 						t.Errorf("got %+v after %s, want a report that is not final each second", v, time.Since(last))
@@ -148,7 +148,7 @@ func TestVerify(t *testing.T) {
 
 func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*replica{"db": {damaged: make([]string, 5000)}}}
+		d := &disk{replicas: map[string]*replica{"db": {damaged: make([]string, 5000)}}}
 		if got, _ := d.scrubber().Verify(t.Context(), "db", false, ignore); got.Damaged != 5000 || len(got.Files) != 100 {
 			t.Errorf("got %d damaged files and %d names, want 5000 and 100", got.Damaged, len(got.Files))
 		}
@@ -157,7 +157,7 @@ func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 
 func TestVerifyStopsIfNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*replica{"db": {}}}
+		d := &disk{replicas: map[string]*replica{"db": {}}}
 		got, _ := d.scrubber().Verify(t.Context(), "db", true, func(api.Verification) error { return errors.New("gone") })
 		if got.State != api.CopyUnverified || len(d.copies["db"].reads) > 0 {
 			t.Errorf("got %+v, want the copy not to be read to its end", got)
@@ -165,10 +165,10 @@ func TestVerifyStopsIfNobodyListens(t *testing.T) {
 	})
 }
 
-// Nobody waits for hours because the slow run of the week is under way, and two who ask do not end each other.
+// A user does not wait for hours because the slow weekly run is in progress, and two users do not cancel each other's runs.
 func TestVerifyGoesBeforeTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{copies: map[string]*replica{"db": {size: 1 << 40}}}
+		d := &disk{replicas: map[string]*replica{"db": {size: 1 << 40}}}
 		s := d.scrubber()
 		go s.Run(t.Context())
 		time.Sleep(time.Hour)
@@ -192,10 +192,10 @@ func TestWeekly(t *testing.T) {
 	for name, uptime := range map[string]time.Duration{"on a machine that runs": 20 * day, "on one that restarts twice a day": day / 2} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := &disk{copies: map[string]*replica{
+				d := &disk{replicas: map[string]*replica{
 					"broken": {err: errors.New("input/output error")},
 					"large":  {size: 4 << 40},
-					"rotten": {size: 80 << 20, damaged: []string{"rows"}, home: healthyPrimary},
+					"rotten": {size: 80 << 20, damaged: []string{"rows"}, primary: healthyPrimary},
 					"small":  {size: 800 << 20},
 				}}
 				for range 20 * day / uptime {

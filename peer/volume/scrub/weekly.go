@@ -9,17 +9,17 @@ import (
 
 const (
 	period        = 7 * 24 * time.Hour
-	firstCheck    = 10 * time.Minute // a machine that has just started has other things to do
-	checkInterval = time.Hour        // between two looks at which copies are due
-	errorDelay    = 6 * time.Hour    // before a copy is tried again that could not be read
+	firstCheck    = 10 * time.Minute // the delay after the start: a machine that has just booted is busy
+	checkInterval = time.Hour        // how often Run checks which replicas are due
+	errorDelay    = 6 * time.Hour    // the delay before retrying a replica that could not be read
 
-	// A copy is read at slowRate bytes a second, or faster if that would take longer than longest. A run begins anew after a
-	// restart, so a machine that is on for a working day has to get through.
+	// A background run reads slowRate bytes a second, or more if it would otherwise take longer than maxDuration. A run starts over after
+	// a restart, so it has to fit into the working day of a machine that is switched off at night.
 	slowRate    = 8 << 20
 	maxDuration = 6 * time.Hour
 )
 
-// Run verifies each copy once a week, slowly and one at a time, until ctx ends.
+// Run verifies and repairs each replica once a week, slowly and one at a time, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
 	known := map[string]*schedule{}
 	for pause := firstCheck; sleep(ctx, pause) == nil; pause = checkInterval {
@@ -34,15 +34,15 @@ func (s *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// A schedule says when a copy is due. Its own times have readings of the monotonic clock, which nobody sets.
+// A schedule decides when one replica is due for verification. seen and notBefore use the monotonic clock, which cannot be set.
 type schedule struct {
-	verified  time.Time // as the copy has noted it
-	seen      time.Time // when that was first read
-	notBefore time.Time // it is not due before, whatever it has noted
+	verified  time.Time // the time of the last verification, as stored with the replica
+	seen      time.Time // when this process first saw that value of verified
+	notBefore time.Time // the replica is not due before this time, whatever verified says
 }
 
-// due reports whether a copy is to be verified that says that it last was at verified. The clock of the machine may be wrong, or
-// may have been wrong then. So a time in the future proves nothing, and neither does one that has stood for a week.
+// due reports whether a replica has to be verified now, given the stored time of its last verification. The wall clock may be wrong now
+// or may have been wrong then. So a replica is also due if the stored time is in the future, or has not changed for a week.
 func (d *schedule) due(verified, now time.Time) bool {
 	if d.seen.IsZero() || !verified.Equal(d.verified) {
 		d.verified, d.seen = verified, now
@@ -53,7 +53,7 @@ func (d *schedule) due(verified, now time.Time) bool {
 	return verified.After(now) || now.Sub(verified) >= period || now.Sub(d.seen) >= period
 }
 
-// runIfDue verifies and repairs the copy of a volume if it is time for that.
+// runIfDue verifies and repairs the replica of a volume if its schedule says so.
 func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 	log := s.cfg.Log.WithField("volume", volume)
 	verified, err := s.cfg.Verified(ctx, volume)
@@ -84,13 +84,13 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 	}
 }
 
-// slowly returns the pace of a reading in the background.
+// slowly returns the pace of a background run.
 func slowly(ctx context.Context) pace {
-	var paid int64 // bytes for which it has waited
+	var paid int64 // the bytes for which it has already slept
 	return func(read, size int64) error {
 		rate := max(slowRate, float64(size)/maxDuration.Seconds())
 		wait := time.Duration(float64(read-paid) / rate * float64(time.Second))
-		if wait < 10*time.Millisecond { // timers are no finer
+		if wait < 10*time.Millisecond { // timers are not precise enough for less
 			return ctx.Err()
 		}
 		paid = read

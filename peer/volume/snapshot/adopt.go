@@ -17,22 +17,22 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
-// Adopt makes a whole copy in the directory root out of the tree of a volume on the same file system, to which nobody writes. The
-// copy shows the moment at. Before each change of the disk Adopt calls alive, and stops there if that returns an error.
+// Adopt creates a complete replica with the snapshot time at in the directory root, from the tree of a volume on the same file system.
+// Nobody may write to the volume. Before each change to the disk Adopt calls alive, and stops if that returns an error.
 //
-// The files of the copy are links to those of the volume, and get their checksums from the first [Store.State]. Only files in
-// another subvolume of btrfs are copied. What is mounted below the volume is left out. The tree stays as it is, and the caller
-// removes it afterwards.
+// The replica's files are hard links to those of the volume, and get their checksums from the first [Store.State]. Only files in another
+// btrfs subvolume are copied. Mounts below the volume are left out. The volume's tree stays as it is, and the caller removes it
+// afterwards.
 //
-// Root must be empty, or have what Adopt has left. If that is a whole copy of the same moment, Adopt does nothing: a part of the
-// tree may have gone by now.
+// root must be empty, or hold what an earlier Adopt has left. If that is a complete replica with the same time, Adopt does nothing, since
+// the caller may already have removed a part of the tree.
 func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) error {
-	if shown, err := readTime(root, indexFile); err != nil {
+	if current, err := readTime(root, indexFile); err != nil {
 		return err
-	} else if shown.Equal(at) && !at.IsZero() {
+	} else if current.Equal(at) && !at.IsZero() {
 		return syncFile(root, ".")
-	} else if !shown.IsZero() {
-		return fmt.Errorf("%s has a copy already, which shows %s", root.Name(), shown.Format(time.RFC3339))
+	} else if !current.IsZero() {
+		return fmt.Errorf("%s has a copy already, which shows %s", root.Name(), current.Format(time.RFC3339))
 	}
 	s, err := Open(root, alive)
 	if err != nil {
@@ -67,14 +67,14 @@ type inode struct{ device, number uint64 }
 
 type adoption struct {
 	store   *Store
-	files   *os.File // the directory
+	files   *os.File // the replica's filesDir
 	mounted []string
 	names   map[string]dirsync.Entry
 	ids     map[inode]uint64
-	taken   map[uint64]bool // IDs
+	taken   map[uint64]bool // the file IDs that are in use
 }
 
-// walk takes what is in a directory, which has that name in the volume.
+// walk adopts the contents of dir, whose path in the volume is at.
 func (a *adoption) walk(dir *os.Root, at string) error {
 	f, err := dir.Open(".")
 	if err != nil {
@@ -90,7 +90,7 @@ func (a *adoption) walk(dir *os.Root, at string) error {
 	return err
 }
 
-// take takes a name in dir, which is open as f.
+// take adopts one entry of dir, whose path in the volume is name. f is the same directory as an open file.
 func (a *adoption) take(dir *os.Root, f *os.File, name string) error {
 	base := path.Base(name)
 	info, err := dir.Lstat(base)
@@ -116,7 +116,8 @@ func (a *adoption) take(dir *os.Root, f *os.File, name string) error {
 	return err
 }
 
-// link gives the copy a regular file, unless it has that, and returns the ID.
+// link hard-links a regular file into the replica, or copies it if that is impossible, and returns its ID. A file with several names is
+// linked once.
 func (a *adoption) link(dir *os.Root, f *os.File, base string, info fs.FileInfo) (uint64, error) {
 	st := info.Sys().(*syscall.Stat_t)
 	key := inode{uint64(st.Dev), st.Ino} //nolint:unconvert // the type differs among systems

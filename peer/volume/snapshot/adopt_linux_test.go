@@ -18,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
 )
 
-// mutatedTree returns a directory with all kinds of names, also those that the store uses itself.
+// mutatedTree returns a directory with all kinds of files, including names that the store uses itself.
 func mutatedTree(t *testing.T) string {
 	dir, rng := t.TempDir(), rand.New(rand.NewPCG(3, 4))
 	for range 150 {
@@ -48,7 +48,7 @@ func dieAfter(steps int) func() error {
 	}
 }
 
-// TestAdopt interrupts Adopt at each step, and then wants a copy of the volume that has its inodes.
+// TestAdopt interrupts Adopt at each step, and then expects a replica that shares the volume's inodes.
 func TestAdopt(t *testing.T) {
 	from, dir, at := mutatedTree(t), t.TempDir(), time.Unix(1000, 0).UTC()
 	want, volume, root := describe(t, from), openRoot(t, from), openRoot(t, dir)
@@ -61,7 +61,7 @@ func TestAdopt(t *testing.T) {
 		t.Fatalf("the volume has\n%s\nand had\n%s", got, want)
 	}
 	inode := stat(t, from, "sparse").Ino
-	testkit.Must(t, volume.RemoveAll("tree")) // the node dies while it removes the volume
+	testkit.Must(t, volume.RemoveAll("tree")) // the node crashes while it removes the volume
 	testkit.Must(t, snapshot.Adopt(root, volume, at, alive))
 	if err := snapshot.Adopt(root, volume, at.Add(1), alive); err == nil {
 		t.Error("Adopt has replaced a copy")

@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	clonePause = 50 * time.Millisecond // between two tries to catch a copy while nothing changes it
-	// cloneWait is how long Clone waits for a difference that is sure. The node may have died with that, so then the clone gets the
-	// difference and carries it out itself.
+	clonePause = 50 * time.Millisecond // the wait between two attempts to link a replica while it does not change
+	// cloneWait is how long Clone waits for a committed delta to be applied. The node may have crashed while applying it, so after this
+	// time the clone gets the delta too, and applies it itself.
 	cloneWait = 2 * time.Second
-	cloneFile = "clone" // says that the files are those of another copy
+	cloneFile = "clone" // a marker: the files of this replica are links to those of another one
 )
 
-// Clone makes the copy in the empty directory to equal to the one in the directory from, earlier moments included. Both lie
-// below above, on one disk. They share the data of their files until one of them changes these. Others may bring the copy at
-// from up to date meanwhile. The error is ErrIncomplete if that is not whole.
+// Clone makes the empty directory to a clone of the replica in the directory from, with all its snapshots. Both are paths below above, on
+// one file system. They share their files by hard links until one of them changes a file. The original may be updated meanwhile. The
+// error is ErrIncomplete if it is not complete.
 //
-// A clone is for [Store.Rollback], and its history is never thinned.
+// A clone is meant for [Store.Rollback], and its history is never pruned.
 func Clone(ctx context.Context, above *os.Root, from, to string) error {
 	root, err := above.OpenRoot(from)
 	if err != nil {
@@ -51,11 +51,12 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 type cloner struct {
 	above, root *os.Root
 	from, to    string
-	committed   bool // the copy has a difference that is
+	committed   bool // the original has a committed delta that is not fully applied
 }
 
-// try reports whether nothing has changed meanwhile. Files of a copy only change between the time when a moment is sure and the
-// time when the copy shows it. What an earlier try has linked stays if it is still right, so each try is quicker than the first.
+// try links the replica's files into the clone, and reports whether the replica stayed unchanged meanwhile. If patient, it gives up at
+// once when a committed delta is being applied, which is the only time at which files change. Links from an earlier attempt stay if they
+// are still right, so later attempts are quicker.
 func (c cloner) try(patient bool) (same bool, err error) {
 	before, err := stateKey(c.root)
 	if err != nil {
@@ -64,7 +65,7 @@ func (c cloner) try(patient bool) (same bool, err error) {
 	if c.committed, err = exists(c.root, committedFile); err != nil || c.committed && patient {
 		return false, err
 	}
-	if whole, err := exists(c.root, indexFile); err != nil || !whole {
+	if complete, err := exists(c.root, indexFile); err != nil || !complete {
 		return false, errors.Join(err, ErrIncomplete)
 	}
 	if err := c.mirror("."); err != nil {
@@ -74,7 +75,7 @@ func (c cloner) try(patient bool) (same bool, err error) {
 	return after == before, err
 }
 
-// cloned reports whether a clone has a name of the copy.
+// cloned reports whether the path name in the replica's directory belongs in a clone.
 func (c cloner) cloned(name string) bool {
 	switch name {
 	case indexFile, filesDir, historyDir, legacyDir, damageDir:
@@ -87,7 +88,7 @@ func (c cloner) cloned(name string) bool {
 	return strings.HasPrefix(name, basePrefix) || strings.Contains(name, "/")
 }
 
-// mirror gives a directory of the clone links to the files of that of the copy, and nothing else.
+// mirror makes the directory dir of the clone contain hard links to the files in that of the original, and nothing else.
 func (c cloner) mirror(dir string) error {
 	from, to := path.Join(c.from, dir), path.Join(c.to, dir)
 	if err := c.above.MkdirAll(to, 0o700); err != nil {
@@ -101,7 +102,7 @@ func (c cloner) mirror(dir string) error {
 	for _, name := range names {
 		has[name] = true
 	}
-	entries, err := fs.ReadDir(c.above.FS(), from) // sorted: a file that is being renamed into the history is seen in one place at least
+	entries, err := fs.ReadDir(c.above.FS(), from) // sorted, so a file that moves from files/ to history/ is seen in at least one
 	if err != nil {
 		return err
 	}

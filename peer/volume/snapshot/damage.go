@@ -13,20 +13,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 )
 
-// damageDir has notes of damage. A note never changes, so that one goroutine can add notes while another one removes those it
-// has read. It is a hint only: whoever acts on it reads its blocks again.
+// damageDir holds damage notes: small files that each list blocks found to be damaged. A note never changes, so one goroutine can add
+// notes while another removes those that it has read. A note is only a hint: whoever acts on it reads the blocks again.
 const (
 	damageDir  = "damage"
-	tempSuffix = ".new" // of a file that is being written
+	tempSuffix = ".new" // the suffix of a file that is still being written
 )
 
-// maxNamed is how many damaged files an error names.
+// maxNamed is the most damaged files that an error message names.
 const maxNamed = 10
 
-// span is the blocks from From on, and before To.
+// span is the half-open range of block numbers from From to To. It is stored as JSON, so its fields must keep their names.
 type span struct{ From, To int64 }
 
-// spans are sorted, and do not touch each other.
+// spans is a set of blocks, as sorted ranges that neither overlap nor touch.
 type spans []span
 
 func (s spans) with(one span) spans {
@@ -38,7 +38,7 @@ func (s spans) with(one span) spans {
 	return slices.Replace(s, from, to, one)
 }
 
-// damage has the bad blocks of files, by ID. A file without any is missing or has the wrong size.
+// damage lists the damaged blocks of files, by file ID. A file that is listed without blocks is missing or has the wrong size.
 type damage map[uint64]spans
 
 func (d damage) add(id uint64, b int64) { d[id] = d[id].with(span{b, b + 1}) }
@@ -53,7 +53,7 @@ func (d damage) join(other damage) {
 	}
 }
 
-// confirm returns the part of the damage that the files really have, as compared with an index.
+// confirm rereads the suspected blocks in d, and returns those that really differ from the checksums in x.
 func (d damage) confirm(root *os.Root, x *index) (damage, error) {
 	bad, buf := damage{}, make([]byte, block)
 	for id, blocks := range d {
@@ -98,7 +98,7 @@ func (d damage) addConfirmed(root *os.Root, x *index, id uint64, f file, blocks 
 	return nil
 }
 
-// damageError returns an ErrDamaged that names the files.
+// damageError returns an ErrDamaged that names the damaged files by their paths in x.
 func damageError(x *index, bad damage) error {
 	names, err := x.namesOf(bad)
 	if err != nil {
@@ -122,7 +122,7 @@ func damageNotes(root *os.Root) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, tempSuffix) }), err
 }
 
-// readDamage returns what all notes say, and their names. A note that is damaged itself says nothing.
+// readDamage returns the union of all damage notes, and their file names. A note that is itself damaged counts as empty.
 func readDamage(root *os.Root) (all damage, notes []string, err error) {
 	for {
 		if notes, err = damageNotes(root); err != nil {
@@ -138,7 +138,7 @@ func readDamage(root *os.Root) (all damage, notes []string, err error) {
 			}
 			all.join(one)
 		}
-		if !errors.Is(err, os.ErrNotExist) { // else the note was replaced meanwhile
+		if !errors.Is(err, os.ErrNotExist) { // otherwise a note was replaced meanwhile, so list them again
 			return all, notes, err
 		}
 	}
@@ -157,7 +157,8 @@ func writeDamage(root *os.Root, note string, bad damage) error {
 	return errors.Join(syncFile(root, damageDir), syncFile(root, "."))
 }
 
-// replaceNotes puts one note in the place of others, or none if nothing is bad. It returns the name.
+// replaceNotes replaces the given damage notes with a single one that lists bad, and returns its name. If bad is empty, it only removes
+// them and returns "".
 func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error) {
 	if len(bad) > 0 {
 		note = rand.Text()
@@ -173,7 +174,7 @@ func (s *Store) replaceNotes(notes []string, bad damage) (note string, err error
 	return note, nil
 }
 
-// checkNewDamage returns an ErrDamaged if a note that is not among the known ones tells of damage that is still there.
+// checkNewDamage returns an ErrDamaged if there is a damage note that is not among the known ones, and damage is confirmed.
 func (s *Store) checkNewDamage(known map[string]bool) error {
 	notes, err := damageNotes(s.root)
 	if err != nil || !s.complete || !slices.ContainsFunc(notes, func(note string) bool { return !known[note] }) {
@@ -186,7 +187,7 @@ func (s *Store) checkNewDamage(known map[string]bool) error {
 	if len(bad) > 0 {
 		return damageError(s.current, bad)
 	}
-	x, err := openIndex(s.root, indexFile) // a note without files is about the index
+	x, err := openIndex(s.root, indexFile) // a note that lists no files is about the index
 	if err != nil {
 		return err
 	}
@@ -198,7 +199,7 @@ func (s *Store) checkNewDamage(known map[string]bool) error {
 	return err
 }
 
-// confirmedDamage returns the damage that notes tell of and that is still there, and the names of the notes.
+// confirmedDamage returns the damage that the notes list and that is still there, and the file names of the notes.
 func (s *Store) confirmedDamage() (bad damage, notes []string, err error) {
 	suspect, notes, err := readDamage(s.root)
 	if err != nil || len(notes) == 0 {
@@ -212,7 +213,7 @@ func (s *Store) confirmedDamage() (bad damage, notes []string, err error) {
 	return bad, notes, err
 }
 
-// dropRepaired takes what a difference has repaired out of the notes. The rest is news to the home.
+// dropRepaired removes the blocks that a delta has repaired from the damage notes. What remains counts as not yet reported to the primary.
 func (s *Store) dropRepaired() error {
 	s.reported = nil
 	bad, notes, err := s.confirmedDamage()
@@ -222,7 +223,7 @@ func (s *Store) dropRepaired() error {
 	return err
 }
 
-// fixSizes gives damaged files the sizes with which the difference reckons.
+// fixSizes gives the files in damage notes the sizes that the index has for them, since the delta was computed against those.
 func (s *Store) fixSizes() error {
 	suspect, _, err := readDamage(s.root)
 	if err != nil || len(suspect) == 0 || !s.complete {

@@ -22,7 +22,7 @@ func wantDamaged(t testing.TB, what string, err error, names ...string) {
 	}
 }
 
-// TestRepair damages a copy in each way. The home sends only what is bad, and the moments before come back whole.
+// TestRepair damages a replica in each way. The primary sends only the damaged blocks, and earlier snapshots are restored intact.
 func TestRepair(t *testing.T) {
 	r := newRig(t)
 	r.files = volume{"flipped": noise(1, 300*block), "short": noise(2, 3*block+5), "long": noise(3, 100), "missing": noise(4, 2*block), "empty": nil, "good": noise(5, block)}
@@ -70,7 +70,7 @@ func TestStateReadsNoData(t *testing.T) {
 	}
 }
 
-// TestDamageIsReplaced has the home overwrite and delete data of which the copy has bad bytes.
+// TestDamageIsReplaced has the primary overwrite and delete data of which the replica has bad bytes.
 func TestDamageIsReplaced(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		r := newRig(t)
@@ -124,7 +124,7 @@ func TestArrangeDamaged(t *testing.T) {
 	}
 }
 
-// TestDamagedNames wants a home to rebuild a copy whose index is damaged, without sending the data again.
+// TestDamagedNames expects a primary to rebuild a replica whose index is damaged, without sending the data again.
 func TestDamagedNames(t *testing.T) {
 	for what, do := range map[string]func(t *testing.T, names string, size int64){
 		"empty":  func(t *testing.T, names string, _ int64) { testkit.Must(t, os.Truncate(names, 0)) },
@@ -167,7 +167,7 @@ func (r *rig) churn(i int) {
 	delete(r.files, fmt.Sprint("log", (i+2)%5))
 }
 
-// TestVerifyAtEachStep verifies and checks a sound copy at each step of its updates.
+// TestVerifyAtEachStep verifies and checks an intact replica at each step of its updates.
 func TestVerifyAtEachStep(t *testing.T) {
 	r := memoryRig(t)
 	r.churn(0)
@@ -183,7 +183,7 @@ func TestVerifyAtEachStep(t *testing.T) {
 	}
 }
 
-// TestVerifyIsSlow updates a copy whenever Verify waits. It finds the damage, and no other.
+// TestVerifyIsSlow updates a replica whenever Verify waits. It finds the damage, and no other.
 func TestVerifyIsSlow(t *testing.T) {
 	r := newRig(t)
 	r.churn(0)
@@ -218,9 +218,9 @@ func TestVerifyMeanwhile(t *testing.T) {
 	looking.Go(func() {
 		for {
 			verified, err := snapshot.Verify(t.Context(), r.root, nil)
-			checked, fault := snapshot.Check(r.root)
-			if err != nil || fault != nil || len(verified)+len(checked) > 0 {
-				t.Errorf("a sound copy: Verify says %q, %v, and Check %q, %v", verified, err, checked, fault)
+			checked, failure := snapshot.Check(r.root)
+			if err != nil || failure != nil || len(verified)+len(checked) > 0 {
+				t.Errorf("a sound copy: Verify says %q, %v, and Check %q, %v", verified, err, checked, failure)
 			}
 			select {
 			case <-done:

@@ -16,7 +16,7 @@ import (
 
 const bufferSize = 256 << 10
 
-// create makes a file anew, and waits until it is on the disk. After an error there is none.
+// create replaces a file with what fill writes, and syncs it. After an error the file does not exist.
 func create(root *os.Root, name string, fill func(io.Writer) error) error {
 	if err := erase.File(erase.Scratch, root, name); err != nil {
 		return err
@@ -38,7 +38,7 @@ func create(root *os.Root, name string, fill func(io.Writer) error) error {
 	return nil
 }
 
-// writeTable writes a table, and then meta as JSON. So fill may still change what meta points to.
+// writeTable writes an sstable with the keys that fill adds, and meta as JSON. meta is encoded last, so fill may still change it.
 func writeTable(out io.Writer, meta any, fill func(*sstable.Writer) error) error {
 	w := sstable.NewWriter(out)
 	if err := fill(w); err != nil {
@@ -55,13 +55,13 @@ func createTable(root *os.Root, name string, meta any, fill func(*sstable.Writer
 	return create(root, name, func(out io.Writer) error { return writeTable(out, meta, fill) })
 }
 
-// tables are files that are open as a stack.
+// tables is a stack of sstables together with their open files.
 type tables struct {
 	sstable.Stack
 	files []*os.File
 }
 
-// open puts the table of a file at the bottom of the stack, and decodes its meta unless that is nil.
+// open adds the sstable in a file at the bottom of the stack, and decodes its JSON metadata into meta unless that is nil.
 func (t *tables) open(root *os.Root, name string, meta any) error {
 	f, err := root.Open(name)
 	if err != nil {
@@ -70,7 +70,7 @@ func (t *tables) open(root *os.Root, name string, meta any) error {
 	return t.add(f, name, meta)
 }
 
-// add is like open for a file that is open. Also after an error, close closes it.
+// add is like open for a file that is already open. It takes ownership of f, even if it fails.
 func (t *tables) add(f *os.File, name string, meta any) error {
 	t.files = append(t.files, f)
 	info, err := f.Stat()
@@ -97,7 +97,8 @@ func (t *tables) close() {
 	t.Stack, t.files = nil, nil
 }
 
-// writeJSON replaces a small file with a value, by way of the name temp.
+// writeJSON atomically replaces the file name with an empty sstable whose metadata is value, which gives the JSON a checksum. It writes
+// to the file temp first.
 func writeJSON(root *os.Root, temp, name string, value any) error {
 	if err := createTable(root, temp, value, func(*sstable.Writer) error { return nil }); err != nil {
 		return err
@@ -111,7 +112,7 @@ func readJSON(root *os.Root, name string, value any) error {
 	return t.open(root, name, value)
 }
 
-// unreadable returns the error for a file that cannot be decoded: an ErrDamaged, unless a system call failed for another reason.
+// unreadable returns the error for a file that cannot be decoded: an ErrDamaged, unless a system call failed with another error than EIO.
 func unreadable(name string, err error) error {
 	if errno := syscall.Errno(0); errors.As(err, &errno) && errno != syscall.EIO {
 		return err
@@ -127,7 +128,7 @@ func syncFile(root *os.Root, name string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// list returns the names in a directory, and none if there is no such directory.
+// list returns the names in a directory, or none if it does not exist.
 func list(root *os.Root, name string) ([]string, error) {
 	dir, err := root.Open(name)
 	if err != nil {

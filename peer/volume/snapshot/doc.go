@@ -1,32 +1,35 @@
-// Package snapshot keeps a copy of a volume on the disk, so that it always is as the volume was at one moment.
+// Package snapshot stores a replica of a volume on the disk, so that it always recovers to one snapshot of the volume, and keeps what is
+// needed to restore earlier snapshots.
 //
-// The copy is a directory:
+// A replica is a directory:
 //
-//	files/       each regular file of the volume once, with its ID as name, see [tree.NewStoreSource]
-//	names        the moment, and its index: the names with their IDs and attributes, and the checksums of all blocks
+//	files/       each regular file of the volume once, named by its ID, see [dirsync.NewStoreSource]
+//	names        the index of the current snapshot: its time, all paths with their IDs and attributes, and all block checksums
 //	base.*       the part of a large index that has not changed for a while
-//	difference   steps that lead to the next moment
-//	next         the index of the next moment; all of the difference, and what leads back from it, is on the disk
-//	sure         the same, when the copies of all volumes that belong together are as far
-//	history/     what leads back to earlier moments
+//	difference   the delta: the steps that lead to the next snapshot
+//	next         the index of the next snapshot once it is prepared: the delta and its undo record are durable
+//	sure         the same index once it is committed: the replicas of all volumes of the group are prepared
+//	history/     undo records, which lead back to earlier snapshots
 //	damage/      notes of blocks that do not match their checksums
-//	ledger       what thinning has to remember, and how long agents have run with this copy
-//	verified     when the copy was last read against its checksums
+//	ledger       the state of the retention policy, and how long agents have run with this replica
+//	verified     when the replica was last read against its checksums
 //
-// A difference is carried out once next has become sure. Each step of that can be done again, so a node that has died in
-// between begins anew. The names are replaced last, in one step, and the checksums with them.
+// An update is a two-phase commit among the replicas of a volume group on one node, with the delta as a redo log: [Store.Add],
+// [Store.Prepare], [CommitOrAbort]. The delta is applied to the files only after it is committed. Its steps are idempotent, so after a
+// crash it is applied again from the start. The index is replaced last, by one rename, and the checksums with it.
 //
-// While there are no names, there is nothing to protect: then steps are carried out at once.
+// A replica is complete once it has an index. Before that, during the initial sync, there is nothing to protect, and steps are applied
+// at once.
 //
 // # Files
 //
-//   - store.go, prepare.go, settle.go, moment.go: from one moment to the next
-//   - steps.go, files.go, pending.go: storing steps, carrying them out, and making their checksums
-//   - index.go, keys.go, sums.go, disk.go, table: names and checksums on the disk
-//   - state.go: what a home is told
+//   - store.go, prepare.go, commit.go, time.go: from one snapshot to the next
+//   - steps.go, files.go, pending.go: storing steps, applying them, and computing their checksums
+//   - index.go, keys.go, sums.go, disk.go: entries and checksums on the disk, in the format of package sstable
+//   - state.go: what the replica tells its primary
 //   - damage.go, observer.go, verify.go: finding damage
-//   - past.go, record.go, merge.go, legacy.go, lost.go: the history
-//   - thin.go, retain: which earlier moments go
-//   - clone.go, rewind.go: bringing back an earlier moment
-//   - arrange.go, view.go, export.go, adopt.go: from a copy to a tree, and back
+//   - history.go, undo.go, merge.go, legacy.go: undo records
+//   - prune.go: dropping earlier snapshots, by the policy of package retain
+//   - clone.go, rollback.go: restoring an earlier snapshot
+//   - tree.go, view.go, export.go, adopt.go: from a replica to a plain tree, and back
 package snapshot

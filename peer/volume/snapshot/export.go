@@ -16,11 +16,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// Export writes the moment that the copy shows as a plain tree into the empty directory to, with attributes, hard links and holes.
-// The tree shares no inode with the copy, and is on the disk when Export returns. If only is not nil, the tree has the names that
-// it wants, and the directories above them. Damaged files are taken as they are, and missing ones are left out: see [Check].
+// Export copies the current snapshot as a plain tree into the empty directory to, with attributes, hard links and holes. The tree shares
+// no inode with the replica, and is durable when Export returns. Unless only is nil, the tree has only the paths for which it returns
+// true, and their parent directories. Damaged files are copied as they are, and missing ones are left out: see [Check].
 //
-// Nobody may change the copy meanwhile. After an error, the directory may have a part of the tree.
+// Nobody may change the replica meanwhile. After an error, the directory may hold a part of the tree.
 func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 	if Consumed(s.root) {
 		return ErrIncomplete
@@ -43,7 +43,7 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 			return err
 		}
 	}
-	work := ".orch-export-" + rand.Text() // a tree.Target has names of its own beside the tree
+	work := ".orch-export-" + rand.Text() // a dirsync.Target needs room for directories of its own
 	return s.inOrder(
 		func() error { return to.Mkdir(work, 0o700) },
 		func() error { return s.copyTree(x, to, work, only) },
@@ -54,7 +54,7 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 	)
 }
 
-// withParents returns a function that wants what only wants, and the directories above that.
+// withParents returns a filter that accepts the paths of x that only accepts, and all their parent directories.
 func withParents(x *index, only func(string) bool) (func(string) bool, error) {
 	chosen := map[string]bool{".": true}
 	return func(name string) bool { return chosen[name] }, x.eachName(func(name string, _ dirsync.Entry) error {
@@ -65,7 +65,7 @@ func withParents(x *index, only func(string) bool) (func(string) bool, error) {
 	})
 }
 
-// copyTree makes the tree of an index at Tree in a directory of to, with copies of the files.
+// copyTree builds the tree that x describes at Tree in the subdirectory dir of to, with copies of the replica's files.
 func (s *Store) copyTree(x *index, to *os.Root, dir string, only func(string) bool) error {
 	work, err := to.OpenRoot(dir)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Store) copyTree(x *index, to *os.Root, dir string, only func(string) bo
 	})
 }
 
-// hoist moves all that is in a directory to the root.
+// hoist moves all entries of the subdirectory dir up into root.
 func hoist(root *os.Root, dir string) error {
 	names, err := list(root, dir)
 	for i := 0; i < len(names) && err == nil; i++ {
@@ -94,7 +94,7 @@ func hoist(root *os.Root, dir string) error {
 	return err
 }
 
-// setRoot gives a directory the attributes that the root of the volume has.
+// setRoot gives root the attributes that x has for the volume's root directory.
 func setRoot(root *os.Root, x *index) error {
 	b, err := x.Get(nameKey("."))
 	if err != nil || len(b) == 0 {

@@ -10,10 +10,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// manyFiles is from how many files on it is quicker to have the whole file system written to the disk.
+// manyFiles is the number of written files from which one syncfs(2) is quicker than an fsync(2) for each.
 const manyFiles = 500
 
-// fileOf returns the name of a file in the copy.
+// fileOf returns the path, within the replica's directory, of the file with this ID.
 func fileOf(id uint64) string { return filesDir + "/" + formatID(id) }
 
 func formatID(id uint64) string { return strconv.FormatUint(id, 10) }
@@ -23,7 +23,7 @@ func parseID(name string) (uint64, bool) {
 	return id, err == nil && name[0] != '0'
 }
 
-// idOf returns the file that a step changes, or an error if a copy cannot carry out the step.
+// idOf returns the ID of the file that a step changes, or an error if the step is not valid for a replica.
 func idOf(s dirsync.Step) (uint64, error) {
 	id, ok := parseID(s.Name)
 	switch {
@@ -39,19 +39,19 @@ func idOf(s dirsync.Step) (uint64, error) {
 	return id, nil
 }
 
-// files carries out steps, each of which may have been carried out before.
+// files applies steps to the files of a replica. Steps are idempotent, so a delta can be replayed after a crash.
 type files struct {
 	root *os.Root
-	file *os.File // the last one that was written to, or nil
-	id   uint64   // of that file
+	file *os.File // the file that was last written to, kept open; or nil
+	id   uint64   // the ID of that file
 
 	compressor dirsync.Compressor
-	written    map[uint64]bool // not on the disk yet; at most manyFiles
-	disposable bool            // nothing is lost if these files are
+	written    map[uint64]bool // the IDs of written files that are not synced yet; at most manyFiles
+	disposable bool            // the files belong to a clone, so unsharing one need not be durable
 }
 
-// sync waits until all that was written is on the disk. Other programs use the disk too, so it asks for their files only if the
-// copy has many.
+// sync makes all written files durable. It syncs the whole file system only if there are many, since that also waits for the data of
+// other programs.
 func (f *files) sync() error {
 	if len(f.written) == manyFiles {
 		if err := dirsync.SyncFS(f.root); err != nil {
@@ -77,7 +77,7 @@ func (f *files) close() error {
 	return err
 }
 
-// unshare sees to it that no other name shares a file with the copy, since that would see what is written.
+// unshare replaces a file that has other hard links with a private copy, so that writes to it do not reach a view or a clone.
 func (f *files) unshare(name string) error {
 	info, err := f.root.Lstat(name)
 	if err != nil || dirsync.Links(info) == 1 {
@@ -92,7 +92,7 @@ func (f *files) unshare(name string) error {
 	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(unshareFile, name) })
 }
 
-// copyFile makes a new file with the content and the holes of another one. If durable, it waits until that is on the disk.
+// copyFile copies the file name in from to the new file as in to, and preserves holes. With durable, it syncs the new file.
 func copyFile(to *os.Root, as string, from *os.Root, name string, durable bool) error {
 	in, err := from.Open(name)
 	if err != nil {
@@ -109,7 +109,7 @@ func copyFile(to *os.Root, as string, from *os.Root, name string, durable bool) 
 	return errors.Join(err, out.Close())
 }
 
-// apply carries out a step. Why is the reason to give up what that replaces.
+// apply applies one step. why is the reason to destroy the data that the step replaces.
 func (f *files) apply(why erase.Reason, s dirsync.Step) error {
 	id, err := idOf(s)
 	if err != nil {

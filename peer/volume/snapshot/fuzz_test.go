@@ -52,7 +52,7 @@ func roundTrip[T comparable](t *testing.T, b []byte, decode func([]byte) (T, err
 	}
 }
 
-// FuzzLegacy converts any file as a record of a release without checksums.
+// FuzzLegacy converts an arbitrary file as a history file of release 585abb0.
 func FuzzLegacy(f *testing.F) {
 	var b bytes.Buffer
 	out := bufio.NewWriter(&b)
@@ -70,7 +70,7 @@ func FuzzLegacy(f *testing.F) {
 	})
 }
 
-// FuzzNames takes any file for the names of a copy.
+// FuzzNames opens an arbitrary file as the index of a replica.
 func FuzzNames(f *testing.F) {
 	root, err := os.OpenRoot(f.TempDir())
 	testkit.Must(f, err)

@@ -47,7 +47,7 @@ func (r *rig) history() (all []string, size int64) {
 	return all, size
 }
 
-// TestLargeLoss loses all photos in each way, at once and over half an hour, while a log is written. The moment just before can
+// TestLargeLoss loses all photos in each way, at once and over half an hour, while a log is written. The snapshot just before can
 // be restored for a week, and then gives back its room.
 func TestLargeLoss(t *testing.T) {
 	for how, lose := range map[string]func(v volume, name string){
@@ -91,7 +91,7 @@ func TestLargeLoss(t *testing.T) {
 	}
 }
 
-// TestDeletedIsRenamed deletes a volume on a disk that has no room for a copy of it.
+// TestDeletedIsRenamed deletes all files of a volume, on a disk that has no room to copy them into the history.
 func TestDeletedIsRenamed(t *testing.T) {
 	r := newRig(t)
 	r.addPhotos(6 * block)
@@ -106,7 +106,7 @@ func TestDeletedIsRenamed(t *testing.T) {
 	r.wantBack(before)
 }
 
-// TestHomeClock has the home's timestamps jump by years. They delete nothing.
+// TestHomeClock has the primary's timestamps jump by years. That prunes nothing.
 func TestHomeClock(t *testing.T) {
 	r := newRig(t)
 	var all []time.Time
@@ -121,7 +121,7 @@ func TestHomeClock(t *testing.T) {
 	}
 }
 
-// TestDowntime has a month pass between two processes. Nobody can vouch for that, so it does not count.
+// TestDowntime has a month pass between two processes. No clock can vouch for that, so it does not age the snapshots.
 func TestDowntime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -140,7 +140,7 @@ func TestDowntime(t *testing.T) {
 	})
 }
 
-// TestRoomIsShort lets the disk fill up bit by bit. The moment before a large loss goes last.
+// TestRoomIsShort lets the disk fill up bit by bit. The snapshot before a large loss goes last.
 func TestRoomIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -156,15 +156,15 @@ func TestRoomIsShort(t *testing.T) {
 			r.files[photo(i)] = noise(99, 6*block)
 		}
 		logs()
-		for moments := r.snapshots(); len(moments) > 1; moments = r.snapshots() {
+		for times := r.snapshots(); len(times) > 1; times = r.snapshots() {
 			r.wantBack(before)
 			_, size := r.history()
 			r.store.SetFree(func() int64 { return size - 1 })
 			r.told = nil
-			if r.idle(time.Minute); len(r.snapshots()) >= len(moments) || len(r.told) != 1 {
-				t.Fatalf("of %d moments %d are left, and the store has told %q", len(moments), len(r.snapshots()), r.told)
+			if r.idle(time.Minute); len(r.snapshots()) >= len(times) || len(r.told) != 1 {
+				t.Fatalf("of %d moments %d are left, and the store has told %q", len(times), len(r.snapshots()), r.told)
 			}
-			if len(moments) > 2 {
+			if len(times) > 2 {
 				r.wantBack(r.snapshots()[0], before)
 			}
 		}
@@ -192,7 +192,7 @@ func fill(t *testing.T, dir string, but int64) (free func()) {
 	return func() { testkit.Must(t, os.Remove(name)) }
 }
 
-// TestFullDisk has somebody else fill the disk before a difference arrives, and before it is carried out.
+// TestFullDisk has another program fill the disk before a delta arrives, and before it is applied.
 func TestFullDisk(t *testing.T) {
 	for _, prepared := range []bool{false, true} {
 		r := rigIn(t, smallDisk(t, 6<<20))
@@ -220,7 +220,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestNoRoomForHistory overwrites more than the history can hold. The copy goes on.
+// TestNoRoomForHistory overwrites more than the history can hold. The replica is updated all the same.
 func TestNoRoomForHistory(t *testing.T) {
 	r := rigIn(t, smallDisk(t, 5<<20))
 	r.files["db"] = noise(1, 2<<20)
@@ -232,7 +232,7 @@ func TestNoRoomForHistory(t *testing.T) {
 		t.Errorf("a difference that may not fit: got %v and %d moments, want a full disk and 2", err, len(r.snapshots()))
 	}
 	free()
-	r.free = func() int64 { return 2 << 20 } // as if the difference left so much
+	r.free = func() int64 { return 2 << 20 } // as if the delta left so much
 	testkit.Must(t, r.connect())
 	at := r.update()
 	if got := r.snapshots(); len(got) != 1 || len(r.told) == 0 {
@@ -265,8 +265,8 @@ func TestErrorKeepsHistory(t *testing.T) {
 	r.wantBack(all...)
 }
 
-// TestDamagedHistory damages each file of a history in each way. No moment comes back wrong, those that stay listed come back,
-// and the copy goes on until the damage is too old to matter.
+// TestDamagedHistory damages each file of a history in each way. No snapshot is restored wrong, those that stay listed can be restored,
+// and updates go on until the damaged records expire.
 func TestDamagedHistory(t *testing.T) {
 	for how, do := range map[string]func(t *testing.T, path string){
 		"flipped": func(t *testing.T, path string) { corrupt(t, path, 9) },

@@ -18,34 +18,34 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// A file with names has two values of package gob, the moment and a map of all names, and then a table. Releases without
-// checksums know only the two values. The table has what differs from a larger one, the base, so a turn writes little.
+// An index file has two gob values, the snapshot time and a map of all entries, followed by an sstable. Release 585abb0 knows only the
+// two values. For a large index, the sstable is an overlay with only the differences from a base file, so an update writes little.
 const (
 	basePrefix      = "base."
-	minOverlayBytes = 256 << 10 // bytes of differences that never call for a new base
-	overlayShare    = 32        // nor does one such part of the base
-	// maxLegacyNames is how many names the map has at most. For more there is a string in its place: a release without checksums
-	// then cannot use the copy until it has brought it up to date, and never uses names that are out of date.
+	minOverlayBytes = 256 << 10 // an overlay of up to so many bytes never causes a new base
+	overlayShare    = 32        // nor does an overlay of up to 1/32 of the size of the base
+	// maxLegacyNames is the most entries in the gob map for release 585abb0. With more, a string is written in its place. After a
+	// downgrade, that release then cannot use the replica until it has updated it, and never uses stale entries.
 	maxLegacyNames = 2000
 )
 
-// index is the names, files and checksums of a moment. The zero index is empty.
+// index describes one snapshot: its entries by path, and the sizes and block checksums of its files. The zero index is empty.
 type index struct {
 	tables
 	indexMeta
-	legacy bool // its file has no table
+	legacy bool // the file has the format of release 585abb0: only the gob values, and no sstable
 }
 
-// indexMeta is the meta of the table in a file with names.
+// indexMeta is the metadata of the sstable in an index file. It is stored as JSON, so its fields must keep their names.
 type indexMeta struct {
-	At         int64  // in ns since 1970
-	Base       string `json:",omitempty"` // the name of its file
-	Bytes      int64  // in blocks that are not zeros
-	Difference int64  `json:",omitempty"` // the size of the file with the steps that lead to this moment
+	At         int64  // the snapshot time, in ns since 1970
+	Base       string `json:",omitempty"` // the name of the base file, if the sstable is an overlay
+	Bytes      int64  // the bytes in all blocks that are not zeros
+	Difference int64  `json:",omitempty"` // the size of the delta file that leads to this snapshot
 	Unsummed   bool   `json:",omitempty"` // some files have no checksums yet
 }
 
-// openIndex opens a file with names. The error is fs.ErrNotExist only if there is no such file.
+// openIndex opens an index file, and its base. The error is fs.ErrNotExist only if the index file itself is missing.
 func openIndex(root *os.Root, name string) (*index, error) {
 	x := &index{}
 	if err := x.load(root, name); err != nil {
@@ -83,7 +83,7 @@ func (x *index) load(root *os.Root, name string) error {
 	return err
 }
 
-// fill gives an empty index names whose files have no checksums. It keeps them in memory.
+// fill builds an empty index in memory from the entries of a snapshot. Its files have no checksums yet.
 func (x *index) fill(at time.Time, names map[string]dirsync.Entry) error {
 	x.indexMeta = indexMeta{At: at.UnixNano(), Unsummed: true}
 	sizes := map[uint64]int64{}
@@ -118,15 +118,15 @@ func addNames(w *sstable.Writer, names map[string]dirsync.Entry) error {
 	return nil
 }
 
-// withChanges returns the index as it is after changes, of which the first is the latest. It must not be closed.
+// withChanges returns a view of x with the tables of changes laid over it, the first on top. The result must not be closed.
 func (x *index) withChanges(changes sstable.Stack) *index {
 	return &index{tables: tables{Stack: slices.Concat(changes, x.Stack)}, indexMeta: x.indexMeta}
 }
 
-// verify reads all of the tables, and so finds out whether they are damaged.
+// verify reads all pages of the tables, and returns an ErrDamaged if one is damaged.
 func (t *tables) verify() error { return t.Changes(nil, nil, func(_, _ []byte) error { return nil }) }
 
-// eachName calls do for all names, sorted. So a directory comes before what is in it, but "." may come later.
+// eachName calls do for all entries, sorted by path. So a directory comes before its contents, but "." need not be first.
 func (x *index) eachName(do func(name string, e dirsync.Entry) error) error {
 	return x.Scan([]byte{nameKind}, func(key, value []byte) error {
 		e, err := decodeEntry(value)
@@ -168,7 +168,7 @@ func (x *index) sums(id uint64, n int64) (sums, error) {
 	return decodeSums(b)
 }
 
-// eachChunk calls do, in order, for the chunks of a file from first on that are not all zeros.
+// eachChunk calls do, in order, with the checksums of each chunk of a file that is not all zeros, from the chunk number first on.
 func (x *index) eachChunk(id uint64, first int64, do func(n int64, s sums) error) error {
 	return x.Changes(idKey(fileKind, id), partKey(fileKind, id, first), func(key, value []byte) error {
 		_, n, err := splitKey(key)
@@ -183,7 +183,7 @@ func (x *index) eachChunk(id uint64, first int64, do func(n int64, s sums) error
 	})
 }
 
-// namesOf returns the names of some files, sorted.
+// namesOf returns the sorted paths of the files whose IDs are keys of files.
 func (x *index) namesOf(files damage) (names []string, err error) {
 	if len(files) == 0 {
 		return nil, nil
@@ -197,7 +197,7 @@ func (x *index) namesOf(files damage) (names []string, err error) {
 	return names, err
 }
 
-// save writes the index to a file with names, whose time is its moment. It writes a new base when that pays.
+// save writes the index to a file, and sets the file's mtime to the snapshot time. It writes a new base if the overlay has grown too large.
 func (x *index) save(root *os.Root, name string) error {
 	delta, h, most := x.Stack, x.indexMeta, int64(minOverlayBytes)
 	if h.Base != "" {
@@ -231,7 +231,7 @@ func (x *index) save(root *os.Root, name string) error {
 		})
 	})
 	if err == nil && h.Base != x.Base {
-		err = syncFile(root, ".") // the base must not be lost once a name leads to it
+		err = syncFile(root, ".") // the base must be durable before an index refers to it
 	}
 	if err != nil {
 		return err
@@ -239,7 +239,7 @@ func (x *index) save(root *os.Root, name string) error {
 	return root.Chtimes(name, at, at)
 }
 
-// legacyNames returns what releases without checksums read as the names, see maxLegacyNames.
+// legacyNames returns the second gob value of an index file: the map of all entries, or a string if there are more than maxLegacyNames.
 func (x *index) legacyNames() (any, error) {
 	n := 0
 	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {

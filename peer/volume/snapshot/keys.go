@@ -9,12 +9,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// The first byte of a key says what its value is. Numbers in keys are big endian, so that they sort.
+// The first byte of a key in an index or an undo record says what its value is. Numbers in keys are big-endian, so that they sort.
 const (
-	dataKind = 'd' // and ID and block: what a block was. Only in the history
-	fileKind = 'f' // and ID: a file. With the number of a chunk after that: its sums
-	nameKind = 'n' // and name: a tree.Entry
-	undoKind = 'u' // and ID: an undo. Only in the history
+	dataKind = 'd' // with file ID and block number: the old data of a block. Only in undo records
+	fileKind = 'f' // with file ID: a file. With file ID and chunk number: the checksums of that chunk
+	nameKind = 'n' // with a path: a dirsync.Entry
+	undoKind = 'u' // with file ID: an undo. Only in undo records
 )
 
 const (
@@ -34,7 +34,7 @@ func partKey(kind byte, id uint64, n int64) []byte {
 	return binary.BigEndian.AppendUint64(idKey(kind, id), uint64(n))
 }
 
-// splitKey returns the numbers in a key. N is negative if the key has only an ID.
+// splitKey returns the file ID in a key, and the block or chunk number n. n is negative if the key has only an ID.
 func splitKey(key []byte) (id uint64, n int64, err error) {
 	switch len(key) {
 	case idKeySize:
@@ -54,7 +54,7 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// readNumbers fills numbers from the beginning of b.
+// readNumbers fills numbers with uvarints from the beginning of b, and returns the rest of b.
 func readNumbers(b []byte, numbers []uint64) (rest []byte, err error) {
 	for i := range numbers {
 		value, n := binary.Uvarint(b)
@@ -73,7 +73,7 @@ func bit(set bool) uint64 {
 	return 0
 }
 
-// encodeEntry returns nothing for the zero Entry, which stands for a name that does not exist.
+// encodeEntry encodes an Entry as a table value. The zero Entry stands for a deleted path, and becomes the empty value.
 func encodeEntry(e dirsync.Entry) []byte {
 	if e == (dirsync.Entry{}) {
 		return nil
@@ -94,11 +94,11 @@ func decodeEntry(b []byte) (dirsync.Entry, error) {
 	}, nil
 }
 
-// file is what an index has of a regular file. The zero file does not exist.
+// file is what an index stores about a regular file besides its checksums. The zero value stands for a file that does not exist.
 type file struct {
 	exists   bool
 	size     int64
-	unsummed bool // it has no sums yet
+	unsummed bool // the file has no checksums yet
 }
 
 func (f file) encode() []byte {
@@ -119,7 +119,7 @@ func decodeFile(b []byte) (file, error) {
 	return file{exists: true, size: int64(n[0]), unsummed: n[1] != 0}, nil
 }
 
-// encode leaves out the blocks of zeros at the end. So a chunk of zeros is not stored, and holes cost nothing.
+// encode encodes the checksums as a table value, without trailing blocks of zeros. So a hole takes no room in the index.
 func (s sums) encode() (b []byte) {
 	for len(s) > 0 && s[len(s)-1] == zeroSum {
 		s = s[:len(s)-1]

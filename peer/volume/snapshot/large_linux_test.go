@@ -36,7 +36,7 @@ func (r *rig) change(names map[string]dirsync.Entry, steps ...dirsync.Step) {
 	testkit.Must(r, errors.Join(r.store.PrepareChange(r.at, names), r.commit()))
 }
 
-// TestManyNames has an index with a base. A turn allocates little, and deletions hide what the base has.
+// TestManyNames has an index with a base. An update allocates little, and deletions hide the keys of the base.
 func TestManyNames(t *testing.T) {
 	r, want := newRig(t), map[string]dirsync.Entry{}
 	more := func(n int) map[string]dirsync.Entry {
@@ -77,7 +77,7 @@ func TestManyNames(t *testing.T) {
 	wantNames()
 }
 
-// TestSparse takes a file of 200 GB with a little data through all that a copy does.
+// TestSparse takes a file of 200 GB with a little data through all operations of a replica.
 func TestSparse(t *testing.T) {
 	const size = 200 << 30
 	r, e := newRig(t), dirsync.Entry{ID: 1, Mode: 0o600, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), Size: size}
@@ -107,7 +107,7 @@ func TestSparse(t *testing.T) {
 	}
 }
 
-// BenchmarkTurn changes one of many files of 4 KB. It reports the live heap while the copy is open, too.
+// BenchmarkTurn measures an update that changes one of many files of 4 KB. It also reports the live heap while the replica is open.
 func BenchmarkTurn(b *testing.B) {
 	for _, n := range []uint64{20_000, 200_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

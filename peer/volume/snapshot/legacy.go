@@ -19,47 +19,47 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// Releases without checksums keep their history in legacyDir. The name of a file there is its moment, and it leads back from
-// that of the next file. It has the names that differ, as a map of package gob, and then steps: for each file a Remove or a
-// Resize, and a Write for each old block. Such files are renamed into the history, and converted when they have to be read.
+// Release 585abb0 keeps its history in legacyDir. Each file there is named after its snapshot time, and leads back to that snapshot from
+// the next one. It has a gob map of the entries that differ, and then steps: a Remove or a Resize for each file, and a Write for each old
+// block. Such files are moved to historyDir with legacySuffix, and converted when they have to be read.
 const (
 	legacyDir    = "past"
 	legacySuffix = ".legacy"
 )
 
-// withLegacy adds the files of legacyDir to the records of a copy.
+// withLegacy appends the files in legacyDir to all, the undo records of a replica.
 func withLegacy(root *os.Root, all []undoRecord) ([]undoRecord, error) {
 	names, err := list(root, legacyDir)
 	if err != nil || len(names) == 0 {
 		return all, err
 	}
-	var own, moments []int64
+	var own, times []int64
 	for _, name := range names {
 		if at, err := strconv.ParseInt(name, 10, 64); err == nil {
 			own = append(own, at)
 		}
 	}
 	for _, r := range all {
-		moments = append(moments, r.at)
+		times = append(times, r.at)
 	}
 	for _, name := range []string{committedFile, indexFile} {
 		if at, err := readTimeOrZero(root, name); err != nil {
 			return nil, err
 		} else if !at.IsZero() {
-			moments = append(moments, at.UnixNano())
+			times = append(times, at.UnixNano())
 		}
 	}
-	moments = append(moments, own...)
-	slices.Sort(moments)
+	times = append(times, own...)
+	slices.Sort(times)
 	for _, at := range own {
-		if i, _ := slices.BinarySearch(moments, at+1); i < len(moments) {
-			all = append(all, undoRecord{name: path.Join(legacyDir, strconv.FormatInt(at, 10)), at: at, next: moments[i], legacy: true})
+		if i, _ := slices.BinarySearch(times, at+1); i < len(times) {
+			all = append(all, undoRecord{name: path.Join(legacyDir, strconv.FormatInt(at, 10)), at: at, next: times[i], legacy: true})
 		}
 	}
 	return all, nil
 }
 
-// importLegacy gives the files of legacyDir the names of records.
+// importLegacy moves the files in legacyDir to historyDir, named as undo records, and removes legacyDir once it is empty.
 func (s *Store) importLegacy() error {
 	if there, err := exists(s.root, legacyDir); err != nil || !there {
 		return err
@@ -91,19 +91,19 @@ func (s *Store) importLegacy() error {
 	return s.inOrder(s.remove(erase.Scratch, legacyDir))
 }
 
-// prepareLegacy does what Prepare would have done for a difference of a release without checksums, unless that release has
-// written down what the difference replaces.
+// prepareLegacy writes the index and the undo record for a delta that release 585abb0 has committed, as Prepare would have. It does
+// nothing if that release has already saved what the delta replaces.
 func (s *Store) prepareLegacy() error {
-	sure, err := openIndex(s.root, committedFile)
+	committed, err := openIndex(s.root, committedFile)
 	if err != nil {
 		return err
 	}
-	defer sure.close()
-	if !sure.legacy || !s.complete {
+	defer committed.close()
+	if !committed.legacy || !s.complete {
 		return nil
 	}
 	all, err := recordsOf(s.root)
-	if err != nil || slices.ContainsFunc(all, func(r undoRecord) bool { return r.next == sure.At }) {
+	if err != nil || slices.ContainsFunc(all, func(r undoRecord) bool { return r.next == committed.At }) {
 		return err
 	}
 	x, err := s.checksummedIndex()
@@ -114,9 +114,9 @@ func (s *Store) prepareLegacy() error {
 		return err
 	}
 	if bad, err := s.pending.completeFromSteps(s.root); err != nil || len(bad) > 0 {
-		return err // the copy goes on without checksums, and gets them anew
+		return err // the replica goes on without checksums, which are computed later
 	}
-	names, err := sure.names()
+	names, err := committed.names()
 	if err != nil {
 		return err
 	}
@@ -125,25 +125,25 @@ func (s *Store) prepareLegacy() error {
 		return err
 	}
 	s.size = 0
-	return s.inOrder(func() error { return s.writeNext(time.Unix(0, sure.At), change) }, s.rename(newFile, committedFile), s.sync("."))
+	return s.inOrder(func() error { return s.writeNext(time.Unix(0, committed.At), change) }, s.rename(newFile, committedFile), s.sync("."))
 }
 
-// legacyRecord is a file of a release without checksums, without the data of its blocks.
+// legacyRecord is a parsed history file of release 585abb0, without the data of its blocks.
 type legacyRecord struct {
 	names  map[string]dirsync.Entry
 	undos  map[uint64]undo
-	blocks []legacyBlock // sorted
+	blocks []legacyBlock // sorted by file ID and block number
 }
 
 type legacyBlock struct {
 	id           uint64
-	n, offset    int64 // of the block in its file, and of its data in the record
+	n, offset    int64 // the block's number in its file, and the offset of its data in the history file
 	size, packed int
 }
 
 func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 	in := bufio.NewReaderSize(f, bufferSize)
-	if err := gob.NewDecoder(in).Decode(&l.names); err != nil { // it reads no further, since in is buffered
+	if err := gob.NewDecoder(in).Decode(&l.names); err != nil { // gob does not read ahead, since in is an io.ByteReader
 		return l, unreadable(name, err)
 	}
 	l.undos = map[uint64]undo{}
@@ -194,7 +194,7 @@ func (l legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
 	return err
 }
 
-// convert replaces a record of a release without checksums.
+// convert replaces a history file of release 585abb0 with an undo record in the current format, and updates r.
 func (s *Store) convert(r *undoRecord) error {
 	name := recordName(r.at, r.next)
 	if done, err := exists(s.root, name); err != nil {

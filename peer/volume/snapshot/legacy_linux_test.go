@@ -47,9 +47,9 @@ func parseTime(t testing.TB, s string) time.Time {
 	return time.Unix(n, 0).UTC()
 }
 
-// releasedRig returns a rig for a released copy that is not open yet, and the moments that the release listed.
+// releasedRig returns a rig for a replica that 585abb0 has written, not yet opened, and the snapshots that the release listed.
 func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
-	r = &rig{TB: t, dir: dir, root: openRoot(t, dir), ids: map[string]uint64{"1": 1, "2": 2, "3": 3, "4": 4}, moments: map[time.Time]volume{}}
+	r = &rig{TB: t, dir: dir, root: openRoot(t, dir), ids: map[string]uint64{"1": 1, "2": 2, "3": 3, "4": 4}, times: map[time.Time]volume{}}
 	t.Cleanup(func() { _ = r.store.Close() })
 	all, err := filepath.Glob(filepath.Join(dir, "..", "want", "*"))
 	testkit.Must(t, err)
@@ -66,8 +66,8 @@ func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
 	return r, listed
 }
 
-// TestReleased opens each copy that 585abb0 has left when it died, and dies again at each step of that. All moments that the
-// release listed come back, also after the copy has got checksums and a new moment.
+// TestReleased opens each replica that 585abb0 has left in a crash, and crashes again at each step of the recovery. All snapshots that
+// the release listed can be restored, also after the replica has got checksums and a new snapshot.
 func TestReleased(t *testing.T) {
 	all, err := filepath.Glob(filepath.Join(released(t), "copy-*[^t]"))
 	if err != nil || len(all) < 20 {
@@ -78,7 +78,7 @@ func TestReleased(t *testing.T) {
 			t.Parallel()
 			r, listed := releasedRig(t, dir)
 			r.wantCheck()
-			shown, err := snapshot.Time([]*os.Root{r.root})
+			current, err := snapshot.Time([]*os.Root{r.root})
 			testkit.Must(t, err)
 			for steps, err := 0, errKilled; err != nil; steps++ {
 				r.alive = dieAfter(steps)
@@ -86,8 +86,8 @@ func TestReleased(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if r.alive = nil; !shown.IsZero() {
-				listed = append(listed, shown)
+			if r.alive = nil; !current.IsZero() {
+				listed = append(listed, current)
 				r.wantVerify()
 			}
 			r.files["2"] = patch(r.files["2"], 5, []byte("new"))
@@ -100,7 +100,7 @@ func TestReleased(t *testing.T) {
 	}
 }
 
-// TestReleasedUntouched restores from copies that no home has connected to since the upgrade.
+// TestReleasedUntouched restores from replicas that no primary has connected to since the upgrade.
 func TestReleasedUntouched(t *testing.T) {
 	dir := released(t)
 	for _, name := range []string{"copy-both", "copy-5-0"} {
@@ -114,7 +114,7 @@ func TestReleasedUntouched(t *testing.T) {
 	}
 }
 
-// TestReleasedAges wants the moments of a release to stay for a week from the upgrade on.
+// TestReleasedAges wants the snapshots of a release to stay for a week from the upgrade on.
 func TestReleasedAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, listed := releasedRig(t, filepath.Join(released(t), "copy-5-0"))
@@ -129,7 +129,7 @@ func TestReleasedAges(t *testing.T) {
 	})
 }
 
-// TestReleasedIsMerged thins the moments of a release together with new ones.
+// TestReleasedIsMerged prunes the snapshots of a release together with new ones.
 func TestReleasedIsMerged(t *testing.T) {
 	r, _ := releasedRig(t, filepath.Join(released(t), "copy-both"))
 	listed := r.snapshots()
@@ -147,14 +147,14 @@ func TestReleasedIsMerged(t *testing.T) {
 	r.wantBack(r.snapshots()...)
 }
 
-// TestReleasedDied restores from a copy whose node died in the middle of a difference, and that nobody has opened since.
+// TestReleasedDied restores from a replica whose node crashed in the middle of a delta, and that nobody has opened since.
 func TestReleasedDied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sure, err := filepath.Glob(filepath.Join(released(t), "copy-5-*", "sure"))
-		if err != nil || len(sure) < 3 {
-			t.Fatalf("%d copies have a difference that is sure: %v", len(sure), err)
+		committed, err := filepath.Glob(filepath.Join(released(t), "copy-5-*", "sure"))
+		if err != nil || len(committed) < 3 {
+			t.Fatalf("%d copies have a difference that is sure: %v", len(committed), err)
 		}
-		for _, name := range []string{sure[0], sure[len(sure)/2], sure[len(sure)-1]} {
+		for _, name := range []string{committed[0], committed[len(committed)/2], committed[len(committed)-1]} {
 			r, listed := releasedRig(t, filepath.Dir(name))
 			r.wantBack(listed...)
 			testkit.Must(t, r.open())

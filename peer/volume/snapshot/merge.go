@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// then returns the undo that does what later does, and after that what u does.
+// then combines two undos of one file into one that has the effect of applying later first, and then u.
 func (u undo) then(later undo) undo {
 	u.unsummed = u.unsummed || later.unsummed
 	if u.absent || u.renamed {
@@ -22,7 +22,8 @@ func (u undo) then(later undo) undo {
 	return u
 }
 
-// propagateGaps returns the blocks that the moment of a record lacks: its own gaps, and those of the next moment that it does not fill.
+// propagateGaps returns the blocks that cannot be restored for the snapshot of the undo record t: its own gaps, and those gaps of the
+// next snapshot, later, for which it has no data.
 func propagateGaps(t sstable.Stack, own, later damage) (damage, error) {
 	gaps := damage{}
 	gaps.join(own)
@@ -48,8 +49,8 @@ func propagateGaps(t sstable.Stack, own, later damage) (damage, error) {
 	return gaps, nil
 }
 
-// merge writes a record that covers several which follow each other, so that only the moment of the first remains. If one is
-// damaged, it marks that and returns an ErrDamaged.
+// merge writes one undo record that covers several consecutive ones, so that only the snapshot of the first remains. If one of them is
+// damaged, merge marks it and returns an ErrDamaged.
 func (s *Store) merge(group []undoRecord) error {
 	var t tables
 	defer t.close()
@@ -66,7 +67,7 @@ func (s *Store) merge(group []undoRecord) error {
 	return s.inOrder(s.rename(mergedFile, recordName(group[0].at, group[len(group)-1].next)), s.sync(historyDir))
 }
 
-// openRecords opens records as a stack, and first converts those of releases without checksums.
+// openRecords opens undo records as the stack t, the first on top. It first converts those in the format of release 585abb0.
 func (s *Store) openRecords(t *tables, group []undoRecord) error {
 	for i := range group {
 		r := &group[i]
@@ -82,7 +83,7 @@ func (s *Store) openRecords(t *tables, group []undoRecord) error {
 	return nil
 }
 
-// markRecords reads records, and marks those that are damaged.
+// markRecords reads undo records in full, and marks those that are damaged.
 func (s *Store) markRecords(group []undoRecord) error {
 	for _, r := range group {
 		var t tables
@@ -100,13 +101,13 @@ func (s *Store) markRecords(group []undoRecord) error {
 	return nil
 }
 
-// fileMerge is a file for which some of several records have an undo.
+// fileMerge is the state of one file while several undo records are merged.
 type fileMerge struct {
 	undo undo
-	cuts []cut // at most one for each record, in their order
+	cuts []cut // at most one for each record, in the order of the records
 }
 
-// cut says that of the records from first on, only blocks before left count.
+// cut says that in the records from the index first on, only a file's blocks below the number left matter to the merged record.
 type cut struct {
 	first int
 	left  int64
@@ -165,7 +166,7 @@ func (s *Store) writeMerged(t sstable.Stack, group []undoRecord) error {
 	})
 }
 
-// keepsBlock reports whether a block of one of the records is a part of the first moment.
+// keepsBlock reports whether block b of the record with the index rank is part of the oldest snapshot, and so goes into the merge.
 func (f *fileMerge) keepsBlock(rank int, b int64) bool {
 	for _, c := range f.cuts {
 		if rank >= c.first && b >= c.left {
@@ -175,7 +176,7 @@ func (f *fileMerge) keepsBlock(rank int, b int64) bool {
 	return true
 }
 
-// dropCovered removes the records that another one covers, after the files that only they needed.
+// dropCovered removes the undo records that a merged record covers, after the renamed files that only they needed.
 func (s *Store) dropCovered(all []undoRecord) error {
 	for first, end := 0, 1; first < len(all); first, end = end, end+1 {
 		for end < len(all) && all[end].covered {
@@ -184,7 +185,7 @@ func (s *Store) dropCovered(all []undoRecord) error {
 		if end == first+1 {
 			continue
 		}
-		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) { // else they go with that record
+		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) { // if it is damaged, the files go when that record does
 			return err
 		}
 		for _, r := range all[first+1 : end] {
@@ -196,21 +197,21 @@ func (s *Store) dropCovered(all []undoRecord) error {
 	return nil
 }
 
-// renamedIn lists the moments from first on and before end for which files were renamed.
-func (s *Store) renamedIn(first, end int64) (moments []int64, err error) {
+// renamedIn lists the snapshot times from first up to but excluding end that have a directory in renamedDir.
+func (s *Store) renamedIn(first, end int64) (times []int64, err error) {
 	names, err := list(s.root, renamedDir)
 	for _, name := range names {
 		if at, err := strconv.ParseInt(name, 10, 64); err == nil && first <= at && at < end {
-			moments = append(moments, at)
+			times = append(times, at)
 		}
 	}
-	return moments, err
+	return times, err
 }
 
-// dropUnneeded removes the files that were renamed after the moment of a record, and that it does not need.
+// dropUnneeded removes the renamed files of the snapshots that the merged record r skips, unless r needs them.
 func (s *Store) dropUnneeded(r undoRecord) error {
-	moments, err := s.renamedIn(r.at+1, r.next)
-	if err != nil || len(moments) == 0 {
+	times, err := s.renamedIn(r.at+1, r.next)
+	if err != nil || len(times) == 0 {
 		return err
 	}
 	var t tables
@@ -225,8 +226,8 @@ func (s *Store) dropUnneeded(r undoRecord) error {
 		}
 		return nil
 	})
-	for i := 0; i < len(moments) && err == nil; i++ {
-		err = s.dropFiles(moments[i], needed)
+	for i := 0; i < len(times) && err == nil; i++ {
+		err = s.dropFiles(times[i], needed)
 	}
 	return err
 }

@@ -21,13 +21,13 @@ import (
 
 var seeds = flag.Uint64("seeds", 6, "how many seeds TestModel tries")
 
-// model draws what happens to a copy, and knows what each moment had.
+// model draws random events for a replica, and knows the content of each snapshot.
 type model struct {
 	*rig
 	rng *rand.Rand
 }
 
-// size returns one that is at or near the edge of a block or of the blocks whose checksums are stored together.
+// size returns a random size at or near the edge of a block or of a chunk.
 func (m model) size() int {
 	n := m.rng.IntN(4) * block
 	if m.rng.IntN(8) == 0 {
@@ -36,7 +36,7 @@ func (m model) size() int {
 	return max(0, n+[]int{0, 0, -1, 1, m.rng.IntN(block)}[m.rng.IntN(5)])
 }
 
-// step changes the volume, and returns the step for that. Unlike those of a home, it may write any part of a block.
+// step changes the volume, and returns the step for that. Unlike those of a primary, it may write any part of a block.
 func (m model) step() dirsync.Step {
 	name := string(rune('a' + m.rng.IntN(5)))
 	s := dirsync.Step{Name: strconv.FormatUint(m.id(name), 10)}
@@ -87,7 +87,7 @@ func (m model) raw() error {
 	return m.commit()
 }
 
-// damage damages a file of the copy, and has it found. The home may change the file before it repairs it.
+// damage damages a file of the replica, and has it found. The primary may change the file before it repairs it.
 func (m model) damage() {
 	names := slices.Sorted(maps.Keys(m.files))
 	if len(names) == 0 {
@@ -111,16 +111,16 @@ func (m model) damage() {
 	}
 }
 
-// survive calls do on a node that may die at any step, and again while it starts, and connects to that.
+// survive calls do on a node that may crash at any step, and again while it restarts, and then reconnects to it.
 func (m model) survive(sound bool, do func() error) (err error) {
 	if m.rng.IntN(3) == 0 {
 		m.alive = dieAfter(m.rng.IntN(70))
 	}
-	for fault := do(); fault != nil; fault = m.connect() {
-		if err = fault; !errors.Is(err, errKilled) {
+	for failure := do(); failure != nil; failure = m.connect() {
+		if err = failure; !errors.Is(err, errKilled) {
 			m.Fatal(err)
 		}
-		if sound && m.free == nil { // a restore does not wait for a home
+		if sound && m.free == nil { // a restore does not wait for a primary
 			listed := m.snapshots()
 			m.wantBack(listed[m.rng.IntN(len(listed))])
 		}
@@ -132,8 +132,8 @@ func (m model) survive(sound bool, do func() error) (err error) {
 	return err
 }
 
-// TestModel draws steps, deaths, damage, a short disk and time. Each moment that the copy lists comes back as it was, and no
-// moment of the last hour goes without a word.
+// TestModel draws steps, crashes, damage, a full disk and time. Each snapshot that the replica lists is restored as it was, and none of
+// the last hour is dropped without a notification.
 func TestModel(t *testing.T) {
 	t.Parallel()
 	for seed := range *seeds {
@@ -164,7 +164,7 @@ func (m model) run() {
 		} else {
 			err = m.survive(true, m.raw)
 		}
-		if err != nil { // the home goes on from what the copy has
+		if err != nil { // the primary goes on from what the replica has
 			m.store.SetFree(func() int64 { return 1 << 40 })
 			m.update()
 		}
@@ -181,8 +181,8 @@ func (m model) run() {
 	}
 }
 
-// TestKilledAtEachStep dies at each step of a turn that repairs a block, renames files into the history, merges records and
-// drops one that is too old.
+// TestKilledAtEachStep crashes at each step of an update that repairs a block, renames files into the history, merges undo records and
+// drops one that has expired.
 func TestKilledAtEachStep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -7,24 +7,24 @@ import (
 	"os"
 )
 
-// observer reads a copy that somebody else may bring up to date meanwhile. It takes no lock: files only change while a
-// difference is sure, and then only where that says.
+// observer reads a replica that another goroutine may update meanwhile. It needs no lock: files change only while a committed delta is
+// applied, and then only in the blocks that the delta names.
 type observer struct {
 	root     *os.Root
 	version  stateVersion
-	index    *index   // of the stamp; nil if none is open
-	inFlight *pending // the difference that is sure, or nil
+	index    *index   // the index as of version; nil if none is open
+	inFlight *pending // the committed delta that is being applied, or nil
 }
 
-// stateVersion is another one whenever a copy begins or ends to carry out a difference, or gets another index.
+// stateVersion changes whenever a replica begins or finishes applying a delta, or gets another index.
 type stateVersion struct {
-	committed, names int64 // moments, in ns since 1970
+	committed, names int64 // the snapshot times in committedFile and indexFile, in ns since 1970
 	isCommitted      bool
 	base             string
 }
 
 func versionOf(root *os.Root) (s stateVersion, err error) {
-	sure, err := readTime(root, committedFile) // first, since it becomes the names
+	committed, err := readTime(root, committedFile) // first, since it is renamed to indexFile
 	if err != nil {
 		return s, err
 	}
@@ -36,7 +36,7 @@ func versionOf(root *os.Root) (s stateVersion, err error) {
 	if err := unlessMissing(readJSON(root, indexFile, &h)); err != nil && !errors.Is(err, ErrDamaged) {
 		return s, err
 	}
-	return stateVersion{sure.UnixNano(), names.UnixNano(), !sure.IsZero(), h.Base}, nil
+	return stateVersion{committed.UnixNano(), names.UnixNano(), !committed.IsZero(), h.Base}, nil
 }
 
 func (o *observer) close() {
@@ -48,7 +48,7 @@ func (o *observer) close() {
 
 func (o *observer) open() (err error) {
 	if o.index, err = openIndex(o.root, indexFile); errors.Is(err, fs.ErrNotExist) {
-		if aside, _ := exists(o.root, damagedIndexFile); aside {
+		if invalidated, _ := exists(o.root, damagedIndexFile); invalidated {
 			return fmt.Errorf("%w: its list of names could not be read, and its home has not sent a new one yet", ErrDamaged)
 		}
 		return ErrIncomplete
@@ -62,8 +62,8 @@ func (o *observer) open() (err error) {
 	return err
 }
 
-// readConsistent calls look until the index was that of the files from its beginning to its end.
-func (o *observer) readConsistent(look func() error) error {
+// readConsistent calls read with o.index open, and repeats that until the replica has not changed during the call.
+func (o *observer) readConsistent(read func() error) error {
 	now, err := versionOf(o.root)
 	for err == nil {
 		if now != o.version || o.index == nil {
@@ -72,17 +72,17 @@ func (o *observer) readConsistent(look func() error) error {
 			err = o.open()
 		}
 		if err == nil {
-			err = look()
+			err = read()
 		}
-		fault := err
+		failure := err
 		if now, err = versionOf(o.root); err == nil && now == o.version {
-			return fault
+			return failure
 		}
 	}
 	return err
 }
 
-// confirm is [damage.confirm], without what a difference is changing.
+// confirm is like damage.confirm, but ignores the blocks that a delta in flight is changing.
 func (o *observer) confirm(suspect damage) (bad damage, err error) {
 	err = o.readConsistent(func() error {
 		if bad, err = suspect.confirm(o.root, o.index); err != nil || o.inFlight == nil {
@@ -104,7 +104,8 @@ func (o *observer) confirm(suspect damage) (bad damage, err error) {
 	return bad, err
 }
 
-// quickCheck returns the files that are missing, have the wrong size, or are noted as damaged. It reads the whole index.
+// quickCheck returns the files that are missing, have the wrong size, or have confirmed damage notes. It reads the whole index, but of
+// the files only the blocks in damage notes.
 func (o *observer) quickCheck() (damage, error) {
 	suspect, _, err := readDamage(o.root)
 	if err != nil {
@@ -129,9 +130,9 @@ func (o *observer) quickCheck() (damage, error) {
 	return o.confirm(suspect)
 }
 
-// Check returns the names of the volume whose files are missing, have the wrong size, or were found damaged and are not repaired
-// yet, sorted. It changes nothing, reads only the blocks that were found damaged, and may be called while somebody changes the copy.
-// The error is ErrDamaged if the names cannot be read. A copy that has no names yet, or is [Store.Detached], has no damage.
+// Check returns the sorted paths of a replica's files that are missing, have the wrong size, or were found damaged and are not repaired
+// yet. It changes nothing, reads only the blocks that were found damaged, and may be called while the replica is updated. The error is
+// ErrDamaged if the index cannot be read. A replica that has no index yet, or is [Store.Detached], has no damage.
 func Check(root *os.Root) (damaged []string, err error) {
 	if detached, err := exists(root, DetachedTree); err != nil || detached {
 		return nil, err

@@ -11,25 +11,25 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// Among the checksums of a pending file, these have a meaning of their own.
+// Values with a special meaning among the block checksums of a pendingFile.
 const (
 	unwritten = 0
-	partial   = 1 // steps have changed only a part of the block, so its checksum is still to be found
+	partial   = 1 // steps have changed only a part of the block, so its checksum is still to be computed
 )
 
-// pending follows the steps of a difference, and makes the checksums of their data.
+// pending tracks the steps of a delta as they arrive, and computes the checksums that the files will have after it.
 type pending struct {
 	before     *index
 	files      map[uint64]*pendingFile
 	compressor dirsync.Compressor
 }
 
-// pendingFile is a file as the steps so far leave it.
+// pendingFile is the state of a file after the steps of the delta so far.
 type pendingFile struct {
 	size    int64
-	minSize int64 // the smallest size that it had: from there on, nothing is left of what it was
+	minSize int64 // the smallest size that it had during the delta; none of its old data survive beyond that
 	removed bool
-	chunks  []pendingChunk // sorted
+	chunks  []pendingChunk // the checksums of written blocks, sorted by chunk number
 }
 
 type pendingChunk struct {
@@ -41,7 +41,7 @@ func newPending(before *index) *pending {
 	return &pending{before: before, files: map[uint64]*pendingFile{}}
 }
 
-// readPending follows the difference that is on the disk.
+// readPending rebuilds a pending from the delta file on the disk.
 func readPending(root *os.Root, before *index) (*pending, error) {
 	p := newPending(before)
 	return p, readSteps(root, p.add)
@@ -98,7 +98,7 @@ func (f *pendingFile) set(b int64, sum uint64) {
 	c.sums[b%chunkBlocks] = sum
 }
 
-// touches reports whether the steps change a block.
+// touches reports whether the delta changes block b of the file.
 func (f *pendingFile) touches(b int64) bool { return b >= blocksIn(f.minSize) || f.sum(b) != unwritten }
 
 func (f *pendingFile) resize(size int64) {
@@ -135,7 +135,7 @@ func (f *pendingFile) write(offset int64, data []byte) {
 	}
 }
 
-// eachPartial calls do for the blocks whose checksums are still to be found.
+// eachPartial calls do for the partly written blocks, whose checksums are still to be computed.
 func (p *pending) eachPartial(do func(id uint64, f *pendingFile, b int64) error) error {
 	for id, f := range p.files {
 		for _, c := range f.chunks {
@@ -152,7 +152,8 @@ func (p *pending) eachPartial(do func(id uint64, f *pendingFile, b int64) error)
 	return nil
 }
 
-// completeFromFiles finds the checksums of partial blocks when the steps were carried out at once.
+// completeFromFiles computes the checksums of partly written blocks by reading the files. It is for an initial sync, whose steps have
+// already been applied.
 func (p *pending) completeFromFiles(root *os.Root) error {
 	buf := make([]byte, block)
 	return p.eachPartial(func(id uint64, f *pendingFile, b int64) error {
@@ -167,15 +168,15 @@ func (p *pending) completeFromFiles(root *os.Root) error {
 	})
 }
 
-// patched is a block to which steps are applied in memory.
+// patched is a block to which the steps of a delta are applied in memory.
 type patched struct {
 	n    int64
 	data []byte
-	bad  int64 // so many bytes at its beginning may be damaged
+	bad  int64 // how many bytes at its beginning may still be damaged
 }
 
-// completeFromSteps finds the checksums of partial blocks from what they were and the difference on the disk. A home sends whole
-// blocks, so there seldom are any. It returns those that would keep a part of a damaged block.
+// completeFromSteps computes the checksums of partly written blocks from their old data and the delta file. A primary sends whole blocks,
+// so there seldom are any. It returns the blocks that would keep a part of damaged old data.
 func (p *pending) completeFromSteps(root *os.Root) (damage, error) {
 	blocks := map[uint64][]*patched{}
 	err := p.eachPartial(func(id uint64, _ *pendingFile, b int64) error {
@@ -251,8 +252,8 @@ func (p *patched) apply(step dirsync.Step) {
 	}
 }
 
-// writeFiles writes the files and checksums that the steps change. It returns by how many bytes the data grow, and how many of
-// the new ones take the place of no others.
+// writeFiles writes the index keys of the files and checksums that the delta changes. grown is by how many bytes the data grow, and fresh
+// is how many bytes need newly allocated disk space.
 func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) {
 	for _, id := range slices.Sorted(maps.Keys(p.files)) {
 		f := p.files[id]
@@ -260,7 +261,7 @@ func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) 
 			return 0, 0, err
 		}
 		err := p.eachChunk(id, func(n int64, old, now sums) error {
-			if grown += now.bytes() - old.bytes(); f.minSize == 0 { // the old file stays, in the history
+			if grown += now.bytes() - old.bytes(); f.minSize == 0 { // the old file moves to the history, so it frees no space
 				old = nil
 			}
 			fresh += max(0, now.bytes()-old.bytes())
@@ -273,7 +274,7 @@ func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) 
 	return grown, fresh, nil
 }
 
-// eachChunk calls do, in order, for the chunks of a file that the steps write to or cut off.
+// eachChunk calls do, in order, with the old and new checksums of each chunk of a file that the delta writes to or truncates.
 func (p *pending) eachChunk(id uint64, do func(n int64, old, now sums) error) error {
 	f := p.files[id]
 	var changed []int64
@@ -310,7 +311,8 @@ func (p *pending) eachChunk(id uint64, do func(n int64, old, now sums) error) er
 	return nil
 }
 
-// scanFiles returns the files of a copy that has no names, as if steps had just written them.
+// scanFiles reads the files of a replica that has no index yet, and returns them as if a delta had just written them. That lets an
+// interrupted initial sync resume.
 func scanFiles(root *os.Root, before *index, alive func() error) (*pending, error) {
 	p, buf := newPending(before), make([]byte, chunk)
 	names, err := list(root, filesDir)
@@ -331,7 +333,7 @@ func scanFiles(root *os.Root, before *index, alive func() error) (*pending, erro
 		p.files[id] = f
 		err = c.each(buf, func(n int64, s sums) error {
 			for i, sum := range s {
-				if sum == unknown { // it cannot be read, so the home has to send it
+				if sum == unknown { // the block cannot be read, so the primary has to send it again
 					s[i] = partial
 				}
 			}

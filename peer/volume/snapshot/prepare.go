@@ -10,8 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// Prepare ends the difference, with all names that the volume has at a moment. That must be later than the one that the copy
-// shows. When Prepare returns, all of the difference is on the disk, and so is what the history needs.
+// Prepare ends the delta, given all entries that the volume has at the snapshot time at, which must be later than the current one. It is
+// the first phase of the commit: when it returns, the delta, the new index and the undo record are durable, but the replica's files are
+// unchanged until [CommitOrAbort].
 //
 // The error is ErrDamaged if damage was found that [Store.State] has not reported.
 func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
@@ -25,7 +26,7 @@ func (s *Store) Prepare(at time.Time, names map[string]dirsync.Entry) error {
 	return s.PrepareChange(at, change)
 }
 
-// changeTo returns how names differ from those of an index.
+// changeTo returns the entries in which names differs from the index x. A removed path has the zero Entry.
 func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entry, error) {
 	if len(x.Stack) == 0 {
 		return names, nil
@@ -54,24 +55,24 @@ func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entr
 	return change, err
 }
 
-// PrepareChange is like Prepare, with only the names that differ from those of [Store.Names]. The zero Entry says that a name
-// has gone.
+// PrepareChange is like [Store.Prepare], but takes only the entries that differ from those of [Store.Names]. The zero Entry stands for a
+// removed path.
 func (s *Store) PrepareChange(at time.Time, change map[string]dirsync.Entry) error {
 	if err := s.inOrder(s.begin, func() error { return s.checkNewDamage(s.reported) }, s.files.close); err != nil {
 		return err
 	}
-	if shown := time.Unix(0, s.current.At); s.complete && !at.After(shown) {
-		return fmt.Errorf("the copy shows %s, and %s is not later", shown.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
+	if current := time.Unix(0, s.current.At); s.complete && !at.After(current) {
+		return fmt.Errorf("the copy shows %s, and %s is not later", current.UTC().Format(time.RFC3339Nano), at.UTC().Format(time.RFC3339Nano))
 	}
 	err := s.inOrder(s.flushDelta, func() error { return s.writeNext(at, change) }, s.closeDelta, s.rename(newFile, preparedFile), s.sync("."))
 	s.prepared = err == nil
 	return err
 }
 
-// flushDelta waits until all steps are on the disk, and finds the checksums that they have left open.
+// flushDelta makes all steps so far durable, and computes the checksums of the blocks that they have written only in part.
 func (s *Store) flushDelta() error {
 	if !s.complete {
-		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.SyncFS(s.root)) // many files at once
+		return errors.Join(s.pending.completeFromFiles(s.root), dirsync.SyncFS(s.root)) // an initial sync has written many files
 	}
 	if s.delta == nil {
 		s.size = 0
@@ -87,7 +88,7 @@ func (s *Store) flushDelta() error {
 	return errors.Join(noteDamage(s.root, bad), damageError(s.current, bad))
 }
 
-// writeNext writes the index of the next moment to newFile, and the record that leads back from there.
+// writeNext writes the index of the next snapshot to newFile, and the draft of the undo record that leads back from it.
 func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 	var grown, fresh int64
 	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
@@ -105,7 +106,7 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 	if next.Difference, err = sizeOf(s.root, deltaFile); err != nil {
 		return err
 	}
-	// It must be possible to carry out a difference that is sure, also where the file system overwrites nothing in place.
+	// There must be room to apply a committed delta, even on a copy-on-write file system.
 	fresh = min(fresh, s.size)
 	return s.inOrder(
 		func() error { return s.ensureFree(fresh, s.size) },
@@ -114,7 +115,8 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 	)
 }
 
-// writeChange returns a table of changes to the index. It has no name on the disk, and the caller must close it.
+// writeChange returns a temporary sstable with the changes to the index that fill adds. Its file is already unlinked, and the caller must
+// close it.
 func (s *Store) writeChange(fill func(*sstable.Writer) error) (*tables, error) {
 	t := &tables{}
 	err := s.retryIfFull(func() error {

@@ -46,27 +46,27 @@ func resized(b []byte, n int) []byte {
 	return out
 }
 
-// rig is a copy, and a home that has its volume in memory.
+// rig is a replica, and a primary that has its volume in memory.
 type rig struct {
 	testing.TB
 	dir   string
-	root  *os.Root // for those who only look
+	root  *os.Root // the replica's directory, for functions that only read
 	store *snapshot.Store
 	alive func() error
 	free  func() int64 // nil for the real disk
 
 	files   volume
 	ids     map[string]uint64
-	has     dirsync.State // what the home believes the copy has
-	at      time.Time     // the last moment that was sent
+	has     dirsync.State // what the primary believes the replica has
+	at      time.Time     // the last snapshot that was sent
 	moments map[time.Time]volume
-	sent    int // bytes
+	sent    int // the bytes of data sent
 	told    []string
 }
 
 func newRig(t testing.TB) *rig { return rigIn(t, t.TempDir()) }
 
-// memoryRig is for tests with hundreds of turns, which would mostly wait for the disk.
+// memoryRig is for tests with hundreds of updates, which would mostly wait for the disk.
 func memoryRig(t testing.TB) *rig {
 	dir := filepath.Join(testkit.MemoryDir(t), "copy") // clones are made beside it
 	testkit.Must(t, os.Mkdir(dir, 0o700))
@@ -74,7 +74,7 @@ func memoryRig(t testing.TB) *rig {
 }
 
 func rigIn(t testing.TB, dir string) *rig {
-	r := &rig{TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(), moments: map[time.Time]volume{}}
+	r := &rig{TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(), times: map[time.Time]volume{}}
 	t.Cleanup(func() { _ = r.store.Close() })
 	testkit.Must(t, r.connect())
 	return r
@@ -90,7 +90,7 @@ func openRoot(t testing.TB, dir string) *os.Root {
 
 func alive() error { return nil }
 
-// open opens and settles the copy, as after the death of the node.
+// open opens and recovers the replica, as after a crash of the node.
 func (r *rig) open() (err error) {
 	root, err := os.OpenRoot(r.dir)
 	testkit.Must(r, err)
@@ -127,12 +127,12 @@ func (r *rig) id(name string) uint64 {
 	return r.ids[name]
 }
 
-// path returns where the copy has a file.
+// path returns where the replica has a file.
 func (r *rig) path(name string) string {
 	return filepath.Join(r.dir, "files", strconv.FormatUint(r.id(name), 10))
 }
 
-// steps sends the blocks whose checksums differ, as a home does, and returns the names.
+// steps sends the blocks whose checksums differ, as a primary does, and returns the names.
 func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 	add := func(s dirsync.Step) {
 		if err == nil {
@@ -174,7 +174,7 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 	return names, err
 }
 
-// prepare sends the volume as the next moment.
+// prepare sends the volume as the next snapshot.
 func (r *rig) prepare() error {
 	r.at = r.at.Add(time.Minute)
 	r.moments[r.at] = maps.Clone(r.files)
@@ -192,7 +192,7 @@ func (r *rig) try() error {
 	return r.commit()
 }
 
-// update brings the copy up to date, and returns the moment.
+// update sends and commits the next snapshot, and returns its time.
 func (r *rig) update() time.Time {
 	r.Helper()
 	testkit.Must(r, r.try())
@@ -215,7 +215,7 @@ func (r *rig) snapshots() []time.Time {
 	return all
 }
 
-// rollback makes a tree of a moment of the copy in dir, and returns where.
+// rollback restores a snapshot of the replica in dir as a plain tree, and returns the tree's path.
 func rollback(t testing.TB, dir string, at time.Time) (string, error) {
 	t.Helper()
 	to, err := os.MkdirTemp(filepath.Dir(dir), "clone")
@@ -257,11 +257,11 @@ func readVolume(t testing.TB, dir string) volume {
 	return v
 }
 
-// wantBack wants moments to be listed, and to come back as they were.
-func (r *rig) wantBack(moments ...time.Time) {
+// wantBack fails the test unless the snapshots are listed, and are restored as they were.
+func (r *rig) wantBack(times ...time.Time) {
 	r.Helper()
 	listed := r.snapshots()
-	for _, at := range moments {
+	for _, at := range times {
 		if !slices.Contains(listed, at) {
 			r.Fatalf("the copy lists %v, want %v too", listed, at)
 		}

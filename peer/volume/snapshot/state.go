@@ -13,11 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// partBlocks is how many checksums [tree.State.Sparse] lists together. It is a multiple of chunkBlocks.
+// partBlocks is the number of block checksums in one list of [dirsync.State.Sparse]. It is a multiple of chunkBlocks.
 const partBlocks = 512
 
-// Names returns the names of the moment that the copy shows, and none if it is not whole. If they cannot be read, the copy ceases
-// to be whole, so that a home can rebuild it.
+// Names returns the entries of the current snapshot by path, or none if the replica is not complete. If the index is damaged, the replica
+// becomes incomplete, so that the primary can rebuild it.
 func (s *Store) Names() (map[string]dirsync.Entry, error) {
 	x, err := s.verifiedIndex()
 	if err != nil {
@@ -26,10 +26,11 @@ func (s *Store) Names() (map[string]dirsync.Entry, error) {
 	return x.names()
 }
 
-// verifiedIndex returns the index after reading all of it, and sets it aside if it is damaged.
+// verifiedIndex reads the whole index and returns it. If it is damaged and no delta is in progress, verifiedIndex invalidates it and
+// returns an empty one.
 func (s *Store) verifiedIndex() (*index, error) {
 	if s.pending == nil {
-		s.release() // so that all comes from the disk
+		s.release() // drop the cached index, so that all is read from the disk
 	}
 	x, err := s.index()
 	if err == nil {
@@ -44,16 +45,17 @@ func (s *Store) verifiedIndex() (*index, error) {
 	return s.index()
 }
 
-// State is like SparseState, with all files in Sums.
+// State is like [Store.SparseState], with all files in Sums.
 func (s *Store) State() (dirsync.State, error) {
 	state, err := s.SparseState()
 	return state.Dense(), err
 }
 
-// SparseState returns what the copy has, for [tree.NewStoreSource]. It must not be called while a difference arrives.
+// SparseState returns the files and block checksums of the replica, for the primary's [dirsync.NewStoreSource]. It must not be called
+// while a delta arrives.
 //
-// It reads only files that have no checksums yet, and looks at the sizes of the others. Blocks that are known to be damaged or
-// missing have the checksum 0, so that the home sends them again. Files with large holes are in Sparse.
+// It reads only files that have no checksums yet, and checks the sizes of the others. Blocks that are known to be damaged or missing get
+// the checksum 0, so that the primary sends them again. Files with large holes are in Sparse.
 func (s *Store) SparseState() (dirsync.State, error) {
 	r := stateBuilder{State: dirsync.State{Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}}, Sums: map[uint64][]uint64{}}}
 	if _, err := s.verifiedIndex(); err != nil {
@@ -91,61 +93,61 @@ func (s *Store) SparseState() (dirsync.State, error) {
 	return r.State, err
 }
 
-// stateBuilder makes a state, one file after the other.
+// stateBuilder builds a dirsync.State, one file after the other: begin, add for each chunk, and end.
 type stateBuilder struct {
 	dirsync.State
-	size  int64              // of the present file
-	parts map[int64][]uint64 // its checksums, as tree.State.Sparse has them
+	size  int64              // the size of the current file
+	parts map[int64][]uint64 // the checksums of the current file, in the form of dirsync.State.Sparse
 }
 
-func (r *stateBuilder) begin(size int64) {
-	if r.size = size; r.parts == nil {
-		r.parts = map[int64][]uint64{}
+func (sb *stateBuilder) begin(size int64) {
+	if sb.size = size; sb.parts == nil {
+		sb.parts = map[int64][]uint64{}
 	}
-	clear(r.parts)
+	clear(sb.parts)
 }
 
-// from returns the checksums from a block to the end of its part, for the caller to change.
-func (r *stateBuilder) from(b int64) []uint64 {
+// from returns the current file's checksums from block b to the end of its list in parts, for the caller to change.
+func (sb *stateBuilder) from(b int64) []uint64 {
 	n := b / partBlocks
-	if b >= blocksIn(r.size) {
+	if b >= blocksIn(sb.size) {
 		return nil
 	}
-	if r.parts[n] == nil {
-		r.parts[n] = slices.Repeat([]uint64{zeroSum}, int(min(partBlocks, blocksIn(r.size)-n*partBlocks)))
+	if sb.parts[n] == nil {
+		sb.parts[n] = slices.Repeat([]uint64{zeroSum}, int(min(partBlocks, blocksIn(sb.size)-n*partBlocks)))
 	}
-	return r.parts[n][b%partBlocks:]
+	return sb.parts[n][b%partBlocks:]
 }
 
-func (r *stateBuilder) add(n int64, s sums) { copy(r.from(n*chunkBlocks), s) }
+func (sb *stateBuilder) add(n int64, s sums) { copy(sb.from(n*chunkBlocks), s) }
 
-func (r *stateBuilder) end(id uint64, bad spans) {
-	if short := r.from(r.size / block); len(short) > 0 && short[0] == zeroSum {
-		short[0] = xxhash.Sum64(zeros[:r.size%block])
+func (sb *stateBuilder) end(id uint64, bad spans) {
+	if short := sb.from(sb.size / block); len(short) > 0 && short[0] == zeroSum {
+		short[0] = xxhash.Sum64(zeros[:sb.size%block])
 	}
 	for _, one := range bad {
-		for b := one.From; b < min(one.To, blocksIn(r.size)); b++ {
-			r.from(b)[0] = unknown
+		for b := one.From; b < min(one.To, blocksIn(sb.size)); b++ {
+			sb.from(b)[0] = unknown
 		}
 	}
-	r.Entries[formatID(id)] = dirsync.Entry{ID: id, Size: r.size}
-	n := int64(len(r.parts))
-	if n*partBlocks < blocksIn(r.size) {
-		if r.Sparse == nil {
-			r.Sparse = map[uint64]map[int64][]uint64{}
+	sb.Entries[formatID(id)] = dirsync.Entry{ID: id, Size: sb.size}
+	n := int64(len(sb.parts))
+	if n*partBlocks < blocksIn(sb.size) {
+		if sb.Sparse == nil {
+			sb.Sparse = map[uint64]map[int64][]uint64{}
 		}
-		r.Sparse[id], r.parts = r.parts, nil
+		sb.Sparse[id], sb.parts = sb.parts, nil
 		return
 	}
-	all := make([]uint64, 0, blocksIn(r.size))
+	all := make([]uint64, 0, blocksIn(sb.size))
 	for i := range n {
-		all = append(all, r.parts[i]...)
+		all = append(all, sb.parts[i]...)
 	}
-	r.Sums[id] = all
+	sb.Sums[id] = all
 }
 
-// findDamage returns the blocks that are known to be damaged or are missing, and leaves one note of them. A file that has the
-// wrong size and lacks no data is mended at once, since the home has nothing to send for it.
+// findDamage returns the blocks that are known to be damaged or are missing, and replaces all damage notes with one. It resizes a file
+// that has the wrong size but lacks no data at once, since the primary would send nothing for it.
 func (s *Store) findDamage() (damage, error) {
 	x := s.current
 	suspect, notes, err := readDamage(s.root)
@@ -183,7 +185,7 @@ func (s *Store) findDamage() (damage, error) {
 	return bad, err
 }
 
-// sizeOf returns the size of a file, or -1 if there is none.
+// sizeOf returns the size of a file, or -1 if it does not exist.
 func sizeOf(root *os.Root, name string) (int64, error) {
 	info, err := root.Lstat(name)
 	if err != nil {
@@ -192,7 +194,7 @@ func sizeOf(root *os.Root, name string) (int64, error) {
 	return info.Size(), nil
 }
 
-// fixSize gives a file the size that it has in an index.
+// fixSize truncates or extends a file to the size that the index x has for it.
 func (s *Store) fixSize(x *index, id uint64) error {
 	f, err := x.file(id)
 	if err != nil || !f.exists {
@@ -204,7 +206,7 @@ func (s *Store) fixSize(x *index, id uint64) error {
 	return s.retryIfFull(func() error { return s.files.apply(erase.Replicated, resizeStep(id, f.size)) })
 }
 
-// checksummedIndex returns the index, once all its files have checksums. It reads those that have none.
+// checksummedIndex returns the current index. It first computes and saves the checksums of files that have none yet.
 func (s *Store) checksummedIndex() (*index, error) {
 	x, err := s.index()
 	if err != nil || !x.Unsummed {
@@ -243,14 +245,15 @@ func (s *Store) checksummedIndex() (*index, error) {
 	return s.index()
 }
 
-// readSums calls do with the checksums of a file, but for its holes. What the file lacks is unknown.
+// readSums reads a file that should have the given size, and calls do with the checksums of each chunk that is not a hole. Blocks beyond
+// the file's real end get the checksum unknown.
 func (s *Store) readSums(buf []byte, id uint64, size int64, do func(n int64, s sums) error) error {
 	c, err := openContent(s.root, fileOf(id), size)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	lacks := blocksIn(size) // from this block on
+	lacks := blocksIn(size) // the first block that the file lacks
 	if c.has < size {
 		lacks = max(0, c.has) / block
 	}

@@ -10,24 +10,24 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// Files have each step as six varints, and then its name and its data. A database has tens of thousands in a minute, and package gob
-// would allocate memory for each.
+// A delta file has each step as six varints, followed by its name and its data. It does not use gob, which would allocate for each step:
+// a database causes tens of thousands in a minute.
 
-// maxStepBytes is more than any step has, in bytes.
+// maxStepBytes is the limit for the name and data of one step together.
 const maxStepBytes = 1 << 20
 
-// writeStep writes what a store needs of a step.
+// writeStep appends a step to a delta file, with only the fields that a replica needs.
 func writeStep(out *bufio.Writer, s dirsync.Step) error {
 	head := out.AvailableBuffer()
 	for _, n := range []int64{int64(s.Do), s.Offset, s.Entry.Size, int64(s.Packed), int64(len(s.Name)), int64(len(s.Data))} {
 		head = binary.AppendVarint(head, n)
 	}
-	_, _ = out.Write(append(head, s.Name...)) // the next call returns the same error
+	_, _ = out.Write(append(head, s.Name...)) // an error is sticky, so the next Write returns it
 	_, err := out.Write(s.Data)
 	return err
 }
 
-// readStep reads a step, with its data in buf. The error is io.EOF if the file ends before the step.
+// readStep reads one step of a delta file. Its data point into buf. The error is io.EOF if the file ends before the step begins.
 func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return s, err
@@ -52,7 +52,7 @@ func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
 	return dirsync.Step{Do: dirsync.Do(head[0]), Offset: head[1], Entry: dirsync.Entry{Size: head[2]}, Packed: int(head[3]), Name: string(buf[:name]), Data: buf[name : name+data]}, nil
 }
 
-// readSteps calls do with the steps of the difference, if there is one. The data of a step are only valid until do returns.
+// readSteps calls do with each step of the replica's delta file, if there is one. The data of a step are valid only until do returns.
 func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 	f, err := root.Open(deltaFile)
 	if err != nil {
@@ -62,7 +62,7 @@ func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 	return eachStep(deltaFile, bufio.NewReaderSize(f, bufferSize), do)
 }
 
-// eachStep calls do with the steps up to the end of the file of that name.
+// eachStep calls do with each step that it reads from in, up to the end. name is the name of the file, for errors.
 func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error {
 	for buf := make([]byte, maxStepBytes); ; {
 		step, err := readStep(in, buf)

@@ -12,50 +12,50 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/snapshot/sstable"
 )
 
-// The names in the directory of a copy.
+// The names in the directory of a replica. The package comment describes the first five.
 const (
 	filesDir         = "files"
 	deltaFile        = "difference"
 	indexFile        = "names"
 	preparedFile     = "next"
 	committedFile    = "sure"
-	newFile          = "new"           // is about to be next
-	changeFile       = "change"        // what is about to differ in the index
-	unshareFile      = "own"           // is about to replace a file that somebody else has, too
-	damagedIndexFile = "names.damaged" // until the copy is whole again
+	newFile          = "new"           // an index that is being written
+	changeFile       = "change"        // a temporary table of changes to the index
+	unshareFile      = "own"           // a private copy that is about to replace a file with other hard links
+	damagedIndexFile = "names.damaged" // a damaged index, kept until the replica is complete again
 )
 
-// ErrDamaged says that a part of a copy is not as it was written. A home repairs that when it connects again.
+// ErrDamaged says that a part of a replica is not as it was written. The primary repairs that when it connects again.
 var ErrDamaged = sstable.ErrDamaged
 
-// Store is the copy of one volume. It is not safe for concurrent use.
+// Store is the replica of one volume on the disk, with its snapshots. It is not safe for concurrent use.
 type Store struct {
-	// Notify is called with a sentence when earlier moments go before their time. It may be nil.
+	// Notify, unless nil, is called with a sentence for users when snapshots are lost or dropped before their time.
 	Notify func(text string)
 
 	root  *os.Root
 	alive func() error
-	free  func() int64 // bytes on the disk
+	free  func() int64 // returns the free bytes on the disk
 
-	clone    bool // see Clone
-	complete bool // there are names
+	clone    bool // the replica was made by Clone
+	complete bool // the replica has an index, and so a snapshot
 	files    files
-	current  *index        // nil until it is needed
-	pending  *pending      // likewise
-	prepared bool          // and not settled yet
-	delta    *os.File      // the difference, or nil
-	buffer   *bufio.Writer // to arrive
-	size     int64         // of the data that it writes
+	current  *index        // the index of the current snapshot; nil until it is needed
+	pending  *pending      // tracks the steps of the next delta; nil until it is needed
+	prepared bool          // Prepare has succeeded, and CommitOrAbort has not been called since
+	delta    *os.File      // the delta file while it is being written, or nil
+	buffer   *bufio.Writer // buffers the writes to delta
+	size     int64         // the uncompressed bytes that the delta writes
 
-	reported map[string]bool       // notes of damage that State has told the home of
-	metas    map[string]recordMeta // by the names of records
-	prunedAt time.Time             // when the history was last looked at
+	reported map[string]bool       // the damage notes that State has reported to the primary
+	metas    map[string]recordMeta // caches the metadata of undo records, by file name
+	prunedAt time.Time             // when prune last ran
 }
 
-// Open opens the copy in the directory at root, which may be empty. Before each change of the disk it calls alive, and stops
-// there if that returns an error. Settle has to be called before all else.
+// Open opens the replica in the directory root, which may be empty. The Store calls alive before each change to the disk, and stops if
+// that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
 func Open(root *os.Root, alive func() error) (*Store, error) {
-	// A node has died with these.
+	// Remove what a crash may have left.
 	if err := errors.Join(erase.Tree(erase.Scratch, root, Tree), erase.File(erase.Scratch, root, unshareFile)); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func Open(root *os.Root, alive func() error) (*Store, error) {
 	return &Store{root: root, alive: alive, free: free, clone: clone, files: files{root: root, written: map[uint64]bool{}, disposable: clone}}, nil
 }
 
-// Close closes the files of the copy, and root. A difference that is not prepared is lost, and gives back its room on the disk.
+// Close closes the replica's files, and root. A delta that is not prepared is deleted.
 func (s *Store) Close() error {
 	s.release()
 	err := s.files.close()
@@ -82,7 +82,7 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.root.Close())
 }
 
-// index returns that of the moment that the copy shows, which is empty while the copy is not whole.
+// index returns the index of the current snapshot. It is empty while the replica is not complete.
 func (s *Store) index() (x *index, err error) {
 	if s.current == nil && s.complete {
 		s.current, err = openIndex(s.root, indexFile)
@@ -92,7 +92,7 @@ func (s *Store) index() (x *index, err error) {
 	return s.current, err
 }
 
-// release forgets the index, and the steps that were to change it.
+// release closes the cached index, and forgets the pending steps.
 func (s *Store) release() {
 	if s.current != nil {
 		s.current.close()
@@ -100,7 +100,7 @@ func (s *Store) release() {
 	s.current, s.pending = nil, nil
 }
 
-// begin sees to it that there are checksums of all that the copy has, and something to follow the next steps.
+// begin makes the store ready for the steps of a delta: all files get checksums, and s.pending is set.
 func (s *Store) begin() error {
 	if s.prepared {
 		return errors.New("the copy is prepared for a moment, and was not settled")
@@ -120,7 +120,8 @@ func (s *Store) begin() error {
 	return err
 }
 
-// Add takes a step of the next difference. After an error, Settle has to be called before all else.
+// Add adds a step to the next delta. While the replica is not complete, it applies the step at once. After an error, [CommitOrAbort] must
+// be called before anything else.
 func (s *Store) Add(step dirsync.Step) error {
 	if err := s.inOrder(s.begin); err != nil {
 		return err
@@ -145,7 +146,7 @@ func (s *Store) Add(step dirsync.Step) error {
 	return writeStep(s.buffer, step)
 }
 
-// deltaWriter writes to the difference of a store, and makes room if the disk is full.
+// deltaWriter writes to the delta file of a store, and drops old snapshots if the disk is full.
 type deltaWriter struct{ s *Store }
 
 func (a deltaWriter) Write(b []byte) (written int, err error) {
@@ -166,7 +167,8 @@ func (s *Store) closeDelta() error {
 	return err
 }
 
-// MarkUnchanged notes that the volume had not changed at a later moment either. The error is ErrDamaged if damage waits for its repair.
+// MarkUnchanged records that the volume was still as in the current snapshot at the later time at, which [Time] then returns. The error
+// is ErrDamaged if the replica has damage that waits for repair.
 func (s *Store) MarkUnchanged(at time.Time) error {
 	return s.inOrder(
 		func() error { return s.checkNewDamage(nil) },
@@ -175,7 +177,7 @@ func (s *Store) MarkUnchanged(at time.Time) error {
 	)
 }
 
-// inOrder carries out steps until one fails, or the Store may not go on.
+// inOrder calls the steps in order until one fails. It checks s.alive before each.
 func (s *Store) inOrder(steps ...func() error) error {
 	for _, step := range steps {
 		if err := s.alive(); err != nil {

@@ -22,13 +22,13 @@ const day = 24 * time.Hour
 
 var errKilled = errors.New("killed")
 
-// pair is two volumes that belong together, and their copies.
+// pair is a volume group of two volumes, and their replicas.
 type pair struct {
 	*testing.T
 	at, replica [2]string // the directories
 	sources     [2]*dirsync.Source
 	stores      []*snapshot.Store
-	left        int // steps until the node with the copies dies; negative is never
+	left        int // the steps until the node with the replicas crashes; negative means never
 }
 
 func newPair(t *testing.T) *pair {
@@ -49,7 +49,7 @@ func (p *pair) alive() error {
 	return nil
 }
 
-// open opens the copies, as after a start of the node.
+// open opens the replicas, as after a start of the node.
 func (p *pair) open() error {
 	p.Helper()
 	p.close()
@@ -70,7 +70,7 @@ func (p *pair) close() {
 	p.stores = nil
 }
 
-// connect has the sources begin with what the copies have.
+// connect has the sources begin with what the replicas have.
 func (p *pair) connect() error {
 	for i, s := range p.stores {
 		has, err := s.State()
@@ -85,7 +85,7 @@ func (p *pair) connect() error {
 	return nil
 }
 
-// send brings the copies up to date.
+// send updates the replicas.
 func (p *pair) send(at time.Time) error {
 	for i, s := range p.stores {
 		if _, err := p.sources[i].Round(true, s.Add); err != nil {
@@ -100,7 +100,7 @@ func (p *pair) send(at time.Time) error {
 	return snapshot.CommitOrAbort(p.stores)
 }
 
-// contents returns what tasks would find, and the moment that the copies say they show.
+// contents returns what tasks would find after a promotion, and the snapshot time that the replicas report.
 func (p *pair) contents() (string, time.Time) {
 	p.Helper()
 	var roots []*os.Root
@@ -125,8 +125,8 @@ func (p *pair) contents() (string, time.Time) {
 
 var links = regexp.MustCompile(`links \d+, `)
 
-// describe returns a line for each name, with all that can be seen but the number of links: a copy shares its
-// files with those of earlier moments.
+// describe returns a line for each path, with content and metadata except the number of links: a replica shares its files with earlier
+// snapshots.
 func describe(t *testing.T, root string) (out string) {
 	t.Helper()
 	all := dirtest.Describe(t, root)
@@ -136,8 +136,8 @@ func describe(t *testing.T, root string) (out string) {
 	return links.ReplaceAllString(out, "")
 }
 
-// TestKilled changes two volumes at random, and ends each transfer after a random number of steps. Whatever happens, both
-// copies are as the volumes were at one of the moments that were sent: the last one that was whole, or the one after it.
+// TestKilled changes two volumes at random, and interrupts each update after a random number of steps. Whatever happens, both replicas
+// equal the same one of the snapshots that were sent: the last that was confirmed, or the one after it.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(6) {
@@ -157,8 +157,8 @@ func TestKilled(t *testing.T) {
 			if err == nil {
 				last = at
 			}
-			for ; err != nil; err = p.open() { // the node may die again while it starts
-				p.stores = nil // a process that dies closes nothing
+			for ; err != nil; err = p.open() { // the node may crash again while it starts
+				p.stores = nil // a process that crashes closes nothing
 				if killed++; p.left != 0 {
 					t.Fatal(err)
 				}
@@ -167,15 +167,15 @@ func TestKilled(t *testing.T) {
 				}
 			}
 			p.left = -1
-			got, shown := p.contents()
-			if got != states[shown.Unix()] || !shown.Equal(last) && !shown.Equal(at) {
-				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s", seed, i, shown, last, at, got, states[shown.Unix()])
+			got, current := p.contents()
+			if got != states[current.Unix()] || !current.Equal(last) && !current.Equal(at) {
+				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s", seed, i, current, last, at, got, states[current.Unix()])
 			}
 			seen.check(t)
-			if !shown.IsZero() && rng.IntN(3) == 0 {
-				seen.add(t, p, states[shown.Unix()])
+			if !current.IsZero() && rng.IntN(3) == 0 {
+				seen.add(t, p, states[current.Unix()])
 			}
-			if last = shown; killed > 0 {
+			if last = current; killed > 0 {
 				testkit.Must(t, p.connect())
 			}
 			all, killed = all+killed, 0
@@ -188,7 +188,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// checkHistory brings back each moment that the copies remember, and returns how many these are.
+// checkHistory restores each snapshot that the replicas list, and returns how many there are.
 func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 	p.Helper()
 	above, err := os.OpenRoot("/")
@@ -221,7 +221,7 @@ func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 	return all
 }
 
-// TestPast changes two volumes for ten days. Their copies remember the moments that they should, as the volumes were then.
+// TestPast changes two volumes for ten days. Their replicas keep the snapshots that they should, with the contents of that time.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	block       = 8 << 10 // bytes that have one checksum, as in package tree
-	chunkBlocks = 128     // blocks whose checksums are stored together
+	block       = 8 << 10 // the bytes that share one checksum, as in package dirsync
+	chunkBlocks = 128     // the blocks whose checksums are stored under one key
 	chunk       = chunkBlocks * block
-	maxFileSize = 1 << 60 // of a file, so that no offset overflows
+	maxFileSize = 1 << 60 // the limit for a file's size, so that no offset overflows
 )
 
-// unknown is the checksum of a block whose true content the copy never had. No block matches it.
+// unknown is the checksum of a block whose true content the replica never had. No data match it.
 const unknown = 0
 
 var (
 	zeros = make([]byte, block)
-	// zeroSum is the checksum of a block of zeros. Unlike in package tree, it is also that of a shorter one.
+	// zeroSum is the checksum of a block of zeros. Unlike in package dirsync, a shorter last block of zeros has it too.
 	zeroSum = xxhash.Sum64(zeros)
 )
 
@@ -38,7 +38,7 @@ func sumOf(b []byte) uint64 {
 // blocksIn returns how many blocks a file of that size has.
 func blocksIn(size int64) int64 { return (size + block - 1) / block }
 
-// sums are the checksums of the first blocks of a chunk. The others are zeros.
+// sums are the checksums of the first blocks of a chunk. The remaining blocks are zeros.
 type sums []uint64
 
 func (s sums) at(i int64) uint64 {
@@ -48,7 +48,7 @@ func (s sums) at(i int64) uint64 {
 	return zeroSum
 }
 
-// bytes returns how much data the blocks hold that are not zeros.
+// bytes returns the size of the blocks that are not zeros.
 func (s sums) bytes() (n int64) {
 	for _, sum := range s {
 		if sum != zeroSum {
@@ -61,18 +61,18 @@ func (s sums) bytes() (n int64) {
 // digest is one checksum for a whole file. The zero digest is that of a file of zeros.
 type digest uint64
 
-// add takes the next chunk.
+// add adds the checksums of chunk n to the digest. Chunks must be added in ascending order.
 func (d *digest) add(n int64, s sums) {
 	if b := s.encode(); len(b) > 0 {
 		*d = digest(xxhash.Sum64(binary.AppendVarint(binary.AppendUvarint(b, uint64(*d)), n)))
 	}
 }
 
-// content reads a file as if it had a given size: what it lacks reads as zeros, also if it is missing.
+// content reads a file as if it had a given size. Bytes that it lacks read as zeros, even if the whole file is missing.
 type content struct {
-	file *os.File // or nil
-	size int64    // that it should have
-	has  int64    // the size that it has; negative if it is missing
+	file *os.File // nil if the file is missing
+	size int64    // the size that the file should have
+	has  int64    // the size that it really has; negative if it is missing
 }
 
 func openContent(root *os.Root, name string, size int64) (*content, error) {
@@ -93,7 +93,7 @@ func (c *content) close() {
 	}
 }
 
-// read returns as much from offset on as fits buf. OK is false if the disk cannot read that.
+// read reads from offset into buf, up to the expected size of the file. ok is false if the disk reports an I/O error.
 func (c *content) read(buf []byte, offset int64) (b []byte, ok bool, err error) {
 	b = buf[:max(0, min(int64(len(buf)), c.size-offset))]
 	n := 0
@@ -110,13 +110,13 @@ func (c *content) read(buf []byte, offset int64) (b []byte, ok bool, err error) 
 	return b, true, err
 }
 
-// block returns a block, and whether it has the checksum want.
+// block reads block n into buf, and reports whether it has the checksum want.
 func (c *content) block(buf []byte, n int64, want uint64) (b []byte, good bool, err error) {
 	b, ok, err := c.read(buf[:block], n*block)
 	return b, ok && sumOf(b) == want, err
 }
 
-// sums reads a chunk into buf, which has room for one. Blocks that the disk cannot read are unknown.
+// sums reads chunk n into buf, which must hold a chunk, and returns its checksums. Blocks with an I/O error get the checksum unknown.
 func (c *content) sums(buf []byte, n int64) (sums, error) {
 	all, whole, err := c.read(buf, n*chunk)
 	out := make(sums, blocksIn(int64(len(all))))
@@ -132,10 +132,10 @@ func (c *content) sums(buf []byte, n int64) (sums, error) {
 	return out, err
 }
 
-// end returns the number of chunks.
+// end returns the number of chunks that the file should have.
 func (c *content) end() int64 { return (c.size + chunk - 1) / chunk }
 
-// nextData returns the first chunk from n on that is not a hole, or the end.
+// nextData returns the number of the first chunk from n on that is not a hole, or c.end() if there is none.
 func (c *content) nextData(n int64) int64 {
 	if c.file == nil || n >= c.end() {
 		return c.end()
@@ -144,7 +144,7 @@ func (c *content) nextData(n int64) int64 {
 	switch {
 	case errors.Is(err, syscall.ENXIO):
 		return c.end()
-	case err != nil: // the file system does not tell
+	case err != nil: // the file system does not report holes
 		return n
 	}
 	return min(at/chunk, c.end())

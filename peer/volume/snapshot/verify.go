@@ -13,7 +13,7 @@ import (
 
 const verifiedFile = "verified"
 
-// Verified returns when Verify last read the copy to its end, by the clock of this node, or zero.
+// Verified returns when Verify last read the replica to its end, by this node's clock, or the zero time.
 func Verified(root *os.Root) (at time.Time) {
 	if readJSON(root, verifiedFile, &at) != nil {
 		return time.Time{}
@@ -21,12 +21,12 @@ func Verified(root *os.Root) (at time.Time) {
 	return at
 }
 
-// Verify reads a copy and its history against their checksums, and returns the names of the damaged files, sorted. It notes
-// the damage on the disk as it finds it: the Store that keeps the copy up to date then fails with ErrDamaged, and [Store.State]
-// has the home repair it. [List] leaves out moments whose history is damaged. Files without checksums are only read.
+// Verify reads a replica and its history against their checksums, and returns the sorted paths of the damaged files. It writes damage
+// notes as it goes: the Store that updates the replica then fails with ErrDamaged, and [Store.State] makes the primary resend the blocks.
+// [List] leaves out snapshots whose undo records are damaged. Files without checksums are only tested for I/O errors.
 //
-// Somebody else may bring the copy up to date meanwhile. Progress, which may be nil, is called after each MiB and each file. It
-// may wait, and its error ends Verify. The error is ErrIncomplete if the copy is not whole, and ErrDamaged if its names cannot be read.
+// The replica may be updated meanwhile. progress, unless nil, is called after each MiB and each file. It may block, and its error ends
+// Verify. The error is ErrIncomplete if the replica is not complete, and ErrDamaged if its index cannot be read.
 func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) error) (damaged []string, err error) {
 	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
 	defer v.close()
@@ -41,12 +41,12 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	} else if Consumed(root) {
 		return nil, ErrIncomplete
 	} else if errors.Is(err, ErrDamaged) {
-		err = errors.Join(err, noteDamage(root, damage{})) // has the Store look at its names
+		err = errors.Join(err, noteDamage(root, damage{})) // an empty note makes the Store check its index
 	}
 	if err != nil {
 		return nil, err
 	}
-	bad, err := v.confirm(v.found) // a part may have been repaired since
+	bad, err := v.confirm(v.found) // some blocks may have been repaired meanwhile
 	if err != nil {
 		return nil, err
 	}
@@ -60,9 +60,9 @@ type verifier struct {
 	observer
 	buf        []byte
 	found      damage
-	read, size int64 // bytes: of the files that are done, and of all
+	read, size int64 // the bytes that are verified so far, and the total
 	progress   func(read int64) error
-	stop       error // that tell has returned
+	stop       error // the error of progress or of the context, which ends the run
 }
 
 func (v *verifier) run() error {
@@ -112,20 +112,20 @@ func (v *verifier) note(bad damage) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	if Consumed(v.root) { // the copy was taken or removed meanwhile
+	if Consumed(v.root) { // the replica was promoted or removed meanwhile
 		return ErrIncomplete
 	}
 	v.found.join(bad)
 	return noteDamage(v.root, bad)
 }
 
-// file reads a file, which had that size when Verify began.
+// file verifies one file, which had the given size when Verify began, and writes a damage note if necessary.
 func (v *verifier) file(id uint64, size int64) error {
 	bad := damage{}
 	for n, more := int64(0), true; more; n++ {
 		var suspect damage
 		var err error
-		if n, suspect, more, err = v.compare(id, n); err == nil && len(suspect) > 0 { // or the index is out of date
+		if n, suspect, more, err = v.compare(id, n); err == nil && len(suspect) > 0 { // an update may also have changed the blocks
 			suspect, err = v.confirm(suspect)
 			maps.DeleteFunc(suspect, func(id uint64, blocks spans) bool { _, known := v.found[id]; return known && len(blocks) == 0 })
 			bad.join(suspect)
@@ -141,8 +141,8 @@ func (v *verifier) file(id uint64, size int64) error {
 	return v.note(bad)
 }
 
-// compare reads the first chunk from first on that has data or should have. It returns its number, the blocks that differ from
-// the index, and whether the file goes on.
+// compare verifies the first chunk of a file, from the number first on, that has data or should have some. It returns the chunk's number,
+// the blocks that differ from the index, and whether more chunks follow.
 func (v *verifier) compare(id uint64, first int64) (n int64, suspect damage, more bool, err error) {
 	f, err := v.index.file(id)
 	if err != nil || !f.exists {
@@ -157,8 +157,8 @@ func (v *verifier) compare(id uint64, first int64) (n int64, suspect damage, mor
 	return n, suspect, n+1 < c.end(), err
 }
 
-// compareChunk reads the first chunk from first on that has data or should have, and returns its number and the blocks that
-// differ from an index.
+// compareChunk verifies the first chunk of c, from the number first on, that has data or should have some. It returns the chunk's number
+// and the blocks that differ from the index x.
 func compareChunk(c *content, x *index, id uint64, f file, first int64, buf []byte) (n int64, bad damage, err error) {
 	var want sums
 	n, bad = c.nextData(first), damage{}
@@ -185,7 +185,7 @@ func compareChunk(c *content, x *index, id uint64, f file, first int64, buf []by
 	return n, bad, err
 }
 
-// record reads a record of the history and the files that were renamed for it, and marks it if they are damaged.
+// record verifies an undo record and its renamed files, and marks the record if any of them is damaged.
 func (v *verifier) record(r undoRecord) error {
 	end := v.read + r.size + r.Renamed
 	defer func() { v.read = end }()
@@ -217,9 +217,9 @@ func (v *verifier) record(r undoRecord) error {
 		return v.stop
 	}
 	if !errors.Is(err, ErrDamaged) {
-		return unlessMissing(err) // it was thinned
+		return unlessMissing(err) // a missing record was pruned meanwhile
 	}
-	// The files of a record go only when it is marked or another one covers it. Then a mark does no harm.
+	// Pruning removes a record's files only once it is marked or covered by a merged one, so marking it then does no harm.
 	return unlessMissing(markDamaged(v.root, r.name))
 }
 

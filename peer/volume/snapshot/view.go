@@ -7,18 +7,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
 
-// ErrIncomplete is returned for a copy that shows no moment: it is not whole yet, or tasks have taken it.
+// ErrIncomplete is returned for a replica that has no snapshot to read: its initial sync has not finished, or it has been promoted.
 var ErrIncomplete = errors.New("the copy is not whole")
 
-// View makes a view of the copy in the directory at to, with the name [Tree]: the tree as it is now, for programs that only read.
-// Its files are links to those of the copy, so it takes no room at first, and stands still when the copy changes or is removed.
-// Nobody may change the copy meanwhile, and nobody may ever write to the view.
+// View builds the current snapshot as a read-only tree, at [Tree] in the directory to. Its files are hard links to those of the replica,
+// so it takes no space at first. It stays unchanged when the replica is updated or removed. Nobody may change the replica during the
+// call, and nobody may ever write to the view.
 //
-// The error is ErrDamaged, with the names of the files, if [Check] finds any.
+// If [Check] would find damaged files, the error is an ErrDamaged that names them.
 func (s *Store) View(to *os.Root) error {
-	if sure, err := exists(s.root, committedFile); err != nil {
+	if committed, err := exists(s.root, committedFile); err != nil {
 		return err
-	} else if sure { // the node has died while it carried that out
+	} else if committed { // the node has crashed while it applied a delta
 		if _, err := s.applyOrDiscard(); err != nil {
 			return err
 		}
@@ -44,7 +44,8 @@ func (s *Store) View(to *os.Root) error {
 	return s.link(o.index, to)
 }
 
-// unshareIfDifferent is like own, but leaves a file alone whose attributes are those of e: all its links have the same.
+// unshareIfDifferent unshares a file unless it already has the attributes of e. All hard links share their attributes, so setting others
+// for a new view would change the older views.
 func (f *files) unshareIfDifferent(e dirsync.Entry) error {
 	if e.ID == 0 {
 		return nil

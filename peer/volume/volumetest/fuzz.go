@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 )
 
-// NewFuzzed returns a node that fails the test if one of its handlers panics. Send gives it bytes as another node would, and
-// returns all that it answers until its handler has ended.
+// NewFuzzed returns a node that fails the test if one of its handlers panics. The function send writes bytes to a stream of the node as
+// another node would, and returns all that the handler responds until it ends.
 func NewFuzzed(t testing.TB) (n *Node, send func(protocol.ID, []byte) []byte) {
 	t.Helper()
 	secret := bytes.Repeat([]byte{7}, 32)

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// A Program keeps numbered rows in /data, as a database does. When it starts, it checks the rows that are there. It prints
-// "found N" if these are the rows 1 to N and nothing is damaged, and other words if not. Then it adds further rows, and prints the
-// number of each when that is safe.
+// A Program is a container that keeps numbered rows in /data, as a database does. When it starts, it checks the existing rows. It prints
+// "found N" if these are the rows 1 to N and nothing is damaged, and something else if not. Then it adds rows, and prints the number of
+// each once it is durable.
 //
-// These variables change what it does:
+// These environment variables change what it does:
 //
 //	CHECK   if it is set, the program ends after the check
 //	REST    seconds to wait after 30 rows
@@ -27,7 +27,7 @@ func (p Program) Need(t testing.TB) {
 	}
 }
 
-// Postgres is one of Programs. It is process 1, so it ends as the image says.
+// Postgres is one of [Programs]. The server is process 1, so it stops on the signal that its image names.
 var Postgres = Program{"postgres", "postgres:17", shell(`
 export PGDATA=/data/db PGHOST=/tmp PGUSER=postgres PGOPTIONS=--client-min-messages=error
 as="setpriv --reuid postgres --regid postgres --init-groups"
@@ -48,7 +48,7 @@ as="setpriv --reuid postgres --regid postgres --init-groups"
 ) &
 exec $as postgres -k /tmp -c listen_addresses= 2>/tmp/log`)}
 
-// Programs write their files in different ways.
+// Programs are test workloads that write their files in different ways.
 var Programs = []Program{
 	Postgres,
 	{"mariadb", "mariadb:10.5", shell(`
@@ -60,7 +60,7 @@ n=$(mariadb -S /tmp/s -NBe "select if(count(*) = ifnull(max(n), 0), count(*), 'g
 echo "found $n$(mariadb-check -S /tmp/s -s --extended test)"
 [ "$CHECK" ] || rows "insert into r values (%d, repeat('x', 500)) returning n;\n" | mariadb -S /tmp/s -nNB test`)},
 
-	// Redis writes its log anew again and again, and slowly, so that it does so during most copies.
+	// Redis rewrites its append-only file constantly and slowly, so that most snapshots are taken during a rewrite.
 	{"redis", "redis:7", shell(`
 redis-server --dir /data --port 0 --unixsocket /tmp/s --save '' --appendonly yes --rdb-key-save-delay 500000 >/tmp/log &
 until redis-cli -s /tmp/s ping 2>/dev/null | grep -q PONG; do sleep 0.1; kill -0 $! || { cat /tmp/log; exit; }; done
@@ -75,7 +75,7 @@ rows "rpush rows %d\n" | redis-cli -s /tmp/s`)},
 	{"sqlite-wal", "python:3", python(sqlite, "wal")},
 	{"sqlite-rollback", "python:3", python(sqlite, "delete")},
 
-	// Each row is a number at the beginning of the file, one in its place, and one at the end, in this order.
+	// Each row is a number at the beginning of the file, one at its own offset, and one at the end, written in this order.
 	{"mmap", "python:3", python(`
 import mmap, struct
 f = os.open('/data/map', os.O_RDWR | os.O_CREAT)
@@ -107,7 +107,7 @@ func shell(script string) []string {
 rows() { while n=$((n+1)); printf "$1" $n; do [ -z "$REST" ] || [ $((n % 30)) != 0 ] || sleep "$REST"; done; }` + script}
 }
 
-// python returns the command for a script. Its function rows says what was found, and yields the numbers that follow.
+// python returns the command for a script. Its function rows prints what was found, and yields the numbers that follow.
 func python(script string, args ...string) []string {
 	return append([]string{"python3", "-uc", `
 import os, sys, time

@@ -10,17 +10,17 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Manifest has the names of a tree, whose own name is ".".
+// Manifest lists the contents of a directory tree by relative path. The root is ".".
 type Manifest map[string]Item
 
-// Item is what a [Manifest] has of a name.
+// Item is the metadata and the checksum of one path in a [Manifest].
 type Item struct {
 	Entry
 	Sum uint64 // the [FileSum] of a regular file; 0 if it was not read, or changed or vanished while it was read
 }
 
-// Checksums lists all names of a tree, and reads the regular files for which only returns true, or all if only is nil. Programs
-// may write meanwhile. A file with several names is read once, and holes are not read.
+// Checksums lists all paths of a tree, with the checksums of the regular files for which only returns true, or of all if only is nil.
+// Programs may write to the tree meanwhile. A file with several hard links is read once, and holes are not read.
 func Checksums(ctx context.Context, root *os.Root, only func(name string, size int64) bool) (Manifest, error) {
 	type version struct {
 		id            uint64
@@ -50,7 +50,7 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 	return out, nil
 }
 
-// checksum reads a file. It fails with errMoved if the file does not have this status afterwards.
+// checksum reads the file base in dir and returns its [FileSum]. It fails with errMoved if the file no longer matches st afterwards.
 func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf []byte) (uint64, error) {
 	f, err := dir.open(base, st.id)
 	if err != nil {
@@ -83,8 +83,8 @@ func checksum(ctx context.Context, dir *directory, base string, st fileStat, buf
 	return sum.value(), nil
 }
 
-// FileSum returns the checksum of a file from its size and the sums of its blocks, as a [State] has them. It depends only on the
-// content, and is never 0.
+// FileSum returns the checksum of a whole file, given its size and the hashes of its blocks as listed in [State.Sums]. The result depends
+// only on the content, and is never 0.
 func FileSum(size int64, blocks []uint64) uint64 {
 	sum := newFileSum(size)
 	for i, one := range blocks {
@@ -93,7 +93,7 @@ func FileSum(size int64, blocks []uint64) uint64 {
 	return sum.value()
 }
 
-// fileSum computes a [FileSum]. Blocks of zeros do not go into it, so that holes cost nothing.
+// fileSum computes a [FileSum] incrementally. It skips blocks of zeros, so that holes cost nothing.
 type fileSum struct {
 	hash xxhash.Digest
 	size int64
@@ -105,7 +105,7 @@ func newFileSum(size int64) *fileSum {
 	return &s
 }
 
-// add takes the sum of a block. Blocks must come in ascending order.
+// add adds the hash of the block with the given index. Blocks must be added in ascending order.
 func (s *fileSum) add(index int64, sum uint64) {
 	if short := index == s.size/block; sum != zeroSum && (!short || sum != xxhash.Sum64(zeros[:s.size%block])) {
 		var b [16]byte

@@ -18,7 +18,7 @@ func checksums(t *testing.T, dir string) dirsync.Manifest {
 	return m
 }
 
-// writeAt writes to a file, which it makes if there is none.
+// writeAt writes to a file, and creates it if necessary.
 func writeAt(t testing.TB, name, content string, offset int64) {
 	t.Helper()
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)

@@ -9,18 +9,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// wall is watched from the start of the process, so that it is known to be steady when the first tree is copied.
+// wall watches the wall clock from the start of the process, so that it is already known to be steady at the first sync.
 var wall = watchClock()
 
-// wallTime returns the time since 1970 on the clock that the kernel takes ctimes from. It is a variable for tests.
+// wallTime returns the time since 1970 on the clock from which the kernel takes ctimes. Tests replace it.
 var wallTime = func() time.Duration { return readClock(unix.CLOCK_REALTIME) }
 
-// clock knows since when nobody has set the wall clock. Only then does an old ctime prove that a change is long ago. It is safe for
-// concurrent use.
+// clock tracks since when nobody has set the wall clock. An old ctime proves that a change is long past only if the clock has not jumped.
+// It is safe for concurrent use.
 type clock struct {
 	mu     sync.Mutex
 	timer  int           // a timerfd that the kernel cancels when the clock is set; -1 if there is none
-	steady time.Duration // the uptime since which that has not happened
+	steady time.Duration // the uptime since which the wall clock has not been set
 }
 
 func watchClock() *clock {
@@ -36,8 +36,8 @@ func watchClock() *clock {
 	return &clock{timer: timer, steady: monotonic()}
 }
 
-// quietBefore returns a time, in ns since 1970, such that each change with an earlier ctime began more than settleTime ago. It is 0 if
-// the clock may have been set within settleTime.
+// quietBefore returns a time, in ns since 1970, such that every change with an earlier ctime began more than settleTime ago. It returns 0
+// if the wall clock may have been set within the last settleTime.
 func quietBefore() int64 {
 	wall.mu.Lock()
 	defer wall.mu.Unlock()
@@ -56,6 +56,6 @@ func monotonic() time.Duration { return readClock(unix.CLOCK_MONOTONIC) }
 
 func readClock(id int32) time.Duration {
 	var now unix.Timespec
-	_ = unix.ClockGettime(id, &now) // it fails only for clocks that there are not
+	_ = unix.ClockGettime(id, &now) // fails only for an unknown clock ID
 	return time.Duration(now.Nano())
 }

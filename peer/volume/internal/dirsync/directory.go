@@ -16,24 +16,24 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 )
 
-// fileStat is what an inode says of itself.
+// fileStat is the result of stat(2) for one name, in the form that this package needs.
 type fileStat struct {
-	Entry         // without ID, Link and Extended
+	Entry         // all fields but ID, Link and Extended are set
 	id            uint64
 	device, inode uint64
-	ctime         int64 // the ctime, in ns since 1970
-	allocated     int64 // bytes on the disk
-	mount         bool  // a file system is mounted at the name
-	mountKnown    bool  // the kernel has said whether that is so, as Linux does since 5.8
+	ctime         int64 // in ns since 1970
+	allocated     int64 // bytes allocated on the disk
+	mount         bool  // the name is a mount point
+	mountKnown    bool  // the kernel has reported whether it is a mount point, as Linux does since 5.8
 }
 
-// omitted reports whether a copy does not have the name: it is a socket, or a file that is mounted there.
+// omitted reports whether the name is left out of a sync: it is a socket, or a single file that is mounted there.
 func (st fileStat) omitted() bool {
 	return st.Mode&fs.ModeSocket != 0 || st.mount && !st.Mode.IsDir()
 }
 
-// idOf returns the ID of an inode in a tree whose root is on the device top. Each subvolume of btrfs is a device, and has inode
-// numbers of its own.
+// idOf returns the file ID of an inode in a tree whose root is on the device top. That is the inode number, or on another device a hash
+// of device and inode: each btrfs subvolume is a device with inode numbers of its own.
 func idOf(top, device, inode uint64) uint64 {
 	if device == top {
 		return inode
@@ -44,15 +44,15 @@ func idOf(top, device, inode uint64) uint64 {
 	return xxhash.Sum64(b[:])>>2 | 1<<62
 }
 
-// directory is an open directory of a tree. Its methods follow no symbolic link, and cross no mount.
+// directory is an open directory in a tree. Its methods neither follow symbolic links nor cross mount points.
 type directory struct {
 	file       *os.File
-	name       string   // in the tree
+	name       string   // the path relative to the root of the tree
 	rootDevice uint64   // the device of the root of the tree
 	mounts     []string // the mount points below the root, sorted
 }
 
-// openTop opens the root of a tree. The caller must close it.
+// openTop opens the root directory of a tree. The caller must close it.
 func openTop(root *os.Root) (*directory, error) {
 	f, err := root.Open(".")
 	if err != nil {
@@ -76,15 +76,15 @@ func (d *directory) fail(op, base string, err error) error {
 	return &fs.PathError{Op: op, Path: path.Join(d.name, base), Err: err}
 }
 
-// list returns the names in the directory, sorted. It can be called once.
+// list returns the names in the directory, sorted. It can be called only once.
 func (d *directory) list() ([]string, error) {
 	names, err := d.file.Readdirnames(-1)
 	slices.Sort(names)
 	return names, err
 }
 
-// stat returns the status of a name. Of a mount point it has only the type, the owner and the permissions, so that nothing that
-// happens beyond it is a change of the tree.
+// stat returns the fileStat of a name in the directory. For a mount point it has only the type, the owner and the permissions, so that
+// nothing that happens in the mounted file system counts as a change of the tree.
 func (d *directory) stat(base string) (fileStat, error) {
 	listed := false
 	if len(d.mounts) > 0 && base != "." {
@@ -92,24 +92,24 @@ func (d *directory) stat(base string) (fileStat, error) {
 	}
 	st, err := statAt(d.file, base, listed)
 	switch {
-	case err != nil && listed && !errors.Is(err, fs.ErrNotExist): // its server is down, or lets only its owner in
+	case err != nil && listed && !errors.Is(err, fs.ErrNotExist): // a mount whose server is down, or that admits only its owner
 		return fileStat{Entry: Entry{Mode: fs.ModeDir | 0o755}, mount: true}, nil
 	case err != nil:
 		return st, d.fail("stat", base, err)
-	case base != "." && (st.mount || listed && !st.mountKnown): // the list also has mounts that others cover
+	case base != "." && (st.mount || listed && !st.mountKnown): // mountinfo also lists mounts that other mounts cover
 		return fileStat{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
 	}
 	st.id, st.mount = idOf(d.rootDevice, st.device, st.inode), false
 	return st, nil
 }
 
-// has reports whether a name may exist.
+// has reports whether a name may exist in the directory. It is false only if the name is known not to.
 func (d *directory) has(base string) bool {
 	_, err := d.stat(base)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// open opens a name for reading. It fails with errMoved unless that still stands for the inode with this ID.
+// open opens a name in the directory for reading. It fails with errMoved unless the name still refers to the file with this ID.
 func (d *directory) open(base string, id uint64) (*os.File, error) {
 	fd, err := unix.Openat(int(d.file.Fd()), base, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if errors.Is(err, unix.EINTR) {
@@ -130,7 +130,7 @@ func (d *directory) open(base string, id uint64) (*os.File, error) {
 	return f, nil
 }
 
-// enter opens a directory in d, as open does. The caller must close it.
+// enter opens a subdirectory, with the same check as open. The caller must close it.
 func (d *directory) enter(base string, id uint64) (*directory, error) {
 	f, err := d.open(base, id)
 	if err != nil {
@@ -139,7 +139,7 @@ func (d *directory) enter(base string, id uint64) (*directory, error) {
 	return &directory{file: f, name: f.Name(), rootDevice: d.rootDevice, mounts: d.mounts}, nil
 }
 
-// entry returns all that a copy has of a name with this status.
+// entry completes st, the fileStat of the name base, to an [Entry]: it adds the file ID, the link target and the extended attributes.
 func (d *directory) entry(base string, st fileStat) (e Entry, err error) {
 	switch e = st.Entry; {
 	case st.mount:

@@ -2,40 +2,44 @@ package dirsync
 
 import "io/fs"
 
-// Entry is all that a copy needs to know of a name, apart from the content of files.
+// Entry is the metadata of one path: all that a target needs apart from the content of files.
+//
+// It is sent and stored with gob, so the names and types of its fields must not change.
 type Entry struct {
-	ID       uint64 // of a regular file: names with the same one are links to one file. 0 for everything else
+	ID       uint64 // identifies a regular file: paths with the same ID are hard links. 0 for other types
 	Mode     fs.FileMode
 	UID, GID uint32
-	Size     int64  // of a regular file, in bytes
-	Modified int64  // in ns since 1970
-	Device   uint64 // of a device
-	Link     string // where a symbolic link leads
-	Extended string // the extended attributes, in a form that can be compared
+	Size     int64  // the size of a regular file, in bytes
+	Modified int64  // the mtime, in ns since 1970
+	Device   uint64 // the device number of a device file
+	Link     string // the target of a symbolic link
+	Extended string // the extended attributes as JSON, so that entries can be compared with ==
 }
 
-// same reports whether a name still stands for the same thing, whose content and attributes may differ.
+// same reports whether two entries describe the same file system object. Content and attributes may differ.
 func (e Entry) same(o Entry) bool {
 	return e.ID == o.ID && e.Mode.Type() == o.Mode.Type() && e.Device == o.Device && e.Link == o.Link
 }
 
-// Do says what a [Step] does.
+// Do is the operation of a [Step].
 type Do uint8
 
-// The steps.
+// The operations. Their numbers are sent to other nodes and stored.
 const (
-	Remove        Do = iota + 1 // removes Name, which is no directory with content
-	Park                        // takes the file at Name out of the tree, since it is about to get another name
-	Unpark                      // puts the parked file of that ID at Name
-	DropParked                  // removes the parked file of that ID
-	Create                      // makes Name, an empty file or anything else that Entry describes
-	Hardlink                    // makes Name another link to the file at From
-	Resize                      // gives the file at Name the size in Entry
-	Write                       // writes Data at Offset
-	SetAttributes               // gives Name its owner, permissions, times and extended attributes
+	Remove        Do = iota + 1 // removes Name, which is a file or an empty directory
+	Park                        // moves the file at Name out of the tree, until Unpark gives it its new name
+	Unpark                      // moves the parked file with Entry.ID to Name
+	DropParked                  // removes the parked file with Entry.ID
+	Create                      // creates Name as Entry describes it; a regular file is created empty
+	Hardlink                    // creates Name as a hard link to the file at From
+	Resize                      // truncates or extends the file at Name to Entry.Size
+	Write                       // writes Data at Offset of the file at Name
+	SetAttributes               // gives Name the owner, mode, mtime and extended attributes of Entry
 )
 
-// Step is one change of a copy. Names are relative to the tree, whose own name is ".".
+// Step is one change to a target. Name and From are paths relative to its root, which is ".".
+//
+// It is sent with gob, so the names and types of its fields must not change.
 type Step struct {
 	Do     Do
 	Name   string
@@ -43,5 +47,5 @@ type Step struct {
 	Entry  Entry
 	Offset int64
 	Data   []byte
-	Packed int // the size of Data before a [Compressor] compressed it; 0 if none did
+	Packed int // the size of Data before a [Compressor] compressed it; 0 if it is not compressed
 }

@@ -14,7 +14,7 @@ var (
 	SwapSteps     = swapSteps
 )
 
-// RememberTimes makes it as if the last round had found the times that the file of that name has now.
+// RememberTimes makes the Source believe that its last round saw the times that the named file has now.
 func (s *Source) RememberTimes(name string, file *os.File) error {
 	st, err := statAt(file, "", false)
 	f := s.lookup(name)
@@ -22,13 +22,13 @@ func (s *Source) RememberTimes(name string, file *os.File) error {
 	return err
 }
 
-// AdvanceClocks moves both clocks ahead until the test ends. No round may be going on.
+// AdvanceClocks moves the monotonic and the wall clock ahead until the test ends. No round may be running.
 func AdvanceClocks(t testing.TB, d time.Duration) {
 	ahead(t, &uptime, d)
 	ahead(t, &wallTime, d)
 }
 
-// SetClock sets the wall clock ahead until the test ends, and has its timer say so once.
+// SetClock moves the wall clock ahead until the test ends, and makes the timerfd report once that the clock was set.
 func SetClock(t testing.TB, d time.Duration) {
 	timer, err := unix.Eventfd(1, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)
 	if err != nil {

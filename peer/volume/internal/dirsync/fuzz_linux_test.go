@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
 )
 
-// FuzzSteps checks that no steps change anything outside the directory of a copy.
+// FuzzSteps checks that no steps change anything outside the directory of a target.
 func FuzzSteps(f *testing.F) {
 	own := dirsync.Entry{Mode: 0o640, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), Extended: `{"user.a":"Yg=="}`}
 	link := func(to string) dirsync.Step {
@@ -67,7 +67,7 @@ func FuzzSteps(f *testing.F) {
 	})
 }
 
-// FuzzState checks that a source sends only what its files have, whatever a copy says that it has.
+// FuzzState checks that a source sends only what its files contain, whatever state a target claims to have.
 func FuzzState(f *testing.F) {
 	dir, content := f.TempDir(), strings.Repeat("0123456789", 1000)
 	testkit.Must(f, os.WriteFile(filepath.Join(dir, "file"), []byte(content), 0o600))
@@ -106,7 +106,7 @@ func FuzzState(f *testing.F) {
 	})
 }
 
-// FuzzUnpack checks that packed data have the size that they announce, which is bounded, and that packing loses nothing.
+// FuzzUnpack checks that compressed data have the size that they announce, which is bounded, and that compression loses nothing.
 func FuzzUnpack(f *testing.F) {
 	packed := new(dirsync.Compressor).Compress(dirsync.Step{Data: bytes.Repeat([]byte("row "), 1000)})
 	f.Add(packed.Data, packed.Packed)

@@ -8,53 +8,53 @@ import (
 	"time"
 )
 
-// index is what a tree had when it was last looked at. It is changed in place, and keeps each base name and each inode once, since
-// a tree can have millions.
+// index is the in-memory picture of the source tree as of the last scan. It is updated in place, and holds each base name and each inode
+// only once, since a tree can have millions.
 type index struct {
-	top     *node                             // nil until the first look
-	device  uint64                            // of top
-	files   map[uint64]*inode                 // the regular ones, by ID
-	inodes  map[fs.FileMode]map[uint64]*inode // all, by type and ID: a walk can meet a number again as another type
-	orphans []*inode                          // files that have lost their last name, and may get one again in the same look
-	count   int                               // of names
+	top     *node                             // the root; nil until the first scan
+	device  uint64                            // the device of the root
+	files   map[uint64]*inode                 // the regular files, by ID
+	inodes  map[fs.FileMode]map[uint64]*inode // all inodes, by type and ID: a number can be reused for another type in a scan
+	orphans []*inode                          // files that have lost their last name, and may get a new one in the same scan
+	count   int                               // the number of names in the tree
 
-	missed  []node          // the parents and bases of names that the last walk has left out, since they moved
-	differs bool            // an Entry has come, gone or changed since this was last set to false
-	changes map[string]bool // the names of these; nil if nobody asks
+	missed  []node          // parent and base of the names that the last walk skipped because they were moving
+	differs bool            // an Entry was added, removed or changed since this flag was last cleared
+	changes map[string]bool // the paths of those entries, for Source.Changes; nil until its first call
 }
 
-// node is a name.
+// node is a directory entry in the index: one name of an inode.
 type node struct {
 	parent  *node // nil for the root
 	base    string
-	inode   *inode   // nil once the name has gone
-	next    *node    // another name of the inode
-	entries *[]*node // of a directory, sorted by base; nil for other types
+	inode   *inode   // nil once the name has been removed
+	next    *node    // the next hard link to the same inode
+	entries *[]*node // a directory's entries, sorted by base; nil for other types
 }
 
-// inode is what is known of a file of any type, and of its copy.
+// inode is what the index knows of a source file of any type, and of its counterpart in the target.
 type inode struct {
 	id       uint64 // 0 for a mount point
 	names    *node
 	mode     fs.FileMode
 	uid, gid uint32
-	racy     bool  // it had just changed when it was looked at, so that a further change may have left the same ctime
-	trust    trust // in sums
-	stored   bool  // the store has the file
-	written  bool  // in this round
+	racy     bool  // it was scanned so soon after a change that a further change may have left the same ctime
+	trust    trust // how far sums can be trusted to match the source file
+	stored   bool  // the target is a store, and has the file
+	written  bool  // blocks of the file were sent in this round
 
 	size         int64
-	mtime, ctime int64         // mtime and ctime
-	ctimeSeen    time.Duration // when that ctime was first seen, see uptime
-	extra        *inodeExtra   // nil if all of it is zero
+	mtime, ctime int64         // in ns since 1970
+	ctimeSeen    time.Duration // the uptime at which this ctime was first seen
+	extra        *inodeExtra   // nil if all its fields would be zero
 
-	targetSize int64 // the size of the copy
-	sums       sums  // of the copy
+	targetSize int64 // the size of the file in the target
+	sums       sums  // the block hashes of the file in the target
 }
 
-// inodeExtra has what few inodes need.
+// inodeExtra holds the fields that few inodes need, to keep inode small.
 type inodeExtra struct {
-	holes          int64 // bytes of the size that take no room on the disk
+	holes          int64 // bytes of the size that are not allocated on the disk
 	device         uint64
 	link, extended string
 }
@@ -66,7 +66,7 @@ func newIndex() index {
 
 func newInode(id uint64) *inode { return &inode{id: id, sums: noSums} }
 
-// allocated returns how many bytes of a file are on the disk.
+// allocated returns how many bytes of the file are allocated on the disk.
 func (f *inode) allocated() int64 {
 	if f.extra == nil {
 		return f.size
@@ -85,12 +85,12 @@ func (f *inode) entry() Entry {
 	return e
 }
 
-// matches reports whether a status says nothing new.
+// matches reports whether st has the same times, size, mode and owner as the index has for the inode.
 func (f *inode) matches(st fileStat) bool {
 	return f.ctime == st.ctime && f.mtime == st.Modified && f.size == st.Size && f.mode == st.Mode && f.uid == st.UID && f.gid == st.GID
 }
 
-// path returns the name in the tree.
+// path returns the path of the node, relative to the root of the tree.
 func (n *node) path() string {
 	if n.parent == nil {
 		return "."
@@ -98,7 +98,7 @@ func (n *node) path() string {
 	return path.Join(n.parent.path(), n.base)
 }
 
-// children returns the names in a directory, sorted.
+// children returns the entries of a directory, sorted by base name.
 func (n *node) children() []*node {
 	if n.entries == nil {
 		return nil
@@ -106,12 +106,12 @@ func (n *node) children() []*node {
 	return *n.entries
 }
 
-// find returns where a base name is in a directory, or would be.
+// find returns the position of base among the children, or where it would be inserted, and whether it is there.
 func (n *node) find(base string) (int, bool) {
 	return slices.BinarySearchFunc(n.children(), base, func(n *node, base string) int { return strings.Compare(n.base, base) })
 }
 
-// each calls do with n, which has that name, and with all below it.
+// each calls do for n, whose path is name, and for everything below it.
 func (n *node) each(name string, do func(name string, f *inode)) {
 	do(name, n.inode)
 	for _, child := range n.children() {
@@ -119,7 +119,7 @@ func (n *node) each(name string, do func(name string, f *inode)) {
 	}
 }
 
-// lookup returns the inode that has a name, or nil.
+// lookup returns the inode at a path, or nil.
 func (x *index) lookup(name string) *inode {
 	n := x.top
 	for base := range strings.SplitSeq(name, "/") {
@@ -132,14 +132,14 @@ func (x *index) lookup(name string) *inode {
 	return n.inode
 }
 
-// touch notes that the Entry of a name has come, gone or changed.
+// touch records that the Entry of a node was added, removed or changed.
 func (x *index) touch(n *node) {
 	if x.differs = true; x.changes != nil {
 		x.changes[n.path()] = true
 	}
 }
 
-// set gives an inode an Entry, and the room that it takes.
+// set updates an inode from an Entry and its allocated bytes, and touches all its names if the Entry differs.
 func (x *index) set(f *inode, e Entry, room int64) {
 	same := f.entry() == e
 	f.mode, f.uid, f.gid, f.size, f.mtime, f.extra = e.Mode, e.UID, e.GID, e.Size, e.Modified, nil
@@ -154,7 +154,7 @@ func (x *index) set(f *inode, e Entry, room int64) {
 	}
 }
 
-// link returns a new name of an inode, which the caller has to put into parent.
+// link returns a new node for the inode f. The caller must insert it among the children of parent.
 func (x *index) link(parent *node, base string, f *inode) *node {
 	n := &node{parent: parent, base: base, inode: f, next: f.names}
 	if f.names = n; f.id != 0 {
@@ -171,7 +171,7 @@ func (x *index) link(parent *node, base string, f *inode) *node {
 	return n
 }
 
-// unlink forgets a name and all below it. The caller has to take it out of its parent. N may be nil.
+// unlink removes n and everything below it from the index. The caller must remove n from its parent's children. n may be nil.
 func (x *index) unlink(n *node) {
 	if n == nil {
 		return

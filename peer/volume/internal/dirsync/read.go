@@ -15,29 +15,29 @@ import (
 
 const (
 	readers          = 2
-	quiescentReaders = 8 // readers while nobody writes, if there are as many processors: programs wait for them
+	quiescentReaders = 8 // the most readers while nobody writes, one per CPU: programs are waiting then
 
-	minSleep = 5 * time.Millisecond // a timer would make a shorter one much longer
+	minSleep = 5 * time.Millisecond // a timer would stretch a shorter sleep far beyond its length
 )
 
-// reader sends the changed blocks of files, for one round.
+// reader reads files in parallel and sends the blocks that differ from the target, for one round.
 type reader struct {
 	source      *Source
-	quiescent   bool  // nobody writes
-	quietBefore int64 // see the function
+	quiescent   bool  // nobody writes to the tree
+	quietBefore int64 // files with an earlier ctime, in ns since 1970, have no write in flight
 
-	mu    sync.Mutex // guards the fields below, the trust and written of inodes, and calls of send and Progress
+	mu    sync.Mutex // guards the fields below, inode.trust and inode.written, and calls of send and Progress
 	send  func(Step) error
 	round Round
 	err   error
 }
 
-// sharedFile is a file that is being read.
+// sharedFile is an open source file that several readers use.
 type sharedFile struct {
 	*os.File
 	inode      *inode
-	targetName string       // its name in the copy
-	refs       atomic.Int32 // the last one closes it
+	targetName string       // the name of the file in the target
+	refs       atomic.Int32 // the reference count; the last release closes the file
 }
 
 func (o *sharedFile) release() {
@@ -46,21 +46,22 @@ func (o *sharedFile) release() {
 	}
 }
 
-// chunkJob is a chunk that is to be read.
+// chunkJob is one chunk of a file that a reader has to compare with the target.
 type chunkJob struct {
 	file   *sharedFile
 	offset int64
-	sums   []uint64 // of the chunk in the copy; the job keeps them up to date
+	sums   []uint64 // the target's block hashes for the chunk; the reader updates them in place
 }
 
-// read reads files, whose copies have their sizes already. After an error, all count as unread.
+// read reads the files and sends their changed blocks. The target's files must have the right sizes already. After an error, all the
+// files count as unread.
 func (r *reader) read(files []*inode) error {
-	jobs, hands := make(chan chunkJob), readers
+	jobs, workers := make(chan chunkJob), readers
 	if r.quiescent {
-		hands = max(readers, min(runtime.NumCPU(), quiescentReaders))
+		workers = max(readers, min(runtime.NumCPU(), quiescentReaders))
 	}
 	var working sync.WaitGroup
-	for range hands {
+	for range workers {
 		working.Go(func() { r.work(jobs) })
 	}
 	for _, f := range files {
@@ -81,16 +82,16 @@ func (r *reader) read(files []*inode) error {
 	return r.err
 }
 
-// record notes how reading a part of a file has ended, and reports whether the round goes on.
-func (r *reader) record(f *inode, read int64, fault error) bool {
+// record adds the bytes read from f to the round's statistics, keeps the first error, and reports whether the round should go on.
+func (r *reader) record(f *inode, read int64, failure error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.round.Read += read
-	if fault != nil && !r.quiescent && isMoved(fault) {
-		f.trust, fault = unread, nil // the next round looks again
+	if failure != nil && !r.quiescent && isMoved(failure) {
+		f.trust, failure = unread, nil // the next round reads it again
 	}
 	if r.err == nil {
-		r.err = fault
+		r.err = failure
 	}
 	if r.err == nil {
 		r.err = r.source.progress(r.round)
@@ -98,19 +99,19 @@ func (r *reader) record(f *inode, read int64, fault error) bool {
 	return r.err == nil
 }
 
-// dispatch hands out the chunks of a file, but for holes where the copy has zeros.
+// dispatch queues the chunks of a file for the readers. It skips chunks that are holes in the source and zeros in the target.
 func (r *reader) dispatch(f *inode, jobs chan<- chunkJob) error {
 	in, err := r.open(f)
 	if err != nil {
 		return err
 	}
 	defer in.release()
-	if !r.quiescent { // else it stays unread: this would take too long now
+	if !r.quiescent { // otherwise the file stays unread: flushing it would keep programs waiting
 		if f.trust, err = f.settle(in.File, r.quietBefore); err != nil && !isMoved(err) {
 			return err
 		}
 	}
-	var data int64 // there are none from offset up to here
+	var data int64 // where the next data begin: from offset up to here is a hole
 	for offset := int64(0); offset < f.size; offset += chunk {
 		if offset+chunk <= f.size && len(f.sums.of(offset/chunk)) == 0 {
 			if data <= offset {
@@ -129,7 +130,7 @@ func (r *reader) dispatch(f *inode, jobs chan<- chunkJob) error {
 	return nil
 }
 
-// open opens a file for one user.
+// open opens the source file of an inode, with a reference count of one.
 func (r *reader) open(f *inode) (*sharedFile, error) {
 	name := f.names.path()
 	file, err := r.source.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -138,7 +139,7 @@ func (r *reader) open(f *inode) (*sharedFile, error) {
 	}
 	st, err := statAt(file, "", false)
 	if err == nil && (idOf(r.source.device, st.device, st.inode) != f.id || !st.Mode.IsRegular()) {
-		err = errMoved // a directory was renamed or mounted over, which changes no ctime below it
+		err = errMoved // an ancestor was renamed or mounted over, which does not change the file's ctime
 	}
 	if err != nil {
 		_ = file.Close()
@@ -152,10 +153,10 @@ func (r *reader) open(f *inode) (*sharedFile, error) {
 	return in, nil
 }
 
-// work does jobs until there are no more.
+// work is the loop of one reader. It returns when jobs is closed.
 func (r *reader) work(jobs <-chan chunkJob) {
 	buf := make([]byte, ioSize)
-	var owed time.Duration // to the programs that use the disk
+	var owed time.Duration // how long to sleep when throttled, so that programs get the disk half of the time
 	for j := range jobs {
 		began := time.Now()
 		read, err := r.readChunk(j, buf)
@@ -168,7 +169,7 @@ func (r *reader) work(jobs <-chan chunkJob) {
 	}
 }
 
-// readChunk sends what the copy does not have of a chunk.
+// readChunk reads one chunk and sends the blocks that differ from the target. It returns the number of bytes read.
 func (r *reader) readChunk(j chunkJob, buf []byte) (read int64, err error) {
 	for offset, end := j.offset, min(j.offset+chunk, j.file.inode.size); offset < end; offset += ioSize {
 		b := buf[:min(ioSize, end-offset)]
@@ -196,14 +197,14 @@ func (r *reader) sendBlocks(to *sharedFile, offset int64, data []byte) error {
 	r.round.Sent += int64(len(data))
 	to.inode.written = true
 	if err := r.send(Step{Do: Write, Name: to.targetName, Offset: offset, Data: data}); err != nil {
-		return errors.New(err.Error()) // which says nothing about the tree, see moved
+		return errors.New(err.Error()) // not wrapped, so that isMoved never takes it for a change of the source
 	}
 	return nil
 }
 
-// compare calls put with the runs of blocks in b whose sums differ from those that are given, and replaces these.
+// compare hashes the blocks of b, and calls put for each run of blocks whose hashes differ from sums. It stores the new hashes in sums.
 func compare(sums []uint64, b []byte, put func(at int, data []byte) error) error {
-	from := -1 // where the present run begins
+	from := -1 // the offset at which the current run begins, or -1
 	for at := 0; at < len(b); at += block {
 		sum := xxhash.Sum64(b[at:min(at+block, len(b))])
 		switch differs := sum != sums[at/block] || sum == unknown; {

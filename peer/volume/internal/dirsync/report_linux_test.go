@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/watch"
 )
 
-// watched has a round, then calls between, and then has a pause that looks only at what the kernel reports and at the open files of
-// this process. During is called with the round.
+// watched runs a round, calls between, and then runs a paused round that rescans only what the kernel reports and the files that this
+// process has open. The first round runs inside during.
 func (p *pair) watched(during func(round func()), between func()) {
 	p.Helper()
 	w, err := watch.Start(openRoot(p, p.at))
@@ -84,7 +84,7 @@ func TestChangesThatAreEasilyMissed(t *testing.T) {
 		testkit.Must(t, err)
 		return b
 	}
-	// Each prepares before the watch begins, and returns the change.
+	// Each case sets up before the watch begins, and returns the function that makes the change.
 	for name, prepare := range map[string]func(t *testing.T, file string) func(){
 		"a mapping without a descriptor": func(t *testing.T, file string) func() {
 			b := mapped(t, file)

@@ -15,7 +15,7 @@ import (
 
 const fileSize = 128 << 10
 
-// newFile returns a pair with one file, whose ctime a round can trust, and the path of that.
+// newFile returns a pair with one file that is old enough for a round to trust its ctime, and the file's path.
 func newFile(t *testing.T) (*pair, string) {
 	p := newPair(t)
 	name := filepath.Join(p.at, "file")

@@ -8,64 +8,66 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/watch"
 )
 
-// Source is a tree that is being copied. It is not safe for concurrent use.
+// Source is the sending side of a sync: a directory tree, and what is known of its target. It is not safe for concurrent use.
 type Source struct {
 	index
 	root     *os.Root
-	target   State  // what the copy had before the first round. Afterwards only the Entries of a copy that is no store, with the IDs of the tree
-	imported bool   // the first round has taken over from has
-	present  int64  // see Round.Had
-	store    *store // nil unless the copy is one
+	target   State  // the target's initial state; after the first round, only the Entries of a plain tree, with source IDs
+	imported bool   // the first round has moved the initial state into the index
+	present  int64  // the value for Round.Present
+	store    *store // nil unless the target is a store, see NewStoreSource
 
-	// Throttled has the rounds take at most half of the time, and leave the rest to programs that use the same disk.
+	// Throttled makes rounds sleep as long as they read, to leave the disk to other programs half of the time. It has no effect on rounds
+	// during which nobody writes.
 	Throttled bool
-	// Thorough has each round read the files that are not settled. Without it, one that is not the last reads such a file only when
-	// that settles it.
+	// Thorough makes every call of Round reread the files that may have had a write in flight when they were last read. Without it, a
+	// round that is not the last rereads such a file only once its last change is a minute old.
 	Thorough bool
-	// Progress is called when a round knows what there is, and then often. An error ends the round. It may be nil.
+	// Progress, unless nil, is called when a round has scanned the tree, and then often while it reads. An error ends the round.
 	Progress func(Round) error
 }
 
-// NewSource returns the tree at root, and that its copy has this already. The Source owns has from then on.
+// NewSource returns a Source for the tree at root, whose target is a plain directory tree in the state has. It takes ownership of has.
 func NewSource(root *os.Root, has State) *Source {
 	return &Source{index: newIndex(), root: root, target: has}
 }
 
-// Round says what a round has found. All but Open are bytes.
+// Round has the statistics of one sync round. All numbers but Unstable are bytes.
 type Round struct {
-	Size      int64 // of all files
-	Allocated int64 // that they take on the disk: holes take none
-	Present   int64 // of the room, what the copy had before the first round
+	Size      int64 // the total size of all regular files
+	Allocated int64 // the disk space that those files take; holes take none
+	Present   int64 // the part of Allocated that the target already had before the first round
 	Read      int64
-	Sent      int64 // what the copy did not have
-	Unstable  int   // files that may have changed during the round
-	// Unchanged says that the tree is as it was in the round before.
+	Sent      int64 // the data that the target lacked, before compression
+	Unstable  int   // the number of files that may have changed during the round
+	// Unchanged says that the tree is as it was in the previous round.
 	Unchanged bool
 }
 
-// roundOptions says how a round goes about it.
+// roundOptions selects the kind of a round.
 type roundOptions struct {
-	quiescent bool          // nobody writes
-	thorough  bool          // all files that are not settled are read
-	report    *watch.Report // stands in for a walk; may be nil
+	quiescent bool          // nobody writes to the tree
+	thorough  bool          // reread all files that are not settled
+	report    *watch.Report // what has changed according to the kernel; if nil, the whole tree is walked
 }
 
-// Round calls send with the steps that make the copy equal. Last means that nobody writes to the tree: then all files that are not
-// settled are read, so that the copy has all that was written. After an error, the Source is of no use, unless it is that of a store.
+// Round runs one sync round: it calls send with the steps that make the target equal to the source. With last, the caller promises that
+// nobody writes to the tree; the round then rereads every file that may have had a write in flight, so that the target gets all data.
+// After an error the Source is unusable, unless it was made by [NewStoreSource].
 func (s *Source) Round(last bool, send func(Step) error) (Round, error) {
 	return s.round(roundOptions{quiescent: last, thorough: last || s.Thorough}, send)
 }
 
-// PausedRound is a round for which the programs stand still. To be short, it reads only the files that have changed since the round before,
-// or were changing in it. It looks only at the names in the report, or at all if that is nil. A report must have begun before the round
-// before did, and that round must not have failed.
+// PausedRound runs a round while the programs that write to the tree are frozen. To keep the pause short, it reads only the files that
+// have changed since the previous round or during it. It rescans only the names in report, or all if that is nil. The report must have
+// begun before the previous round did, and that round must have succeeded.
 func (s *Source) PausedRound(report *watch.Report, send func(Step) error) (Round, error) {
 	return s.round(roundOptions{quiescent: true, report: report}, send)
 }
 
 func (s *Source) round(p roundOptions, send func(Step) error) (r Round, err error) {
-	blind := (p.quiescent || s.store != nil) && s.CtimeUnreliable()
-	if err := s.scan(p, blind); err != nil {
+	unreliableCtime := (p.quiescent || s.store != nil) && s.CtimeUnreliable()
+	if err := s.scan(p, unreliableCtime); err != nil {
 		return r, err
 	}
 	s.sweep()
@@ -73,7 +75,7 @@ func (s *Source) round(p roundOptions, send func(Step) error) (r Round, err erro
 		s.importState()
 	}
 	in := reader{source: s, quiescent: p.quiescent, quietBefore: quietBefore(), send: send}
-	stale := s.stale(&in, p.thorough, blind)
+	stale := s.stale(&in, p.thorough, unreliableCtime)
 	if err := s.progress(in.round); err != nil {
 		return in.round, err
 	}
@@ -89,10 +91,10 @@ func (s *Source) round(p roundOptions, send func(Step) error) (r Round, err erro
 	return r, err
 }
 
-// scan brings the index up to date.
-func (s *Source) scan(p roundOptions, blind bool) error {
+// scan updates the index from the report of the options, or by a full walk if there is none or it cannot be relied on.
+func (s *Source) scan(p roundOptions, unreliableCtime bool) error {
 	l := scanner{&s.index, p.quiescent}
-	if p.report != nil && s.top != nil && !blind {
+	if p.report != nil && s.top != nil && !unreliableCtime {
 		if err := l.rescanReported(s.root, p.report); !isMoved(err) {
 			return err
 		}
@@ -100,7 +102,7 @@ func (s *Source) scan(p roundOptions, blind bool) error {
 	return l.walk(s.root)
 }
 
-// sweep forgets the regular files that have no name any more.
+// sweep drops the regular files that have lost all their names from the index, and queues their removal from a store.
 func (s *Source) sweep() {
 	for _, f := range s.orphans {
 		if f.names == nil && s.files[f.id] == f {
@@ -112,17 +114,17 @@ func (s *Source) sweep() {
 	s.orphans = nil
 }
 
-// stale returns the files that a round has to read, which count as unread until it has. It notes the sizes of all in the round.
-func (s *Source) stale(in *reader, thorough, blind bool) (stale []*inode) {
+// stale returns the files that this round has to read, and marks them as unread. It also adds up the sizes of all files in in.round.
+func (s *Source) stale(in *reader, thorough, unreliableCtime bool) (stale []*inode) {
 	in.round.Present = s.present
 	for _, f := range s.files {
 		in.round.Size += f.size
 		in.round.Allocated += f.allocated()
-		if blind || f.trust == unread || f.trust == unsettled && (thorough || !in.quiescent && f.isQuiet(in.quietBefore)) {
+		if unreliableCtime || f.trust == unread || f.trust == unsettled && (thorough || !in.quiescent && f.isQuiet(in.quietBefore)) {
 			f.trust, stale = unread, append(stale, f)
 		}
 	}
-	slices.SortFunc(stale, func(a, b *inode) int { return cmp.Compare(a.id, b.id) }) // about the order on the disk
+	slices.SortFunc(stale, func(a, b *inode) int { return cmp.Compare(a.id, b.id) }) // inode order is roughly the order on the disk
 	return stale
 }
 
@@ -133,7 +135,7 @@ func (s *Source) progress(r Round) error {
 	return s.Progress(r)
 }
 
-// importState takes over what the copy had before the first round.
+// importState moves what the target had before the first round into the index, so that it is not sent again.
 func (s *Source) importState() {
 	if s.imported = true; s.store != nil {
 		s.importStoreState()
@@ -142,7 +144,7 @@ func (s *Source) importState() {
 	}
 }
 
-// importFile has a file of the copy count as f, or as none of the tree if f is nil.
+// importFile records that the target's file old is the counterpart of the source file f. f is nil if it has no counterpart.
 func (s *Source) importFile(f *inode, old Entry) {
 	sums := s.target.sumsOf(old)
 	if f == nil {
@@ -150,28 +152,28 @@ func (s *Source) importFile(f *inode, old Entry) {
 		return
 	}
 	f.targetSize, f.sums = old.Size, sums
-	s.present += min(old.Size, f.allocated()) // not only its data: the zeros that the tree has on its disk are not sent
+	s.present += min(old.Size, f.allocated()) // includes allocated zeros, which need not be sent either
 }
 
-// Len returns how many names the tree had in the last round.
+// Len returns the number of paths that the tree had in the last round.
 func (s *Source) Len() int { return s.count }
 
-// Each calls do with each name that the tree had in the last round.
+// Each calls do for each path that the tree had in the last round.
 func (s *Source) Each(do func(name string, e Entry)) {
 	if s.top != nil {
 		s.top.each(".", func(name string, f *inode) { do(name, f.entry()) })
 	}
 }
 
-// Names returns all names that the tree had in the last round, in a new map.
+// Names returns the entries that the tree had in the last round, by path, in a new map.
 func (s *Source) Names() map[string]Entry {
 	names := make(map[string]Entry, s.count)
 	s.Each(func(name string, e Entry) { names[name] = e })
 	return names
 }
 
-// Changes returns the names that rounds have found to be new, other or gone since the last call. The zero Entry stands for one that
-// has gone. The first call returns none.
+// Changes returns the paths that rounds have found added, changed or removed since the last call. A removed path has the zero Entry. The
+// first call starts the tracking and returns none.
 func (s *Source) Changes() map[string]Entry {
 	out := make(map[string]Entry, len(s.changes))
 	for name := range s.changes {
@@ -184,7 +186,7 @@ func (s *Source) Changes() map[string]Entry {
 	return out
 }
 
-// resize gives the copy of a file, which has that name, the size of the original. What it gains reads as zeros.
+// resize sends the step that gives the target's file name the size of the source file, if they differ. Added bytes read as zeros.
 func (f *inode) resize(name string, send func(Step) error) error {
 	if f.targetSize == f.size {
 		return nil
@@ -196,11 +198,11 @@ func (f *inode) resize(name string, send func(Step) error) error {
 	return nil
 }
 
-// resized notes that the copy of a file has got a size. If its last block is longer now, that has another sum, too.
+// resized records that the target's file has a new size, and drops the block hashes that this invalidates.
 func (f *inode) resized(size int64) {
 	if size < f.targetSize {
 		if f.sums.truncate(size); size%block != 0 {
-			f.sums.invalidate(size/block, size) // the old sum would still match if the file gets its old content back before it is read
+			f.sums.invalidate(size/block, size) // the old hash would match again if the source got its old content back before the next read
 		}
 	}
 	f.targetSize = size

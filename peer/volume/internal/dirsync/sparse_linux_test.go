@@ -32,7 +32,7 @@ func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
 	}
 }
 
-// A file grows, shrinks and gets holes across the 4 MiB by which sums are kept.
+// A file grows, shrinks and gets holes across the boundaries of the 4 MiB chunks by which hashes are kept.
 func TestSparseFileChanges(t *testing.T) {
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 0))
 	name := filepath.Join(p.at, "file")

@@ -6,22 +6,25 @@ import (
 	"slices"
 )
 
-// State is what a copy has: its names, and the hashes of the blocks of its files by their IDs.
+// State describes what a target already has: its entries by path, and the block hashes of its files by file ID.
+//
+// It is sent with gob, so the names and types of its fields must not change.
 type State struct {
 	Entries map[string]Entry
-	Sums    map[uint64][]uint64 // they may end early if the rest is zeros; 0 is the hash of no block
-	// Sparse has the files with large holes in place of Sums: the hashes of each 512 blocks, by the number of that chunk. Blocks that
-	// are not listed have zeros. A node that does not know this field would take such a file for one of zeros: see [State.Dense].
+	Sums    map[uint64][]uint64 // a list may end early if the rest of the file is zeros; the hash 0 matches no block
+	// Sparse has the hashes of files with large holes, which are then not in Sums: by file ID and by the number of a chunk of 512 blocks.
+	// Blocks that are not listed are zeros. A node that does not know this field would take such a file for all zeros, so it must be sent
+	// [State.Dense].
 	Sparse map[uint64]map[int64][]uint64
 }
 
-// Scan returns what a tree has, to which nobody writes. All files are in Sums.
+// Scan reads a tree to which nobody writes, and returns its state, with all files in Sums.
 func Scan(root *os.Root) (State, error) {
 	state, err := ScanSparse(root)
 	return state.Dense(), err
 }
 
-// ScanSparse is like [Scan], but has files with large holes in Sparse.
+// ScanSparse is like [Scan], but lists files with large holes in Sparse.
 func ScanSparse(root *os.Root) (State, error) {
 	s := NewStoreSource(root, State{})
 	if _, err := s.Round(true, func(Step) error { return nil }); err != nil {
@@ -42,7 +45,7 @@ func ScanSparse(root *os.Root) (State, error) {
 	return out, nil
 }
 
-// Dense returns the state with all files in Sums, where a hole of 1 GiB takes 1 MiB.
+// Dense returns the state with all files in Sums. There, a hole of 1 GiB takes 1 MiB of memory.
 func (s State) Dense() State {
 	out := State{Entries: s.Entries, Sums: s.Sums}
 	if len(s.Sparse) == 0 {
@@ -59,7 +62,7 @@ func (s State) Dense() State {
 	return out
 }
 
-// FileSum returns the [FileSum] of the file with that name in Entries, or 0 if there is none.
+// FileSum returns the [FileSum] of the regular file at the path name, or 0 if Entries has no such file.
 func (s State) FileSum(name string) uint64 {
 	e := s.Entries[name]
 	if e.ID == 0 {
@@ -74,7 +77,7 @@ func (s State) FileSum(name string) uint64 {
 	return sum.value()
 }
 
-// sumsOf returns the sums of a file, which share memory with the state.
+// sumsOf returns the block hashes of a file. They share memory with the state.
 func (s State) sumsOf(e Entry) sums {
 	out := noSums
 	if sparse, ok := s.Sparse[e.ID]; ok {

@@ -6,42 +6,43 @@ import (
 	"strconv"
 )
 
-// store is what a [Source] knows of a copy that is a store, beside the inodes.
+// store is the extra state of a [Source] whose target is a store, see [NewStoreSource].
 type store struct {
-	gone  []uint64         // the IDs of files that it has, and the tree does not
-	names map[string]Entry // see Source.Match; nil after the first round
+	gone  []uint64         // the IDs of files that the store still has and the source has lost
+	names map[string]Entry // the store's entries as given to Source.Match; nil after the first round
 	ids   *IDMap
 }
 
-// NewStoreSource returns the tree at root, whose copy is a store: a directory that has each regular file once, with its ID
-// as name, and nothing else. [Source.Names] has the rest. So the steps are only Make, Remove, Resize and Write.
+// NewStoreSource returns a Source for the tree at root whose target is a store: a flat directory that has each regular file once, named
+// by its ID. Paths and attributes are not sent as steps; the caller gets them from [Source.Names]. So the only operations are Create,
+// Remove, Resize and Write.
 //
-// After an error of [Source.Round], the next round goes on, if send has kept each step that it was called with.
+// After [Source.Round] has failed, the next round can continue, provided that no step that was passed to send got lost.
 func NewStoreSource(root *os.Root, has State) *Source {
 	s := NewSource(root, has)
 	s.store = &store{ids: &IDMap{}}
 	return s
 }
 
-// storeName returns the name of a file in a store.
+// storeName returns the name under which a store keeps the file with this ID.
 func storeName(id uint64) string { return strconv.FormatUint(id, 10) }
 
-// Match has the files of a store count as those of the tree that have their names, whatever their IDs. Names are those of the store,
-// with its IDs. Match must be called before the first round, which fills in the translation before its first step. The caller has to
-// translate all steps and names for this store, also those of a Source that this one joins.
+// Match makes the first round pair the store's files with those of the source by path, size and mtime instead of by ID. names are the
+// store's entries, with its own IDs. Match must be called before the first round, which fills in the returned map before it sends a step.
+// The caller must pass all steps and entries for this store through that map, also after a [Source.Merge].
 func (s *Source) Match(names map[string]Entry) *IDMap {
 	s.store.names = names
 	return s.store.ids
 }
 
-// importStoreState is adopt for a store.
+// importStoreState is importState for a target that is a store.
 func (s *Source) importStoreState() {
 	*s.store.ids = newIDMap(s.matchFiles(s.store.names))
 	back := s.store.ids.inverse()
 	for name, old := range s.target.Entries {
 		there, err := strconv.ParseUint(name, 10, 64)
 		if err != nil {
-			continue // the directory itself
+			continue // the entry "." of the store itself
 		}
 		f := s.files[back.id(there)]
 		if s.importFile(f, old); f != nil {
@@ -54,7 +55,7 @@ func (s *Source) importStoreState() {
 	s.target, s.store.names = State{}, nil
 }
 
-// syncStore sends the steps of a round to a store.
+// syncStore sends the steps of one round to a store: removals, then new files and sizes, then the changed blocks of the stale files.
 func (s *Source) syncStore(in *reader, stale []*inode) error {
 	for len(s.store.gone) > 0 {
 		id := s.store.gone[0]
@@ -78,9 +79,9 @@ func (s *Source) syncStore(in *reader, stale []*inode) error {
 	return in.read(stale)
 }
 
-// Merge makes s the source of the stores that o had, too. Both have just had a round of the same tree, without an error. Afterwards,
-// o is of no use. The steps that make the stores alike go to own, for those that s had, and to others. Where contents differ, the next
-// round sends them to all.
+// Merge makes s the source for the stores of o as well, so that one read of the tree serves them all. Both must just have finished a
+// round of the same tree without an error, and o is unusable afterwards. Merge aligns the files and their sizes: steps for the stores of
+// s go to own, those for the stores of o to others. Blocks in which the stores differ are sent to all of them in the next round.
 func (s *Source) Merge(o *Source, own, others func(Step) error) error {
 	for id := range o.files {
 		if s.files[id] == nil {
@@ -104,7 +105,8 @@ func (s *Source) Merge(o *Source, own, others func(Step) error) error {
 	return nil
 }
 
-// merge gives two copies of a file the lesser of their sizes, and marks the blocks in which they differ.
+// merge truncates a file to the same size in two sets of stores, and invalidates the hashes of the blocks in which they differ. f
+// describes the file in the stores that own sends to, there in those that others sends to.
 func (f *inode) merge(there *inode, own, others func(Step) error) error {
 	size := min(f.targetSize, there.targetSize)
 	if f.targetSize != there.targetSize {

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
 )
 
-// store is the least that a copy with each file once can be.
+// store is a minimal target for NewStoreSource: it has each file once, by ID.
 type store struct {
 	*testing.T
 	dir   string
@@ -50,7 +50,7 @@ func (s *store) apply(step dirsync.Step) error {
 	}
 }
 
-// fill makes the store a copy of a tree.
+// fill syncs a tree to the store.
 func (s *store) fill(dir string) {
 	source := s.connect(dir)
 	_, err := source.Round(true, s.apply)
@@ -99,7 +99,7 @@ func (s *store) renumber(dir string, rng *rand.Rand) {
 	}
 }
 
-// Two stores with IDs of their own follow a busy tree through one source, which tells them only the names that change.
+// Two stores with file IDs of their own follow a busy tree through one source, which sends them only the entries that change.
 func TestStoresWithAnyIDs(t *testing.T) {
 	for seed := range uint64(10) {
 		dir, rng, a, b := t.TempDir(), rand.New(rand.NewPCG(seed, 0)), newStore(t), newStore(t)
@@ -164,7 +164,7 @@ func TestOtherDiskSendsOnlyDifferences(t *testing.T) {
 	}
 }
 
-// A store of the third release tells no names. On the same disk, its files are known by their IDs.
+// A store of release 585abb0 sends no paths. If it was filled from the same disk, its files are matched by their IDs.
 func TestStoreWithoutNames(t *testing.T) {
 	dir, s := t.TempDir(), newStore(t)
 	testkit.Write(t, filepath.Join(dir, "file"), "content")

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	block    = 8 << 10     // what is compared: a page of Postgres
-	ioSize   = 32 * block  // what is read and sent at once
-	chunk    = 16 * ioSize // what one reader takes at once
+	block    = 8 << 10     // the unit of comparison, in bytes: one Postgres page
+	ioSize   = 32 * block  // the most bytes that are read or sent at once
+	chunk    = 16 * ioSize // the unit of work of one reader, in bytes
 	perChunk = chunk / block
 
-	// unknown is the sum of a block of which a copy has something else, whatever the original has.
+	// unknown is a block hash that matches no content, so the block is sent in any case.
 	unknown = 0
 )
 
@@ -25,22 +25,22 @@ var (
 // blocksIn returns how many blocks a file of that size has.
 func blocksIn(size int64) int64 { return (size + block - 1) / block }
 
-// sums has the sums of the blocks of a file, by chunk. Blocks that it does not list have zeros, so that holes take no memory.
+// sums holds the block hashes of one file, grouped by chunk. Blocks that are not listed are zeros, so holes take no memory.
 type sums struct {
-	only [1]uint64 // the first block, while no other is listed: a large tree has many small files
-	many *chunked  // nil until then
+	only [1]uint64 // the hash of the first block while many is nil; this spares small files an allocation
+	many *chunked  // all hashes, once more than the first block is listed
 }
 
-// chunked has the sums that are listed for each chunk.
+// chunked holds the block hashes of a file that has more than one block.
 type chunked struct {
-	first []uint64           // most files have no other chunk
-	rest  map[int64][]uint64 // by the number of the chunk
+	first []uint64           // the hashes of chunk 0; most files have no other chunk
+	rest  map[int64][]uint64 // the hashes of the other chunks, by chunk number
 }
 
-// noSums are those of a file of zeros, or of an empty one.
+// noSums are the block hashes of a file that is empty or all zeros.
 var noSums = sums{only: [1]uint64{zeroSum}}
 
-// of returns the sums that are listed for a chunk.
+// of returns the hashes that are listed for chunk n.
 func (s *sums) of(n int64) []uint64 {
 	switch {
 	case s.many == nil && n == 0:
@@ -53,7 +53,7 @@ func (s *sums) of(n int64) []uint64 {
 	return s.many.rest[n]
 }
 
-// put replaces the sums that are listed for a chunk.
+// put replaces the hashes that are listed for chunk n.
 func (s *sums) put(n int64, listed []uint64) {
 	if s.many == nil && n == 0 && len(listed) <= 1 {
 		only := noSums.only
@@ -76,7 +76,7 @@ func (s *sums) put(n int64, listed []uint64) {
 	}
 }
 
-// chunks returns the numbers of the chunks for which sums may be listed, in ascending order.
+// chunks returns the numbers of the chunks that may have listed hashes, in ascending order.
 func (s *sums) chunks() []int64 {
 	if s.many == nil {
 		return []int64{0}
@@ -84,7 +84,7 @@ func (s *sums) chunks() []int64 {
 	return append([]int64{0}, slices.Sorted(maps.Keys(s.many.rest))...)
 }
 
-// list sees to it that all blocks of a chunk are listed, in a file of that size, and returns their sums for the caller to change.
+// list returns the hashes of all blocks of chunk n in a file of that size, adding those of unlisted blocks. The caller may change them.
 func (s *sums) list(n, size int64) []uint64 {
 	listed, want := s.of(n), int(min(perChunk, blocksIn(size)-n*perChunk))
 	if len(listed) < want {
@@ -97,7 +97,7 @@ func (s *sums) list(n, size int64) []uint64 {
 	return listed
 }
 
-// at returns the sum of a block.
+// at returns the hash of block i.
 func (s *sums) at(i int64) uint64 {
 	if listed := s.of(i / perChunk); i%perChunk < int64(len(listed)) {
 		return listed[i%perChunk]
@@ -105,10 +105,10 @@ func (s *sums) at(i int64) uint64 {
 	return zeroSum
 }
 
-// invalidate makes the sum of a block unknown, in a file of that size.
+// invalidate sets the hash of block i to unknown, in a file of that size.
 func (s *sums) invalidate(i, size int64) { s.list(i/perChunk, size)[i%perChunk] = unknown }
 
-// truncate drops the sums of the blocks beyond a size.
+// truncate drops the hashes of the blocks that lie beyond size.
 func (s *sums) truncate(size int64) {
 	for _, n := range s.chunks() {
 		listed := s.of(n)
@@ -116,7 +116,7 @@ func (s *sums) truncate(size int64) {
 	}
 }
 
-// data returns how many bytes of a file of that size lie in blocks that have more than zeros.
+// data returns how many bytes of a file of that size lie in blocks that are not all zeros.
 func (s *sums) data(size int64) (n int64) {
 	for _, c := range s.chunks() {
 		for _, sum := range s.of(c) {
@@ -128,7 +128,7 @@ func (s *sums) data(size int64) (n int64) {
 	return min(n, size)
 }
 
-// dense returns the sums of all blocks of a file of that size.
+// dense returns the hashes of all blocks of a file of that size, holes included.
 func (s *sums) dense(size int64) []uint64 {
 	all := slices.Repeat([]uint64{zeroSum}, int(blocksIn(size)))
 	for _, n := range s.chunks() {

@@ -12,21 +12,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 )
 
-// While two directories are swapped by renames, these lie beside them.
+// The suffixes of the hidden names that exist next to two directories while they are swapped by renames.
 const (
-	swapMarker = ".orch-swap"    // beside each: a symbolic link to the other one
-	swapSpare  = ".orch-swapped" // beside the second one: that directory itself, while it has neither name
+	swapMarker = ".orch-swap"    // next to each directory: a symbolic link to the other one
+	swapSpare  = ".orch-swapped" // next to the second directory: its temporary name during the swap
 )
 
-// swapping keeps [RecoverSwap] from taking a swap that is under way for one that a crash has ended.
+// swapping is held during a swap by renames, so that [RecoverSwap] does not mistake it for one that a crash has interrupted.
 var swapping sync.Mutex
 
 func hiddenSibling(dir, suffix string) string {
 	return filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+suffix)
 }
 
-// Swap gives each of two directories the name of the other one, at once. Where the file system cannot do that, as ZFS before 2.2,
-// it takes three renames. A crash between them leaves one name missing until [RecoverSwap] is called.
+// Swap exchanges the names of two directories atomically. Where the file system cannot do that, such as ZFS before 2.2, it uses three
+// renames. A crash between them leaves one name missing until [RecoverSwap] is called.
 func Swap(root *os.Root, a, b string) error {
 	err := exchange(root, a, b)
 	if !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
@@ -54,7 +54,8 @@ func swapByRenames(root *os.Root, a, b string) error {
 	return errors.Join(err, recoverSwap(a))
 }
 
-// swapSteps returns the steps that swap two directories, but for the removal of the notes. Each is on the disk when it returns.
+// swapSteps returns the steps that swap two directories by renames, without the final removal of the markers. Each step is durable when
+// it returns.
 func swapSteps(a, b string) []func() error {
 	spare := hiddenSibling(b, swapSpare)
 	return []func() error{
@@ -77,7 +78,7 @@ func writeSwapMarker(dir, other string) error {
 	return syncParent(dir)
 }
 
-// renameDir renames a directory. It replaces an empty one, unlike os.Rename, and fails for any other.
+// renameDir renames a directory durably. Unlike os.Rename, it replaces an empty directory. It fails if to is not empty.
 func renameDir(from, to string) error {
 	if err := syscall.Rename(from, to); err != nil {
 		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
@@ -93,9 +94,9 @@ func syncParent(name string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// RecoverSwap completes or undoes a [Swap] of the directory at this path that a crash has ended, so that both names exist again.
-// It has to be called before a directory that may have been swapped is used, or taken for lost. It deletes no data, and costs two
-// system calls if there was no such crash.
+// RecoverSwap completes or undoes a [Swap] of dir that a crash has interrupted, so that both names exist again. It must be called before
+// a directory that may have been swapped is used or declared lost. It deletes no data, and costs two system calls if there was no such
+// crash.
 func RecoverSwap(dir string) error {
 	for range 8 { // filepath.EvalSymlinks fails for a link that leads to the missing name
 		to, err := os.Readlink(dir)
@@ -108,7 +109,7 @@ func RecoverSwap(dir string) error {
 		dir = filepath.Clean(to)
 	}
 	if _, err := os.Lstat(hiddenSibling(dir, swapMarker)); err != nil {
-		return nil // whoever uses the directory is told why it cannot be looked at
+		return nil // no marker; any other error shows when the directory is used
 	}
 	swapping.Lock()
 	defer swapping.Unlock()
@@ -123,7 +124,7 @@ func recoverSwap(dir string) error {
 	if err != nil {
 		return err
 	}
-	above, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the note may lead upwards
+	above, err := filepath.EvalSymlinks(filepath.Dir(dir)) // the marker may begin with ".."
 	if err != nil {
 		return err
 	}
@@ -134,8 +135,8 @@ func recoverSwap(dir string) error {
 	return errors.Join(removeSwapMarker(other), removeSwapMarker(dir))
 }
 
-// restoreSpare gives the directory that was b, if it has neither name, the one that is free. An engine may have made an empty
-// directory there meanwhile.
+// restoreSpare renames the directory that an interrupted swap has left under the temporary name of b, if any, to whichever of a and b is
+// free. The engine may have created an empty directory there meanwhile, which is replaced.
 func restoreSpare(a, b string) error {
 	spare := hiddenSibling(b, swapSpare)
 	if !exists(spare) {

@@ -27,8 +27,8 @@ func TestSwapByRenames(t *testing.T) {
 	}
 }
 
-// A swap by renames ends after each of its steps. Then either directory is recovered, perhaps after an engine has made the
-// missing one anew.
+// A swap by renames is interrupted after each of its steps. Then either directory is recovered, perhaps after an engine has recreated the
+// missing one.
 func TestCrashInSwap(t *testing.T) {
 	for done, want := range []string{"ab", "ab", "ab", "ab", "ba", "ba"} {
 		for variant := range 4 {
@@ -60,7 +60,7 @@ func TestCrashInSwap(t *testing.T) {
 	}
 }
 
-// Both names have got data after the crash, so that the third directory has no place.
+// Both names have got data after the crash, so the directory under the temporary name cannot be restored to either.
 func TestRecoveryOfSwapDeletesNothing(t *testing.T) {
 	top := t.TempDir()
 	a, b := filepath.Join(top, "a"), filepath.Join(top, "b")

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// statAt returns the status of a name in a directory, without its id, or that of f itself if base is empty. With cached, no
-// server of a network file system is asked.
+// statAt returns the fileStat of the name base in the directory f, or of f itself if base is empty. It does not set the field id. With
+// cached, the server of a network file system is not contacted.
 func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	flags, sync := unix.AT_SYMLINK_NOFOLLOW|unix.AT_NO_AUTOMOUNT|unix.AT_EMPTY_PATH, unix.AT_STATX_SYNC_AS_STAT
 	if cached {
@@ -48,7 +48,7 @@ func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 	return st, nil
 }
 
-// oldStat stands in for statx(2).
+// oldStat emulates statx(2) with fstatat(2).
 func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	var st unix.Stat_t
 	err := unix.Fstatat(int(f.Fd()), base, &st, flags)
@@ -63,7 +63,7 @@ func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	}, err
 }
 
-// fileTypes has the types of package fs at the numbers that Linux has for them.
+// fileTypes maps Linux's file type numbers to the mode bits of package fs.
 var fileTypes = [16]fs.FileMode{
 	unix.DT_DIR: fs.ModeDir, unix.DT_LNK: fs.ModeSymlink, unix.DT_FIFO: fs.ModeNamedPipe, unix.DT_SOCK: fs.ModeSocket,
 	unix.DT_BLK: fs.ModeDevice, unix.DT_CHR: fs.ModeDevice | fs.ModeCharDevice,
@@ -79,15 +79,14 @@ func modeOf(raw uint16) fs.FileMode {
 	return mode
 }
 
-// Links returns how many names a file has.
+// Links returns the number of hard links to a file.
 func Links(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 
-// reliableCtime are the file systems that change the ctime of a file when the first write goes to a mapped page that was on
-// the disk.
+// reliableCtime lists the file systems that update a file's ctime on the first write through mmap to a clean page.
 var reliableCtime = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC}
 
-// CtimeUnreliable reports whether programs can write to files of the tree without a trace in their inodes, as on ZFS, NFS and tmpfs. Then a
-// round for which they stand still has to read all files.
+// CtimeUnreliable reports whether programs can write to files of the tree without changing their ctime, as through mmap on ZFS, NFS and
+// tmpfs. A round during which the programs are frozen then has to read all files.
 func (s *Source) CtimeUnreliable() bool {
 	f, err := s.root.Open(".")
 	if err != nil {
@@ -98,7 +97,7 @@ func (s *Source) CtimeUnreliable() bool {
 	return unix.Fstatfs(int(f.Fd()), &on) != nil || !slices.Contains(reliableCtime, on.Type)
 }
 
-// flush writes the changed pages of a file to the disk.
+// flush writes the dirty pages of a file to the disk and waits for that.
 func flush(f *os.File) error {
 	err := unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
 	if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EINVAL) {
@@ -107,7 +106,7 @@ func flush(f *os.File) error {
 	return err
 }
 
-// nextData returns where the first data at or after offset are. All before that is a hole, and reads as zeros.
+// nextData returns the offset of the first data at or after offset, or math.MaxInt64 if only a hole follows.
 func nextData(f *os.File, offset int64) int64 {
 	next, err := unix.Seek(int(f.Fd()), offset, unix.SEEK_DATA)
 	if errors.Is(err, unix.ENXIO) {
@@ -116,7 +115,7 @@ func nextData(f *os.File, offset int64) int64 {
 	return max(next, offset)
 }
 
-// CopySparse copies a file to an empty one, and leaves out the holes.
+// CopySparse copies the file from to the empty file to, and preserves holes.
 func CopySparse(to, from *os.File) error {
 	info, err := from.Stat()
 	if err == nil {
@@ -136,16 +135,16 @@ func CopySparse(to, from *os.File) error {
 			}
 		}
 		if err == nil {
-			_, err = io.CopyN(to, from, at-begin) // the file system may share the data
+			_, err = io.CopyN(to, from, at-begin) // the file system may use a reflink
 		}
 	}
 	return err
 }
 
-// localXattrs are extended attributes that belong to the machine.
+// localXattrs are the extended attributes that are specific to a machine, and so are not synced.
 var localXattrs = []string{"security.selinux", "system.nfs4_acl"}
 
-// readXattrs returns the extended attributes of a file or directory.
+// readXattrs returns the extended attributes of a file or directory in the form of [Entry.Extended].
 func readXattrs(f *os.File) (string, error) {
 	all, err := xattrsOf(f)
 	if err != nil || len(all) == 0 {
@@ -172,7 +171,7 @@ func xattrsOf(f *os.File) (map[string][]byte, error) {
 		if name == "" || name == localXattrs[0] || name == localXattrs[1] {
 			continue
 		}
-		value := make([]byte, 64<<10) // likewise
+		value := make([]byte, 64<<10) // the largest value that the kernel returns
 		n, err := unix.Fgetxattr(int(f.Fd()), name, value)
 		if err != nil {
 			return nil, fmt.Errorf("read its extended attribute %s: %w", name, err)
@@ -182,7 +181,7 @@ func xattrsOf(f *os.File) (map[string][]byte, error) {
 	return all, nil
 }
 
-// setXattrs gives a file or directory the extended attributes of e, and no others.
+// setXattrs gives the file or directory base in dir exactly the extended attributes of e. It leaves localXattrs alone.
 func setXattrs(dir *os.File, base string, e Entry) error {
 	if !e.Mode.IsRegular() && !e.Mode.IsDir() {
 		return nil
@@ -221,7 +220,7 @@ func setXattrs(dir *os.File, base string, e Entry) error {
 	return nil
 }
 
-// makeSpecial makes a pipe or a device.
+// makeSpecial creates a named pipe or a device file.
 func makeSpecial(dir *os.File, base string, e Entry) error {
 	kind := uint32(unix.S_IFIFO)
 	switch {
@@ -233,13 +232,13 @@ func makeSpecial(dir *os.File, base string, e Entry) error {
 	return unix.Mknodat(int(dir.Fd()), base, kind|0o600, int(e.Device))
 }
 
-// setTime sets when a name was modified, and not where it leads.
+// setTime sets the mtime and atime of the name base in dir. It does not follow a symbolic link.
 func setTime(dir *os.File, base string, modified int64) error {
 	at := unix.NsecToTimespec(modified)
 	return unix.UtimesNanoAt(int(dir.Fd()), base, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 }
 
-// link makes as in the directory to another link to a file in from.
+// link creates as in the directory to, as a hard link to the file base in the directory from.
 func link(from *os.File, base string, to *os.File, as string) error {
 	err := unix.Linkat(int(from.Fd()), base, int(to.Fd()), as, 0)
 	if err != nil {
@@ -248,7 +247,7 @@ func link(from *os.File, base string, to *os.File, as string) error {
 	return nil
 }
 
-// SyncFS writes all that was written to the file system of root to its disk.
+// SyncFS flushes the whole file system of root to its disk, with syncfs(2).
 func SyncFS(root *os.Root) error {
 	f, err := root.Open(".")
 	if err != nil {
@@ -258,7 +257,7 @@ func SyncFS(root *os.Root) error {
 	return unix.Syncfs(int(f.Fd()))
 }
 
-// exchange gives each of two directories the name of the other one, at once.
+// exchange swaps the names of two directories atomically, with renameat2(2).
 func exchange(root *os.Root, a, b string) error {
 	f, err := root.Open(".")
 	if err != nil {

@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// Only Linux has engines whose volumes a node can read.
+// This file has stubs only: a node can read the volumes of its engine only on Linux.
 
 func statAt(*os.File, string, bool) (fileStat, error) { return fileStat{}, errors.ErrUnsupported }
 
-// Links returns how many names a file has.
+// Links returns the number of hard links to a file. Here it is always 1.
 func Links(fs.FileInfo) int { return 1 }
 
-// CopySparse copies a file to an empty one, and leaves out the holes.
+// CopySparse copies a file and preserves holes. Here it is unsupported.
 func CopySparse(_, _ *os.File) error { return errors.ErrUnsupported }
 
-// CtimeUnreliable reports whether programs can write to files of the tree without a trace in their inodes.
+// CtimeUnreliable reports whether programs can write to files of the tree without changing their ctime. Here that is assumed.
 func (s *Source) CtimeUnreliable() bool { return true }
 
 func quietBefore() int64 { return 0 }
@@ -40,7 +40,7 @@ func setTime(*os.File, string, int64) error { return errors.ErrUnsupported }
 
 func link(*os.File, string, *os.File, string) error { return errors.ErrUnsupported }
 
-// SyncFS writes all that was written to the file system of root to its disk.
+// SyncFS flushes the whole file system of root to its disk. Here it is unsupported.
 func SyncFS(*os.Root) error { return errors.ErrUnsupported }
 
 func exchange(*os.Root, string, string) error { return errors.ErrUnsupported }

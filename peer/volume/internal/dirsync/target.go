@@ -12,20 +12,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 )
 
-// The directories of a [Target].
+// The subdirectories of a [Target].
 const (
-	Dir     = "tree"   // has the copy
-	parkDir = "parked" // has files that are about to get another name
+	Dir     = "tree"   // holds the synced tree
+	parkDir = "parked" // holds files while they are being renamed, see Park
 )
 
-// Target is a copy that is not whole yet, which is why its steps may delete and overwrite. It is not safe for concurrent use.
+// Target is the receiving side of a sync into a plain directory tree. The tree is incomplete until Close, which is why steps may delete
+// and overwrite in it. It is not safe for concurrent use.
 type Target struct {
 	root *os.Root
-	file *os.File // the last one that was written to, or nil
-	name string   // of that file
+	file *os.File // the file that was last written to, kept open; or nil
+	name string   // the path of that file
 }
 
-// OpenTarget opens the copy in the directory at root, and makes an empty one if there is none.
+// OpenTarget opens the target in the directory root. If there is none, it creates an empty one.
 func OpenTarget(root *os.Root) (*Target, error) {
 	if err := erase.Tree(erase.Unfinished, root, parkDir); err != nil {
 		return nil, err
@@ -38,13 +39,13 @@ func OpenTarget(root *os.Root) (*Target, error) {
 	return &Target{root: root}, nil
 }
 
-// State looks at all files, and returns what the copy has, as [Scan] does.
+// State reads all files of the target and returns what it has, as [Scan] does.
 func (t *Target) State() (State, error) {
 	state, err := t.SparseState()
 	return state.Dense(), err
 }
 
-// SparseState is like State, but as [ScanSparse] does.
+// SparseState is like [Target.State], but lists files with large holes in [State.Sparse].
 func (t *Target) SparseState() (State, error) {
 	root, err := t.root.OpenRoot(Dir)
 	if err != nil {
@@ -54,7 +55,7 @@ func (t *Target) SparseState() (State, error) {
 	return ScanSparse(root)
 }
 
-// Close must be called before the copy is used.
+// Close closes the last file and removes the parked ones. It must be called before the tree is used.
 func (t *Target) Close() error {
 	err := t.closeFile()
 	return errors.Join(err, erase.Tree(erase.Unfinished, t.root, parkDir))
@@ -69,7 +70,7 @@ func (t *Target) closeFile() error {
 	return err
 }
 
-// Apply carries out one step.
+// Apply executes one step. It refuses paths that lead out of the tree.
 func (t *Target) Apply(s Step) error {
 	if s.Do != DropParked && !filepath.IsLocal(s.Name) || s.Do == Hardlink && !filepath.IsLocal(s.From) {
 		return fmt.Errorf("%.300q is not a name in a tree", s.Name+s.From)
@@ -102,7 +103,7 @@ func (t *Target) Apply(s Step) error {
 	return fmt.Errorf("this node does not know step %d of a copy", s.Do)
 }
 
-// Link makes name a link to the file base in a directory that is on the same disk.
+// Link creates name in the target as a hard link to the file base in dir, which must be on the same file system.
 func (t *Target) Link(dir *os.File, base, name string) error {
 	if !filepath.IsLocal(name) {
 		return fmt.Errorf("%.300q is not a name in a tree", name)
@@ -132,7 +133,7 @@ func (t *Target) open(name string) (*os.File, error) {
 	return t.root.OpenFile(name, os.O_WRONLY, 0)
 }
 
-// expect fails unless a name has the type of mode. To open a pipe in place of a file would block, and a device would be written to.
+// expect fails unless name has the file type of mode. Opening a pipe in place of a file would block, and a device would be written to.
 func (t *Target) expect(name string, mode fs.FileMode) error {
 	info, err := t.root.Lstat(name)
 	if err == nil && info.Mode().Type() != mode.Type() {
@@ -165,7 +166,7 @@ func (t *Target) resize(name string, size int64) error {
 	return errors.Join(f.Truncate(size), f.Close())
 }
 
-// set gives a name its attributes. The order matters: a new owner takes away some permissions and attributes.
+// set gives name the attributes of e. The owner comes first, since chown clears setuid bits and some extended attributes.
 func (t *Target) set(name string, e Entry) error {
 	if err := t.expect(name, e.Mode); err != nil {
 		return err
@@ -182,7 +183,7 @@ func (t *Target) set(name string, e Entry) error {
 	}))
 }
 
-// in calls do with the directory that has name.
+// in calls do with the open parent directory of name, and its base name.
 func (t *Target) in(name string, do func(dir *os.File, base string) error) error {
 	dir, err := t.root.Open(path.Dir(name))
 	if err != nil {

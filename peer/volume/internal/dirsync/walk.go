@@ -9,27 +9,28 @@ import (
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
-	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
-// errMoved says that a name stands for another file by now.
+// errMoved says that a name refers to another file than when it was scanned, or that the file changed while it was read.
 var errMoved = errors.New("the name stands for another file by now")
 
-// visitor is told of a name. Base is the name in dir.
+// visitor is called by walk for each path. base is the name within dir, and name is the path from the root.
 type visitor func(dir *directory, base, name string, st fileStat) error
 
-// walk calls visit for each name in a tree that a copy has: first for directories, and then for what is in them. Unless
-// still, programs may write to the tree, and names that vanish are left out.
-func walk(root *os.Root, still bool, visit visitor) error {
+// walk calls visit for each path of a tree that is synced, a directory before its contents. Unless quiescent is set, programs may write
+// to the tree, and names that vanish are skipped.
+func walk(root *os.Root, quiescent bool, visit visitor) error {
 	top, err := openTop(root)
 	if err != nil {
 		return err
 	}
 	defer top.close()
-	return visitOne(top, ".", still, visit)
+	return visitOne(top, ".", quiescent, visit)
 }
 
-func visitOne(dir *directory, base string, still bool, visit visitor) error {
+func visitOne(dir *directory, base string, quiescent bool, visit visitor) error {
 	st, err := dir.stat(base)
 	if err != nil || st.omitted() {
 		return err
@@ -47,14 +48,14 @@ func visitOne(dir *directory, base string, still bool, visit visitor) error {
 		return err
 	}
 	for _, base := range names {
-		if err := visitOne(below, base, still, visit); err != nil && (still || !isMoved(err)) {
+		if err := visitOne(below, base, quiescent, visit); err != nil && (quiescent || !isMoved(err)) {
 			return err
 		}
 	}
 	return nil
 }
 
-// isMoved reports whether a name has gone or is something else now. This is usual while programs write.
+// isMoved reports whether err means that a name has vanished or refers to something else now. That is normal while programs write.
 func isMoved(err error) bool {
 	for _, e := range []error{errMoved, syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.EISDIR, syscall.EINVAL, syscall.ENXIO} {
 		if errors.Is(err, e) {
@@ -64,16 +65,16 @@ func isMoved(err error) bool {
 	return false
 }
 
-// FreeBytes returns how many bytes the disk of root has free.
+// FreeBytes returns how many bytes are free on the file system of root, or 0 if that cannot be found out.
 func FreeBytes(root *os.Root) int64 {
-	var disk unix.Statfs_t
-	if unix.Statfs(root.Name(), &disk) != nil {
+	room, err := disk.RoomAt(root.Name())
+	if err != nil {
 		return 0
 	}
-	return int64(disk.Bavail * uint64(disk.Bsize))
+	return room.Free
 }
 
-// Attributes returns what the tree at root has of a file, to which nobody writes, apart from its content and ID.
+// Attributes returns the [Entry] of the path name below root, without ID and Link. Nobody may write to the file meanwhile.
 func Attributes(root *os.Root, name string) (Entry, error) {
 	f, err := root.Open(path.Dir(name))
 	if err != nil {
@@ -90,14 +91,15 @@ func Attributes(root *os.Root, name string) (Entry, error) {
 	return e, err
 }
 
-// Fingerprint returns a text that is another one after any change below the root of the tree. It does not read the files.
+// Fingerprint returns a hash of the paths, inode numbers and ctimes of a tree, which differs after any change below its root. It reads no
+// file contents.
 func Fingerprint(root *os.Root) (string, error) {
 	sum := xxhash.New()
 	err := walk(root, true, func(_ *directory, _, name string, st fileStat) error {
 		if name == "." {
-			st.ctime = 0 // the tree can get another name
+			st.ctime = 0 // renaming the root changes its ctime, but not the tree
 		}
-		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime) // devices get other numbers at a boot
+		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime) // without the device number, which can change at a reboot
 		_, err := sum.Write(b)
 		return err
 	})

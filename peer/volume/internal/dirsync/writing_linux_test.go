@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirtest"
 )
 
-// A write sets the times of a file when it begins. A round that looks while the write goes on finds the last times, but not
-// the last size. A test cannot hold a write up, so it makes two, and has the source remember the times of the second.
+// A write sets the times of a file when it begins. A round that scans during the write finds the final times, but not the final size. A
+// test cannot hold a write up, so it makes two, and has the source remember the times of the second.
 func TestWriteUnderWay(t *testing.T) {
 	p := newPair(t)
 	f, err := os.Create(filepath.Join(p.at, "log"))
@@ -35,7 +35,7 @@ func TestWriteUnderWay(t *testing.T) {
 	p.equal()
 }
 
-// A round looks at a file as soon as a long write to it has begun.
+// A round scans a file as soon as a long write to it has begun.
 func TestLongWrite(t *testing.T) {
 	p := newPair(t)
 	name := filepath.Join(p.at, "log")
@@ -62,7 +62,7 @@ func TestLongWrite(t *testing.T) {
 	p.equal()
 }
 
-// A file has several names, and another size each time that a round looks at one of them.
+// A file has several hard links, and another size each time that a round scans one of them.
 func TestLinksOfBusyFile(t *testing.T) {
 	p := newPair(t)
 	f, err := os.Create(filepath.Join(p.at, "a"))

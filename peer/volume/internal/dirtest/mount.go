@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-// Bind mounts a file or directory at another one until the test ends. It skips the test if this process may not mount.
+// Bind bind-mounts the file or directory from on the path at until the test ends. It skips the test if this process may not mount.
 func Bind(t testing.TB, from, at string) {
 	t.Helper()
 	if err := unix.Mount(from, at, "", unix.MS_BIND, ""); err != nil {
@@ -22,8 +22,8 @@ func Bind(t testing.TB, from, at string) {
 	t.Cleanup(func() { testkit.Must(t, unix.Unmount(at, unix.MNT_DETACH)) })
 }
 
-// Disk returns the root of a new file system of 256 MiB, which the command mkfs makes in a file. It skips the test if that
-// cannot be had.
+// Disk creates a file system of 256 MiB in a file with the command mkfs, mounts it, and returns the mount point. It skips the test if
+// either fails.
 func Disk(t testing.TB, mkfs ...string) string {
 	t.Helper()
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()

@@ -7,15 +7,15 @@ import (
 	"reflect"
 )
 
-// maxKeptBuffer is the most bytes that a Decoder keeps for the next value.
+// maxKeptBuffer is the largest buffer, in bytes, that a Decoder keeps between two values.
 const maxKeptBuffer = 4 << 20
 
-// Decoder reads a gob stream from another node. Package gob makes room for all the entries that a map announces before it
-// reads one, so a few bytes could use up the memory of the machine. A Decoder first reads each value without keeping it,
-// which fails if an entry is missing.
+// Decoder reads a gob stream from another node. Package gob allocates all the entries that a map announces before it reads any, so a few
+// bytes could exhaust the machine's memory. A Decoder therefore reads each value twice: first it discards it, which fails if an entry is
+// missing, and only then it decodes it.
 type Decoder struct {
 	check  *gob.Decoder
-	read   bytes.Buffer // what check has read, and decode has not
+	read   bytes.Buffer // the bytes that check has consumed and decode has not
 	decode *gob.Decoder
 }
 
@@ -26,7 +26,7 @@ func NewDecoder(r io.Reader) *Decoder {
 	return d
 }
 
-// Decode reads the next value into what v points to. The Decoder is of no use after an error.
+// Decode reads the next value into what v points to. The Decoder is unusable after an error.
 func (d *Decoder) Decode(v any) error {
 	if err := d.check.DecodeValue(reflect.Value{}); err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-// FuzzLoad checks that a volume gets no timeline from the note of another directory, and at most one span from the
-// note of the third release. Damaged notes are no error.
+// FuzzLoad checks that a volume gets no timeline from the metadata file of another directory, and at most one span from the file of
+// release 585abb0. Damaged files are no error.
 func FuzzLoad(f *testing.F) {
 	types, other := testkit.Gob(f, stored{"another directory", Timeline{{1, 2}, {4, 8}}})
 	f.Add(other, []byte(`{"At":"2026-11-22T21:00:00Z"}`))
@@ -35,8 +35,8 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// FuzzSpans takes any spans for a timeline, as another node may send them. It stays as it is, and one that goes on
-// from it ends with the new moment and does not grow beyond its bound.
+// FuzzSpans takes any spans for a timeline, as another node may send them. The timeline must not be modified, and one that continues it
+// must end with the new snapshot time and stay within its bound.
 func FuzzSpans(f *testing.F) {
 	var full Timeline
 	for i := range int64(maxSpans) {

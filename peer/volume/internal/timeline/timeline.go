@@ -1,8 +1,8 @@
-// Package timeline says from which moments the data of a volume descend.
+// Package timeline records from which snapshots the data of a volume descend, in order to detect diverged replicas.
 //
-// A home notes each moment before it sends it to a copy, and the timeline goes with the data when they move. So a copy that shows a
-// moment outside the timeline of its home has data that the home never had, or has no more: the home was set back to a snapshot, its
-// volume was made anew, or another copy has taken over that was older.
+// A primary adds each snapshot time to its timeline before it sends the snapshot to a replica, and the timeline moves with the data. So a
+// replica whose snapshot is outside its primary's timeline has data that the primary never had or has lost: the primary's machine was
+// restored from a backup, its volume was recreated, or an older replica was promoted.
 package timeline
 
 import (
@@ -13,21 +13,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
-// maxSpans bounds a timeline. Beyond it, the shortest gaps are closed.
+// maxSpans bounds the length of a timeline. Beyond it, the two spans with the shortest gap between them are merged.
 const maxSpans = 256
 
-// Span is a time in which one home has sent moments without a break, in ns since 1970. Both ends belong to it.
+// Span is a period in which one primary sent snapshots without interruption. Both ends are inclusive, in ns since 1970.
+//
+// It is sent and stored with gob, so the names and types of its fields must not change.
 type Span struct{ From, To int64 }
 
-// Timeline has spans that do not overlap, the oldest first. Its methods do not change it.
+// Timeline is the ancestry of a volume's data: spans that do not overlap, the oldest first. Its methods do not modify it.
 type Timeline []Span
 
-// Has reports whether the data descend from a moment.
+// Has reports whether the data descend from the snapshot taken at the given time.
 func (t Timeline) Has(at time.Time) bool {
 	return slices.ContainsFunc(t, func(s Span) bool { return s.From <= at.UnixNano() && at.UnixNano() <= s.To })
 }
 
-// Last returns the newest moment, or the zero time.
+// Last returns the time of the newest snapshot, or the zero time if the timeline is empty.
 func (t Timeline) Last() time.Time {
 	if len(t) == 0 {
 		return time.Time{}
@@ -35,8 +37,8 @@ func (t Timeline) Last() time.Time {
 	return time.Unix(0, t[len(t)-1].To).UTC()
 }
 
-// Extend returns the timeline of data that are of a moment, and have followed t without a break. Of an empty timeline it knows
-// nothing but that moment, and takes all earlier ones for its past.
+// Extend returns the timeline with its last span continued, or cut, so that it ends at the snapshot time at. For an empty timeline
+// nothing is known, so the result includes all earlier times.
 func (t Timeline) Extend(at time.Time) Timeline {
 	out := t.before(at)
 	if len(out) == 0 {
@@ -46,7 +48,8 @@ func (t Timeline) Extend(at time.Time) Timeline {
 	return out
 }
 
-// Resume returns the timeline that goes on with a moment after a break. Others may have sent moments meanwhile.
+// Resume returns the timeline with a new span that begins at the snapshot time at. It leaves a gap, because another primary may have sent
+// snapshots during the interruption.
 func (t Timeline) Resume(at time.Time) Timeline {
 	out := t.before(at.Add(-1))
 	if n := len(out); n > 0 {
@@ -57,7 +60,7 @@ func (t Timeline) Resume(at time.Time) Timeline {
 	}
 	gap := func(i int) int64 { return out[i].From - out[i-1].To }
 	shortest := 1
-	for i := 2; i < len(out)-1; i++ { // the newest gap stays
+	for i := 2; i < len(out)-1; i++ { // the newest gap is never closed
 		if gap(i) < gap(shortest) {
 			shortest = i
 		}
@@ -66,18 +69,18 @@ func (t Timeline) Resume(at time.Time) Timeline {
 	return slices.Delete(out, shortest, shortest+1)
 }
 
-// before returns a copy of the spans that begin no later than a moment.
+// before returns a clone of the spans that begin no later than at.
 func (t Timeline) before(at time.Time) Timeline {
 	return slices.DeleteFunc(slices.Clone(t), func(s Span) bool { return s.From > at.UnixNano() })
 }
 
-// stored is a timeline on the disk.
+// stored is the content of [paths.TimelineFile]. It is encoded with gob, so its fields must not change.
 type stored struct {
-	Identity string // of the directory that it is about
+	Identity string // the paths.Parent.Identity of the data directory that the spans belong to
 	Spans    Timeline
 }
 
-// Load returns the timeline of a volume. It is empty if the volume never had copies, or is another directory than it was.
+// Load returns the timeline of a volume. It is empty if the volume never had replicas, or if its data directory has been replaced.
 func Load(p *paths.Parent) (Timeline, error) {
 	id, err := p.Identity()
 	if err != nil {
@@ -96,7 +99,7 @@ func Load(p *paths.Parent) (Timeline, error) {
 	return nil, nil
 }
 
-// Save notes the timeline of a volume. When it returns, that is on the disk.
+// Save stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
 func Save(p *paths.Parent, t Timeline) error {
 	id, err := p.Identity()
 	if err == nil {

@@ -12,16 +12,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AddOpen adds the files that processes have open, or mapped so that they could write to them. The processes must stand still, and
-// [Watcher.Collect] must be called afterwards: it knows of files that they have closed. AddOpen fails with [ErrOverflow] if it would have
-// to look at more than most descriptors and mappings.
-func (r *Report) AddOpen(pids []int, most int) error {
+// AddOpen adds the files that the processes have open or in a shared mapping. The processes must be frozen, and [Watcher.Collect] must be
+// called afterwards to learn of the files that they have already closed. AddOpen fails with [ErrOverflow] if there are more than limit
+// descriptors and mappings.
+func (r *Report) AddOpen(pids []int, limit int) error {
 	for _, pid := range pids {
 		links, err := linksOf("/proc/" + strconv.Itoa(pid))
 		if err != nil && !gone(err) {
 			return err
 		}
-		if most -= len(links); most < 0 {
+		if limit -= len(links); limit < 0 {
 			return ErrOverflow
 		}
 		for _, link := range links {
@@ -45,14 +45,14 @@ func linksOf(process string) (links []string, err error) {
 	}
 	for line := range strings.Lines(maps) {
 		span, rest, _ := strings.Cut(line, " ")
-		if len(rest) < 4 || rest[3] != 's' { // one that is only readable now may have been writable
+		if len(rest) < 4 || rest[3] != 's' { // any shared mapping counts: a read-only one may have been writable
 			continue
 		}
 		var from, to uint64
 		if _, err := fmt.Sscanf(span, "%x-%x", &from, &to); err != nil {
 			return nil, fmt.Errorf("%s/maps: %w", process, err)
 		}
-		links = append(links, fmt.Sprintf("%s/map_files/%x-%x", process, from, to)) // maps has another device on btrfs than stat has
+		links = append(links, fmt.Sprintf("%s/map_files/%x-%x", process, from, to)) // on btrfs, the device in maps differs from that of stat
 	}
 	fds, err := os.ReadDir(process + "/fd")
 	for _, fd := range fds {
@@ -61,15 +61,15 @@ func linksOf(process string) (links []string, err error) {
 	return links, err
 }
 
-// liveThread returns the directory of a thread that has the memory and the files of a process, and its file maps. That is not
-// the first thread if it has ended before the others.
+// liveThread returns the /proc directory of a running thread of a process, and the content of its file maps. That is not the main thread
+// if the main thread has exited before the others.
 func liveThread(process string) (dir, maps string, err error) {
 	if b, err := os.ReadFile(process + "/maps"); err != nil || len(b) > 0 {
 		return process, string(b), err
 	}
 	threads, err := os.ReadDir(process + "/task")
 	for _, thread := range threads {
-		dir := filepath.Join("/proc", thread.Name()) // below task there is no map_files
+		dir := filepath.Join("/proc", thread.Name()) // /proc/PID/task/TID has no map_files, but /proc/TID has
 		if b, err := os.ReadFile(dir + "/maps"); len(b) > 0 || err != nil && !gone(err) {
 			return dir, string(b), err
 		}

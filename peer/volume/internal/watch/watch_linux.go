@@ -12,17 +12,17 @@ import (
 
 const (
 	changes = unix.FAN_MODIFY | unix.FAN_CLOSE_WRITE | unix.FAN_ATTRIB | unix.FAN_CREATE | unix.FAN_DELETE | unix.FAN_MOVE | unix.FAN_ONDIR
-	// maxEventBytes is how many bytes of events a Watcher takes in all. It ends a Collect that others write faster than it reads.
+	// maxEventBytes limits the events that a Watcher reads in its lifetime. It ends a Collect that cannot keep up with the writers.
 	maxEventBytes = 8 << 20
 )
 
 // Watcher collects what changes on a file system. It is not safe for concurrent use.
 type Watcher struct {
-	events int      // the fanotify group
-	on     *os.File // a directory of the file system
+	events int      // the file descriptor of the fanotify group
+	on     *os.File // a directory on the watched file system, for resolving handles
 	buf    []byte
-	read   int             // bytes of events
-	known  map[handle]File // the zero File for one that has been deleted
+	read   int             // bytes of events read so far
+	known  map[handle]File // resolved handles; the zero File for a deleted inode
 	report Report
 	err    error
 }
@@ -46,7 +46,7 @@ func Start(root *os.Root) (*Watcher, error) {
 	return w, nil
 }
 
-// Close ends the watch. The kernel takes some milliseconds for that.
+// Close ends the watch. It takes the kernel some milliseconds.
 func (w *Watcher) Close() { _, _ = unix.Close(w.events), w.on.Close() }
 
 // Report returns all that has been collected since Start. It is complete only if Collect has not failed.
@@ -71,7 +71,7 @@ func (w *Watcher) Collect() error {
 	return w.err
 }
 
-// add puts an inode in the report, and a name in it unless base is empty.
+// add adds the inode of a handle to the report. Unless base is empty, the inode is a directory, and its entry base is added too.
 func (w *Watcher) add(h handle, base string) error {
 	f, ok := w.known[h]
 	if !ok {
@@ -104,7 +104,7 @@ func (w *Watcher) resolve(h handle) (File, error) {
 	return identify(fd, "")
 }
 
-// identify returns the inode that a name in a directory leads to. It asks no server of a network file system, which may be down.
+// identify returns the inode that name in dir refers to. It does not contact the server of a network file system, which may be down.
 func identify(dir int, name string) (File, error) {
 	var st unix.Statx_t
 	err := unix.Statx(dir, name, unix.AT_EMPTY_PATH|unix.AT_STATX_DONT_SYNC, unix.STATX_INO, &st)
@@ -119,7 +119,7 @@ type handle struct {
 
 var errMalformed = errors.New("fanotify has sent an event of an unknown form")
 
-// decode calls add with each handle in events as fanotify(7) describes them, and with the name that comes with it.
+// decode parses a buffer of fanotify(7) events, and calls add with each file handle and the name that comes with it, if any.
 func decode(events []byte, add func(h handle, base string) error) error {
 	const head = 24 // bytes of a struct fanotify_event_metadata
 	order := binary.NativeEndian
@@ -142,7 +142,7 @@ func decode(events []byte, add func(h handle, base string) error) error {
 	return nil
 }
 
-// decodeRecords is decode for the records of one event, each a struct fanotify_event_info_fid.
+// decodeRecords parses the info records of one event, each a struct fanotify_event_info_fid, and calls add as decode does.
 func decodeRecords(records []byte, add func(h handle, base string) error) error {
 	const head = 20 // bytes: type and length, the ID of the file system, and length and type of the handle
 	order := binary.NativeEndian

@@ -14,14 +14,14 @@ const (
 	day = 24 * time.Hour
 )
 
-// history is the moments of a copy that is thinned by time after each turn.
+// history is the snapshots of a replica that is pruned by age after each transition.
 type history struct {
 	retain.Ledger
 	size, at int64
 	all      []retain.Snapshot
 }
 
-// advance loses data after a while, of which some are gone and the rest overwritten. It returns the moment before.
+// advance lets time pass and then loses data, of which some are deleted and the rest overwritten. It returns the snapshot before that.
 func (h *history) advance(after time.Duration, lost, gone int64) int64 {
 	h.Clock += after
 	h.at++

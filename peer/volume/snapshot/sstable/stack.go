@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// Stack is several tables that are read as one. Of a key, the first table that has it counts, also if it has an empty value.
-// The keys and values that its methods hand out stay valid, and must not be changed.
+// Stack is several tables that are read as one, like the levels of an LSM tree. For each key, the first table that has it wins, even with
+// an empty value, which is a tombstone. The keys and values that its methods return stay valid, and must not be modified.
 type Stack []*Table
 
-// ErrStop ends a scan without an error.
+// ErrStop can be returned by the callback of a scan to end the scan without an error.
 var ErrStop = errors.New("the scan has found enough")
 
-// Get returns the value of a key, which is empty if there is none.
+// Get returns the value of a key. It is empty if the key is missing or deleted.
 func (s Stack) Get(key []byte) ([]byte, error) {
 	for _, t := range s {
 		c := cursor{table: t}
@@ -28,7 +28,7 @@ func (s Stack) Get(key []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// Scan calls do, in order, for the keys with a prefix that were not deleted.
+// Scan calls do, in key order, for the keys with the prefix that are not deleted.
 func (s Stack) Scan(prefix []byte, do func(key, value []byte) error) error {
 	return s.Changes(prefix, prefix, func(key, value []byte) error {
 		if len(value) == 0 {
@@ -38,14 +38,14 @@ func (s Stack) Scan(prefix []byte, do func(key, value []byte) error) error {
 	})
 }
 
-// Changes calls do, in order, for the keys with a prefix that are not less than from, deleted ones included.
+// Changes calls do, in key order, for the keys with the prefix that are not less than from, including tombstones.
 func (s Stack) Changes(prefix, from []byte, do func(key, value []byte) error) error {
 	return s.Ranked(prefix, from, func(_ int, key, value []byte) error { return do(key, value) })
 }
 
-// Ranked is like Changes, and also says which table of the stack has the value.
+// Ranked is like Changes, and also passes the index in the stack of the table that has the value.
 func (s Stack) Ranked(prefix, from []byte, do func(rank int, key, value []byte) error) error {
-	open := make([]*cursor, 0, len(s)) // sorted, the next one last
+	open := make([]*cursor, 0, len(s)) // sorted in reverse, so the cursor with the next key is last
 	put := func(c *cursor) {
 		if c.key != nil && bytes.HasPrefix(c.key, prefix) {
 			i, _ := slices.BinarySearchFunc(open, c, func(a, b *cursor) int { return cmp.Or(bytes.Compare(b.key, a.key), b.rank-a.rank) })

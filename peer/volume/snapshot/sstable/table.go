@@ -32,18 +32,18 @@ const (
 // ErrDamaged says that what was read is not what was written.
 var ErrDamaged = errors.New("the copy is damaged")
 
-// ErrNoTable is returned by Open for a file that does not end as a table does. It is an ErrDamaged.
+// ErrNoTable is returned by Open for a file that does not end with the trailer of a table. It wraps ErrDamaged.
 var ErrNoTable = fmt.Errorf("%w: a file lacks its end", ErrDamaged)
 
-// Table is a table that is being read. It is not safe for concurrent use.
+// Table is an sstable that is open for reading. It is not safe for concurrent use.
 type Table struct {
-	Meta []byte // as given to [Writer.Close]
-	Size int64  // in bytes
+	Meta []byte // the metadata that was given to [Writer.Close]
+	Size int64  // the size of the table, in bytes
 
 	in                   io.ReaderAt
-	begin, dirAt, dirEnd int64  // offsets in the file
+	begin, dirAt, dirEnd int64  // file offsets: the first page, and both ends of the directory
 	pages                []page // nil until the directory is needed
-	last                 int    // the page whose content is in cached
+	last                 int    // the index of the page that is in cached
 	cached               []byte
 }
 
@@ -64,7 +64,7 @@ func Open(in io.ReaderAt, end int64) (*Table, error) {
 	if string(trailer[3*8:]) != magic {
 		return nil, ErrNoTable
 	}
-	at := [4]int64{3: end} // where the parts begin
+	at := [4]int64{3: end} // the offsets of the pages, the directory, the meta and the trailer
 	for i := 2; i >= 0; i-- {
 		n := binary.LittleEndian.Uint64(trailer[8*i:])
 		if n > uint64(at[i+1]) {
@@ -91,7 +91,7 @@ func readAt(in io.ReaderAt, b []byte, at int64) error {
 	return err
 }
 
-// read returns a part of the file without its checksum.
+// read reads a range of the file, verifies the checksum at its end, and returns the bytes before that.
 func (t *Table) read(begin, end int64) ([]byte, error) {
 	b := make([]byte, end-begin)
 	if err := readAt(t.in, b, begin); err != nil {
@@ -106,7 +106,7 @@ func (t *Table) read(begin, end int64) ([]byte, error) {
 
 var errMalformed = fmt.Errorf("%w: a table is malformed", ErrDamaged)
 
-// cut splits b after a field that has its length before it.
+// cut splits b after its first field, which is prefixed with its length as a uvarint.
 func cut(b []byte) (field, rest []byte, err error) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {
@@ -140,12 +140,12 @@ func (t *Table) readDirectory() error {
 	return nil
 }
 
-// cursor is a place in a table. Its key is nil at the end.
+// cursor iterates over the keys of a table. Its key is nil at the end.
 type cursor struct {
 	table      *Table
-	rank       int    // in a stack
-	page       int    // the next one
-	rest       []byte // of the present page
+	rank       int    // the index of the table in its stack
+	page       int    // the index of the next page to read
+	rest       []byte // the unread bytes of the current page
 	key, value []byte
 }
 

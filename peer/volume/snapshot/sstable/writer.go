@@ -10,25 +10,25 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A page ends when it has so many bytes, or so many keys: a look-up reads it all, and compares each key.
+// A page ends when it has pageSize bytes or pageKeys keys, since a lookup reads a whole page and compares its keys one by one.
 const (
 	pageSize = 32 << 10
 	pageKeys = 128
 )
 
-// Writer writes a table. It needs no buffer before it.
+// Writer writes a table. It buffers each page itself.
 type Writer struct {
 	out             io.Writer
 	page, directory []byte
-	first, last     []byte // keys: of the page, and of the table so far
-	keys            int    // in the page
-	written         uint64 // bytes of all pages
+	first, last     []byte // the first key of the current page, and the last key that was added
+	keys            int    // the number of keys in the current page
+	written         uint64 // the bytes in all finished pages
 }
 
-// NewWriter begins a table.
+// NewWriter returns a Writer that writes a table to out.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Add adds a key, which must be greater than the one before, and not empty. It keeps neither key nor value.
+// Add adds a key, which must not be empty and must be greater than the previous one. It retains neither key nor value.
 func (w *Writer) Add(key, value []byte) error {
 	if bytes.Compare(key, w.last) <= 0 {
 		return fmt.Errorf("the key %.300q of a table comes after %.300q", key, w.last)
@@ -62,14 +62,14 @@ func (w *Writer) endPage() error {
 	return err
 }
 
-// Close ends the table, with what [Table.Meta] is to have. It does not close what the table is written to.
+// Close finishes the table, with meta as its [Table.Meta]. It does not close the underlying writer.
 func (w *Writer) Close(meta []byte) error {
-	fault := w.endPage()
+	failure := w.endPage()
 	directory, meta := seal(w.directory), seal(bytes.Clone(meta))
 	end := bytes.Join([][]byte{directory, meta}, nil)
 	for _, n := range []uint64{w.written, uint64(len(directory)), uint64(len(meta))} {
 		end = binary.LittleEndian.AppendUint64(end, n)
 	}
 	_, err := w.out.Write(append(end, magic...))
-	return errors.Join(fault, err)
+	return errors.Join(failure, err)
 }
