@@ -26,9 +26,9 @@ func (a observedEngine) VolumeFiles(ctx context.Context, name string) (runtime.V
 }
 
 func TestUnfinishedCopyGoesInItsTurnAndIsNotForgotten(t *testing.T) {
-	e, turns := volumetest.NewEngine(t), &paths.Turns{}
-	c := &Carry{Config{Dir: t.TempDir(), Turns: turns, Log: testkit.Quiet(), Engine: observedEngine{e, func() {
-		if !turns.IsLocked("db") {
+	e, locks := volumetest.NewEngine(t), &paths.Turns{}
+	c := &Carry{Config{Dir: t.TempDir(), Turns: locks, Log: testkit.Quiet(), Engine: observedEngine{e, func() {
+		if !locks.IsLocked("db") {
 			t.Error("a transfer could begin with the files that are being removed")
 		}
 	}}}}

@@ -26,8 +26,11 @@ func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: timeline.Timeline{{From: 1, To: 2}}, Sparse: true}
 	}
-	create, write := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file"}}, message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}
-	link := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"}}}
+	create := message{Step: dirsync.Step{Do: dirsync.Create, Name: "file"}}
+	write := message{Step: dirsync.Step{Do: dirsync.Write, Name: "file", Data: []byte("new")}}
+	link := message{Step: dirsync.Step{
+		Do: dirsync.Create, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"},
+	}}
 	last := message{End: true, Last: true}
 	types, _ := testkit.Gob[message](f)
 	for _, messages := range [][]message{

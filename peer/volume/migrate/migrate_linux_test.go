@@ -33,7 +33,8 @@ func newPair(t *testing.T) (a, b *node) {
 	open := func(n *volumetest.Node) *node {
 		out := &node{Node: n}
 		out.Carry = migrate.Open(migrate.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(),
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(),
+			Turns: &paths.Turns{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 			Left: func(string) (at time.Time) {
 				if ns := out.left.Load(); ns != 0 {

@@ -102,7 +102,10 @@ func (mig *Carry) open(ctx context.Context, m message) (*receiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{Carry: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}}, timeline: m.Timeline, outdated: m.Outdated}
+	r := &receiver{
+		Carry: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
+		timeline: m.Timeline, outdated: m.Outdated,
+	}
 	if r.parent, err = paths.Open(files.Dir); err != nil {
 		return nil, err
 	}
@@ -194,7 +197,8 @@ func (r *receiver) finish() error {
 		return err
 	}
 	r.removeMarker(r.name)
-	return errors.Join(timeline.Save(r.parent, r.timeline), r.parent.RemoveMeta(paths.PromotionFile), erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
+	return errors.Join(timeline.Save(r.parent, r.timeline), r.parent.RemoveMeta(paths.PromotionFile),
+		erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
 // emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data

@@ -75,11 +75,13 @@ func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Vo
 	if s.client, err = stream.Open(ctx, via, to, migrateProtocol); err != nil {
 		return err
 	}
-	past, err := timeline.Load(s.parent)
+	ancestry, err := timeline.Load(s.parent)
 	if err != nil {
 		return err
 	}
-	has, err := s.call(ctx, message{Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: past, Sparse: true, Outdated: v.Outdated})
+	has, err := s.call(ctx, message{
+		Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true, Outdated: v.Outdated,
+	})
 	if err != nil {
 		return err
 	}

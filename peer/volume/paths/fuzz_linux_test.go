@@ -41,7 +41,8 @@ func FuzzNotes(f *testing.F) {
 			return
 		}
 		testkit.Must(t, p.SaveMeta(paths.PromotionFile, read))
-		if ok, err := p.LoadMeta(paths.PromotionFile, &again); !ok || err != nil || again.Identity != read.Identity || !slices.Equal(again.Moments, read.Moments) {
+		if ok, err := p.LoadMeta(paths.PromotionFile, &again); !ok || err != nil || again.Identity != read.Identity ||
+			!slices.Equal(again.Moments, read.Moments) {
 			t.Errorf("saved and read again: got %+v, %v, %v, want %+v", again, ok, err, read)
 		}
 	})

@@ -16,7 +16,8 @@ func (p *Parent) Identity() (string, error) {
 	defer dir.Close()
 	var st unix.Statx_t
 	if unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_INO|unix.STATX_BTIME, &st) == nil && st.Mask&unix.STATX_BTIME != 0 {
-		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil // with the birth time, since inode numbers are often reused
+		// The birth time is included, since inode numbers are often reused.
+		return fmt.Sprintf("%d/%d.%09d", st.Ino, st.Btime.Sec, st.Btime.Nsec), nil
 	}
 	var old unix.Stat_t
 	err = unix.Fstat(int(dir.Fd()), &old)

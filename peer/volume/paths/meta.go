@@ -34,7 +34,8 @@ func (p *Parent) LoadMeta(n MetaFile, v any) (ok bool, err error) {
 		return false, err
 	}
 	// Package gob would allocate a map as large as a damaged file claims. Decoding to nothing first checks the counts without that.
-	return gob.NewDecoder(bytes.NewReader(b)).DecodeValue(reflect.Value{}) == nil && gob.NewDecoder(bytes.NewReader(b)).Decode(v) == nil, nil
+	return gob.NewDecoder(bytes.NewReader(b)).DecodeValue(reflect.Value{}) == nil &&
+		gob.NewDecoder(bytes.NewReader(b)).Decode(v) == nil, nil
 }
 
 // SaveMeta replaces a metadata file atomically and durably with the gob encoding of v.
@@ -58,8 +59,8 @@ func (p *Parent) SaveMeta(n MetaFile, v any) error {
 }
 
 // RemoveMeta removes metadata files. It is no error if one does not exist.
-func (p *Parent) RemoveMeta(notes ...MetaFile) (err error) {
-	for _, n := range notes {
+func (p *Parent) RemoveMeta(files ...MetaFile) (err error) {
+	for _, n := range files {
 		err = errors.Join(err, erase.File(erase.Scratch, p.Root, p.Sibling(string(n))))
 	}
 	return err

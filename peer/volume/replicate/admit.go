@@ -190,18 +190,18 @@ func (f *follower) checkPromotable() error {
 func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 	for i, name := range f.first.Volumes {
 		tenure := f.known(name).Tenure
-		was, noted := f.tenures[name]
-		if noted && was == tenure {
+		was, saved := f.tenures[name]
+		if saved && was == tenure {
 			continue
 		}
 		err := f.withParent(ctx, name, func(p *paths.Parent) error {
 			f.dirs[name] = filepath.Join(p.Name(), p.Data)
-			return updateReplicaState(p, func(note *following) {
-				if !noted {
-					*note = following{}
+			return updateReplicaState(p, func(state *following) {
+				if !saved {
+					*state = following{}
 				}
-				if note.Tenure = tenure; !noted && f.first.Timelines != nil {
-					note.Timeline = f.first.timeline(i).Resume(at)
+				if state.Tenure = tenure; !saved && f.first.Timelines != nil {
+					state.Timeline = f.first.timeline(i).Resume(at)
 				}
 			})
 		})
@@ -225,10 +225,10 @@ func (m message) timeline(i int) timeline.Timeline {
 // historyNotifier returns a function that publishes an event when old snapshots of a volume are dropped early. A history at its size
 // limit drops some with each update, so the function publishes at most once an hour.
 func (rep *Copies) historyNotifier(volume string) func(string) {
-	var told time.Time
+	var published time.Time
 	return func(text string) {
-		if told.IsZero() || time.Since(told) >= time.Hour {
-			told = time.Now()
+		if published.IsZero() || time.Since(published) >= time.Hour {
+			published = time.Now()
 			rep.notify(volume, api.EventVolumeHistory, "%s", text)
 		}
 	}

@@ -23,8 +23,10 @@ func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
 	primary.write(t, "db", "rows", "new")
 	_, _ = primary.Update(t.Context(), updateFor(b)) // it notices the other directory
 	for range 2 {
-		if out, _ := primary.Update(t.Context(), updateFor(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) || !b.snapshotTime(t).Equal(was) {
-			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v", out.Failed, b.snapshotTime(t), replicate.ErrNewer, was)
+		if out, _ := primary.Update(t.Context(), updateFor(b)); !errors.Is(out.Failed[b.Host.ID()], replicate.ErrNewer) ||
+			!b.snapshotTime(t).Equal(was) {
+			t.Fatalf("the update ends with %v, and the copy shows %v; want %v, and %v",
+				out.Failed, b.snapshotTime(t), replicate.ErrNewer, was)
 		}
 	}
 	b.tenure.Add(1)
@@ -111,7 +113,8 @@ func TestOnlyAPersonDeletesWholeData(t *testing.T) {
 	primary.update(t, b)
 	b.write(t, "db", "mine", "by hand")
 	testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
-	if got := b.read(t, "db.aside1", "rows") + ", " + b.read(t, "db.aside2", "mine") + ", " + b.read(t, "db", "mine"); got != "copied, by hand, none" {
+	got := b.read(t, "db.aside1", "rows") + ", " + b.read(t, "db.aside2", "mine") + ", " + b.read(t, "db", "mine")
+	if got != "copied, by hand, none" {
 		t.Errorf("got %q, want the copy and the other data set aside, and the volume gone", got)
 	}
 }

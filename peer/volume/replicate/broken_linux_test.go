@@ -26,7 +26,8 @@ func TestBroken(t *testing.T) {
 				written++
 				for _, v := range volumes {
 					for f := range 5 {
-						primary.write(t, v, fmt.Sprint("file", f), fmt.Sprintf("%010d", round*100+written)+strings.Repeat("y", rng.IntN(500_000)))
+						primary.write(t, v, fmt.Sprint("file", f),
+							fmt.Sprintf("%010d", round*100+written)+strings.Repeat("y", rng.IntN(500_000)))
 					}
 				}
 			}
@@ -51,7 +52,8 @@ func TestBroken(t *testing.T) {
 		for _, v := range volumes {
 			for f := range 5 {
 				if got := b.read(t, v, fmt.Sprint("file", f)); got != first || got < fmt.Sprintf("%010d", round*100+confirmed) {
-					t.Fatalf("round %d: file %d of %s is of state %s, and another one of %s; %d was confirmed", round, f, v, got, first, confirmed)
+					t.Fatalf("round %d: file %d of %s is of state %s, and another one of %s; %d was confirmed",
+						round, f, v, got, first, confirmed)
 				}
 			}
 		}

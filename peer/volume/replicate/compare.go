@@ -152,6 +152,7 @@ func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) 
 func dropEqual(files, others dirsync.Manifest) {
 	maps.DeleteFunc(files, func(name string, item dirsync.Item) bool {
 		other, ok := others[name]
-		return ok && other.Mode.Type() == item.Mode.Type() && other.Link == item.Link && (!item.Mode.IsRegular() || item.Sum != 0 && item.Sum == other.Sum)
+		return ok && other.Mode.Type() == item.Mode.Type() && other.Link == item.Link &&
+			(!item.Mode.IsRegular() || item.Sum != 0 && item.Sum == other.Sum)
 	})
 }

@@ -19,7 +19,8 @@ func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64,
 	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	named := why == erase.Named
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
-	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.Stands() == "" { // a replica may lie next to it
+	// Recreate a missing data directory, since a replica may lie next to it.
+	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.Stands() == "" {
 		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
 		}
@@ -62,7 +63,7 @@ func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64,
 	}
 	err = erase.Dir(why, files.Dir, remove)
 	if errors.Is(err, erase.ErrMounted) {
-		if _, told := rep.undeleted.LoadOrStore(fmt.Sprint(volume, "/", incarnation), true); !told {
+		if _, published := rep.undeleted.LoadOrStore(fmt.Sprint(volume, "/", incarnation), true); !published {
 			rep.notify(volume, api.EventVolumeRemoved, "it is not deleted yet: %v, and has to be unmounted first", err)
 		}
 	}
@@ -73,7 +74,9 @@ func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64,
 func (rep *Copies) reportHidden(ctx context.Context, volume string, why error) error {
 	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err == nil && len(lost) == 0 {
-		rep.notify(volume, api.EventVolumeRemoved, "orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there", why, volume)
+		rep.notify(volume, api.EventVolumeRemoved,
+			"orch does not need it any more, but cannot see whether it has data (%v). It stays until you run docker volume rm %s there",
+			why, volume)
 	}
 	return err
 }
@@ -87,5 +90,6 @@ func (rep *Copies) rescue(ctx context.Context, volume string, p *paths.Parent, s
 	if err := p.CheckReplaceable(); err != nil {
 		return err
 	}
-	return rep.cfg.Aside.Move(ctx, volume, p, p.Data, "what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
+	return rep.cfg.Aside.Move(ctx, volume, p, p.Data,
+		"what somebody had put into the volume "+volume+" of this node, which orch does not need any more")
 }

@@ -80,7 +80,8 @@ func (n *node) demoteHalf(t *testing.T) {
 			testkit.Must(t, os.MkdirAll(note+".new", 0o700))
 		}
 	}}
-	if _, err := n.Demote(ctx, replicate.Demotion{Volumes: []string{"db"}, Left: time.Now()}); err == nil || n.read(t, "db", "rows") != "none" {
+	if _, err := n.Demote(ctx, replicate.Demotion{Volumes: []string{"db"}, Left: time.Now()}); err == nil ||
+		n.read(t, "db", "rows") != "none" {
 		t.Fatalf("the demotion ends with %v, and the volume has %q; want an error after it was emptied", err, n.read(t, "db", "rows"))
 	}
 	testkit.Must(t, os.Remove(note+".new"))
@@ -148,7 +149,8 @@ func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 	primary, b := newPair(t)
 	testkit.Must(t, os.Mkdir(filepath.Join(disk, "_data"), 0o755))
 	dirtest.Bind(t, disk, filepath.Dir(primary.At("db")))
-	if out, err := exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(primary.At("db"), "sub")).CombinedOutput(); err != nil {
+	create := exec.CommandContext(t.Context(), "btrfs", "subvolume", "create", filepath.Join(primary.At("db"), "sub"))
+	if out, err := create.CombinedOutput(); err != nil {
 		t.Skipf("btrfs: %v: %s", err, out)
 	}
 	primary.write(t, "db", "sub/rows", "1")

@@ -105,23 +105,23 @@ func (rep *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at t
 	} else if status == complete && p.IsEmpty(p.Data) { // an earlier call has already adopted the data
 		return rep.endAdoption(ctx, name, p, f)
 	}
-	past, err := timeline.Load(p)
+	ancestry, err := timeline.Load(p)
 	if err == nil {
 		err = rep.removeReplica(ctx, name, p)
 	}
 	switch {
-	case err != nil, len(past) == 0 && p.IsEmpty(p.Data):
+	case err != nil, len(ancestry) == 0 && p.IsEmpty(p.Data):
 		return err
-	case len(past) == 0:
+	case len(ancestry) == 0:
 		return rep.cfg.Aside.Move(ctx, name, p, p.Data, "what this node had in "+name+" before it got a copy of that")
 	}
 	if now := rep.now(); !sent && at.After(now) { // at comes from another node, whose clock is ahead
 		at = now
 	}
-	if at = at.UTC().Truncate(time.Millisecond); at.Before(past.Last()) {
-		at = past.Last()
+	if at = at.UTC().Truncate(time.Millisecond); at.Before(ancestry.Last()) {
+		at = ancestry.Last()
 	}
-	f = following{Tenure: rep.known(name).Tenure, Timeline: past.Resume(at), Unproven: !sent, Adopting: true}
+	f = following{Tenure: rep.known(name).Tenure, Timeline: ancestry.Resume(at), Unproven: !sent, Adopting: true}
 	if f.Adopted, err = p.Identity(); err != nil {
 		return err
 	}
@@ -198,11 +198,14 @@ func (rep *Copies) endAdoption(ctx context.Context, name string, p *paths.Parent
 	spare := p.Sibling(paths.SpareDir)
 	late, err := unadopted(ctx, p, spare)
 	if err == nil && len(late) > 0 {
-		err = rep.cfg.Aside.Move(ctx, name, p, spare, fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
+		err = rep.cfg.Aside.Move(ctx, name, p, spare,
+			fmt.Sprintf("what this node had in %s, since a program wrote %s while that became a copy", name, quoteFew(late)))
 	}
 	if err != nil {
 		return err
 	}
 	f.Adopting = false
-	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare), p.RemoveMeta(paths.TimelineFile, paths.LegacySentFile, paths.PromotionFile), p.MarkForeign(), p.SaveMeta(paths.ReplicaStateFile, f))
+	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare),
+		p.RemoveMeta(paths.TimelineFile, paths.LegacySentFile, paths.PromotionFile),
+		p.MarkForeign(), p.SaveMeta(paths.ReplicaStateFile, f))
 }

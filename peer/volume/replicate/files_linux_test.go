@@ -41,7 +41,9 @@ func (w *writer) FreezeProcesses(context.Context, []string, time.Duration) (runt
 
 // setFreezer gives a primary another Freezer.
 func (n *node) setFreezer(t *testing.T, f runtime.Freezer) {
-	n.Copies = replicate.Open(replicate.Config{Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver()})
+	n.Copies = replicate.Open(replicate.Config{
+		Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(),
+	})
 	t.Cleanup(n.Close)
 }
 

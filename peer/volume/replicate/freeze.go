@@ -19,7 +19,9 @@ const maxPauseBytes = 256 << 20
 // finalPass freezes the containers that write to the volumes, reads the last changes, and resumes them. It returns the steps for each
 // volume, the snapshot time and the length of the pause. The caller must send the steps even after an error, since the sources count them
 // as sent. With u.Last, the steps are sent at once instead.
-func (g *volumeGroup) finalPass(ctx context.Context, u Update, watched watchers) (found [][]dirsync.Step, at time.Time, pause time.Duration, err error) {
+func (g *volumeGroup) finalPass(
+	ctx context.Context, u Update, watched watchers,
+) (found [][]dirsync.Step, at time.Time, pause time.Duration, err error) {
 	frozen, err := g.freeze(ctx, u.MaxPause)
 	if err != nil {
 		return nil, at, 0, fmt.Errorf("the containers that write to %s cannot be held: %w", strings.Join(g.names, ", "), err)
@@ -68,7 +70,9 @@ var errPauseExceeded = errors.New("the last changes were not found in time")
 
 // pausedRound reads the changes of all volumes while the containers are frozen, and returns them as steps in memory, by volume. It fails
 // with errPauseExceeded after the time longest, or beyond maxPauseBytes.
-func (g *volumeGroup) pausedRound(ctx context.Context, longest time.Duration, watched watchers, frozen runtime.Frozen) ([][]dirsync.Step, error) {
+func (g *volumeGroup) pausedRound(
+	ctx context.Context, longest time.Duration, watched watchers, frozen runtime.Frozen,
+) ([][]dirsync.Step, error) {
 	found, size, end := make([][]dirsync.Step, len(g.sources)), 0, time.Now().Add(longest)
 	for i, s := range g.sources {
 		report, unwatched := watched[i].report(frozen, s.Len())
@@ -78,7 +82,8 @@ func (g *volumeGroup) pausedRound(ctx context.Context, longest time.Duration, wa
 				return fmt.Errorf("%w: containers may stand still for %s, and %s needs more (--max-pause)%s",
 					errPauseExceeded, longest, strings.Join(g.names, ", "), whySlow(g.names[i], s, unwatched))
 			case size > maxPauseBytes:
-				return fmt.Errorf("%w: more than %s of %s changed within a moment", errPauseExceeded, api.Bytes(maxPauseBytes), strings.Join(g.names, ", "))
+				return fmt.Errorf("%w: more than %s of %s changed within a moment",
+					errPauseExceeded, api.Bytes(maxPauseBytes), strings.Join(g.names, ", "))
 			}
 			return ctx.Err()
 		}
@@ -99,9 +104,11 @@ func (g *volumeGroup) pausedRound(ctx context.Context, longest time.Duration, wa
 func whySlow(volume string, s *dirsync.Source, unwatched error) string {
 	switch {
 	case s.CtimeUnreliable():
-		return fmt.Sprintf(": each pause reads all files of %s, since only on ext4, XFS, btrfs and F2FS the times of a file show each write", volume)
+		return fmt.Sprintf(": each pause reads all files of %s, "+
+			"since only on ext4, XFS, btrfs and F2FS the times of a file show each write", volume)
 	case unwatched != nil:
-		return fmt.Sprintf(": the pause has looked at all %d names in %s, since the kernel has not reported what changed (%v)", s.Len(), volume, unwatched)
+		return fmt.Sprintf(": the pause has looked at all %d names in %s, since the kernel has not reported what changed (%v)",
+			s.Len(), volume, unwatched)
 	}
 	return ""
 }

@@ -26,7 +26,7 @@ import (
 
 // sendToNode sends bytes to a new node that accepts replicas of the volumes db and own, and returns its response. It checks that the
 // volume own, which has a user's file, stays as it is.
-func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node, answer *gob.Decoder) {
+func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node, response *gob.Decoder) {
 	t.Helper()
 	n, send := volumetest.NewFuzzed(t)
 	c := Open(Config{
@@ -39,11 +39,11 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 	testkit.Must(t, err)
 	testkit.Write(t, filepath.Join(n.At("own"), "file"), "own data")
 	before := dirtest.Describe(t, n.At("own"))
-	answer = gob.NewDecoder(bytes.NewReader(send(id, stream)))
+	response = gob.NewDecoder(bytes.NewReader(send(id, stream)))
 	if got := dirtest.Describe(t, n.At("own")); !maps.Equal(got, before) {
 		t.Errorf("the volume with its own data has %v, want %v", got, before)
 	}
-	return n, answer
+	return n, response
 }
 
 // FuzzReceive sends a node arbitrary bytes as replication messages. They must not reach the data directories of its volumes, and it must
@@ -54,7 +54,8 @@ func FuzzReceive(f *testing.F) {
 	}
 	names := []map[string]dirsync.Entry{{".": {Mode: fs.ModeDir | 0o700}, "file": {ID: 1, Mode: 0o600, Size: 3}}}
 	fill := []message{
-		{Step: dirsync.Step{Do: dirsync.Create, Name: "1"}}, {Step: dirsync.Step{Do: dirsync.Resize, Name: "1", Entry: dirsync.Entry{Size: 3}}},
+		{Step: dirsync.Step{Do: dirsync.Create, Name: "1"}},
+		{Step: dirsync.Step{Do: dirsync.Resize, Name: "1", Entry: dirsync.Entry{Size: 3}}},
 		{Step: dirsync.Step{Do: dirsync.Write, Name: "1", Data: []byte("new")}}, {At: 1, Names: names},
 	}
 	types, _ := testkit.Gob[message](f)
@@ -96,7 +97,10 @@ func FuzzReceive(f *testing.F) {
 
 // FuzzComparison checks that a primary reports each file that it does not have as lacking. Otherwise the only copy could be overwritten.
 func FuzzComparison(f *testing.F) {
-	files := dirsync.Manifest{"file": {Entry: dirsync.Entry{Size: 8}, Sum: 1}, "link": {Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "file"}}}
+	files := dirsync.Manifest{
+		"file": {Entry: dirsync.Entry{Size: 8}, Sum: 1},
+		"link": {Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "file"}},
+	}
 	types, _ := testkit.Gob[comparison](f)
 	for _, q := range []comparison{{"own", files}, {"own", nil}, {"db", files}, {"../own", files}} {
 		_, b := testkit.Gob(f, q)
@@ -104,10 +108,10 @@ func FuzzComparison(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		stream := testkit.WholeGob(slices.Concat(types, b))
-		_, answer := sendToNode(t, compareProtocol, stream)
+		_, response := sendToNode(t, compareProtocol, stream)
 		got := compared{Busy: true}
 		for got.Busy {
-			if got = (compared{}); answer.Decode(&got) != nil || got.Error != "" {
+			if got = (compared{}); response.Decode(&got) != nil || got.Error != "" {
 				return
 			}
 		}

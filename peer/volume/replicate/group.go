@@ -109,7 +109,10 @@ func (rep *Copies) groupOf(names []string) (*volumeGroup, error) {
 			other.cancel()
 		}
 	}
-	g := &volumeGroup{Copies: rep, names: names, tenures: tenures, lock: make(chan struct{}, 1), remotes: map[peer.ID]*remote{}, caughtUp: make(chan struct{}, 1)}
+	g := &volumeGroup{
+		Copies: rep, names: names, tenures: tenures,
+		lock: make(chan struct{}, 1), remotes: map[peer.ID]*remote{}, caughtUp: make(chan struct{}, 1),
+	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.expire = time.AfterFunc(idleTimeout, g.cancel)
 	rep.open.Add(1)

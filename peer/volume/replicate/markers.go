@@ -24,7 +24,8 @@ func (rep *Copies) markGone(volume string) { rep.writeMarker(volume, "") }
 // reportIfLost is called when this node finds no complete replica of a volume. It publishes an event if the marker says that it had one.
 func (rep *Copies) reportIfLost(volume string) {
 	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Life) {
-		rep.notify(volume, api.EventVolumeDamaged, "its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
+		rep.notify(volume, api.EventVolumeDamaged,
+			"its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
 		rep.markGone(volume)
 	}
 }

@@ -17,7 +17,7 @@ func TestOnlyNamesThatChangeAreSent(t *testing.T) {
 	testkit.Must(t, err)
 	defer root.Close()
 	l := &volumeGroup{sources: []*dirsync.Source{dirsync.NewStoreSource(root, dirsync.State{})}}
-	moment := func(file, content string) func(*remote) message {
+	snapshotTime := func(file, content string) func(*remote) message {
 		testkit.Write(t, filepath.Join(dir, file), content)
 		_, err := l.sources[0].Round(true, func(dirsync.Step) error { return nil })
 		testkit.Must(t, err)
@@ -26,10 +26,10 @@ func TestOnlyNamesThatChangeAreSent(t *testing.T) {
 	node := func(version int) *remote { return &remote{version: version, ids: []*dirsync.IDMap{{}}} }
 	known, old := node(version), node(0)
 	testkit.Write(t, filepath.Join(dir, "still"), "1")
-	first := moment("busy", "1")
+	first := snapshotTime("busy", "1")
 	first(known)
 	first(old)
-	next := moment("busy", "22")
+	next := snapshotTime("busy", "22")
 	if m := next(known); m.Names != nil || !slices.Equal(slices.Sorted(maps.Keys(m.Changes[0])), []string{"busy"}) {
 		t.Errorf("a node that has the names: got %+v, want only the change of busy", m)
 	}

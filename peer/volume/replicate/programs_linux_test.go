@@ -64,16 +64,18 @@ func TestPrograms(t *testing.T) {
 
 // rig is a node with a Docker engine, and another one whose volumes are only directories.
 type rig struct {
-	home   *replicate.Copies
-	to     *volumetest.Node
-	copy   *replicate.Copies
-	volume string
+	primary *replicate.Copies
+	to      *volumetest.Node
+	copy    *replicate.Copies
+	volume  string
 }
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
 	volume := "orch-test-" + strings.ToLower(rand.Text()[:8])
-	d, err := docker.New(docker.Config{Cluster: volume, Node: "node", Allow: []string{"host-mounts"}, Warden: filepath.Join(t.TempDir(), "warden")})
+	d, err := docker.New(docker.Config{
+		Cluster: volume, Node: "node", Allow: []string{"host-mounts"}, Warden: filepath.Join(t.TempDir(), "warden"),
+	})
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = exec.Command("docker", "volume", "rm", "-f", volume).Run() })
 	run(t, "docker", "volume", "create", volume)
@@ -83,10 +85,10 @@ func newRig(t testing.TB) *rig {
 		Engine: d, Freezer: d, Links: nodes[0].Links, Log: testkit.Quiet(), Turns: &paths.Turns{},
 		Prepare: func(context.Context, string) error { return nil }, Takes: func(string, peer.ID) (int64, bool) { return 1, true },
 	}
-	r.home = replicate.Open(config)
+	r.primary = replicate.Open(config)
 	config.Engine, config.Freezer, config.Links, config.Turns = nodes[1].Engine, nil, nodes[1].Links, &paths.Turns{}
 	r.copy = replicate.Open(config)
-	t.Cleanup(func() { r.home.Close(); r.copy.Close() })
+	t.Cleanup(func() { r.primary.Close(); r.copy.Close() })
 	return r
 }
 
@@ -101,7 +103,8 @@ func run(t testing.TB, words ...string) string {
 
 // inContainer returns the arguments of docker that run a program on these data.
 func inContainer(p volumetest.Program, data string, flags ...string) []string {
-	return slices.Concat([]string{"run", "--rm", "--log-driver", "none", "-v", data + ":/data", "--entrypoint", p.Command[0]}, flags, []string{p.Image}, p.Command[1:])
+	return slices.Concat([]string{"run", "--rm", "--log-driver", "none", "-v", data + ":/data", "--entrypoint", p.Command[0]},
+		flags, []string{p.Image}, p.Command[1:])
 }
 
 // start starts a program with these flags of docker run, and returns the number of the last durable row.
@@ -140,7 +143,9 @@ func (r *rig) start(t testing.TB, p volumetest.Program, flags ...string) *atomic
 
 func (r *rig) update(t testing.TB) replicate.Updated {
 	t.Helper()
-	out, err := r.home.Update(t.Context(), replicate.Update{Volumes: []string{r.volume}, To: updateFor(&node{Node: r.to}).To, MaxPause: 10 * time.Second})
+	out, err := r.primary.Update(t.Context(), replicate.Update{
+		Volumes: []string{r.volume}, To: updateFor(&node{Node: r.to}).To, MaxPause: 10 * time.Second,
+	})
 	testkit.Must(t, err)
 	for _, why := range out.Failed {
 		t.Fatal(why)

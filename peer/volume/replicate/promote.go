@@ -22,7 +22,7 @@ import (
 // SnapshotTime returns the time of the snapshot that this node's replicas of a volume group share, or the zero time if one of them is not
 // complete. volumes must be all volumes of the group.
 func (rep *Copies) Moment(ctx context.Context, volumes []string) (at time.Time, err error) {
-	roots, err := rep.roots(ctx, volumes)
+	roots, err := rep.openReplicas(ctx, volumes)
 	if err != nil || len(roots) == 0 {
 		return at, err
 	}
@@ -99,7 +99,8 @@ func (rep *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at
 		return at, fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(bad))
 	}
 	if len(bad) > 0 {
-		rep.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged, "tasks go on with a copy in which files are damaged or missing: %s", quoteFew(bad))
+		rep.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged,
+			"tasks go on with a copy in which files are damaged or missing: %s", quoteFew(bad))
 	}
 	for i, p := range parents {
 		if status, _, _ := statusOf(p); status == complete {
@@ -210,7 +211,7 @@ var errLarge = errors.New("the copy is too large to be read now")
 
 // damaged implements [Replicator.Damaged]. With read, it first verifies the replicas of up to quickBytes against their checksums.
 func (rep *Copies) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
-	roots, err := rep.roots(ctx, volumes)
+	roots, err := rep.openReplicas(ctx, volumes)
 	defer closeRoots(roots)
 	for _, root := range slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed) {
 		if read {
@@ -241,11 +242,11 @@ func (rep *Copies) initPrimary(ctx context.Context, p *paths.Parent, at time.Tim
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	past := f.Timeline.Extend(at)
+	ancestry := f.Timeline.Extend(at)
 	if damaged {
-		past = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
+		ancestry = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
 	}
-	if err := timeline.Save(p, past); err != nil || !read {
+	if err := timeline.Save(p, ancestry); err != nil || !read {
 		return errors.Join(err, p.RemoveMeta(paths.PromotionFile))
 	}
 	id, err := p.Identity()

@@ -208,7 +208,8 @@ func (rep *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out 
 		data = m.Step.Data
 		named := 0
 		switch {
-		case m.Volume < 0 || m.Volume >= len(all) || m.Names != nil && len(m.Names) != len(all) || m.Changes != nil && len(m.Changes) != len(all):
+		case m.Volume < 0 || m.Volume >= len(all) ||
+			m.Names != nil && len(m.Names) != len(all) || m.Changes != nil && len(m.Changes) != len(all):
 			return errors.New("a message names a volume that there is not")
 		case m.Part != nil:
 			ahead.add(m.Volume, m.Part)
@@ -265,10 +266,10 @@ func prepare(all []*snapshot.Store, m message) error {
 	return nil
 }
 
-// roots opens the replica directories of the volumes. It returns none if one of the volumes has no replica or has foreign data.
-func (rep *Copies) roots(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
+// openReplicas opens the replica directories of the volumes. It returns none if one of the volumes has no replica or has foreign data.
+func (rep *Copies) openReplicas(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
 	for _, name := range volumes {
-		root, err := rep.root(ctx, name)
+		root, err := rep.replicaRoot(ctx, name)
 		if root == nil || err != nil {
 			closeRoots(roots)
 			return nil, err
@@ -284,7 +285,7 @@ func closeRoots(roots []*os.Root) {
 	}
 }
 
-func (rep *Copies) root(ctx context.Context, name string) (*os.Root, error) {
+func (rep *Copies) replicaRoot(ctx context.Context, name string) (*os.Root, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil

@@ -102,7 +102,8 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 		return fmt.Errorf("it has answered for %d volumes of %d", len(has.Has), len(volumes))
 	}
 	r.made, r.snapshotTime = has.Made, time.Unix(0, has.At)
-	if has.Version == 0 && has.At > 0 && slices.ContainsFunc(first.Timelines, func(t timeline.Timeline) bool { return !t.Has(r.snapshotTime) }) {
+	if has.Version == 0 && has.At > 0 &&
+		slices.ContainsFunc(first.Timelines, func(t timeline.Timeline) bool { return !t.Has(r.snapshotTime) }) {
 		return fmt.Errorf("%w, and it runs an earlier release, which would replace them: upgrade it", ErrNewer)
 	}
 	empty := !slices.ContainsFunc(has.Has, func(s dirsync.State) bool { return sizeOf(s) > 0 })

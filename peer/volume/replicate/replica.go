@@ -104,7 +104,8 @@ func (rep *Copies) prepareVolume(ctx context.Context, v api.Volume, primary peer
 	}
 	known := rep.known(name)
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
-	if errors.Is(err, runtime.ErrNoDirectory) && rep.markedIncarnation(name) == fmt.Sprint(known.Life) { // a new directory would be on the wrong disk, and hidden once that is mounted
+	// Do not recreate a missing directory: it would be on the wrong disk, and hidden once the right one is mounted.
+	if errors.Is(err, runtime.ErrNoDirectory) && rep.markedIncarnation(name) == fmt.Sprint(known.Life) {
 		return nil, 0, fmt.Errorf("%w: mount its disk; or orch volume rm %s --node %s gives that copy up", err, name, known.Node)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -220,7 +221,8 @@ func (rep *Copies) removeReplica(ctx context.Context, name string, p *paths.Pare
 		nameless = errors.Is(err, snapshot.ErrDamaged)
 	}
 	if nameless {
-		err = rep.cfg.Aside.Move(ctx, name, p, dir, "a copy of "+name+" whose list of names was damaged: its files are in the directory files, under numbers")
+		err = rep.cfg.Aside.Move(ctx, name, p, dir,
+			"a copy of "+name+" whose list of names was damaged: its files are in the directory files, under numbers")
 	}
 	if err != nil {
 		return err
@@ -255,9 +257,11 @@ func (rep *Copies) detach(ctx context.Context, name string, p *paths.Parent) err
 // notifyHistoryEnds publishes an event that the older snapshots of a replica are about to be dropped, if it has any.
 func (rep *Copies) notifyHistoryEnds(name string, p *paths.Parent) {
 	_ = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error { // no event if the snapshots cannot be listed
-		past, err := snapshot.List(root)
-		if len(past) > 1 {
-			rep.notify(name, api.EventVolumeHistory, "its copy becomes a volume, so its %d earlier moments since %s go; other copies keep theirs", len(past)-1, past[0].Format(time.RFC3339))
+		times, err := snapshot.List(root)
+		if len(times) > 1 {
+			rep.notify(name, api.EventVolumeHistory,
+				"its copy becomes a volume, so its %d earlier moments since %s go; other copies keep theirs",
+				len(times)-1, times[0].Format(time.RFC3339))
 		}
 		return err
 	})

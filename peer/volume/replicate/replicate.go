@@ -35,7 +35,7 @@ type Config struct {
 	Prepare func(ctx context.Context, job string) error
 	// Accepts reports whether this node should hold a replica of the volume for the given primary. It also returns the incarnation with
 	// which the engine creates the volume if it is missing.
-	Takes func(volume string, home peer.ID) (life int64, ok bool)
+	Takes func(volume string, primary peer.ID) (incarnation int64, ok bool)
 	Turns *paths.Turns  // the per-volume locks, shared with package migrate
 	Aside *aside.Keeper // preserves the data that replication would overwrite
 	// Known returns what the cluster's table says about a volume on this node.

@@ -63,7 +63,8 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	for _, one := range volumetest.New(t, n) {
 		n := &node{Node: one}
 		n.Copies = replicate.Open(replicate.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
+			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(),
+			Turns: &paths.Turns{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
 			Known:   func(string) replicate.Known { return replicate.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
 			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
@@ -188,7 +189,8 @@ func TestCopies(t *testing.T) {
 	second := primary.update(t, b, c)
 	primary.write(t, "db", "rows", "3")
 	at := b.promote(t)
-	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" || !at.Equal(second.At) || !b.snapshotTime(t).Equal(at) {
+	if got := b.read(t, "db", "rows") + b.read(t, "log", "lines") + b.read(t, "db", "large"); got != "22xxxxxxxxxx" ||
+		!at.Equal(second.At) || !b.snapshotTime(t).Equal(at) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
 	if again, err := b.Take(t.Context(), volumes); err != nil || !again.Equal(at) || b.read(t, "db", "rows") != "2" {
@@ -224,7 +226,8 @@ func TestNeighbours(t *testing.T) {
 	at := primary.update(t, b).At
 	primary.demote(t, replicate.Demotion{Left: at, Sent: at})
 	if got := primary.promote(t); !got.Equal(at) || primary.read(t, "db", "file")+primary.read(t, "log", "file") != "dblog" {
-		t.Errorf("the earlier home has %q and %q of %v, want db and log of %v", primary.read(t, "db", "file"), primary.read(t, "log", "file"), got, at)
+		t.Errorf("the earlier home has %q and %q of %v, want db and log of %v",
+			primary.read(t, "db", "file"), primary.read(t, "log", "file"), got, at)
 	}
 }
 

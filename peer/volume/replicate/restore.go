@@ -82,7 +82,8 @@ func restoreInto(ctx context.Context, p, source *paths.Parent, at time.Time) err
 	if err := errors.Join(erase.Tree(erase.Scratch, p.Root, dir), p.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	err := paths.InCommonRoot(filepath.Join(source.Name(), source.Sibling(replicaDir)), filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
+	original := filepath.Join(source.Name(), source.Sibling(replicaDir))
+	err := paths.InCommonRoot(original, filepath.Join(p.Name(), dir), func(above *os.Root, from, to string) error {
 		return snapshot.Clone(ctx, above, from, to)
 	})
 	if err != nil {

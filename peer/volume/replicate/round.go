@@ -177,16 +177,16 @@ func (g *volumeGroup) mergeCaughtUp(ctx context.Context) error {
 // durable or has failed. It calls names concurrently, once for each node, to build the rest of the message.
 func (g *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remote) message) {
 	g.recordInTimelines(at)
-	var asking sync.WaitGroup
+	var calls sync.WaitGroup
 	for _, r := range g.inSync() {
-		asking.Go(func() {
+		calls.Go(func() {
 			m := names(r)
 			if m.At = at.UnixNano(); r.err == nil {
 				_, r.err = r.call(ctx, m)
 			}
 		})
 	}
-	asking.Wait()
+	calls.Wait()
 }
 
 // finishUpdate makes at the group's snapshot time if at least one node has confirmed it, and returns the group's snapshot time.

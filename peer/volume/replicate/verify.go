@@ -30,7 +30,9 @@ func (rep *Copies) Verify(ctx context.Context, volume string, progress func(read
 		damaged, err = []string{"."}, nil
 	}
 	if len(damaged) > 0 {
-		rep.notify(volume, api.EventVolumeDamaged, "its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again", len(damaged), damaged[0])
+		rep.notify(volume, api.EventVolumeDamaged,
+			"its copy differs from the checksums in %d of its files, such as %.200q: these are fetched again",
+			len(damaged), damaged[0])
 	}
 	if lostHistory(root) > lostBefore {
 		rep.notify(volume, api.EventVolumeHistory, "%s", historyDamaged(volume))
@@ -57,7 +59,8 @@ func lostHistory(root *os.Root) int {
 }
 
 func historyDamaged(volume string) string {
-	return fmt.Sprintf("a part of the history of its copy is damaged, and cannot be fetched again: orch volume history %s lists the moments that remain", volume)
+	return fmt.Sprintf("a part of the history of its copy is damaged, and cannot be fetched again: "+
+		"orch volume history %s lists the moments that remain", volume)
 }
 
 // Verified returns when Verify last read the replica of a volume to its end, or the zero time.
@@ -93,7 +96,7 @@ func (rep *Copies) Check(ctx context.Context, volume string) error {
 
 // openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.
 func (rep *Copies) openReplica(ctx context.Context, volume string) (*os.Root, error) {
-	root, err := rep.root(ctx, volume)
+	root, err := rep.replicaRoot(ctx, volume)
 	if root == nil && err == nil {
 		err = ErrNoCopy
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 )
 
-// rot changes a byte in the middle of each selected file in the replica directory of a volume.
+// rot changes a byte in the middle of each selected file below the parent directory of a volume.
 func (n *node) rot(t *testing.T, volume string, selected func(path string, size int64) bool) {
 	t.Helper()
 	testkit.Must(t, filepath.Walk(filepath.Dir(n.At(volume)), func(path string, info fs.FileInfo, err error) error {
@@ -43,7 +43,8 @@ func TestVerifiedCopyIsRepaired(t *testing.T) {
 			primary.write(t, "db", "rows", strings.Repeat("x", size))
 			primary.settle(t, b)
 			b.rot(t, "db", tt.selected)
-			if got, err := b.Verify(t.Context(), "db", nil); !slices.Equal(got, []string{tt.want}) || err != nil || b.Check(t.Context(), "db") == nil {
+			if got, err := b.Verify(t.Context(), "db", nil); !slices.Equal(got, []string{tt.want}) || err != nil ||
+				b.Check(t.Context(), "db") == nil {
 				t.Fatalf("got %q, %v, want %q, and Check to fail", got, err, tt.want)
 			}
 			primary.settle(t, b)
@@ -68,7 +69,8 @@ func TestVerifyTellsOfDamagedHistory(t *testing.T) {
 	before := b.LostHistory(t.Context(), "db")
 	b.rot(t, "db", func(_ string, n int64) bool { return n == size })
 	damaged, err := b.Verify(t.Context(), "db", nil)
-	if after := b.LostHistory(t.Context(), "db"); len(damaged) > 0 || err != nil || before != "" || !strings.Contains(after, "orch volume history db") {
+	if after := b.LostHistory(t.Context(), "db"); len(damaged) > 0 || err != nil || before != "" ||
+		!strings.Contains(after, "orch volume history db") {
 		t.Errorf("got the files %q, %v, and of the history %q, then %q; want only the last", damaged, err, before, after)
 	}
 }

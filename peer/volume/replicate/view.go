@@ -50,7 +50,7 @@ func (rep *Copies) View(ctx context.Context, name string, volumes []string) (dir
 
 // view creates a view of one volume's replica in the new directory dir of p.
 func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
-	from, err := rep.root(ctx, volume)
+	from, err := rep.replicaRoot(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,8 @@ func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir
 	case errors.Is(err, snapshot.ErrIncomplete):
 		return ErrNoCopy
 	case errors.Is(err, syscall.EXDEV):
-		return errors.New("it stands for a directory, and the copy of that is on another disk than the volumes of the engine: tasks cannot read it")
+		return errors.New("it stands for a directory, and the copy of that is on another disk than the volumes of the engine: " +
+			"tasks cannot read it")
 	default:
 		return err
 	}

@@ -54,7 +54,8 @@ func TestView(t *testing.T) {
 	if got := readViews(t, first) + readViews(t, again); got != "1133" {
 		t.Errorf("after tasks have taken one volume, and another one was removed, the views show %s", got)
 	}
-	if some, err := b.DropViews(t.Context(), func(name string, _ time.Time) bool { return name == "first" }); !some || err != nil || readViews(t, first) != "11" {
+	keepFirst := func(name string, _ time.Time) bool { return name == "first" }
+	if some, err := b.DropViews(t.Context(), keepFirst); !some || err != nil || readViews(t, first) != "11" {
 		t.Errorf("some are left: %t, %v", some, err)
 	}
 	if _, err := os.Stat(again["db"]); !os.IsNotExist(err) {

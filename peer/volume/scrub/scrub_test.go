@@ -24,10 +24,10 @@ const (
 
 // A disk is a fake node with replicas, which reads a tenth of one in a second.
 type disk struct {
-	mu      sync.Mutex
-	copies  map[string]*replica
-	reading int // how many replicas are being read now
-	most    int // the most that were read at once
+	mu       sync.Mutex
+	replicas map[string]*replica
+	reading  int // how many replicas are being read now
+	most     int // the most that were read at once
 }
 
 type replica struct {
@@ -35,7 +35,7 @@ type replica struct {
 	damaged  []string
 	failing  bool  // a repair does not last
 	err      error // the error of reading it
-	home     func(asked int) (repaired bool, says scrub.Home, err error)
+	primary  func(asked int) (repaired bool, says scrub.Home, err error)
 	asked    int
 	noted    bool
 	verified time.Time
@@ -48,7 +48,7 @@ func healthyPrimary(asked int) (bool, scrub.Home, error) { return asked >= 2, sc
 func (d *disk) with(volume string, do func(*replica)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	do(d.copies[volume])
+	do(d.replicas[volume])
 }
 
 func (d *disk) verify(_ context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
@@ -70,7 +70,7 @@ func (d *disk) verify(_ context.Context, volume string, progress func(read, size
 
 func (d *disk) scrubber() *scrub.Scrubber {
 	return scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Sorted(maps.Keys(d.copies)) },
+		Volumes: func() []string { return slices.Sorted(maps.Keys(d.replicas)) },
 		Verify:  d.verify,
 		Verified: func(_ context.Context, volume string) (at time.Time, _ error) {
 			d.with(volume, func(c *replica) { at = c.verified })
@@ -88,7 +88,7 @@ func (d *disk) scrubber() *scrub.Scrubber {
 			d.with(volume, func(c *replica) {
 				c.asked++
 				var repaired bool
-				if repaired, says, err = c.home(c.asked); repaired {
+				if repaired, says, err = c.primary(c.asked); repaired {
 					if c.noted = false; !c.failing {
 						c.damaged = nil
 					}
@@ -111,24 +111,35 @@ func ignore(api.Verification) error { return nil }
 
 func TestVerify(t *testing.T) {
 	rows := []string{"rows"}
+	away := func(int) (bool, scrub.Home, error) {
+		return false, scrub.Home{}, errors.New("n1 is away")
+	}
+	full := func(int) (bool, scrub.Home, error) {
+		return false, scrub.Home{Fault: "no room"}, nil
+	}
+	slow := func(asked int) (bool, scrub.Home, error) {
+		return asked > 1000, scrub.Home{Busy: true}, nil
+	}
 	for name, tt := range map[string]struct {
-		copy   replica
-		repair bool
-		want   api.VerificationState
-		reason string
+		replica replica
+		repair  bool
+		want    api.VerificationState
+		reason  string
 	}{
-		"intact":                 {replica{}, true, api.CopyIntact, ""},
-		"damaged":                {replica{damaged: rows, primary: healthyPrimary}, true, api.CopyRepaired, ""},
-		"for a home that moves":  {replica{damaged: rows}, false, api.CopyDamaged, ""},
-		"unreadable":             {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
-		"on a disk that fails":   {replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`},
-		"whose home is away":     {replica{damaged: rows, primary: func(int) (bool, scrub.Home, error) { return false, scrub.Home{}, errors.New("n1 is away") }}, true, api.CopyDamaged, "n1 is away"},
-		"whose home cannot send": {replica{damaged: rows, primary: func(int) (bool, scrub.Home, error) { return false, scrub.Home{Fault: "no room"}, nil }}, true, api.CopyDamaged, "no room"},
-		"whose home takes hours": {replica{damaged: rows, primary: func(asked int) (bool, scrub.Home, error) { return asked > 1000, scrub.Home{Busy: true}, nil }}, true, api.CopyRepaired, ""},
+		"intact":                {replica{}, true, api.CopyIntact, ""},
+		"damaged":               {replica{damaged: rows, primary: healthyPrimary}, true, api.CopyRepaired, ""},
+		"for a home that moves": {replica{damaged: rows}, false, api.CopyDamaged, ""},
+		"unreadable":            {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
+		"on a disk that fails": {
+			replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged, `"rows" differs after the repair`,
+		},
+		"whose home is away":     {replica{damaged: rows, primary: away}, true, api.CopyDamaged, "n1 is away"},
+		"whose home cannot send": {replica{damaged: rows, primary: full}, true, api.CopyDamaged, "no room"},
+		"whose home takes hours": {replica{damaged: rows, primary: slow}, true, api.CopyRepaired, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, last := tt.copy, time.Now()
+				c, last := tt.replica, time.Now()
 				c.size = 1000
 				d := &disk{replicas: map[string]*replica{"db": &c}}
 				got, err := d.scrubber().Verify(t.Context(), "db", tt.repair, func(v api.Verification) error {
@@ -138,7 +149,8 @@ func TestVerify(t *testing.T) {
 					last = time.Now()
 					return nil
 				})
-				if got.State != tt.want || !strings.Contains(got.Reason, tt.reason) || !slices.Equal(got.Files, tt.copy.damaged) || !errors.Is(err, tt.copy.err) {
+				if got.State != tt.want || !strings.Contains(got.Reason, tt.reason) ||
+					!slices.Equal(got.Files, tt.replica.damaged) || !errors.Is(err, tt.replica.err) {
 					t.Errorf("got %+v, %v, want %s with %q", got, err, tt.want, tt.reason)
 				}
 			})
@@ -159,7 +171,7 @@ func TestVerifyStopsIfNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &disk{replicas: map[string]*replica{"db": {}}}
 		got, _ := d.scrubber().Verify(t.Context(), "db", true, func(api.Verification) error { return errors.New("gone") })
-		if got.State != api.CopyUnverified || len(d.copies["db"].reads) > 0 {
+		if got.State != api.CopyUnverified || len(d.replicas["db"].reads) > 0 {
 			t.Errorf("got %+v, want the copy not to be read to its end", got)
 		}
 	})
@@ -201,16 +213,18 @@ func TestWeekly(t *testing.T) {
 				for range 20 * day / uptime {
 					d.run(t, uptime)
 				}
-				for volume, want := range map[string]string{"large": "[6h0m10s 6h0m10s 6h0m10s]", "rotten": "[20s 20s 20s 20s]", "small": "[1m50s 1m50s 1m50s]"} {
+				for volume, want := range map[string]string{
+					"large": "[6h0m10s 6h0m10s 6h0m10s]", "rotten": "[20s 20s 20s 20s]", "small": "[1m50s 1m50s 1m50s]",
+				} {
 					var got []time.Duration
-					for _, took := range d.copies[volume].reads {
+					for _, took := range d.replicas[volume].reads {
 						got = append(got, took.Round(time.Second))
 					}
 					if fmt.Sprint(got) != want {
 						t.Errorf("%s was read in %v, want %s", volume, got, want)
 					}
 				}
-				if left := d.copies["rotten"].damaged; len(left) > 0 || d.most != 1 {
+				if left := d.replicas["rotten"].damaged; len(left) > 0 || d.most != 1 {
 					t.Errorf("got the damage %q and %d readers at once, want none and 1", left, d.most)
 				}
 			})

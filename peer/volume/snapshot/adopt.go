@@ -38,7 +38,8 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 	if err != nil {
 		return err
 	}
-	err = s.inOrder(s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, committedFile), s.remove(erase.Unfinished, filesDir),
+	err = s.inOrder(s.remove(erase.Unfinished, preparedFile), s.remove(erase.Unfinished, committedFile),
+		s.remove(erase.Unfinished, filesDir),
 		func() error { return root.Mkdir(filesDir, 0o700) })
 	if err != nil {
 		return err
@@ -59,7 +60,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 		func() error { return a.walk(volume, ".") },
 		func() error { return dirsync.SyncFS(root) },
 		func() error { return x.fill(at, a.names) },
-		func() error { return s.replaceNames(x, at) },
+		func() error { return s.replaceIndex(x, at) },
 	)
 }
 

@@ -25,7 +25,8 @@ func mutatedTree(t *testing.T) string {
 		dirtest.Mutate(dir, rng)
 	}
 	root := openRoot(t, dir)
-	testkit.Must(t, errors.Join(root.MkdirAll("tree/parked", 0o750), root.WriteFile("tree/parked/x", []byte("x"), 0o640), root.Link("tree/parked/x", "-first"),
+	testkit.Must(t, errors.Join(root.MkdirAll("tree/parked", 0o750), root.WriteFile("tree/parked/x", []byte("x"), 0o640),
+		root.Link("tree/parked/x", "-first"),
 		root.WriteFile("sparse", []byte("x"), 0o600), os.Truncate(filepath.Join(dir, "sparse"), 4<<20), root.Chmod(".", 0o751)))
 	_ = unix.Setxattr(dir, "user.a", []byte("root"), 0) // not on every file system
 	return dir
@@ -96,7 +97,8 @@ func TestExport(t *testing.T) {
 		t.Errorf("a sparse file takes %d bytes", got)
 	}
 	testkit.Must(t, r.store.Export(openRoot(t, some), func(name string) bool { return name == "tree/parked/x" }))
-	if got, want := slices.Sorted(maps.Keys(dirtest.Describe(t, some))), []string{".", "tree", "tree/parked", "tree/parked/x"}; !slices.Equal(got, want) {
+	wantSome := []string{".", "tree", "tree/parked", "tree/parked/x"}
+	if got, want := slices.Sorted(maps.Keys(dirtest.Describe(t, some))), wantSome; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if err := r.store.Export(openRoot(t, some), nil); err == nil {

@@ -153,9 +153,9 @@ func (s *Store) dropBases() error {
 	return nil
 }
 
-// replaceNames atomically replaces the replica's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
+// replaceIndex atomically replaces the replica's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
 // volume was known to be as the index describes it.
-func (s *Store) replaceNames(x *index, unchangedUntil time.Time) error {
+func (s *Store) replaceIndex(x *index, unchangedUntil time.Time) error {
 	defer s.release()
 	return s.inOrder(
 		func() error { return s.retryIfFull(func() error { return x.save(s.root, newFile) }) },

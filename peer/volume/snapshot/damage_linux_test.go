@@ -17,7 +17,8 @@ import (
 
 func wantDamaged(t testing.TB, what string, err error, names ...string) {
 	t.Helper()
-	if !errors.Is(err, snapshot.ErrDamaged) || slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(err.Error(), name) }) {
+	if !errors.Is(err, snapshot.ErrDamaged) ||
+		slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(err.Error(), name) }) {
 		t.Fatalf("%s: got %v, want ErrDamaged with the names %q", what, err, names)
 	}
 }
@@ -25,7 +26,10 @@ func wantDamaged(t testing.TB, what string, err error, names ...string) {
 // TestRepair damages a replica in each way. The primary sends only the damaged blocks, and earlier snapshots are restored intact.
 func TestRepair(t *testing.T) {
 	r := newRig(t)
-	r.files = volume{"flipped": noise(1, 300*block), "short": noise(2, 3*block+5), "long": noise(3, 100), "missing": noise(4, 2*block), "empty": nil, "good": noise(5, block)}
+	r.files = volume{
+		"flipped": noise(1, 300*block), "short": noise(2, 3*block+5), "long": noise(3, 100),
+		"missing": noise(4, 2*block), "empty": nil, "good": noise(5, block),
+	}
 	first := r.update()
 	r.files["good"] = noise(6, block)
 	second := r.update()
@@ -34,7 +38,8 @@ func TestRepair(t *testing.T) {
 		t.Error("the verification is not noted")
 	}
 	corrupt(t, r.path("flipped"), 200*block+7)
-	testkit.Must(t, errors.Join(os.Truncate(r.path("short"), 2*block+1), os.Truncate(r.path("long"), 5000), os.Remove(r.path("missing")), os.Remove(r.path("empty"))))
+	testkit.Must(t, errors.Join(os.Truncate(r.path("short"), 2*block+1), os.Truncate(r.path("long"), 5000),
+		os.Remove(r.path("missing")), os.Remove(r.path("empty"))))
 	r.wantCheck("empty", "long", "missing", "short")
 	all := []string{"empty", "flipped", "long", "missing", "short"}
 	r.wantVerify(all...)
@@ -119,7 +124,8 @@ func TestArrangeDamaged(t *testing.T) {
 	r.files = volume{"a": noise(1, 10), "b": noise(2, 10), "c": noise(3, 10)}
 	r.update()
 	testkit.Must(t, errors.Join(os.Remove(r.path("a")), os.Truncate(r.path("b"), 4), r.store.BuildTree()))
-	if got, want := readVolume(t, filepath.Join(r.dir, snapshot.Tree)), (volume{"b": r.files["b"][:4], "c": r.files["c"]}); !got.equal(want) {
+	want := volume{"b": r.files["b"][:4], "c": r.files["c"]}
+	if got := readVolume(t, filepath.Join(r.dir, snapshot.Tree)); !got.equal(want) {
 		t.Errorf("got %x, want %x", got, want)
 	}
 }

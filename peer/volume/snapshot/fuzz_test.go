@@ -56,8 +56,10 @@ func roundTrip[T comparable](t *testing.T, b []byte, decode func([]byte) (T, err
 func FuzzLegacy(f *testing.F) {
 	var b bytes.Buffer
 	out := bufio.NewWriter(&b)
-	testkit.Must(f, errors.Join(gob.NewEncoder(out).Encode(map[string]dirsync.Entry{"a": {ID: 1, Size: 3}}), writeStep(out, resizeStep(1, 3)),
-		writeStep(out, dirsync.Step{Do: dirsync.Write, Name: "1", Data: []byte("abc")}), writeStep(out, dirsync.Step{Do: dirsync.Remove, Name: "2"}), out.Flush()))
+	testkit.Must(f, errors.Join(gob.NewEncoder(out).Encode(map[string]dirsync.Entry{"a": {ID: 1, Size: 3}}),
+		writeStep(out, resizeStep(1, 3)),
+		writeStep(out, dirsync.Step{Do: dirsync.Write, Name: "1", Data: []byte("abc")}),
+		writeStep(out, dirsync.Step{Do: dirsync.Remove, Name: "2"}), out.Flush()))
 	f.Add(b.Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l, err := readLegacy(bytes.NewReader(b), "a")

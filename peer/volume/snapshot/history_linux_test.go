@@ -56,8 +56,8 @@ func TestLargeLoss(t *testing.T) {
 		"cut":         func(v volume, name string) { v[name] = v[name][:100] },
 		"overwritten": func(v volume, name string) { v[name] = noise(99, len(v[name])) },
 	} {
-		for _, turns := range []int{1, photos} {
-			t.Run(fmt.Sprint(how, " in ", turns), func(t *testing.T) {
+		for _, updates := range []int{1, photos} {
+			t.Run(fmt.Sprint(how, " in ", updates), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					r := memoryRig(t)
@@ -68,7 +68,7 @@ func TestLargeLoss(t *testing.T) {
 						before = r.log()
 					}
 					for i := range photos {
-						if lose(r.files, photo(i)); turns > 1 || i == photos-1 {
+						if lose(r.files, photo(i)); updates > 1 || i == photos-1 {
 							time.Sleep(90 * time.Second)
 							r.log()
 						}
@@ -301,7 +301,7 @@ func damageHistory(t *testing.T, file int, do func(*testing.T, string)) {
 		r.idle(3 * time.Hour)
 	}
 	for _, at := range r.snapshots() {
-		if got, err := r.restore(at); !errors.Is(err, snapshot.ErrDamaged) && (err != nil || !got.equal(r.moments[at])) {
+		if got, err := r.restore(at); !errors.Is(err, snapshot.ErrDamaged) && (err != nil || !got.equal(r.contents[at])) {
 			t.Fatalf("the moment %v comes back wrong: %v", at, err)
 		}
 	}

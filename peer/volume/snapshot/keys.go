@@ -78,7 +78,8 @@ func encodeEntry(e dirsync.Entry) []byte {
 	if e == (dirsync.Entry{}) {
 		return nil
 	}
-	b := appendNumbers(make([]byte, 0, 48), e.ID, uint64(e.Mode), uint64(e.UID), uint64(e.GID), uint64(e.Size), uint64(e.Modified), e.Device, uint64(len(e.Link)))
+	b := appendNumbers(make([]byte, 0, 48),
+		e.ID, uint64(e.Mode), uint64(e.UID), uint64(e.GID), uint64(e.Size), uint64(e.Modified), e.Device, uint64(len(e.Link)))
 	return append(append(b, e.Link...), e.Extended...)
 }
 

@@ -89,7 +89,8 @@ func TestSparse(t *testing.T) {
 		r.change(nil, write(size-block))
 		testkit.Must(t, r.open())
 		state, err := r.store.SparseState()
-		if got, want := state.Sparse[1][size/block/512-1], xxhash.Sum64(noise(1, block)); err != nil || len(state.Sparse[1]) != 2 || got[511] != want {
+		if got, want := state.Sparse[1][size/block/512-1], xxhash.Sum64(noise(1, block)); err != nil ||
+			len(state.Sparse[1]) != 2 || got[511] != want {
 			t.Errorf("got the state %v, %v", state, err)
 		}
 		full := r.at

@@ -82,7 +82,8 @@ func (s *Store) importLegacy() error {
 			return err
 		}
 	}
-	if err := s.inOrder(s.remove(erase.Unfinished, path.Join(legacyDir, newFile)), func() error { return unlessMissing(syncFile(s.root, historyDir)) }); err != nil {
+	syncHistory := func() error { return unlessMissing(syncFile(s.root, historyDir)) }
+	if err := s.inOrder(s.remove(erase.Unfinished, path.Join(legacyDir, newFile)), syncHistory); err != nil {
 		return err
 	}
 	if left, err := list(s.root, legacyDir); err != nil || len(left) > 0 {
@@ -159,7 +160,8 @@ func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 			return unreadable(name, errors.New("it has a step that no history has"))
 		case len(step.Data) > 0:
 			read, err := f.Seek(0, io.SeekCurrent)
-			l.blocks = append(l.blocks, legacyBlock{id, step.Offset / block, read - int64(in.Buffered()+len(step.Data)), len(step.Data), step.Packed})
+			offset := read - int64(in.Buffered()+len(step.Data))
+			l.blocks = append(l.blocks, legacyBlock{id, step.Offset / block, offset, len(step.Data), step.Packed})
 			return err
 		}
 		return nil
@@ -183,7 +185,8 @@ func (l legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {
 	}
 	ids := slices.Sorted(maps.Keys(l.undos))
 	for _, id := range ids {
-		if err := w.Add(idKey(fileKind, id), file{exists: !l.undos[id].absent, size: l.undos[id].size, unsummed: true}.encode()); err != nil {
+		old := file{exists: !l.undos[id].absent, size: l.undos[id].size, unsummed: true}
+		if err := w.Add(idKey(fileKind, id), old.encode()); err != nil {
 			return err
 		}
 	}

@@ -49,15 +49,17 @@ func parseTime(t testing.TB, s string) time.Time {
 
 // releasedRig returns a rig for a replica that 585abb0 has written, not yet opened, and the snapshots that the release listed.
 func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
-	r = &rig{TB: t, dir: dir, root: openRoot(t, dir), ids: map[string]uint64{"1": 1, "2": 2, "3": 3, "4": 4}, times: map[time.Time]volume{}}
+	r = &rig{
+		TB: t, dir: dir, root: openRoot(t, dir), ids: map[string]uint64{"1": 1, "2": 2, "3": 3, "4": 4}, contents: map[time.Time]volume{},
+	}
 	t.Cleanup(func() { _ = r.store.Close() })
 	all, err := filepath.Glob(filepath.Join(dir, "..", "want", "*"))
 	testkit.Must(t, err)
 	for _, want := range all {
 		r.at = parseTime(t, filepath.Base(want))
-		r.moments[r.at] = readVolume(t, want)
+		r.contents[r.at] = readVolume(t, want)
 	}
-	r.files = maps.Clone(r.moments[r.at])
+	r.files = maps.Clone(r.contents[r.at])
 	b, err := os.ReadFile(dir + ".past")
 	testkit.Must(t, err)
 	for _, s := range strings.Fields(string(b)) {
@@ -133,7 +135,7 @@ func TestReleasedAges(t *testing.T) {
 func TestReleasedIsMerged(t *testing.T) {
 	r, _ := releasedRig(t, filepath.Join(released(t), "copy-both"))
 	listed := r.snapshots()
-	r.files = maps.Clone(r.moments[listed[len(listed)-1]])
+	r.files = maps.Clone(r.contents[listed[len(listed)-1]])
 	testkit.Must(t, r.connect())
 	for range 7 {
 		r.update()

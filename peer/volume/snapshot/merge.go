@@ -185,7 +185,8 @@ func (s *Store) dropCovered(all []undoRecord) error {
 		if end == first+1 {
 			continue
 		}
-		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) { // if it is damaged, the files go when that record does
+		// If the merged record is damaged, the files stay until it is dropped.
+		if err := s.dropUnneeded(all[first]); err != nil && !errors.Is(err, ErrDamaged) {
 			return err
 		}
 		for _, r := range all[first+1 : end] {

@@ -75,12 +75,13 @@ func (m model) raw() error {
 		}
 	}
 	for name, b := range m.files {
-		if change[name] = (dirsync.Entry{ID: m.id(name), Mode: 0o600, UID: had["."].UID, GID: had["."].GID, Size: int64(len(b))}); change[name] == had[name] {
+		change[name] = dirsync.Entry{ID: m.id(name), Mode: 0o600, UID: had["."].UID, GID: had["."].GID, Size: int64(len(b))}
+		if change[name] == had[name] {
 			delete(change, name)
 		}
 	}
 	m.at = m.at.Add(time.Minute)
-	m.moments[m.at] = maps.Clone(m.files)
+	m.contents[m.at] = maps.Clone(m.files)
 	if err := m.store.PrepareChange(m.at, change); err != nil {
 		return err
 	}
@@ -148,7 +149,8 @@ func (m model) run() {
 	m.update()
 	replaced := map[time.Time]time.Time{}
 	for i := range 40 {
-		time.Sleep([]time.Duration{time.Second, time.Minute, time.Minute, 20 * time.Minute, 20 * time.Minute, 3 * time.Hour, 2 * day}[m.rng.IntN(7)])
+		gaps := []time.Duration{time.Second, time.Minute, time.Minute, 20 * time.Minute, 20 * time.Minute, 3 * time.Hour, 2 * day}
+		time.Sleep(gaps[m.rng.IntN(7)])
 		before, told := m.snapshots(), len(m.told)
 		replaced[before[len(before)-1]] = time.Now()
 		if m.free = nil; m.rng.IntN(10) == 0 {
@@ -208,7 +210,7 @@ func TestKilledAtEachStep(t *testing.T) {
 			dir := filepath.Join(testkit.MemoryDir(t), "copy")
 			testkit.Must(t, os.CopyFS(dir, base.root.FS()))
 			r := rigIn(t, dir)
-			r.files, r.ids, r.at, r.moments, r.alive = maps.Clone(base.files), base.ids, base.at, base.moments, dieAfter(steps)
+			r.files, r.ids, r.at, r.contents, r.alive = maps.Clone(base.files), base.ids, base.at, base.contents, dieAfter(steps)
 			if err = r.try(); err != nil && !errors.Is(err, errKilled) {
 				t.Fatal(err)
 			}

@@ -166,7 +166,8 @@ func (s *Store) prune(idle bool) error {
 	}
 	if n := len(h.broken); n > 0 && h.broken[n-1].name != l.Broken && !l.Expired(h.broken[n-1].Clock) {
 		l.Broken = h.broken[n-1].name
-		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.", formatTime(h.broken[n-1].at)))
+		s.notify(fmt.Sprintf("A file of the copy was damaged or lost, so the moments up to %s cannot be restored any more.",
+			formatTime(h.broken[n-1].at)))
 	}
 	if err := s.retryIfFull(func() error { return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
 		return err

@@ -55,13 +55,13 @@ type rig struct {
 	alive func() error
 	free  func() int64 // nil for the real disk
 
-	files   volume
-	ids     map[string]uint64
-	has     dirsync.State // what the primary believes the replica has
-	at      time.Time     // the last snapshot that was sent
-	moments map[time.Time]volume
-	sent    int // the bytes of data sent
-	told    []string
+	files    volume
+	ids      map[string]uint64
+	has      dirsync.State // what the primary believes the replica has
+	at       time.Time     // the last snapshot that was sent
+	contents map[time.Time]volume
+	sent     int // the bytes of data sent
+	told     []string
 }
 
 func newRig(t testing.TB) *rig { return rigIn(t, t.TempDir()) }
@@ -74,7 +74,10 @@ func memoryRig(t testing.TB) *rig {
 }
 
 func rigIn(t testing.TB, dir string) *rig {
-	r := &rig{TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(), times: map[time.Time]volume{}}
+	r := &rig{
+		TB: t, dir: dir, root: openRoot(t, dir), files: volume{}, ids: map[string]uint64{}, at: time.Unix(1e9, 0).UTC(),
+		contents: map[time.Time]volume{},
+	}
 	t.Cleanup(func() { _ = r.store.Close() })
 	testkit.Must(t, r.connect())
 	return r
@@ -140,7 +143,8 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 			err = r.store.Add(new(dirsync.Compressor).Compress(s))
 		}
 	}
-	names, gone := map[string]dirsync.Entry{".": {Mode: os.ModeDir | 0o700, UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}}, maps.Clone(r.has.Entries)
+	names = map[string]dirsync.Entry{".": {Mode: os.ModeDir | 0o700, UID: uint32(os.Getuid()), GID: uint32(os.Getgid())}}
+	gone := maps.Clone(r.has.Entries)
 	delete(gone, ".")
 	for _, name := range slices.Sorted(maps.Keys(r.files)) {
 		b, e := r.files[name], names["."]
@@ -177,7 +181,7 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 // prepare sends the volume as the next snapshot.
 func (r *rig) prepare() error {
 	r.at = r.at.Add(time.Minute)
-	r.moments[r.at] = maps.Clone(r.files)
+	r.contents[r.at] = maps.Clone(r.files)
 	names, err := r.steps()
 	if err != nil {
 		return err
@@ -265,7 +269,7 @@ func (r *rig) wantBack(times ...time.Time) {
 		if !slices.Contains(listed, at) {
 			r.Fatalf("the copy lists %v, want %v too", listed, at)
 		}
-		if got, err := r.restore(at); err != nil || !got.equal(r.moments[at]) {
+		if got, err := r.restore(at); err != nil || !got.equal(r.contents[at]) {
 			r.Fatalf("the moment %v comes back with the error %v, and not as it was", at, err)
 		}
 	}

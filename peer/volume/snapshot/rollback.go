@@ -98,7 +98,7 @@ func (s *Store) rollback(x *index, back []undoRecord, records sstable.Stack, to 
 		return errors.Join(damageError(then, bad), r.blame(bad, back, records))
 	}
 	rewound.Stack = changes.Stack
-	return s.replaceNames(rewound, to)
+	return s.replaceIndex(rewound, to)
 }
 
 // addFile writes a file of the index from to w, with its checksums, and adds it to the totals of x.

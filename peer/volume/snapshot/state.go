@@ -239,7 +239,7 @@ func (s *Store) checksummedIndex() (*index, error) {
 	defer changes.close()
 	next := x.withChanges(changes.Stack)
 	next.Bytes, next.Unsummed = next.Bytes+grown, false
-	if err := s.replaceNames(next, info.ModTime()); err != nil {
+	if err := s.replaceIndex(next, info.ModTime()); err != nil {
 		return nil, err
 	}
 	return s.index()

@@ -49,7 +49,10 @@ func readStep(in *bufio.Reader, buf []byte) (s dirsync.Step, err error) {
 	if err != nil {
 		return s, err
 	}
-	return dirsync.Step{Do: dirsync.Do(head[0]), Offset: head[1], Entry: dirsync.Entry{Size: head[2]}, Packed: int(head[3]), Name: string(buf[:name]), Data: buf[name : name+data]}, nil
+	return dirsync.Step{
+		Do: dirsync.Do(head[0]), Offset: head[1], Entry: dirsync.Entry{Size: head[2]}, Packed: int(head[3]),
+		Name: string(buf[:name]), Data: buf[name : name+data],
+	}, nil
 }
 
 // readSteps calls do with each step of the replica's delta file, if there is one. The data of a step are valid only until do returns.

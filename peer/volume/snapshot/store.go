@@ -69,7 +69,10 @@ func Open(root *os.Root, alive func() error) (*Store, error) {
 		return nil, err
 	}
 	free := func() int64 { return dirsync.FreeBytes(root) }
-	return &Store{root: root, alive: alive, free: free, clone: clone, files: files{root: root, written: map[uint64]bool{}, disposable: clone}}, nil
+	return &Store{
+		root: root, alive: alive, free: free, clone: clone,
+		files: files{root: root, written: map[uint64]bool{}, disposable: clone},
+	}, nil
 }
 
 // Close closes the replica's files, and root. A delta that is not prepared is deleted.

@@ -169,7 +169,8 @@ func TestKilled(t *testing.T) {
 			p.left = -1
 			got, current := p.contents()
 			if got != states[current.Unix()] || !current.Equal(last) && !current.Equal(at) {
-				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s", seed, i, current, last, at, got, states[current.Unix()])
+				t.Fatalf("seed %d, transfer %d: the copies show moment %v, after %v and %v, and have\n%s\nwant\n%s",
+					seed, i, current, last, at, got, states[current.Unix()])
 			}
 			seen.check(t)
 			if !current.IsZero() && rng.IntN(3) == 0 {

@@ -106,9 +106,9 @@ func (s *Store) Detached() bool {
 
 // Consumed reports whether the replica in root has been detached or has lost its files, so that it can no longer be updated or read.
 func Consumed(root *os.Root) bool {
-	_, whole := root.Lstat(DetachedTree)
+	_, detached := root.Lstat(DetachedTree)
 	_, files := root.Lstat(filesDir)
-	return whole == nil || errors.Is(files, fs.ErrNotExist)
+	return detached == nil || errors.Is(files, fs.ErrNotExist)
 }
 
 // WasComplete reports whether a replica without a snapshot may have had one before it lost its index.

@@ -48,7 +48,8 @@ func (u undo) file(id uint64) string { return path.Join(renamedOf(u.from), forma
 
 func (u undo) encode() []byte {
 	flags := bit(u.absent) | bit(u.unsummed)<<1 | bit(u.renamed)<<2 | bit(u.damaged)<<3
-	return appendNumbers(nil, flags, uint64(u.size), uint64(u.keptBlocks), uint64(u.from), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
+	return appendNumbers(nil, flags,
+		uint64(u.size), uint64(u.keptBlocks), uint64(u.from), uint64(u.fileSize), uint64(u.bytes), uint64(u.digest))
 }
 
 func decodeUndo(b []byte) (undo, error) {
@@ -126,7 +127,11 @@ func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, fresh int64) e
 	}
 	err = s.retryIfFull(func() error {
 		r := &recorder{store: s, known: known, buf: make([]byte, block)}
-		r.meta = recordMeta{Transition: retain.Transition{At: s.current.At, Clock: l.Clock, Before: s.current.Bytes, After: next.Bytes}, Next: next.At, Gaps: damage{}}
+		r.meta = recordMeta{
+			Transition: retain.Transition{At: s.current.At, Clock: l.Clock, Before: s.current.Bytes, After: next.Bytes},
+			Next:       next.At,
+			Gaps:       damage{},
+		}
 		if err := s.root.MkdirAll(historyDir, 0o700); err != nil {
 			return err
 		}
@@ -289,7 +294,8 @@ func (s *Store) publish() error {
 		return err
 	}
 	if len(meta.Gaps) > 0 {
-		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, and earlier ones that had the same data, cannot be restored any more.", formatTime(meta.At)))
+		s.notify(fmt.Sprintf("Damaged data were replaced before they could be repaired, so the moment %s, "+
+			"and earlier ones that had the same data, cannot be restored any more.", formatTime(meta.At)))
 	}
 	return nil
 }

@@ -79,7 +79,8 @@ func TestViewTakesNoRoom(t *testing.T) {
 	defer p.close()
 	var photos, rows []os.FileInfo
 	for i := range 2 {
-		testkit.Must(t, errors.Join(os.WriteFile(filepath.Join(p.at[0], "photo"), []byte("same"), 0o600), os.WriteFile(filepath.Join(p.at[0], "rows"), []byte{byte(i)}, 0o600)))
+		testkit.Must(t, errors.Join(os.WriteFile(filepath.Join(p.at[0], "photo"), []byte("same"), 0o600),
+			os.WriteFile(filepath.Join(p.at[0], "rows"), []byte{byte(i)}, 0o600)))
 		testkit.Must(t, os.Chtimes(filepath.Join(p.at[0], "photo"), time.Unix(1, 0), time.Unix(1, 0)))
 		testkit.Must(t, p.send(time.Unix(int64(i), 0)))
 		at := t.TempDir()
@@ -93,6 +94,7 @@ func TestViewTakesNoRoom(t *testing.T) {
 		photos, rows = append(photos, photo), append(rows, row)
 	}
 	if !os.SameFile(photos[0], photos[1]) || os.SameFile(rows[0], rows[1]) {
-		t.Errorf("the views share the photo: %v, and the rows, which have changed: %v", os.SameFile(photos[0], photos[1]), os.SameFile(rows[0], rows[1]))
+		t.Errorf("the views share the photo: %v, and the rows, which have changed: %v",
+			os.SameFile(photos[0], photos[1]), os.SameFile(rows[0], rows[1]))
 	}
 }

@@ -35,7 +35,7 @@ func NewFuzzed(t testing.TB) (n *Node, send func(protocol.ID, []byte) []byte) {
 		defer s.Close()
 		_, _ = s.Write(b) // the node may reset the stream at any time
 		_ = s.CloseWrite()
-		answer, _ := io.ReadAll(s.Stream)
-		return answer
+		response, _ := io.ReadAll(s.Stream)
+		return response
 	}
 }

@@ -24,14 +24,19 @@ func FuzzSteps(f *testing.F) {
 	}
 	change := func(name string) []dirsync.Step {
 		return []dirsync.Step{
-			{Do: dirsync.Write, Name: name, Offset: 2, Data: []byte("new")}, {Do: dirsync.Resize, Name: name, Entry: dirsync.Entry{Size: 1}},
-			{Do: dirsync.SetAttributes, Name: name, Entry: own}, {Do: dirsync.Hardlink, Name: "hard", From: name}, {Do: dirsync.Write, Name: "hard", Data: []byte("new")},
-			{Do: dirsync.Park, Name: name}, {Do: dirsync.Unpark, Name: "moved"}, {Do: dirsync.DropParked}, {Do: dirsync.Remove, Name: name}, {Do: dirsync.Create, Name: name},
+			{Do: dirsync.Write, Name: name, Offset: 2, Data: []byte("new")},
+			{Do: dirsync.Resize, Name: name, Entry: dirsync.Entry{Size: 1}},
+			{Do: dirsync.SetAttributes, Name: name, Entry: own}, {Do: dirsync.Hardlink, Name: "hard", From: name},
+			{Do: dirsync.Write, Name: "hard", Data: []byte("new")},
+			{Do: dirsync.Park, Name: name}, {Do: dirsync.Unpark, Name: "moved"}, {Do: dirsync.DropParked},
+			{Do: dirsync.Remove, Name: name}, {Do: dirsync.Create, Name: name},
 		}
 	}
 	types, _ := testkit.Gob[dirsync.Step](f)
 	for _, steps := range [][]dirsync.Step{
-		append([]dirsync.Step{{Do: dirsync.Create, Name: "dir", Entry: dirsync.Entry{Mode: fs.ModeDir}}, {Do: dirsync.Create, Name: "dir/file"}}, change("dir/file")...),
+		append([]dirsync.Step{
+			{Do: dirsync.Create, Name: "dir", Entry: dirsync.Entry{Mode: fs.ModeDir}}, {Do: dirsync.Create, Name: "dir/file"},
+		}, change("dir/file")...),
 		change("../../kept/file"),
 		append([]dirsync.Step{link("../../kept")}, change("link/file")...),
 		append([]dirsync.Step{link("../../kept/file")}, change("link")...),
@@ -78,8 +83,14 @@ func FuzzState(f *testing.F) {
 	types, _ := testkit.Gob[dirsync.State](f)
 	for _, has := range []dirsync.State{
 		same,
-		{Entries: map[string]dirsync.Entry{"file": {ID: 1, Size: 9000}, "1": {ID: 1, Size: 9000}, "gone": {ID: 2}}, Sums: map[uint64][]uint64{1: {7, 0, 9}}},
-		{Entries: map[string]dirsync.Entry{"file": {ID: 1, Size: 1 << 30}, "1": {ID: 1, Size: 1 << 30}}, Sparse: map[uint64]map[int64][]uint64{1: {0: {7}, 3: {8, 9}}}},
+		{
+			Entries: map[string]dirsync.Entry{"file": {ID: 1, Size: 9000}, "1": {ID: 1, Size: 9000}, "gone": {ID: 2}},
+			Sums:    map[uint64][]uint64{1: {7, 0, 9}},
+		},
+		{
+			Entries: map[string]dirsync.Entry{"file": {ID: 1, Size: 1 << 30}, "1": {ID: 1, Size: 1 << 30}},
+			Sparse:  map[uint64]map[int64][]uint64{1: {0: {7}, 3: {8, 9}}},
+		},
 	} {
 		_, b := testkit.Gob(f, has)
 		f.Add(b)
@@ -96,7 +107,8 @@ func FuzzState(f *testing.F) {
 				source.Match(has.Entries)
 			}
 			_, err := source.Round(true, func(s dirsync.Step) error {
-				if s.Do == dirsync.Write && (s.Offset < 0 || s.Offset > int64(len(content)) || !strings.HasPrefix(content[s.Offset:], string(s.Data))) {
+				if s.Do == dirsync.Write &&
+					(s.Offset < 0 || s.Offset > int64(len(content)) || !strings.HasPrefix(content[s.Offset:], string(s.Data))) {
 					t.Errorf("the source sends %.40q for %s at %d, want what its file has there", s.Data, s.Name, s.Offset)
 				}
 				return nil
@@ -120,7 +132,8 @@ func FuzzUnpack(f *testing.F) {
 		if size != 0 && (len(got.Data) != size || size > 16<<20) {
 			t.Errorf("unpacked %d bytes, want the %d that were announced, and no more than 16 MiB", len(got.Data), size)
 		}
-		if again, err := new(dirsync.Compressor).Decompress(new(dirsync.Compressor).Compress(got)); err != nil || !bytes.Equal(again.Data, got.Data) {
+		again, err := new(dirsync.Compressor).Decompress(new(dirsync.Compressor).Compress(got))
+		if err != nil || !bytes.Equal(again.Data, got.Data) {
 			t.Errorf("packed and unpacked again: got %.40q, %v, want %.40q", again.Data, err, got.Data)
 		}
 	})

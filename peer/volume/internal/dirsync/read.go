@@ -183,7 +183,9 @@ func (r *reader) readChunk(j chunkJob, buf []byte) (read int64, err error) {
 				return read, err
 			}
 		}
-		err := compare(j.sums[(offset-j.offset)/block:], b, func(at int, data []byte) error { return r.sendBlocks(j.file, offset+int64(at), data) })
+		err := compare(j.sums[(offset-j.offset)/block:], b, func(at int, data []byte) error {
+			return r.sendBlocks(j.file, offset+int64(at), data)
+		})
 		if err != nil {
 			return read, err
 		}

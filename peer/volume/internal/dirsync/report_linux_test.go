@@ -43,7 +43,7 @@ func TestReportedChanges(t *testing.T) {
 		in, out := filepath.Join(top, "in"), filepath.Join(top, "out")
 		testkit.Must(t, errors.Join(os.MkdirAll(in, 0o700), os.Mkdir(out, 0o700)))
 		p := newPairAt(t, in)
-		meddle := func() {
+		mutate := func() {
 			for range rng.IntN(60) {
 				ends := []string{filepath.Join(in, string('a'+rune(rng.IntN(4)))), filepath.Join(out, string('a'+rune(rng.IntN(4))))}
 				switch i := rng.IntN(2); rng.IntN(10) {
@@ -59,11 +59,11 @@ func TestReportedChanges(t *testing.T) {
 			}
 		}
 		for i := range 12 {
-			meddle()
+			mutate()
 			if i%2 == 0 {
-				p.watched(func(round func()) { mutateDuring(in, rng, round) }, meddle)
+				p.watched(func(round func()) { mutateDuring(in, rng, round) }, mutate)
 			} else {
-				p.watched(func(round func()) { round() }, meddle)
+				p.watched(func(round func()) { round() }, mutate)
 			}
 			testkit.Must(t, os.RemoveAll(out)) // else the numbers of links would differ
 			testkit.Must(t, os.Mkdir(out, 0o700))

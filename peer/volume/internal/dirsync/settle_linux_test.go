@@ -57,7 +57,11 @@ func TestWhatIsReadAgain(t *testing.T) {
 		{"a minute without a read", func(p *pair) { first(p); dirsync.AdvanceClocks(p, time.Minute) }, fileSize},
 		{"read again after a minute", func(p *pair) { first(p); dirsync.AdvanceClocks(p, time.Minute); p.round(false) }, 0},
 		{"old at first sight", func(p *pair) { dirsync.AdvanceClocks(p, day); first(p) }, 0},
-		{"old by a clock that was just set", func(p *pair) { dirsync.AdvanceClocks(p, time.Minute); dirsync.SetClock(p, day); first(p) }, fileSize},
+		{"old by a clock that was just set", func(p *pair) {
+			dirsync.AdvanceClocks(p, time.Minute)
+			dirsync.SetClock(p, day)
+			first(p)
+		}, fileSize},
 		{"clock set between two reads", func(p *pair) { first(p); dirsync.SetClock(p, day); p.round(false) }, fileSize},
 	} {
 		t.Run(c.name, func(t *testing.T) {

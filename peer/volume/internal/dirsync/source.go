@@ -202,7 +202,8 @@ func (f *inode) resize(name string, send func(Step) error) error {
 func (f *inode) resized(size int64) {
 	if size < f.targetSize {
 		if f.sums.truncate(size); size%block != 0 {
-			f.sums.invalidate(size/block, size) // the old hash would match again if the source got its old content back before the next read
+			// The old hash would match again if the source got its old content back before the next read.
+			f.sums.invalidate(size/block, size)
 		}
 	}
 	f.targetSize = size

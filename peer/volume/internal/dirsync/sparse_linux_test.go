@@ -51,7 +51,8 @@ func TestSparseFileChanges(t *testing.T) {
 		sparse, err := p.target.SparseState()
 		testkit.Must(t, err)
 		e, want := dense.Entries["file"], checksums(t, p.at)["file"].Sum
-		if got := dirsync.FileSum(e.Size, dense.Sums[e.ID]); got != want || sparse.FileSum("file") != want || int64(len(dense.Sums[e.ID])) != (e.Size+8<<10-1)>>13 {
+		if got := dirsync.FileSum(e.Size, dense.Sums[e.ID]); got != want || sparse.FileSum("file") != want ||
+			int64(len(dense.Sums[e.ID])) != (e.Size+8<<10-1)>>13 {
 			t.Fatalf("change %d: got the checksum %x from %d sums for %d bytes, want %x", i, got, len(dense.Sums[e.ID]), e.Size, want)
 		}
 	}

@@ -92,7 +92,8 @@ func (s *store) renumber(dir string, rng *rand.Rand) {
 				id++
 			}
 			ids[e.ID], taken[id] = id, true
-			testkit.Must(s, os.Rename(filepath.Join(before, strconv.FormatUint(e.ID, 10)), filepath.Join(s.dir, strconv.FormatUint(id, 10))))
+			testkit.Must(s, os.Rename(filepath.Join(before, strconv.FormatUint(e.ID, 10)),
+				filepath.Join(s.dir, strconv.FormatUint(id, 10))))
 		}
 		e.ID = ids[e.ID]
 		s.names[name] = e
@@ -103,7 +104,7 @@ func (s *store) renumber(dir string, rng *rand.Rand) {
 func TestStoresWithAnyIDs(t *testing.T) {
 	for seed := range uint64(10) {
 		dir, rng, a, b := t.TempDir(), rand.New(rand.NewPCG(seed, 0)), newStore(t), newStore(t)
-		meddle := func() {
+		mutate := func() {
 			for range 100 {
 				dirtest.Mutate(dir, rng)
 			}
@@ -114,7 +115,7 @@ func TestStoresWithAnyIDs(t *testing.T) {
 			testkit.Must(t, err)
 		}
 		for _, s := range []*store{a, b} {
-			meddle()
+			mutate()
 			s.fill(dir)
 			s.renumber(dir, rng)
 		}
@@ -136,7 +137,7 @@ func TestStoresWithAnyIDs(t *testing.T) {
 				}
 			}
 			mutateDuring(dir, rng, func() { round(source, both) })
-			meddle()
+			mutate()
 		}
 	}
 }

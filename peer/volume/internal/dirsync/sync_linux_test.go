@@ -104,8 +104,11 @@ func TestAllKinds(t *testing.T) {
 	testkit.Must(t, os.Chown(in("program"), 999, 998))
 	testkit.Must(t, os.Chmod(in("program"), 0o755|fs.ModeSetuid))
 	testkit.Must(t, unix.Setxattr(in("program"), "user.a", []byte("b\x00c"), 0))
-	testkit.Must(t, unix.Setxattr(in("program"), "security.capability", []byte("\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"), 0))
-	testkit.Must(t, unix.Setxattr(in("a"), "system.posix_acl_access", []byte("\x02\x00\x00\x00\x01\x00\x07\x00\xff\xff\xff\xff\x02\x00\x05\x00\x07\x00\x00\x00\x04\x00\x05\x00\xff\xff\xff\xff\x10\x00\x05\x00\xff\xff\xff\xff\x20\x00\x00\x00\xff\xff\xff\xff"), 0))
+	testkit.Must(t, unix.Setxattr(in("program"), "security.capability",
+		[]byte("\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"), 0))
+	testkit.Must(t, unix.Setxattr(in("a"), "system.posix_acl_access",
+		[]byte("\x02\x00\x00\x00\x01\x00\x07\x00\xff\xff\xff\xff\x02\x00\x05\x00\x07\x00\x00\x00"+
+			"\x04\x00\x05\x00\xff\xff\xff\xff\x10\x00\x05\x00\xff\xff\xff\xff\x20\x00\x00\x00\xff\xff\xff\xff"), 0))
 	testkit.Must(t, os.Chmod(p.at, 0o711))
 	testkit.Must(t, os.Chtimes(in("a"), time.Time{}, time.Unix(1e9, 5)))
 	p.round(true)
@@ -190,14 +193,14 @@ func TestMapped(t *testing.T) {
 
 // mutateDuring changes a tree at random until do returns.
 func mutateDuring(dir string, rng *rand.Rand, do func()) {
-	var meddling sync.WaitGroup
+	var mutating sync.WaitGroup
 	var stop atomic.Bool
-	meddling.Go(func() {
+	mutating.Go(func() {
 		for !stop.Load() {
 			dirtest.Mutate(dir, rng)
 		}
 	})
-	defer meddling.Wait()
+	defer mutating.Wait()
 	defer stop.Store(true)
 	do()
 }
@@ -252,7 +255,8 @@ func TestBadSteps(t *testing.T) {
 	p := newPair(t)
 	outside := filepath.Join(p.targetDir, "..", "outside")
 	for _, s := range []dirsync.Step{
-		{Do: dirsync.Create, Name: "../../outside"}, {Do: dirsync.Create, Name: "/etc/x"}, {Do: dirsync.Hardlink, Name: "a", From: "../../../etc/passwd"}, {Do: 99, Name: "a"}, {Name: "a"},
+		{Do: dirsync.Create, Name: "../../outside"}, {Do: dirsync.Create, Name: "/etc/x"},
+		{Do: dirsync.Hardlink, Name: "a", From: "../../../etc/passwd"}, {Do: 99, Name: "a"}, {Name: "a"},
 	} {
 		if err := p.target.Apply(s); err == nil {
 			t.Errorf("%+v was carried out", s)
@@ -264,7 +268,9 @@ func TestBadSteps(t *testing.T) {
 			t.Errorf("step %d for a regular file was carried out on a pipe", do)
 		}
 	}
-	testkit.Must(t, p.target.Apply(dirsync.Step{Do: dirsync.Create, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../.."}}))
+	testkit.Must(t, p.target.Apply(dirsync.Step{
+		Do: dirsync.Create, Name: "link", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../.."},
+	}))
 	if err := p.target.Apply(dirsync.Step{Do: dirsync.Create, Name: "link/outside"}); err == nil {
 		t.Error("a file was made through a link that leads out of the tree")
 	}

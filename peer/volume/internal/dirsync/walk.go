@@ -99,7 +99,8 @@ func Fingerprint(root *os.Root) (string, error) {
 		if name == "." {
 			st.ctime = 0 // renaming the root changes its ctime, but not the tree
 		}
-		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime) // without the device number, which can change at a reboot
+		// The device number is left out, since it can change at a reboot.
+		b := binary.AppendVarint(binary.AppendUvarint([]byte(name+"\x00"), st.inode), st.ctime)
 		_, err := sum.Write(b)
 		return err
 	})

@@ -50,7 +50,8 @@ func Describe(t testing.TB, root string) map[string]string {
 			if first[inode] == "" {
 				first[inode] = name
 			}
-			line += fmt.Sprintf(" links %d, as %s, %d bytes, sum %x", st.Nlink, first[inode], len(b), crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
+			line += fmt.Sprintf(" links %d, as %s, %d bytes, sum %x",
+				st.Nlink, first[inode], len(b), crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 		}
 		if info.IsDir() || info.Mode().IsRegular() {
 			for _, key := range []string{"user.a", "security.capability", "system.posix_acl_access"} {

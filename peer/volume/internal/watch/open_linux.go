@@ -52,7 +52,8 @@ func linksOf(process string) (links []string, err error) {
 		if _, err := fmt.Sscanf(span, "%x-%x", &from, &to); err != nil {
 			return nil, fmt.Errorf("%s/maps: %w", process, err)
 		}
-		links = append(links, fmt.Sprintf("%s/map_files/%x-%x", process, from, to)) // on btrfs, the device in maps differs from that of stat
+		// On btrfs, the device in maps differs from that of stat.
+		links = append(links, fmt.Sprintf("%s/map_files/%x-%x", process, from, to))
 	}
 	fds, err := os.ReadDir(process + "/fd")
 	for _, fd := range fds {

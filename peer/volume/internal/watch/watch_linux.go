@@ -33,12 +33,16 @@ func Start(root *os.Root) (*Watcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	events, err := unix.FanotifyInit(unix.FAN_CLASS_NOTIF|unix.FAN_CLOEXEC|unix.FAN_NONBLOCK|unix.FAN_REPORT_FID|unix.FAN_REPORT_DFID_NAME, unix.O_RDONLY)
+	const flags = unix.FAN_CLASS_NOTIF | unix.FAN_CLOEXEC | unix.FAN_NONBLOCK | unix.FAN_REPORT_FID | unix.FAN_REPORT_DFID_NAME
+	events, err := unix.FanotifyInit(flags, unix.O_RDONLY)
 	if err != nil {
 		_ = on.Close()
 		return nil, os.NewSyscallError("fanotify_init", err)
 	}
-	w := &Watcher{events: events, on: on, buf: make([]byte, 64<<10), known: map[handle]File{}, report: Report{map[File]bool{}, map[Name]bool{}}}
+	w := &Watcher{
+		events: events, on: on, buf: make([]byte, 64<<10), known: map[handle]File{},
+		report: Report{map[File]bool{}, map[Name]bool{}},
+	}
 	if err := unix.FanotifyMark(events, unix.FAN_MARK_ADD|unix.FAN_MARK_FILESYSTEM, changes, int(on.Fd()), "."); err != nil {
 		w.Close()
 		return nil, os.NewSyscallError("fanotify_mark", err)

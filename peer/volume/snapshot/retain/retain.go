@@ -97,7 +97,9 @@ func (l *Ledger) Observe(t Transition) {
 	}
 	shrinks := t.shrinkage() > t.Before/shrinkShare && t.shrinkage() > jumpFactor*before.shrinkage()
 	if t.Lost > 0 && (jump || shrinks || t.Clock-before.Clock > maxLossGap) {
-		l.Losses = append(l.Losses, Loss{First: t, Last: t.At, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Early: t.Lost, Least: min(t.Before, t.After)})
+		l.Losses = append(l.Losses, Loss{
+			First: t, Last: t.At, Clock: t.Clock, Most: t.Lost, Bytes: t.Lost, Early: t.Lost, Least: min(t.Before, t.After),
+		})
 	}
 	l.prune()
 }

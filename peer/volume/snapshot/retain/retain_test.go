@@ -55,7 +55,8 @@ func TestByTime(t *testing.T) {
 		t.Errorf("after ten days there are %d moments, want about %d", got, want)
 	}
 	for i := 1; i < len(h.all); i++ {
-		if gap, age := h.all[i].Clock-h.all[i-1].Clock, h.Clock-h.all[i-1].Clock; gap > day || age < day && gap > time.Hour || age < time.Hour && gap > time.Minute {
+		gap, age := h.all[i].Clock-h.all[i-1].Clock, h.Clock-h.all[i-1].Clock
+		if gap > day || age < day && gap > time.Hour || age < time.Hour && gap > time.Minute {
 			t.Errorf("%v ago there is a gap of %v", age, gap)
 		}
 	}
@@ -63,11 +64,11 @@ func TestByTime(t *testing.T) {
 
 // TestLossGoesLast loses 1.2 GB in several ways, in volumes that are busy in several ways.
 func TestLossGoesLast(t *testing.T) {
-	for busy, usual := range map[string]func(turn int) int64{
+	for busy, usual := range map[string]func(transition int) int64{
 		"idle":        func(int) int64 { return 0 },
 		"log":         func(int) int64 { return 8 << 10 },
 		"database":    func(int) int64 { return 2 * mb },
-		"checkpoints": func(turn int) int64 { return mb + int64(1-min(1, turn%5))*150*mb },
+		"checkpoints": func(transition int) int64 { return mb + int64(1-min(1, transition%5))*150*mb },
 	} {
 		for how, lose := range map[string]func(*history) int64{
 			"deleted":     func(h *history) int64 { return h.advance(time.Minute, 1200*mb, 1200*mb) },
