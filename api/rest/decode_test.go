@@ -32,24 +32,8 @@ func post(body string) (*fake, *httptest.ResponseRecorder) {
 // TestReadOnlyFieldsAreIgnored checks that exactly those fields are ignored that Job.Spec leaves
 // out.
 func TestReadOnlyFieldsAreIgnored(t *testing.T) {
-	full := webJob()
-	full.ID, full.Generation, full.ETag, full.CreatedAt, full.UpdatedAt = "x", 1, "x", noon, noon
-	full.Coordinator, full.Status, full.Template, full.Durability, full.Plan = nodeA, &api.Status{}, "x", &api.Durability{}, &api.Plan{}
-	full.FailoverAfter, full.Pack, full.Privileged, full.Limits, full.Scratch = 1, true, true, full.Resources, []string{"/cache"}
-	full.CapAdd = []string{"CHOWN"}
-	full.ContainerOptions = api.ContainerOptions{
-		User: "x", WorkingDir: "/x", Entrypoint: []string{"x"}, Hostname: "x", ExtraHosts: []string{"x:::1"}, Init: true, ReadOnly: true,
-		Tmpfs: []string{"/x"}, Ulimits: map[string]api.Ulimit{"core": {}}, CapDrop: []string{"CHOWN"},
-		StopSignal: "INT", ShmSize: 1, Sysctls: map[string]string{"x": "x"}, GroupAdd: []string{"x"}, StdinOpen: true,
-		Logging: api.Logging{Driver: "x"}, Aliases: []string{"x"}, ContainerLabels: map[string]string{"x": "x"}, PidsLimit: 1, NetworkMode: "none", NewPrivileges: true, Attended: true, TTY: true,
-		GPUs: api.GPUs{Count: 1},
-	}
-	full.Constraints, full.SpreadOver, full.MaxPerNode = []string{"node.id!=x"}, "rack", 1
-	full.Update, full.RolledBack = api.UpdateConfig{Order: api.StopFirst}, &api.RolledBack{}
-	full.Healthcheck = api.Healthcheck{Test: []string{"CMD", "x"}}
-	full.Schedule, full.TimeZone = "@daily", "UTC"
-	full.Copies, full.CopyEvery, full.MaxPause = 1, 1, 1
-	full.Digest, full.Needs, full.Secrets = "x", []string{"db"}, []api.SecretFile{{Secret: "x"}}
+	var full api.Job
+	fillAll(t, readSource(t, ".."), reflect.ValueOf(&full).Elem())
 	spec := full.Spec()
 	// By their addresses: Go moves a copy of more than 1 KiB to the heap, which may not point to the slices on the stack.
 	before, after := reflect.ValueOf(&full).Elem(), reflect.ValueOf(&spec).Elem()
