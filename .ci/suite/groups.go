@@ -93,8 +93,8 @@ var unraced = []string{"gossip", "peer/core", "scenarios/sim"}
 // whole nodes instead.
 func raceable(t test) bool {
 	switch {
-	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack"): // they would run into the time limit of a stream
-		return false
+	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack", "TestNonsenseInASync"):
+		return false // they would run into the time limit of a stream
 	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
 	}
