@@ -155,6 +155,11 @@ const (
 	JobScheduled JobState = "scheduled" // the first run has yet to come
 )
 
+// JobStates returns all states of a job.
+func JobStates() []JobState {
+	return []JobState{JobPending, JobRunning, JobDegraded, JobUpdating, JobComplete, JobFailed, JobStopped, JobRemoving, JobScheduled}
+}
+
 // Status says how many tasks of a job run, are pending or have failed, as far as the node that
 // answers knows.
 type Status struct {

@@ -24,8 +24,7 @@ func readJobFilter(q url.Values) (f jobFilter, err error) {
 	if f.kind, err = oneOf(q, "type", api.ServiceJob, api.BatchJob, api.GlobalJob); err != nil {
 		return f, err
 	}
-	if f.status, err = oneOf(q, "status", api.JobPending, api.JobRunning, api.JobDegraded, api.JobUpdating,
-		api.JobComplete, api.JobFailed, api.JobStopped, api.JobRemoving, api.JobScheduled); err != nil {
+	if f.status, err = oneOf(q, "status", api.JobStates()...); err != nil {
 		return f, err
 	}
 	if f.labels, err = readLabels(q); err != nil {

@@ -18,8 +18,7 @@ func newJobsCommand(env *cli.Env) *cobra.Command {
   orch jobs --format '{{.Name}} {{.Status.Running}}/{{.Status.Wanted}}'`,
 	}, "/v1/jobs", jobview.Printer(env), keepJob,
 		cli.FilterKey{Name: "type", Values: cli.Words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
-		cli.FilterKey{Name: "status", Values: cli.Words(api.JobPending, api.JobRunning, api.JobDegraded,
-			api.JobUpdating, api.JobComplete, api.JobFailed, api.JobStopped, api.JobRemoving, api.JobScheduled)},
+		cli.FilterKey{Name: "status", Values: cli.Words(api.JobStates()...)},
 		cli.FilterKey{Name: "project"}, cli.FilterKey{Name: "label"})
 }
 
