@@ -14,26 +14,24 @@ const MaxEpoch = 1<<53 - 1
 // SlotView is what a bidder knows of an awarded slot. It is read under the lock that guards
 // the bidder's records and its ledger, after the records of the award were merged.
 type SlotView struct {
-	Job  api.Job // as the bidder's own record has it
-	Life int64
+	Job  api.Job // as in the bidder's own record of the job
+	Life int64   // the job's incarnation
 	// SameJob reports whether the award and the bidder have the same version of the job.
 	SameJob bool
-	// Wanted reports whether the job wants the slot: it was neither stopped nor removed,
-	// and has that many replicas.
+	// Wanted reports whether the job wants the slot: it was neither stopped nor removed, and has that many slots.
 	Wanted bool
-	// LastSeq is the highest [Award.Seq] that the bidder had received before for this slot,
-	// from this start of the auctioneer, as [LatestSeq.Note] returns it. It is 0 if there was
-	// none.
+	// LastSeq is the highest [Award.Seq] that the bidder had received for this slot from this boot of the
+	// auctioneer, as [LatestSeq.Note] returns it. It is 0 if there was none.
 	LastSeq uint64
 
-	// These come from the slot's record. They are zero if there is none.
-	Known            bool
+	// The fields from Known to OwnerUnreachable come from the slot's record. They are zero if there is none.
+	Known            bool // the bidder has a record of the slot
 	Epoch            uint64
 	Owner            api.NodeID
-	Served           bool // the task runs, or is on its way, unless its owner is dead
+	Served           bool // the task runs or is starting, unless its owner is dead
 	Complete         bool
 	MayHaveRun       bool // the task must run at most once, and may have run
-	OwnerAlive       bool // as this node sees it
+	OwnerAlive       bool // the slot's owner is alive, as this node sees it
 	OwnerUnreachable bool // the owner is out of reach, but has not left the cluster
 
 	// Rival is another node that has called for bids on the job lately, and that ranks
@@ -41,24 +39,24 @@ type SlotView struct {
 	// not run twice.
 	Rival api.NodeID
 
-	// DataElsewhere says which other node has the data of the slot, so that only that one may
-	// run it. nil means that any node may.
+	// DataElsewhere is the refusal to give if the slot is pinned to another node, which has its data. It is nil if
+	// this node may run the slot.
 	DataElsewhere *api.Refusal
-	// NotPrepared says why no running copy should be stopped for the new one yet, here or
-	// elsewhere: the image of the new one is not here. nil means that it is.
+	// NotPrepared is the refusal to give if this node lacks the image of the new instance. Until it has the image,
+	// no running instance of the slot is stopped, here or elsewhere. It is nil if the image is here.
 	NotPrepared *api.Refusal
 
-	// These come from this node's containers of the slot.
-	LabelEpoch  uint64 // the highest epoch in their labels; 0 if there are none
-	RunsOldCopy bool   // one of them has not exited
-	CanKeep     bool   // one of them runs and is up to date, so it can go on as the new copy
+	// The remaining fields describe this node's containers of the slot.
+	LabelEpoch  uint64 // the highest epoch in the containers' labels; 0 if there are none
+	RunsOldCopy bool   // one of the containers has not exited
+	CanKeep     bool   // one of the containers runs and is up to date, so it can serve as the new instance
 }
 
 // Verdict is a bidder's decision about one awarded slot.
 type Verdict struct {
 	Accept    bool
 	Already   bool         // the node has accepted this epoch before, so there is nothing to store
-	StopFirst bool         // the old copy on this node must be gone before the new one starts
+	StopFirst bool         // the old instance on this node must be gone before the new one starts
 	Refusal   *api.Refusal // why it was not accepted
 }
 
@@ -68,7 +66,7 @@ type Verdict struct {
 //   - Is this the latest award that the auctioneer has sent for the slot?
 //   - Do both nodes have the same version of the job, and does it want the slot?
 //   - Is the epoch higher than all that are known?
-//   - Can this node run the task? This comes last, so that no copy is asked to stop for one
+//   - Can this node run the task? This comes last, so that no instance is asked to stop for one
 //     that no node could start.
 //
 // If the verdict is to accept, the caller stores the slot's record and the job's together.
@@ -105,7 +103,7 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	if refusal := b.whyNot(st.Job); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
-	v := decideByRoom(slot, st, b)
+	v := decideByCapacity(slot, st, b)
 	runsElsewhere := st.Job.StopFirst() && st.Known && st.Served && st.OwnerAlive && st.Owner != b.ID
 	switch {
 	case !v.Accept:
@@ -117,8 +115,8 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	return v
 }
 
-// decideByEpoch decides about awards whose epoch is not above all that are known of the
-// slot. decided is false if the award has to be looked at further.
+// decideByEpoch decides awards whose epoch is not above all known epochs of the slot, and awards of a slot that
+// must not run again. decided is false if the other checks of [Consider] have to decide.
 func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, decided bool) {
 	known := st.LabelEpoch
 	if st.Known {
@@ -139,9 +137,9 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 	return Verdict{}, false
 }
 
-// decideByRoom checks that the slot fits into the ledger. The node's own copy of the slot
+// decideByCapacity checks that the slot fits into the ledger. The node's own instance of the slot
 // does not count if it is kept as the new one, or stops before the new one starts.
-func decideByRoom(slot AwardSlot, st SlotView, b Bidder) Verdict {
+func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 	claim := Claim{Job: st.Job.Name, Life: st.Life, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports, Most: b.MaxPerNode}
 	ledger := b.Ledger
 	without := ledger.Without(claim.Job, claim.Life, claim.Slot)

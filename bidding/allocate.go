@@ -10,12 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Curve is what a node offers: falling scores for one more copy, two more, and so on.
+// Curve is what one node offers for a job: falling scores for one more instance, two more, and so on.
 type Curve struct {
 	Node      api.NodeID
 	Zone      string      // as in [Call]
-	Scores    []float64   // of the 1st, 2nd … copy beside all that runs there; they never rise
-	StopFirst []SlotScore // slots that the node can take only if it stops its own old copy first
+	Scores    []float64   // scores of the 1st, 2nd … instance in addition to all that runs on the node; they never rise
+	StopFirst []SlotScore // slots that the node can take only if it stops its own old instance first
 }
 
 // SlotScore is the score of one slot.
@@ -27,10 +27,10 @@ type SlotScore struct {
 // Rules restrict an allocation.
 type Rules struct {
 	Seed   uint64               // orders nodes with equal scores; each auction has its own
-	Barred map[int][]api.NodeID // nodes that must not get a slot
-	// Copies is nil, or says how many copies of the job each zone has. Then each slot goes to the
-	// zone that has fewest by then and can take it. Only within a zone, scores decide.
-	Copies map[string]int
+	Barred map[int][]api.NodeID // by slot: nodes that must not get it
+	// Instances is nil, or counts the job's instances by zone. Then each slot goes to the zone that has the fewest
+	// at that point and can take it, and scores decide only within a zone.
+	Instances map[string]int
 }
 
 // Placement gives a slot to a node.
@@ -43,19 +43,19 @@ type Placement struct {
 	RunnerUpScore float64
 }
 
-// Allocate gives each slot to the node with the best score for its next copy. It goes
+// Allocate gives each slot to the node with the best score for its next instance. It goes
 // through the slots in the order given, and returns the placements in the order in which it
 // made them. Slots that no node can take are left out.
 //
-// A node that would have to stop its old copy of a slot ([Curve.StopFirst]) gets that slot
-// only if no other node can take it. If it has offered copies beside what runs, it uses one
-// of those before it stops the old copy. This takes O((slots + nodes) log nodes), times the number
-// of zones if [Rules.Copies] is set.
+// A node that would have to stop its old instance of a slot ([Curve.StopFirst]) gets that slot
+// only if no other node can take it. If it has offered instances beside what runs, it uses one
+// of those before it stops the old instance. This takes O((slots + nodes) log nodes), times the number
+// of zones if [Rules.Instances] is set.
 func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 	a := newAllocation(curves, rules)
 	placed := make([]Placement, 0, len(slots))
-	var left []int // no node can take them, but for those with an old copy
-	var last []int // not even those can, unless they stop the old copy first
+	var left []int // slots that only a node with an old instance of them can take
+	var last []int // slots that such a node can take only if it stops the old instance first
 	for _, slot := range slots {
 		if p, ok := a.placeBeside(slot, a.stopFirstOffers[slot]); ok {
 			placed = append(placed, p)
@@ -82,17 +82,17 @@ func Allocate(slots []int, curves []Curve, rules Rules) []Placement {
 type allocation struct {
 	rules           Rules
 	zones           []*zoneOffers
-	stopFirstOffers map[int][]offer // by slot, from nodes that would stop their old copy first
+	stopFirstOffers map[int][]offer // by slot, from nodes that would stop their old instance first
 }
 
-// zoneOffers is what the nodes of one zone offer. Without [Rules.Copies], all nodes are in one.
+// zoneOffers is what the nodes of one zone offer. Without [Rules.Instances], all nodes are in one.
 type zoneOffers struct {
-	copies int // of the job, in the zone
-	curves curveHeap
-	passed []*curveHead // taken off the heap for one slot
+	instances int // instances of the job in the zone
+	curves    curveHeap
+	passed    []*curveHead // curves taken off the heap while one slot is placed
 }
 
-// offer is a node's score for the next copy.
+// offer is a node's score for the next instance.
 type offer struct {
 	node  api.NodeID
 	score float64
@@ -112,13 +112,13 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 	byName := map[string]*zoneOffers{}
 	for _, c := range curves {
 		tie := tieBreak(rules.Seed, c.Node)
-		if rules.Copies == nil {
+		if rules.Instances == nil {
 			c.Zone = ""
 		}
 		if len(c.Scores) > 0 {
 			z := byName[c.Zone]
 			if z == nil {
-				z = &zoneOffers{copies: rules.Copies[c.Zone]}
+				z = &zoneOffers{instances: rules.Instances[c.Zone]}
 				byName[c.Zone], a.zones = z, append(a.zones, z)
 			}
 			z.curves = append(z.curves, &curveHead{offer: offer{c.Node, c.Scores[0], tie}, rest: c.Scores[1:]})
@@ -133,7 +133,7 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 	return a
 }
 
-// placeBeside gives slot to the node with the best next score in the zone with fewest copies. It
+// placeBeside gives slot to the node with the best next score in the zone with fewest instances. It
 // passes over barred nodes, and those whose offers are in avoid.
 func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	barred := a.rules.Barred[slot]
@@ -142,7 +142,7 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 			for len(z.curves) > 0 && (slices.Contains(barred, z.curves[0].node) || slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
 			}
-			if len(z.curves) > 0 && (best == nil || z.copies < best.copies || z.copies == best.copies && z.curves[0].compare(best.curves[0].offer) < 0) {
+			if len(z.curves) > 0 && (best == nil || z.instances < best.instances || z.instances == best.instances && z.curves[0].compare(best.curves[0].offer) < 0) {
 				best = z
 			}
 		}
@@ -158,7 +158,7 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	if second := next(); second != nil {
 		p.RunnerUp, p.RunnerUpScore = second.curves[0].node, second.curves[0].score
 	}
-	zone.copies++
+	zone.instances++
 	if len(winner.rest) > 0 {
 		winner.score, winner.rest = winner.rest[0], winner.rest[1:]
 		zone.passed = append(zone.passed, winner)
@@ -176,7 +176,7 @@ func (a *allocation) restore() {
 	}
 }
 
-// placeStopFirst gives slot to the best node that would stop its own old copy for it.
+// placeStopFirst gives slot to the best node that would stop its own old instance for it.
 func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 	p := Placement{Slot: slot, StopFirst: true}
 	for _, o := range slices.SortedFunc(slices.Values(a.stopFirstOffers[slot]), offer.compare) {
@@ -194,7 +194,7 @@ func (a *allocation) placeStopFirst(slot int) (Placement, bool) {
 // curveHead is what is left of a node's curve.
 type curveHead struct {
 	offer
-	rest []float64 // of the copies after the next one
+	rest []float64 // scores of the instances after the next one
 }
 
 // curveHeap has the best next score on top.
@@ -206,10 +206,10 @@ func (h curveHeap) Less(i, j int) bool { return h[i].compare(h[j].offer) < 0 }
 
 func (h curveHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 
-// Push and Pop are for package heap.
+// Push implements [heap.Interface].
 func (h *curveHeap) Push(x any) { *h = append(*h, x.(*curveHead)) }
 
-// Pop is for package heap.
+// Pop implements [heap.Interface].
 func (h *curveHeap) Pop() any {
 	last := len(*h) - 1
 	x := (*h)[last]

@@ -9,18 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// How long an auction waits.
+// Timeouts of an auction.
 const (
-	// MaxDeadline is how long it waits for bids at most.
+	// MaxDeadline is the longest time that an auction waits for bids.
 	MaxDeadline = time.Second
-	// BidDeadline is how long it waits for more bids when those that it has cover all slots,
-	// unless the lot says otherwise.
+	// BidDeadline is how long an auction waits for missing bids if those that it has cover all slots, unless
+	// [Lot.Deadline] is set.
 	BidDeadline = 250 * time.Millisecond
-	// AwardPatience is how long it waits for the answer to an award while the node is alive.
+	// AwardTimeout is how long an auction waits for the response to an award while the node is alive.
 	AwardPatience = 20 * time.Second
-	// AwardResend is how long it waits until it repeats an award of a slot that must not run
-	// twice. The time doubles with each repeat up to maxResend, so that a slow answer can arrive
-	// before the next repeat makes it void.
+	// AwardResend is how long an auction waits before it repeats an award of a slot that must not run twice. The
+	// time doubles with each repeat up to maxResend, so that a slow response can arrive before the next repeat
+	// makes it void.
 	AwardResend = time.Second
 	maxResend   = 8 * time.Second
 )
@@ -36,16 +36,16 @@ type Auction struct {
 	lot       Lot
 	seq       *Sequence
 	bidders   map[api.NodeID]*bidder
-	order     []*bidder // the same, in the order of the lot
+	order     []*bidder // the bidders in the order of the lot
 	slots     map[int]*slotState
 	open      []int                 // slots to be awarded, ascending
-	unsettled map[uint64]*sentAward // awards without an answer, by number
-	rows      []api.SheetRow        // a row for each slot of each award
+	unsettled map[uint64]*sentAward // awards without a response, by Award.Seq
+	rows      []api.SheetRow        // for the auction record: a row for each slot of each award
 
 	started       time.Time
-	called        time.Time // when it last began to call for bids
-	biddingClosed time.Time // zero until then
-	ended         time.Time // zero until then
+	called        time.Time // when the latest round of calls for bids began
+	biddingClosed time.Time // when bidding closed; zero while it is open
+	ended         time.Time // when the auction ended; zero while it runs
 	extended      bool      // the lot's deadline has passed, but the bids do not cover all slots yet
 }
 
@@ -55,29 +55,29 @@ type bidder struct {
 	answered      bool
 	late          bool // it has answered after bidding had closed
 	bid           Bid
-	took          time.Duration // until it answered
-	usedBeside    int           // how many of its first scores were awarded
+	took          time.Duration // time from the call to the bid
+	usedBeside    int           // how many of its scores for additional instances were awarded
 	usedStopFirst map[int]bool  // slots of Bid.StopFirst that it was awarded
 	withdrawn     *api.Refusal  // why it is awarded nothing more; nil if it may be
 }
 
-// slotState is how far the auction is with one slot.
+// slotState is the progress of one slot in an auction.
 type slotState struct {
 	LotSlot
 	placed      *Placed // nil until a node has accepted it
 	done        bool    // it is not offered again in this auction
 	epochRaises int     // how often a bidder knew a later epoch
-	unanswered  uint64  // the highest epoch that was awarded without an answer
+	unanswered  uint64  // the highest epoch that was awarded without a response
 	refusals    []NodeRefusal
 }
 
 // sentAward is an award that has not been answered yet.
 type sentAward struct {
-	to       api.NodeID
-	slots    []sentSlot
-	at       time.Time     // when it was first sent
-	due      time.Time     // when the auction stops waiting, or sends it again
-	patience time.Duration // from the last time that it was sent until due
+	to      api.NodeID
+	slots   []sentSlot
+	at      time.Time     // when it was first sent
+	due     time.Time     // when the auction stops waiting, or sends it again
+	timeout time.Duration // time from the latest sending until due
 }
 
 // sentSlot is one slot of a sentAward.
@@ -118,7 +118,8 @@ func (a *Auction) admit(c Candidate) {
 	}
 }
 
-// askMore returns calls to further nodes, as many as were asked before, if those do not take all slots.
+// askMore starts another round of bidding if slots are still open. It returns calls to as many nodes of [Lot.More]
+// as were asked before.
 func (a *Auction) askMore(now time.Time) []Effect {
 	if len(a.open) == 0 || len(a.lot.More) == 0 {
 		return nil
@@ -147,7 +148,7 @@ func (a *Auction) Start(now time.Time) []Effect {
 	return append(effects, a.advance(now)...)
 }
 
-// Bid takes in what a node has answered to the call, or err if there was no answer. A late
+// Bid records a node's response to the call, or err if there was none, and returns the messages to send. A late
 // bid still counts for slots that need another node.
 func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effect {
 	b := a.bidders[from]
@@ -173,8 +174,8 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 	return a.advance(now)
 }
 
-// dropTaken gives up the slots that another node has, as a bidder knows, under an epoch
-// that the auctioneer has not seen yet.
+// dropTaken gives up the slots that a bidder reports as owned by another node, under an epoch that the auctioneer
+// has not seen yet.
 func (a *Auction) dropTaken(from api.NodeID, taken map[int]uint64) {
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool {
 		o := a.slots[slot]
@@ -186,8 +187,8 @@ func (a *Auction) dropTaken(from api.NodeID, taken map[int]uint64) {
 	})
 }
 
-// Settled takes in the answer to the award with the number seq. Only the answer to the
-// latest repeat of an award counts, since the node may have answered differently each time.
+// Settled records the response to the award with the number seq, and returns the messages to send. Only the
+// response to the latest repeat of an award counts, since the node may have decided differently each time.
 func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now time.Time) []Effect {
 	s := a.unsettled[seq]
 	if s == nil || s.to != from {
@@ -213,8 +214,8 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 	return a.advance(now)
 }
 
-// Unanswered takes in that the award with the number seq failed on its way, or that its
-// answer did. The node may have received it.
+// Unanswered records that the award with the number seq, or its response, was lost, and returns the messages to
+// send. The node may have received and accepted the award.
 func (a *Auction) Unanswered(from api.NodeID, seq uint64, err error, now time.Time) []Effect {
 	s := a.unsettled[seq]
 	if s == nil || s.to != from || a.lot.StopFirst {
@@ -225,7 +226,7 @@ func (a *Auction) Unanswered(from api.NodeID, seq uint64, err error, now time.Ti
 }
 
 // NotAlive records that a node is dead. It gets no more messages, and what it was awarded
-// without an answer goes to other nodes under a higher epoch.
+// without a response goes to other nodes under a higher epoch.
 func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	b := a.bidders[node]
 	if b == nil || a.Done() {
@@ -243,7 +244,8 @@ func (a *Auction) NotAlive(node api.NodeID, now time.Time) []Effect {
 	return a.advance(now)
 }
 
-// Tick does what is due at now. Call it at the time that Next returns, or more often.
+// Tick handles the deadlines that have passed at now, and returns the messages to send. Call it at the time that
+// Next returns, or more often.
 func (a *Auction) Tick(now time.Time) []Effect {
 	var effects []Effect
 	for _, seq := range slices.Sorted(maps.Keys(a.unsettled)) {
@@ -254,7 +256,7 @@ func (a *Auction) Tick(now time.Time) []Effect {
 	return append(effects, a.advance(now)...)
 }
 
-// Cancel ends the auction early. The result lists the awards without an answer.
+// Cancel ends the auction early. The result lists the awards without a response.
 func (a *Auction) Cancel(now time.Time) {
 	if a.Done() {
 		return
@@ -268,8 +270,7 @@ func (a *Auction) Cancel(now time.Time) {
 	a.ended = now
 }
 
-// Next is when Tick has something to do, unless something happens before. It is zero once
-// the auction is done.
+// Next returns the auction's next deadline, at which Tick has to be called. It is zero once the auction is done.
 func (a *Auction) Next() time.Time {
 	switch {
 	case a.Done():

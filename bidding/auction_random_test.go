@@ -96,11 +96,11 @@ func (m *simulation) step() {
 
 // arrives schedules what a message does. Some messages are lost, some arrive twice or late.
 func (m *simulation) arrives(do func()) {
-	copies := 1
+	instances := 1
 	if m.rnd.IntN(100) < m.loss {
-		copies = m.rnd.IntN(2) * 2
+		instances = m.rnd.IntN(2) * 2
 	}
-	for range copies {
+	for range instances {
 		delay := time.Duration(m.rnd.IntN(20)) * time.Millisecond
 		if m.rnd.IntN(100) < m.loss {
 			delay = time.Duration(m.rnd.IntN(4000)) * time.Millisecond

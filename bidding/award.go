@@ -12,7 +12,7 @@ import (
 )
 
 // advance closes bidding when it is time, sends the awards that can be sent, and ends the
-// auction when no award is without an answer.
+// auction when no award is without a response.
 func (a *Auction) advance(now time.Time) []Effect {
 	if a.Done() {
 		return nil
@@ -65,26 +65,26 @@ func (a *Auction) allocate() []Placement {
 	for _, b := range a.order {
 		curves = append(curves, b.remaining())
 	}
-	return Allocate(a.open, curves, Rules{Seed: a.lot.Seed, Barred: barred, Copies: a.copies()})
+	return Allocate(a.open, curves, Rules{Seed: a.lot.Seed, Barred: barred, Instances: a.instancesByZone()})
 }
 
-// copies counts the copies of the job by zone if they are to be spread evenly, with those that were
+// instancesByZone counts the instances of the job by zone if they are to be spread evenly, with those that were
 // awarded in this auction. Otherwise it returns nil.
-func (a *Auction) copies() map[string]int {
+func (a *Auction) instancesByZone() map[string]int {
 	if a.lot.Call.Job.SpreadOver == "" {
 		return nil
 	}
-	copies := maps.Clone(a.lot.Call.Zones)
-	if copies == nil {
-		copies = map[string]int{}
+	instances := maps.Clone(a.lot.Call.Zones)
+	if instances == nil {
+		instances = map[string]int{}
 	}
 	for _, b := range a.order {
-		copies[b.Zone] += b.usedBeside + len(b.usedStopFirst)
+		instances[b.Zone] += b.usedBeside + len(b.usedStopFirst)
 	}
-	return copies
+	return instances
 }
 
-// remaining is what b has offered and has not been awarded.
+// remaining returns the offers in b's bid that have not been awarded yet.
 func (b *bidder) remaining() Curve {
 	c := Curve{Node: b.ID, Zone: b.Zone}
 	if b.withdrawn != nil || !b.answered {
@@ -134,7 +134,7 @@ func (a *Auction) award(now time.Time) []Effect {
 			nodes = append(nodes, p.Node)
 		}
 		byNode[p.Node] = append(byNode[p.Node], sentSlot{Placement: p, row: len(a.rows)})
-		a.rows = append(a.rows, a.sheetRow(p))
+		a.rows = append(a.rows, a.recordRow(p))
 	}
 	a.open = slices.DeleteFunc(a.open, func(slot int) bool { return placed[slot] })
 	if a.lot.Dry {
@@ -143,22 +143,22 @@ func (a *Auction) award(now time.Time) []Effect {
 		}
 		return nil
 	}
-	patience := AwardPatience
+	timeout := AwardPatience
 	if a.lot.StopFirst {
-		patience = AwardResend
+		timeout = AwardResend
 	}
 	var effects []Effect
 	for _, node := range nodes {
 		for _, slots := range a.splitByFrame(byNode[node]) {
-			effects = append(effects, a.send(&sentAward{to: node, slots: slots, at: now, patience: patience}, now))
+			effects = append(effects, a.send(&sentAward{to: node, slots: slots, at: now, timeout: timeout}, now))
 		}
 	}
 	return effects
 }
 
-// send makes the message for s, under a new number.
+// send returns the award message for s under a new sequence number, and restarts its timeout.
 func (a *Auction) send(s *sentAward, now time.Time) Effect {
-	s.due = now.Add(s.patience)
+	s.due = now.Add(s.timeout)
 	aw := &Award{Wire: wire.MaxVersion, Auction: a.lot.ID, Boot: a.lot.Boot, Seq: a.seq.Next(), Job: a.lot.JobRecord}
 	for _, p := range s.slots {
 		of := a.slots[p.Slot]
@@ -179,8 +179,8 @@ func explainWin(row api.SheetRow) string {
 	return row.Win()
 }
 
-// settleSlot takes in what a node has answered for one slot of an award. A refused slot is
-// offered to others again, unless another node would not help.
+// settleSlot records a node's decision for one slot of an award. A refused slot is offered to others again, unless
+// another node would not help.
 func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
 	slot, node, row := a.slots[p.Slot], a.bidders[p.Node], &a.rows[p.row]
 	row.TookMS = milliseconds(took)
@@ -224,11 +224,11 @@ func (a *Auction) timedOut(seq uint64, why string, now time.Time) []Effect {
 	}
 	s := a.unsettled[seq]
 	delete(a.unsettled, seq)
-	s.patience = min(2*s.patience, maxResend)
+	s.timeout = min(2*s.timeout, maxResend)
 	return []Effect{a.send(s, now)}
 }
 
-// giveUp stops waiting for the answer to an award. The node may have accepted it, so its
+// giveUp stops waiting for the response to an award. The node may have accepted it, so its
 // slots are offered to others under a higher epoch, and the node is awarded nothing more.
 func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	s := a.unsettled[seq]

@@ -8,11 +8,10 @@ const (
 	BackoffMax = 5 * time.Minute
 )
 
-// Backoff is how long to wait before the n-th attempt in a row after a failure. It is a
-// second for the first, doubles with each further one, and stays at five minutes. u, a
-// random number in [0,1), shortens the wait to between half of that and all of it, so that
-// slots that failed together are not tried together again. The wait is 0 if n is not
-// positive.
+// Backoff returns how long to wait after the n-th failure in a row. The wait is one second for the first, doubles
+// with each further one, and is capped at five minutes. u, a random number in [0,1), adds jitter: it scales the
+// wait to between half and all of it, so that slots that failed together are not retried together. The wait is 0
+// if n is not positive.
 func Backoff(n int, u float64) time.Duration {
 	if n <= 0 {
 		return 0

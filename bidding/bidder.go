@@ -9,12 +9,12 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// driverRetry is when to ask a node again whose driver does not work. An engine that hangs
-// can recover without any sign that others would see.
+// driverRetry is how long to wait before asking a node again whose driver does not work. An engine that hangs can
+// recover without any sign that other nodes would see.
 const driverRetry = 10 * time.Second
 
-// addressRetry is when to ask a node again that lacks an address. Machines get and lose
-// addresses while they run.
+// addressRetry is how long to wait before asking a node again that lacks the IP address on which a job publishes a
+// port. Machines gain and lose addresses while they run.
 const addressRetry = 10 * time.Second
 
 // Bidder is the state of a node at one moment, as far as a bid for one job depends on it.
@@ -33,23 +33,25 @@ type Bidder struct {
 	GPUs           int               // that its containers can use
 	UsingGPUs      int               // tasks that use some of them
 	RecentFailures int               // of the job's current template on this node
-	NotAccepting   *api.Refusal      // why the node takes no tasks at all, such as "draining"; nil if it does
+	NotAccepting   *api.Refusal      // recent failures of the job's current task template on this node
 	Excluded       *api.Refusal      // why the node refuses this job for now, since its tasks have failed here; nil if it does not
-	Misfit         *api.Refusal      // which constraint of the job the node does not meet, that its image does not exist for the node, or that every node has its port for another job; nil if none
-	MaxPerNode     int               // how many tasks of the job the node may have; 0 is no limit
-	OldCopies      map[int]uint64    // slots of which it runs a copy already -> epoch of that copy
-	Taken          map[int]uint64    // as in [Bid]
-	Ledger         Ledger
+	// Misfit says why the job does not fit the node: it does not meet a constraint, the image does not exist for
+	// its platform, or another job has the port on every node. It is nil if the job fits.
+	Misfit     *api.Refusal
+	MaxPerNode int            // how many tasks of the job the node may have; 0 is no limit
+	OldCopies  map[int]uint64 // by slot: the epoch of the instance that the node runs already
+	Taken      map[int]uint64 // as in [Bid]
+	Ledger     Ledger
 }
 
 // MakeBid returns b's answer to call. It reserves nothing.
 //
-// The scores are for one more copy after the other, each with those before it in place.
-// They never rise. Where a later copy would fit better than the first, as when a job packs,
-// it gets the score of the first, since it cannot be had without that.
+// Each score is for one more instance, assuming that those before it are in place. Scores never rise. Where a
+// later instance would fit better than the first, as when a job packs, it gets the score of the first, since it
+// cannot be placed without that one.
 //
-// b may run old copies of some slots. Those that fit only if the old copy is gone, or that
-// must not run twice, have their scores at the end of the list, each as if its old copy
+// b may run old instances of some slots. Those that fit only if the old instance is gone, or that
+// must not run twice, have their scores at the end of the list, each as if its old instance
 // were gone.
 func MakeBid(call Call, b Bidder) Bid {
 	bid := Bid{
@@ -115,17 +117,17 @@ func machineAddress(p api.Port) (ip netip.Addr, ok bool) {
 	return ip.Unmap(), err == nil && !ip.IsLoopback() && !ip.IsUnspecified()
 }
 
-// bidBuilder makes a bid, copy by copy.
+// bidBuilder makes a bid, instance by instance.
 type bidBuilder struct {
-	call   Call
-	bidder Bidder
-	bid    Bid
-	used   api.Resources // with the copies added so far
-	copies int
+	call      Call
+	bidder    Bidder
+	bid       Bid
+	used      api.Resources // resources in use, including the instances added so far
+	instances int           // how many the bid has scores for so far
 }
 
-// addBeside adds the copies that fit beside all that runs. They are all alike, so a running
-// total is enough; there is no need for a ledger with each of them in it.
+// addBeside adds scores for the instances that fit in addition to all that runs on the node. They are all alike,
+// so a running total is enough; there is no need for a ledger with each of them in it.
 func (c *bidBuilder) addBeside() {
 	wanted := len(c.call.Slots)
 	if c.call.Job.StopFirst() {
@@ -141,26 +143,26 @@ func (c *bidBuilder) addBeside() {
 		c.used = c.used.Add(claim.Resources)
 		c.addScore()
 		switch rest := (Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}); {
-		case c.copies == wanted:
+		case c.instances == wanted:
 			return
 		case len(claim.Ports) > 0:
 			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "one copy a node: each wants port %s/%s", claim.Ports[0].HostPort(), transport(claim.Ports[0]))
-		case claim.Most > 0 && had+c.copies >= claim.Most:
-			c.bid.Refusal = refuseMore(claim)
+		case claim.Most > 0 && had+c.instances >= claim.Most:
+			c.bid.Refusal = refuseMaxPerNode(claim)
 		default:
 			c.bid.Refusal = rest.fitsFree(claim.Resources)
 		}
 	}
 }
 
-// addStopFirst adds the slots whose old copy here would have to stop first.
+// addStopFirst adds the slots whose old instance here would have to stop first.
 func (c *bidBuilder) addStopFirst() {
 	job := c.call.Job
-	if c.copies == len(c.call.Slots) {
+	if c.instances == len(c.call.Slots) {
 		return
 	}
 	ledger := c.bidder.Ledger
-	added := make([]Claim, c.copies) // by addBeside
+	added := make([]Claim, c.instances) // by addBeside
 	for i := range added {
 		added[i] = c.claim(-1 - i)
 	}
@@ -177,17 +179,17 @@ func (c *bidBuilder) addStopFirst() {
 		c.bid.StopFirst = append(c.bid.StopFirst, slot)
 		c.used = without.used.Add(claim.Resources)
 		c.addScore()
-		// If the old copy is larger than the new one, the next slot does not get the
+		// If the old instance is larger than the new one, the next slot does not get the
 		// difference: it may be the only one that is awarded.
 		claim.Resources = claim.Resources.Max(ledger.used.Sub(without.used))
 		ledger = without.With(claim)
 	}
-	if c.copies >= len(c.call.Slots) {
+	if c.instances >= len(c.call.Slots) {
 		c.bid.Refusal = nil
 	}
 }
 
-// ownOldSlots lists the slots of the call of which b runs an old copy, ascending.
+// ownOldSlots lists the slots of the call of which the bidder runs an old instance, ascending.
 func (c *bidBuilder) ownOldSlots() []int {
 	var slots []int
 	for _, slot := range c.call.Slots {
@@ -199,37 +201,37 @@ func (c *bidBuilder) ownOldSlots() []int {
 	return slots
 }
 
-// claim is what a copy of slot would take. Its epoch is 0, which no claim in the ledger
+// claim is what an instance of slot would take. Its epoch is 0, which no claim in the ledger
 // has.
 func (c *bidBuilder) claim(slot int) Claim {
 	return Claim{Job: c.call.Job.Name, Life: c.call.Life, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports, Most: c.bidder.MaxPerNode}
 }
 
-// addScore adds the score of one more copy. c.used includes that copy.
+// addScore adds the score of one more instance. c.used includes that instance.
 func (c *bidBuilder) addScore() {
 	b, call := &c.bidder, &c.call
 	in := fitnessInput{
 		job:       &call.Job,
 		capacity:  b.Ledger.capacity,
 		used:      c.used,
-		siblings:  call.Siblings[b.ID] + c.copies,
+		siblings:  call.Siblings[b.ID] + c.instances,
 		zone:      b.Zone,
 		zones:     call.Zones,
-		inZone:    c.copies,
+		inZone:    c.instances,
 		hasImage:  b.HasImage,
 		volumes:   [2]int{b.HasVolumes, b.NewVolumes},
 		starting:  b.Starting,
-		gpus:      [2]int{b.UsingGPUs + c.copies, b.GPUs},
+		gpus:      [2]int{b.UsingGPUs + c.instances, b.GPUs},
 		maxStarts: b.MaxStarts,
 		failures:  b.RecentFailures,
 	}
 	terms := in.terms()
 	s := score(terms)
-	if c.copies == 0 {
+	if c.instances == 0 {
 		c.bid.Terms = terms
 	} else {
-		s = min(s, c.bid.Scores[c.copies-1])
+		s = min(s, c.bid.Scores[c.instances-1])
 	}
 	c.bid.Scores = append(c.bid.Scores, s)
-	c.copies++
+	c.instances++
 }

@@ -85,7 +85,7 @@ func TestMakeBidWhereItIsAllowed(t *testing.T) {
 func TestMakeBidCurve(t *testing.T) {
 	c := call(process("web", api.Resources{CPUs: 300, Memory: 300}), upTo(5)...)
 	bid := bidding.MakeBid(c, node("n1", api.Resources{CPUs: 1000, Memory: 1000}))
-	// With one copy: fit .7, siblings 1; with two: .4, 1/2; with three: .1, 1/3. All else is 1; weights sum up to 9.
+	// With one instance: fit .7, siblings 1; with two: .4, 1/2; with three: .1, 1/3. All else is 1; weights sum up to 9.
 	want := []float64{(2*.7 + 2 + 5) / 9, (2*.4 + 1 + 5) / 9, (2*.1 + 2./3 + 5) / 9}
 	if len(bid.Scores) != len(want) {
 		t.Fatalf("got scores %v, want %v", bid.Scores, want)
@@ -268,7 +268,7 @@ func TestMakeBidProperties(t *testing.T) {
 }
 
 // checkCurve checks that the scores fall and come from the terms, and that the ledger has
-// room for as many copies as the bid offers.
+// room for as many instances as the bid offers.
 func checkCurve(t *rapid.T, c bidding.Call, b bidding.Bidder, bid bidding.Bid) {
 	if err := bid.Check(); err != nil {
 		t.Fatalf("%v: %+v", err, bid)

@@ -1,8 +1,8 @@
-// Package bidding decides which node runs a task. One node, the auctioneer, asks other
-// nodes for bids on some slots (replicas) of a job, and awards each slot to the best bidder:
+// Package bidding decides which node runs a task. One node, the auctioneer (normally the job's coordinator), asks
+// other nodes for bids on some slots of a job, and awards each slot to the best bidder:
 //
 //	auctioneer                                      bidder
-//	  [Shortlist], then a Call to each     →   [MakeBid] scores the 1st, 2nd … k-th copy
+//	  [Shortlist], then a Call to each     →   [MakeBid] scores the 1st, 2nd … k-th instance
 //	  wait for the bids, then              ←   Bid
 //	  [Allocate] slots to the best scores
 //	  Award{slots, epochs, records}        →   [Consider] checks again, accepts or refuses
@@ -10,11 +10,10 @@
 //
 // Every node can be the auctioneer, and several can hold auctions at the same time.
 //
-// Decisions are pure functions: time and randomness are passed in. [Auction] is a state
-// machine. It is told what has happened and when, and returns the messages to send.
-// Package bidding/auctions carries those messages over libp2p streams and decides nothing.
-// The records in awards and answers are entries of the replicated table. Here they are
-// opaque bytes; package peer reads and merges them.
+// Decisions are pure functions: time and randomness are passed in. [Auction] is a state machine. It is told what
+// has happened and when, and returns the messages to send. Package bidding/auctions sends those messages over
+// libp2p streams and decides nothing. The records in awards and answers are entries of the replicated table. Here
+// they are opaque bytes; package peer reads and merges them.
 //
 // # A node never accepts more than it has room for
 //
@@ -31,14 +30,14 @@
 //
 // # One round places thousands of slots
 //
-// A bid is a list of falling scores: how good the first copy would be, then the second, and
-// so on. The auctioneer merges the lists of all bidders, so it needs no second round of bids
-// to spread many replicas. Nothing in a bid says that the bidder is a single machine.
+// A bid is a list of falling scores: how good the first instance would be, then the second, and so on. The auctioneer
+// merges the lists of all bidders, so it needs no second round of bids to spread many tasks. Nothing in a bid says
+// that the bidder is a single machine.
 //
 // # The best node wins
 //
 // A node that cannot run a task refuses with a reason; it does not bid a low score. A score
-// is the weighted mean of terms between 0 and 1, such as free capacity, and copies of the
+// is the weighted mean of terms between 0 and 1, such as free capacity, and instances of the
 // job that run there already. The terms are in the bid, so that people can see why a node
 // has won. A node on which the task has just failed refuses for a while, too. A lower score
 // would not be enough: a broken node runs nothing, so it always looks like the best one.
@@ -47,19 +46,19 @@
 //
 // A node that does not meet a constraint of the job is not asked, or refuses ([Bidder.Misfit]).
 // A maximum of tasks on a node is part of the ledger ([Claim.Most]): the node counts all its
-// copies, old ones too, so the maximum holds however many slots are awarded at once. If tasks
+// instances, old ones too, so the maximum holds however many slots are awarded at once. If tasks
 // are to be spread over the values of a label, no score could do that, since a node does not
 // know what others in its zone will get. So the auctioneer gives each slot to the zone that has
-// fewest ([Rules.Copies]).
+// fewest ([Rules.Instances]).
 //
 // # Epochs tell the awards of a slot apart
 //
-// Each award of a slot has an epoch. When two copies of a slot run, the one with the higher
+// Each award of a slot has an epoch. When two instances of a slot run, the one with the higher
 // epoch stays. So an auctioneer must never award one epoch to a second node while the first
 // may have accepted it. These rules see to that:
 //
 //   - An auction begins above the epoch in the slot's record, and above every epoch that the
-//     auctioneer remembers to have awarded without an answer.
+//     auctioneer remembers to have awarded without a response.
 //   - A bidder refuses an epoch that is not above those it knows, from its record of the slot
 //     and from the labels of its own containers. The labels matter when a disk was lost.
 //   - After a refusal the next best node gets the slot under the same epoch. After silence it
@@ -67,13 +66,13 @@
 //   - Each time an award is sent it has a higher number ([Award.Seq]). A bidder refuses a
 //     number below the latest one that it has received for the slot, and does not accept a
 //     number that it has refused before. Otherwise a delayed message could be accepted after
-//     the slot has gone to another node. Likewise the auctioneer heeds only the answer to the
+//     the slot has gone to another node. Likewise the auctioneer heeds only the response to the
 //     latest message.
 //
 // Two auctioneers that do not see each other can still award the same epoch. Then the table
 // orders the two records by the node that wrote them, and everybody agrees on one.
 //
-// The answer to an award is the bidder's current records, whatever it has decided. So a
+// The response to an award is the bidder's current records, whatever it has decided. So a
 // repeated award is harmless, and an auctioneer with old records learns the new ones.
 //
 // # A slow node is not a lost node
@@ -86,33 +85,33 @@
 //
 // # Some tasks must not run twice at once
 //
-// A second copy of a service does no harm for a moment. For batch jobs, and for tasks that
+// A second instance of a service does no harm for a moment. For batch jobs, and for tasks that
 // write data that stays with them, it does ([api.Job.StopFirst]). More rules apply to them:
 //
-//   - An award without an answer is repeated to the same node until it answers or is dead.
+//   - An award without a response is repeated to the same node until it answers or is dead.
 //   - A node refuses such a slot while another live node runs it (after_stop). Package peer
-//     then asks the owner to stop its copy, and the slot is auctioned again.
+//     then asks the owner to stop its instance, and the slot is auctioned again.
 //   - Two nodes that lose sight of each other may both auction a job. Bidders remember who has
 //     called for bids lately, and refuse awards from all but the caller that ranks highest
 //     ([SlotView.Rival]). If a slot was awarded before that, bidders that know of it say so in
 //     their bids ([Bid.Taken]). The auctioneer therefore waits [MaxDeadline] for missing bids.
 //
 // For jobs that freeze in a partition, and for tasks that run at most once, nobody else gets
-// the slot after an award without an answer ([Lot.Frozen]). An award of a task that runs at
+// the slot after an award without a response ([Lot.Frozen]). An award of a task that runs at
 // most once is first noted on the disks of enough nodes, which BeforeSend of an auctioneer does.
 // An auctioneer that forgot its award in a crash could start the task a second time. A bidder
 // that knows of an earlier attempt refuses the task ([SlotView.MayHaveRun]).
 //
-// # A running copy stops only for one that can start
+// # A running instance stops only for one that can start
 //
-// When the old copy of a slot has to stop before the new one starts, the node that takes over
-// fetches the image first, and refuses the award until it has it ([SlotView.NotPrepared]).
-// Otherwise a typing error in the name of an image would end a task that runs well.
+// When the old instance of a slot has to stop before the new one starts, the winning node fetches the image first, and
+// refuses the award until it has it ([SlotView.NotPrepared]). Otherwise a typing error in the name of an image
+// would end a task that runs well.
 //
 // # Every slot ends with an explanation
 //
-// An auction ends with each slot either placed or left over, with the reason of each node
-// that did not take it. [Sheets] keeps the record of the latest auctions for people to read.
+// An auction ends with each slot either placed or left over, with the reason of each node that did not take it.
+// [AuctionRecords] keeps the records of the latest auctions for people to read.
 //
 // # Limits
 //

@@ -15,10 +15,10 @@ type fullNode struct {
 	free, capacity api.Resources
 }
 
-// explainLeft says why nobody took a slot. All nodes that lack room share one sentence
+// explainUnplaced says why nobody took a slot. All nodes that lack room share one sentence
 // about the best of them, since each has other figures: "needs 64GiB; the best is home with
 // 28GiB free of 31.2GiB".
-func (a *Auction) explainLeft(refusals []NodeRefusal) string {
+func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	need := a.lot.Call.Job.Resources
 	var full []fullNode
 	var others []NodeRefusal

@@ -7,31 +7,31 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// fitnessInput is what the fitness of a node for one more copy of a task depends on.
+// fitnessInput is what the fitness of a node for one more instance of a task depends on.
 type fitnessInput struct {
 	job       *api.Job
 	capacity  api.Resources
-	used      api.Resources // including the copy
-	siblings  int           // other copies of the job on the node, including those before this one in the bid
+	used      api.Resources // including the instance
+	siblings  int           // other instances of the job on the node, including those before this one in the bid
 	zone      string
-	zones     map[string]int // other copies of the job by zone, as in [Call]
-	inZone    int            // copies before this one in the bid, which Call does not count
-	hasImage  bool
-	volumes   [2]int // HasVolumes and NewVolumes of [Bidder]
-	gpus      [2]int // UsingGPUs of [Bidder] with the copies before this one, and GPUs
+	zones     map[string]int // other instances of the job by zone, as in [Call]
+	inZone    int            // instances before this one in the bid, which Call does not count
+	hasImage  bool           // instances before this one in the bid, which Call.Zones does not count
+	volumes   [2]int         // Bidder.HasVolumes and Bidder.NewVolumes
+	gpus      [2]int         // tasks that use GPUs, including the instances before this one in the bid, and Bidder.GPUs
 	starting  int
 	maxStarts int
 	failures  int // how often the task has failed on the node lately
 }
 
 // terms returns the parts of the score. Each is in [0,1], and greater is better. c and m
-// are the shares of the node's CPU and memory that are used once the copy is in place:
+// are the shares of the node's CPU and memory that are used once the instance is in place:
 //
 //	fit       ×2  1 - max(c, m): the free share of the scarcer one, which spreads tasks.
 //	              max(c, m) for a job that packs.
 //	balance   ×1  1 - |c - m|: a node that is full in one and empty in the other is wasted.
-//	siblings  ×2  1 / (1 + copies of the job here). Not for a job that packs.
-//	zone      ×1  (1 + copies in the zone that has fewest) / (1 + copies in this zone);
+//	siblings  ×2  1 / (1 + instances of the job here). Not for a job that packs.
+//	zone      ×1  (1 + instances in the zone that has fewest) / (1 + instances in this zone);
 //	              1 if no zones are known. Not for a job that packs.
 //	image     ×1  1 if the image need not be pulled, else 0.
 //	start     ×1  1 - starts under way / starts at once: a busy node would start this
@@ -58,7 +58,7 @@ func (s *fitnessInput) terms() []api.Term {
 	terms := []api.Term{
 		{Name: "fit", Value: s.fit(), Weight: 2},
 		{Name: "balance", Value: 1 - math.Abs(cpu-memory), Weight: 1},
-		{Name: "siblings", Value: s.besideSiblings(), Weight: 2 * spread},
+		{Name: "siblings", Value: s.siblingsTerm(), Weight: 2 * spread},
 		{Name: "zone", Value: s.zoneTerm(), Weight: spread},
 		{Name: "image", Value: image, Weight: 1},
 		{Name: "start", Value: start, Weight: 1},
@@ -77,12 +77,13 @@ func (s *fitnessInput) terms() []api.Term {
 	return terms
 }
 
-// shares returns which shares of the node are used once the copy is in place.
+// shares returns which shares of the node are used once the instance is in place.
 func (s *fitnessInput) shares() (cpu, memory float64) {
 	return fraction(float64(s.used.CPUs), float64(s.capacity.CPUs)), fraction(float64(s.used.Memory), float64(s.capacity.Memory))
 }
 
-// fit is the value of "fit".
+// fit returns the score term "fit": the free share of the scarcer resource, or its used share for a job that
+// packs.
 func (s *fitnessInput) fit() float64 {
 	cpu, memory := s.shares()
 	if s.job.Pack {
@@ -99,10 +100,10 @@ func (s *fitnessInput) spread() float64 {
 	return 1
 }
 
-// besideSiblings is the value of "siblings".
-func (s *fitnessInput) besideSiblings() float64 { return 1 / (1 + float64(max(0, s.siblings))) }
+// siblingsTerm returns the score term "siblings", which falls with each instance of the job on the node.
+func (s *fitnessInput) siblingsTerm() float64 { return 1 / (1 + float64(max(0, s.siblings))) }
 
-// addNotes explains terms where the value alone does not.
+// addNotes adds a note for users to those score terms whose value does not explain itself.
 func (s *fitnessInput) addNotes(terms []api.Term) {
 	if s.siblings > 0 {
 		terms[2].Note = fmt.Sprintf("runs %d of %s", s.siblings, s.job.Name)
@@ -118,8 +119,8 @@ func (s *fitnessInput) addNotes(terms []api.Term) {
 	}
 }
 
-// zoneTerm is the value of "zone". Once some nodes have a zone label, those without one
-// form a zone together.
+// zoneTerm returns the score term "zone", which is 1 for the zone with the fewest instances of the job and less
+// for the others. Once some nodes have a zone label, those without one form a zone together.
 func (s *fitnessInput) zoneTerm() float64 {
 	known := s.zone != ""
 	mine := max(0, s.zones[s.zone]) + s.inZone
@@ -149,7 +150,7 @@ func score(terms []api.Term) float64 {
 	return round4(sum / weight)
 }
 
-// fraction is part/whole within [0,1], and 1 if whole is nothing.
+// fraction returns part/whole, clamped to [0,1], and 1 if whole is not positive.
 func fraction(part, whole float64) float64 {
 	switch {
 	case part <= 0 && whole > 0:

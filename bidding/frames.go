@@ -10,7 +10,7 @@ import (
 const MaxAwardSlots = 256
 
 // Estimates of how many bytes of a frame an award takes. They err on the high side, since an
-// award that does not fit is lost. The answer must fit as well: it has a record for each
+// award that does not fit is lost. The response must fit as well: it has a record for each
 // slot, even if the award has none.
 const (
 	awardOverhead = 1 << 10
@@ -45,14 +45,14 @@ func (a *Auction) dropOversized() {
 	})
 }
 
-// jobFrameSize is what an award takes without any slot.
+// jobFrameSize estimates the size in bytes of an award without any slot.
 func (a *Auction) jobFrameSize() int { return awardOverhead + sizeInJSON(len(a.lot.JobRecord)) }
 
-// frameSize is what the slot adds to the award or to the answer, whichever is larger.
+// frameSize estimates how many bytes the slot adds to an award or to its response, whichever is larger.
 func (s *slotState) frameSize() int {
 	const escaped = 6 // bytes that JSON needs for a control character
 	return slotOverhead + sizeInJSON(max(typicalRecord, len(s.Record)+len(s.Home))) + escaped*len(s.Reason)
 }
 
-// sizeInJSON is the length of so many bytes in base64, with quotes.
+// sizeInJSON returns the length of a byte slice of that size as a quoted base64 string.
 func sizeInJSON(bytes int) int { return (bytes+2)/3*4 + 2 }

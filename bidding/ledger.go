@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Claim is what one attempt at a task takes of a node. Both an accepted record and an
-// existing container make a claim.
+// Claim is the resources and host ports that one attempt of a task occupies on a node. Both an accepted award and
+// an existing container make a claim.
 type Claim struct {
 	Job       string
 	Life      int64
@@ -21,7 +21,7 @@ type Claim struct {
 	Epoch     uint64
 	Resources api.Resources
 	Ports     []api.Port
-	Most      int // the claim fits only if the node then has at most so many of the job; 0 is no limit
+	Most      int // the claim fits only if the node then has at most this many claims of the job; 0 is no limit
 }
 
 // String returns the name of the attempt: "web.3@2".
@@ -35,14 +35,14 @@ func (c Claim) key() []byte {
 
 // slotPrefix begins the keys of all claims of a slot. It is unique, since job names have no
 // slash.
-func slotPrefix(job string, life int64, slot int) []byte {
-	return append(strconv.AppendInt(jobPrefix(job, life), int64(slot), 10), '/')
+func slotPrefix(job string, incarnation int64, slot int) []byte {
+	return append(strconv.AppendInt(jobPrefix(job, incarnation), int64(slot), 10), '/')
 }
 
 // jobPrefix begins the keys of all claims of a job.
-func jobPrefix(job string, life int64) []byte {
+func jobPrefix(job string, incarnation int64) []byte {
 	key := make([]byte, 0, len(job)+64) // with room for what follows: a node makes thousands of keys each time it counts
-	return append(strconv.AppendInt(append(append(key, job...), '/'), life, 10), '/')
+	return append(strconv.AppendInt(append(append(key, job...), '/'), incarnation, 10), '/')
 }
 
 // portClaim is a port that a claim takes.
@@ -64,10 +64,10 @@ func portKey(p api.Port, claim []byte) []byte {
 func transport(p api.Port) string { return cmp.Or(p.Protocol, "tcp") }
 
 // Ledger is what a node has committed of its resources. It is a value: With and Without
-// return changed copies. These share most memory with the original, so a bid can try out
+// return changed ledgers. These share most memory with the original, so a bid can try out
 // thousands of additions.
 //
-// An old copy counts beside its successor until the engine says that it is gone. So the
+// An old instance counts beside its successor until the engine says that it is gone. So the
 // claims can add up to more than the capacity for a time. Free is then zero, and nothing
 // fits.
 type Ledger struct {
@@ -118,9 +118,9 @@ func (l Ledger) With(claims ...Claim) Ledger {
 }
 
 // Without returns l without the claims of a slot, whatever their epoch.
-func (l Ledger) Without(job string, life int64, slot int) Ledger {
+func (l Ledger) Without(job string, incarnation int64, slot int) Ledger {
 	l = l.initialized()
-	prefix := slotPrefix(job, life, slot)
+	prefix := slotPrefix(job, incarnation, slot)
 	l.claims.Root().WalkPrefix(prefix, func(key []byte, v any) bool {
 		c := v.(Claim)
 		l.used = l.used.Sub(c.Resources)
@@ -146,7 +146,7 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 		return refusal
 	}
 	if c.Most > 0 && l.count(c) >= c.Most {
-		return refuseMore(c)
+		return refuseMaxPerNode(c)
 	}
 	for _, p := range c.Ports {
 		if holder, taken := l.portHolder(p, key); taken {
@@ -157,8 +157,8 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	return nil
 }
 
-// count returns how many attempts of the job of c claim something, without that of c itself. If
-// their number does not matter to c, it returns 0.
+// count returns how many other attempts of c's job have a claim in l. It returns 0 without counting if c has no
+// maximum for each node.
 func (l Ledger) count(c Claim) (n int) {
 	if c.Most == 0 {
 		return 0
@@ -173,8 +173,8 @@ func (l Ledger) count(c Claim) (n int) {
 	return n
 }
 
-// refuseMore refuses c since the node has enough of its job.
-func refuseMore(c Claim) *api.Refusal {
+// refuseMaxPerNode returns the refusal for c on a node that has the maximum number of tasks of c's job.
+func refuseMaxPerNode(c Claim) *api.Refusal {
 	return refuse(CodeMaxPerNode, RetryCapacity, "may have only %d of %s", c.Most, c.Job)
 }
 
@@ -198,8 +198,7 @@ func (l Ledger) fitsFree(need api.Resources) *api.Refusal {
 	return refuse(CodeNoRoom, RetryCapacity, "%s", reason)
 }
 
-// portHolder returns a claim that leaves no room for p. It ignores the attempt with that
-// key.
+// portHolder returns a claim whose host port collides with p. It ignores the claim with the given key.
 func (l Ledger) portHolder(p api.Port, key []byte) (found Claim, taken bool) {
 	l.ports.Root().WalkPrefix(portPrefix(p), func(_ []byte, v any) bool {
 		h := v.(portClaim)

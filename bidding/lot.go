@@ -14,16 +14,16 @@ type Lot struct {
 	JobRecord      []byte
 	Slots          []LotSlot
 	Candidates     []Candidate    // the nodes to ask
-	NotAsked       []api.NotAsked // the other nodes, for the sheet
-	More           []Candidate    // some of them, to be asked if the candidates do not take all slots
+	NotAsked       []api.NotAsked // the other nodes, for the auction record
+	More           []Candidate    // nodes of NotAsked to ask in later rounds if the candidates do not take all slots
 	Known          int            // how many nodes there are in all
 	Reason         string         // why the slots are to be placed, for people
 	Auctioneer     api.NodeID
 	AuctioneerName string
 	Boot           string        // of the auctioneer
-	StopFirst      bool          // two copies of a slot must not run at once; see [api.Job.StopFirst]
-	Frozen         bool          // after an award without an answer nobody else gets the slot
-	Deadline       time.Duration // for bids; 0 means [BidDeadline], and more than [MaxDeadline] means that
+	StopFirst      bool          // two instances of a slot must not run at once; see [api.Job.StopFirst]
+	Frozen         bool          // after an award without a response nobody else gets the slot
+	Deadline       time.Duration // for bids; 0 means [BidDeadline], and [MaxDeadline] is the cap
 	Seed           uint64        // breaks ties between equal scores
 	Dry            bool          // award nothing, and report as placed what would have been awarded
 }
@@ -31,23 +31,23 @@ type Lot struct {
 // LotSlot is one slot of a Lot.
 type LotSlot struct {
 	Slot     int
-	Epoch    uint64 // to award; above that of the record and of all awards without an answer
+	Epoch    uint64 // to award; above that of the record and of all awards without a response
 	Failures int    // failed attempts in a row before this one
-	Record   []byte // as the auctioneer knows it; nil if there is none
-	Home     []byte // as in [AwardSlot]
+	Record   []byte // the slot's encoded record as the auctioneer knows it; nil if there is none
+	Home     []byte // the slot's encoded pin, as in [AwardSlot]
 	Reason   string
 	Barred   []api.NodeID // nodes that must not get the slot now
 }
 
-// Outcome is what came of one awarded slot, by the records in the answer.
+// Outcome is what came of one awarded slot, by the records in the response.
 type Outcome struct {
 	Slot     int
 	Accepted bool         // the slot's record has the awarded epoch, and the node as its owner
 	Refusal  *api.Refusal // why it was not accepted
 	Epoch    uint64       // of the slot's record, as it is known now; 0 if there is none
-	// Unserved matters if Epoch is not below the awarded one. It says that the slot does not
-	// run under that epoch either, so the auction goes on above it. If it is false, another
-	// node has the slot, and the auction leaves it alone.
+	// Unserved matters if Epoch is not below the awarded one. It reports that no task runs under Epoch either, so
+	// the auction retries with a higher epoch. If it is false, another node has the slot, and the auction leaves
+	// it alone.
 	Unserved bool
 }
 
@@ -59,8 +59,8 @@ type Effect struct {
 	Award *Award
 }
 
-// Sequence numbers the awards that a node sends. All auctions of a node share one, from its
-// start to its end. It is safe for concurrent use.
+// Sequence numbers the awards that a node sends. All auctions in one boot of the agent share one Sequence. It is
+// safe for concurrent use.
 type Sequence struct{ n atomic.Uint64 }
 
 // Next returns a number greater than all before it.

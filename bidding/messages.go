@@ -9,23 +9,27 @@ import (
 type Call struct {
 	Wire         int                `json:"wire"`
 	Auction      string             `json:"auction"`
-	Job          api.Job            `json:"job"` // the specification
-	Life         int64              `json:"life"`
+	Job          api.Job            `json:"job"`  // the specification
+	Life         int64              `json:"life"` // the job's incarnation
 	TemplateHash string             `json:"template_hash"`
-	Slots        []int              `json:"slots"`         // on offer, ascending
-	Siblings     map[api.NodeID]int `json:"siblings"`      // how many other slots of the job each node runs
-	Zones        map[string]int     `json:"zones"`         // the same for each zone, with 0 for those where none runs; a zone is a value of the label zone, or of [api.Job.SpreadOver]
-	Dry          bool               `json:"dry,omitempty"` // only asks: nothing will be awarded
+	Slots        []int              `json:"slots"`    // on offer, ascending
+	Siblings     map[api.NodeID]int `json:"siblings"` // how many other slots of the job each node runs
+	// Zones counts the job's other slots by zone, with 0 for zones where none runs. A zone is a value of the node
+	// label "zone", or of the label in [api.Job.SpreadOver].
+	Zones map[string]int `json:"zones"`
+	Dry   bool           `json:"dry,omitempty"` // only asks: nothing will be awarded
 }
 
-// Bid is the answer to a Call. It reserves nothing.
+// Bid is the response to a Call. It reserves nothing.
 type Bid struct {
-	Wire      int           `json:"wire"`
-	Scores    []float64     `json:"scores"`     // of the 1st, 2nd … copy beside all that runs there, then of each slot of StopFirst; they never rise
+	Wire int `json:"wire"`
+	// Scores are those of the 1st, 2nd … instance in addition to all that runs on the node, followed by one for
+	// each slot of StopFirst. They never rise.
+	Scores    []float64     `json:"scores"`
 	Terms     []api.Term    `json:"terms"`      // Scores[0] is their weighted mean
 	Free      api.Resources `json:"free"`       // on the node at this moment
 	HasImage  bool          `json:"has_image"`  // it need not be pulled
-	StopFirst []int         `json:"stop_first"` // slots that the node can take only if it stops its own old copy first
+	StopFirst []int         `json:"stop_first"` // slots that the node can take only if it stops its own old instance first
 	Refusal   *api.Refusal  `json:"refusal"`    // why there are no more scores; nil if there is one for each slot
 	// Taken lists slots that another node has, with their epochs. The auctioneer may not
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
@@ -41,9 +45,8 @@ type Award struct {
 	Seq     uint64      `json:"seq"`  // higher for each award that this boot sends, repeats included
 	Job     []byte      `json:"job"`  // the job's record
 	Slots   []AwardSlot `json:"slots"`
-	// Unsynced says that the two nodes had not compared their tables when the award was
-	// sent. The receiver must not merge the records, even if they have compared tables
-	// since.
+	// Unsynced reports that the two nodes had not completed a sync of their tables when the award was sent. The
+	// receiver must not merge the records, even if a sync has completed since.
 	Unsynced bool `json:"unsynced,omitempty"`
 }
 
@@ -62,15 +65,15 @@ type AwardSlot struct {
 	Epoch    uint64 `json:"epoch"`
 	Failures int    `json:"failures"`       // failed attempts in a row before this one
 	Record   []byte `json:"record"`         // the slot's record as the auctioneer knows it; nil if there is none
-	Home     []byte `json:"home,omitempty"` // the record that says which node has its data; nil if there is none
+	Home     []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
 	Reason   string `json:"reason"`         // why the slot is placed, for people
 	Won      string `json:"won"`            // why this node has won: "0.871 before vps1 0.693"
-	// StopFirst allows the node to stop its own old copy of the slot before it starts the
-	// new one. It is set when no node can take the slot beside the old copy.
+	// StopFirst allows the node to stop its own old instance of the slot before it starts the
+	// new one. It is set when no node can take the slot beside the old instance.
 	StopFirst bool `json:"stop_first"`
 }
 
-// Answer is the answer to an Award: the node's current records, whatever it has decided.
+// Answer is the response to an Award: the node's current records, whatever it has decided.
 // They tell whether this award was accepted, or an earlier one, or whether the auctioneer
 // is out of date.
 type Answer struct {
@@ -79,7 +82,7 @@ type Answer struct {
 	Slots []AnswerSlot `json:"slots"` // one for each slot of the award, in its order
 }
 
-// AnswerSlot is the answer for one slot.
+// AnswerSlot is the response for one slot.
 type AnswerSlot struct {
 	Slot    int          `json:"slot"`
 	Record  []byte       `json:"record"`  // nil if the node knows none

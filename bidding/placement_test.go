@@ -16,7 +16,7 @@ var (
 	roomy = api.Resources{CPUs: 100, Memory: 100}
 )
 
-// A node offers no more copies than it may have of the job, and counts old copies until they are
+// A node offers no more instances than it may have of the job, and counts old instances until they are
 // gone.
 func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 	other := claim(9, 1, small)
@@ -44,15 +44,15 @@ func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 	}
 }
 
-// Each slot goes to the zone with fewest copies, however good the others are. Zones that can take no
+// Each slot goes to the zone with fewest instances, however good the others are. Zones that can take no
 // more are passed over.
 func TestAllocateSpreadsEvenly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var curves []bidding.Curve
-		copies, offered := map[string]int{}, map[string]int{}
+		instances, offered := map[string]int{}, map[string]int{}
 		for zone := range rapid.IntRange(1, 4).Draw(t, "zones") {
 			name := fmt.Sprint(zone)
-			copies[name] = rapid.IntRange(0, 3).Draw(t, "copies")
+			instances[name] = rapid.IntRange(0, 3).Draw(t, "copies")
 			for i := range rapid.IntRange(0, 4).Draw(t, "nodes") {
 				c := bidding.Curve{Node: api.NodeID(fmt.Sprint(name, "/", i)), Zone: name}
 				for range rapid.IntRange(0, 5).Draw(t, "room") {
@@ -63,20 +63,20 @@ func TestAllocateSpreadsEvenly(t *testing.T) {
 			}
 		}
 		zoneOf := func(id api.NodeID) string { return string(id[:1]) }
-		for _, p := range bidding.Allocate(upTo(rapid.IntRange(0, 30).Draw(t, "slots")), curves, bidding.Rules{Copies: copies}) {
+		for _, p := range bidding.Allocate(upTo(rapid.IntRange(0, 30).Draw(t, "slots")), curves, bidding.Rules{Instances: instances}) {
 			mine := zoneOf(p.Node)
-			for zone, n := range copies {
-				if n < copies[mine] && offered[zone] > 0 {
-					t.Fatalf("slot %d goes to zone %s with %d copies, although zone %s has %d", p.Slot, mine, copies[mine], zone, n)
+			for zone, n := range instances {
+				if n < instances[mine] && offered[zone] > 0 {
+					t.Fatalf("slot %d goes to zone %s with %d copies, although zone %s has %d", p.Slot, mine, instances[mine], zone, n)
 				}
 			}
-			copies[mine]++
+			instances[mine]++
 			offered[mine]--
 		}
 	})
 }
 
-// An auction spreads the slots over the zones, with the copies that run there already. A slot that a
+// An auction spreads the slots over the zones, with the instances that run there already. A slot that a
 // node refuses goes to the same zone again if that still has fewest.
 func TestAuctionSpreadsOverALabel(t *testing.T) {
 	l := lot(false, 5, "a", "b", "c", "d")

@@ -26,9 +26,9 @@ const (
 	CodeNotWanted     = "not_wanted"   // the job does not want the slot, as the bidder knows it
 	CodeStaleEpoch    = "stale_epoch"  // the bidder knows this epoch of the slot, or a later one
 	CodeComplete      = "complete"     // the batch task of the slot is done
-	CodeAfterStop     = "after_stop"   // another live node runs a copy that must stop first
-	CodeNotPrepared   = "unprepared"   // an old copy must stop first, and the image for the new one cannot be fetched
-	CodePreparing     = "preparing"    // an old copy must stop first, and the image for the new one is being fetched
+	CodeAfterStop     = "after_stop"   // another live node runs an instance that must stop first
+	CodeNotPrepared   = "unprepared"   // an old instance must stop first, and the image for the new one cannot be fetched
+	CodePreparing     = "preparing"    // an old instance must stop first, and the image for the new one is being fetched
 	CodeDataElsewhere = "elsewhere"    // another node has the data of the slot
 	CodeDataLost      = "data_lost"    // the node should have the data of the slot, and does not
 	CodeFrozen        = "frozen"       // a node that is out of reach may run it, and the job forbids a replacement
@@ -36,7 +36,7 @@ const (
 	CodeTooFewDisks   = "disks"        // by the auctioneer: too few nodes can store a note of an award that must not be repeated
 	CodeRival         = "rival"        // a node that ranks above the auctioneer auctions the slot too, and it must not run twice
 	CodeNoAnswer      = "no_answer"    // by the auctioneer: there was no answer
-	CodeMalformed     = "malformed"    // by the auctioneer: the answer breaks the protocol
+	CodeMalformed     = "malformed"    // by the auctioneer: the response breaks the protocol
 	CodeTooLarge      = "too_large"    // by the auctioneer: the award does not fit into a message
 	CodeCancelled     = "cancelled"    // by the auctioneer: the auction was ended early
 )

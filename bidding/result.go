@@ -13,7 +13,7 @@ type Result struct {
 	Auction  string
 	Placed   []Placed
 	Unplaced []UnplacedSlot
-	// Unanswered has the highest epoch of each slot that was awarded without an answer. The
+	// Unanswered has the highest epoch of each slot that was awarded without a response. The
 	// next award of the slot must have a higher one.
 	Unanswered []SlotEpoch
 }
@@ -24,15 +24,15 @@ type Placed struct {
 	Epoch     uint64
 	Node      api.NodeID
 	Score     float64
-	StopFirst bool // the node stops its own old copy of the slot first
+	StopFirst bool // the node stops its own old instance of the slot first
 }
 
 // UnplacedSlot is a slot that nobody has accepted.
 type UnplacedSlot struct {
 	Slot     int
 	Refusals []NodeRefusal // the last of each node; shared between slots, so it must not be changed
-	Why      string        // the refusals as text, with those alike together
-	Retry    string        // as in [api.Refusal]; the most hopeful of the refusals
+	Why      string        // the refusals as text for users, with equal reasons grouped
+	Retry    string        // as in [api.Refusal]; the value that allows the earliest retry among the refusals
 	After    time.Duration // for [RetryAfter]: the shortest
 }
 
@@ -58,7 +58,7 @@ type SlotEpoch struct {
 func (a *Auction) Result() Result {
 	r := Result{Auction: a.lot.ID}
 	general := a.generalRefusals()
-	common := a.leftSlot(0, general) // made once: thousands of slots can be left for the same reasons
+	common := a.unplacedSlot(0, general) // made once: thousands of slots can be left for the same reasons
 	for _, slot := range a.lot.Call.Slots {
 		o := a.slots[slot]
 		if o.unanswered > 0 {
@@ -71,14 +71,13 @@ func (a *Auction) Result() Result {
 			common.Slot = slot
 			r.Unplaced = append(r.Unplaced, common)
 		default:
-			r.Unplaced = append(r.Unplaced, a.leftSlot(slot, overrideRefusals(general, o.refusals)))
+			r.Unplaced = append(r.Unplaced, a.unplacedSlot(slot, overrideRefusals(general, o.refusals)))
 		}
 	}
 	return r
 }
 
-// generalRefusals lists why the nodes that were asked take no more slots, whichever they
-// are.
+// generalRefusals lists the refusals that apply to every slot: why each node that was asked takes no more.
 func (a *Auction) generalRefusals() []NodeRefusal {
 	var out []NodeRefusal
 	for _, b := range a.order {
@@ -115,9 +114,9 @@ func overrideRefusals(general, own []NodeRefusal) []NodeRefusal {
 	return out
 }
 
-// leftSlot describes a slot that was refused like this.
-func (a *Auction) leftSlot(slot int, refusals []NodeRefusal) UnplacedSlot {
-	l := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainLeft(refusals)}
+// unplacedSlot returns the result for a slot with these refusals: why it is unplaced, and when to retry.
+func (a *Auction) unplacedSlot(slot int, refusals []NodeRefusal) UnplacedSlot {
+	l := UnplacedSlot{Slot: slot, Refusals: refusals, Retry: RetryCapacity, Why: a.explainUnplaced(refusals)}
 	never := len(refusals) > 0 && len(a.notAsked()) == 0
 	for _, r := range refusals {
 		never = never && r.Refusal.Retry == RetryNever

@@ -13,7 +13,7 @@ import (
 const (
 	ShortlistBest   = 16
 	ShortlistRandom = 2
-	shortlistMore   = 256 // that are asked later, if need be
+	shortlistMore   = 256 // how many further nodes an auction may ask in later rounds
 )
 
 // Candidate is a node as gossip describes it.
@@ -47,8 +47,8 @@ type Candidate struct {
 // rnd returns random numbers in [0,1). They choose the order of nodes that look equally
 // good.
 //
-// More are those of the nodes not asked that seem to have room, first those that look best. An auction asks
-// them if the others do not take all slots, since gossip may have been late to tell that they are full.
+// more lists the nodes that are not asked but seem to have room, the best first. An auction asks them if the
+// others do not take all slots, since the gossiped figures of those may be out of date.
 func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate, notAsked []api.NotAsked, more []Candidate) {
 	needs := call.Job.Access().Needs()
 	ask, notAsked = make([]Candidate, 0, len(all)), make([]api.NotAsked, 0, len(all))
@@ -70,7 +70,7 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	order := rankByGossip(&call, ask, rnd)
 	n, room := 0, 0
 	for n < len(ask) && (n < ShortlistBest || room < 2*len(call.Slots)) {
-		room += ask[order[n]].estimateCopies(&call)
+		room += ask[order[n]].estimateInstances(&call)
 		n++
 	}
 	for range min(ShortlistRandom, len(ask)-n) {
@@ -85,7 +85,7 @@ func Shortlist(call Call, all []Candidate, rnd func() float64) (ask []Candidate,
 	why := fmt.Sprintf("not among the %d best by gossip", n)
 	for _, at := range order[n:] {
 		notAsked = append(notAsked, ask[at].notAsked(why))
-		if len(more) < shortlistMore && ask[at].estimateCopies(&call) > 0 {
+		if len(more) < shortlistMore && ask[at].estimateInstances(&call) > 0 {
 			more = append(more, ask[at])
 		}
 	}
@@ -173,17 +173,17 @@ func (c *Candidate) notAsked(why string) api.NotAsked {
 // figures from gossip. Nodes that seem full come last.
 func (c *Candidate) estimateScore(call *Call) float64 {
 	used := c.Capacity.Sub(c.Free).Add(call.Job.Resources)
-	if !used.Fits(c.Capacity) || c.mayHave(call) == 0 {
+	if !used.Fits(c.Capacity) || c.maxNewInstances(call) == 0 {
 		return -1
 	}
 	s := fitnessInput{job: &call.Job, capacity: c.Capacity, used: used, siblings: call.Siblings[c.ID]}
 	fit, spread := s.fit(), s.spread()
-	return (2*fit + 2*spread*s.besideSiblings()) / (2 + 2*spread)
+	return (2*fit + 2*spread*s.siblingsTerm()) / (2 + 2*spread)
 }
 
-// estimateCopies guesses how many of the slots c has room for.
-func (c *Candidate) estimateCopies(call *Call) int {
-	need, n := call.Job.Resources, int64(c.mayHave(call))
+// estimateInstances guesses how many of the slots c has room for.
+func (c *Candidate) estimateInstances(call *Call) int {
+	need, n := call.Job.Resources, int64(c.maxNewInstances(call))
 	if need.CPUs > 0 {
 		n = min(n, int64(c.Free.CPUs/need.CPUs))
 	}
@@ -196,8 +196,8 @@ func (c *Candidate) estimateCopies(call *Call) int {
 	return int(max(0, n))
 }
 
-// mayHave returns how many of the slots c may have besides those that it has.
-func (c *Candidate) mayHave(call *Call) int {
+// maxNewInstances returns how many slots of the call c may get without exceeding the job's maximum for each node.
+func (c *Candidate) maxNewInstances(call *Call) int {
 	if most := call.Job.MaxPerNode; most > 0 {
 		return min(len(call.Slots), max(0, most-call.Siblings[c.ID]))
 	}

@@ -133,8 +133,8 @@ func (a Answer) Check() error {
 	return nil
 }
 
-// Matches fails unless the answer is about the slots of the award, in their order, and this node can
-// read it.
+// Matches returns an error unless the response has the slots of the award, in their order, and a protocol version
+// that this node can read.
 func (a Answer) Matches(aw Award) error {
 	if len(a.Slots) != len(aw.Slots) {
 		return fmt.Errorf("the answer is about %d slots, and the award about %d", len(a.Slots), len(aw.Slots))
@@ -150,8 +150,8 @@ func (a Answer) Matches(aw Award) error {
 	return nil
 }
 
-// refusesWire reports whether the answer refuses the award for its protocol version. That much
-// can be read from an answer of any version.
+// refusesWire reports whether the response refuses the award for its protocol version. That much
+// can be read from a response of any version.
 func refusesWire(answer Answer) bool {
 	for _, s := range answer.Slots {
 		if s.Refusal == nil || s.Refusal.Code != CodeWire || s.Record != nil {

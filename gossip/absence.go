@@ -13,18 +13,17 @@ import (
 // ErrClocksDiffer says that one of the clocks is so wrong that the sync cannot tell who was away.
 var ErrClocksDiffer = errors.New("the clocks of the two nodes are far apart")
 
-// clocksDisagree reports whether floor is in the past by the clock of one side and in the future by
-// that of the other, whose time is now. Since a tombstone is dropped only after the retention, a
-// floor is at least a day old by the clock of the node that dropped it, so the clocks differ by
-// that much. The node whose clock is behind would seem to have missed nothing, and could bring
-// removed records back.
+// clocksDisagree reports whether floor (see [Meta]) is in the past by the clock of one side of the sync and in the
+// future by that of the other; now is the peer's time. Since a tombstone is dropped only after the retention, a
+// floor is at least a day old by the clock of the node that dropped it, so the clocks differ by that much. The
+// node whose clock is behind would seem to have missed nothing, and could bring removed records back.
 func (s *Session) clocksDisagree(now, floor int64) bool {
 	return now > 0 && floor > min(s.began, now) && floor <= max(s.began, now)
 }
 
-// answerWants decides which of the requested records to send. If this node may have missed
-// removals, it withholds those that the other side does not know at all and that are older than its
-// floor: they may have been removed. Such records are set aside at the end of the sync.
+// answerWants decides which of the requested records to send. If this node may have missed removals, it withholds
+// those that the other side does not know at all and that are older than its floor, the time of the newest dropped
+// tombstone: they may have been removed. Such records are quarantined at the end of the sync.
 func (s *Session) answerWants() {
 	missed := s.t.mayHaveMissed(s.theirHello.Floor, s.synced)
 	for _, w := range s.theirWants {
@@ -54,10 +53,10 @@ func (s *Session) answerWants() {
 // everything does less harm.
 func (s *Session) bothMissed() bool { return s.t.mayHaveMissed(s.floor, s.theirHello.Synced) }
 
-// setAside takes the records that may have been removed out of the table. It runs when everything
-// that the other side has is merged, and also adopts the other side's floor: from then on, both
-// know equally much about removals.
-func (s *Session) setAside(now time.Time, out *SyncOutput) error {
+// quarantine takes the records that may have been removed during this node's absence out of the table, and puts
+// them into out. It runs when everything that the other side has is merged, and also adopts the other side's floor
+// (see [Meta]): from then on, both know equally much about removals.
+func (s *Session) quarantine(now time.Time, out *SyncOutput) error {
 	switch {
 	case len(s.maybeRemoved) == 0:
 	case s.bothMissed():
@@ -68,20 +67,20 @@ func (s *Session) setAside(now time.Time, out *SyncOutput) error {
 		if err := s.adoptFloor(now); err != nil {
 			return err
 		}
-		out.Aside = s.t.takeOut(s.maybeRemoved)
+		out.Aside = s.t.removeKeys(s.maybeRemoved)
 		s.generation = s.t.generation
 	}
 	return nil
 }
 
-// adoptFloor raises this node's floor to that of the other side. If this node had missed removals,
-// other nodes that were away may have sent it records that they should have withheld. So all other
-// syncs in progress become void, and so does this one if such a record arrived too late for it to
-// notice.
+// adoptFloor raises this node's floor (the time of the newest dropped tombstone) to that of the other side. If
+// this node had missed removals, other nodes that were away may have sent it records that they should have
+// withheld. So all other syncs in progress are invalidated, and so is this one if such a record arrived too late
+// for it to notice.
 func (s *Session) adoptFloor(now time.Time) error {
 	if s.theirHello.Floor > s.t.floor(now) && s.t.mayHaveMissed(s.theirHello.Floor, s.synced) {
 		if s.mergedUnnoticed() {
-			return errSyncVoid
+			return errSyncInvalidated
 		}
 		s.t.generation++
 		s.generation = s.t.generation

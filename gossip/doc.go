@@ -9,9 +9,9 @@
 //
 // # Terms
 //
-// A stamp is the version of a record. A tombstone is the record of a removed key. A boot is one
-// start of a node, with a random ID. A member is a node that belongs to the cluster, alive or not;
-// the user of this package decides who that is.
+// A stamp is the version of a record. A tombstone is the record of a removed key. A boot is one run of a node's
+// agent, with a random ID. A member is a node that belongs to the cluster, alive or not; the user of this package
+// decides who that is.
 //
 // # Merging
 //
@@ -31,13 +31,12 @@
 //
 // # Pushes and syncs
 //
-// A node pushes each change at once to all live peers, or in a cluster of more than 64 nodes to a
-// few random ones, which pass it on. News of a task that starts may first wait up to 200 ms for the
-// next news. A write that has to be safe asks two peers to put it on their disks at once, and more
-// if these are slow. A push can get lost, so each node also syncs with a random peer every two
-// seconds on average. A sync compares the two tables by hashes of 256 parts, and exchanges only what
-// differs. [Session] describes the messages. Changes do not travel as events of Serf, since these
-// can have only about 1 KB each, and only some tens a second get through.
+// A node pushes each change at once to all live peers, or in a cluster of more than 64 nodes to a few random ones,
+// which pass it on. News of a task that starts may first wait up to 200 ms for the next news. A write that has to
+// be safe asks two peers to put it on their disks at once, and more if these are slow. A push can get lost, so
+// each node also syncs with a random peer every two seconds on average (anti-entropy). A sync compares the two
+// tables by hashes of 256 parts, and exchanges only what differs. [Session] describes the messages. Changes do not
+// travel as events of Serf, since these can have only about 1 KB each, and only some tens a second get through.
 //
 // A node merges records that a peer pushes only if the two have completed a sync on the current
 // connection. The same holds for records that come inside the messages of other packages. A peer
@@ -46,12 +45,11 @@
 //
 // # Durable writes
 //
-// Replicate of a replica returns on how many disks a write is. A disk counts when its node has said so
-// after writing to it. It does not count if the node has a newer version, for then the write has no
-// effect: the caller gets that version instead. Nor does it count while the node might start the
-// next time without this data file (see DiskCounts in its Config). If too few disks are reached in time,
-// nothing is undone: the records go on spreading. A node whose disk is full keeps its changes in memory
-// until there is room, and goes on syncing.
+// Replica.Replicate in package replica returns on how many disks a write is. A disk counts when its node has said
+// so after writing to it. It does not count if the node has a newer version, for then the write has no effect: the
+// caller gets that version instead. Nor does it count while the node might start the next time without this data
+// file (see DiskCounts in replica.Config). If too few disks are reached in time, nothing is undone: the records go
+// on spreading. A node whose disk is full keeps its changes in memory until there is room, and goes on syncing.
 //
 // # Removals
 //
@@ -81,20 +79,18 @@
 //   - The floor is the time of the newest tombstone that any node is known to have dropped.
 //   - [Table.Synced] is the time up to which the node certainly knows all removals.
 //
-// If the floor of one side is later than the other side's Synced, the latter may have missed
-// removals. It sets aside its records that the first side does not know at all and that are older
-// than the floor: it moves them from the table to a file (replica.Aside), from which the user can restore
-// them. If each side has missed removals of the other, nobody can tell what was removed; then all
-// records are kept, and the log says so.
+// If the floor of one side is later than the other side's Synced, the latter may have missed removals. It
+// quarantines its records that the first side does not know at all and that are older than the floor: it moves
+// them from the table to a file (replica.Quarantine), from which the user can restore them. If each side has
+// missed removals of the other, nobody can tell what was removed; then all records are kept, and the log says so.
 //
 // A node's own last sync does not prove that it knows all removals. Two nodes that were both away
 // may have synced with each other first. So the nodes tell each other when anyone last synced with
 // each member, and the earliest of these times counts.
 //
-// While one sync finds that this node has missed removals, another may be receiving such records
-// from a third node that was away as well. Therefore all other syncs in progress are then void. And
-// once a node has set records aside, it merges nothing more from its other peers until they have
-// synced again.
+// While one sync finds that this node has missed removals, another may be receiving such records from a third node
+// that was away as well. Therefore all other syncs in progress are then invalidated. And once a node has
+// quarantined records, it merges nothing more from its other peers until they have synced again.
 //
 // # Clocks
 //

@@ -78,7 +78,7 @@ type Rules struct {
 	// parent record. parent is the zero Record if r has no parent or the table does not have it.
 	// When a parent changes, Keep is called again for all its children.
 	Keep func(r, parent Record) bool
-	// Created returns when the object that r describes was created, in Unix ms. ok is false for
-	// records that must never be set aside after a long absence.
+	// Created returns when the object that r describes was created, in Unix ms. ok is false for records that must
+	// never be quarantined after a long absence.
 	Created func(r Record) (ms int64, ok bool)
 }

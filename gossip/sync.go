@@ -15,9 +15,9 @@ import (
 // it that this node speaks.
 var ErrProtocol = errors.New("sync protocol")
 
-// errSyncVoid says that the table has changed during the sync in a way that makes its result wrong:
+// errSyncInvalidated says that the table has changed during the sync in a way that makes its result wrong:
 // another sync has learned of removals, or a tombstone that was offered has been dropped.
-var errSyncVoid = errors.New("the table has changed meanwhile so that this cannot be judged: sync anew")
+var errSyncInvalidated = errors.New("the table has changed meanwhile so that this cannot be judged: sync anew")
 
 // Limits of the keys that this node remembers for one sync. The peer may list all that it has.
 const (
@@ -33,8 +33,9 @@ type SyncArgs struct {
 	SendHeard bool     // send Meta.Heard to the other side
 }
 
-// Session is one side of a sync as a state machine: each step takes a message and returns the
-// messages to send. If nothing else changes during the sync, both tables are equal afterwards.
+// Session is one side of a sync (an anti-entropy exchange between two nodes) as a state machine: each step takes a
+// message and returns the messages to send. If nothing else changes during the sync, both tables are equal
+// afterwards.
 //
 //	initiator                         responder
 //	hello with digest            →
@@ -56,10 +57,10 @@ type Session struct {
 	theirHello Hello
 	began      int64  // Unix ms
 	baseRev    uint64 // after the sync, the other side has our records up to this revision
-	floor      int64  // floor and synced are as sent in our hello, because
-	synced     int64  // both sides must judge an absence by the same values
+	floor      int64  // Meta.Floor as sent in our hello; both sides must judge an absence by the same values
+	synced     int64  // Table.Synced as sent in our hello
 	listedRev  uint64 // the other side was told of our records up to this revision
-	generation uint64 // of the table when the sync began; the sync is void if it changes
+	generation uint64 // Table.generation when the sync began; the sync is invalid if that changes
 
 	differing    []byte              // bitmap of the buckets that differ
 	theirKeys    map[string]struct{} // keys that the other side has mentioned
@@ -69,7 +70,7 @@ type Session struct {
 	maybeRemoved []string            // those of theirWants that may have been removed while this node was away
 	refused      []string            // keys of tombstones that were not merged
 	keysReceived int                 // number of keys that the other side has listed
-	keyBytes     int                 // their size
+	keyBytes     int                 // total size of those keys
 }
 
 type syncState int
@@ -89,9 +90,9 @@ const (
 type SyncOutput struct {
 	Merged Merged   // what the step changed in the table
 	Aside  []Record // records taken out of the table after Merged; write them to a file
-	Before Meta     // the table's Meta before Aside; if writing the file fails, put back both
-	// BothMissed says that there were records to set aside, but that each side missed removals of the
-	// other. So everything was kept.
+	Before Meta     // the table's Meta before the quarantine; if writing the file fails, restore it and the records
+	// BothMissed reports that there were records to quarantine, but that each side missed removals of the other.
+	// So everything was kept.
 	BothMissed bool
 	// Durable says that everything merged must be on disk before Send goes out.
 	Durable bool
@@ -163,14 +164,14 @@ func (s *Session) step(now time.Time, m SyncMessage) (SyncOutput, error) {
 	}
 	switch s.state {
 	case expectHello:
-		return s.answerHello(now, m)
+		return s.handleHello(now, m)
 	case expectReply:
-		return s.takeReply(now, m)
+		return s.handleReply(now, m)
 	case syncOver:
 		return out, fmt.Errorf("%w: a message after the end", ErrProtocol)
 	}
 	if s.generation != s.t.generation {
-		return out, errSyncVoid
+		return out, errSyncInvalidated
 	}
 	if err := s.receive(now, m, &out); err != nil || !m.Last {
 		return out, err
@@ -179,7 +180,7 @@ func (s *Session) step(now time.Time, m SyncMessage) (SyncOutput, error) {
 	return out, err
 }
 
-// endTurn answers a whole turn of the other side; done is what its last message said.
+// endTurn responds once the other side has sent the last frame of its turn; done is that frame's Done flag.
 func (s *Session) endTurn(now time.Time, done bool, out *SyncOutput) error {
 	if !done && (s.state == expectLastRecords || s.state == expectDone) {
 		return fmt.Errorf("%w: the last turn does not say that it is done", ErrProtocol)
@@ -196,13 +197,13 @@ func (s *Session) endTurn(now time.Time, done bool, out *SyncOutput) error {
 		s.state = expectLastRecords
 	case expectRecords:
 		s.answerWants()
-		if err := s.setAside(now, out); err != nil {
+		if err := s.quarantine(now, out); err != nil {
 			return err
 		}
 		turn = SyncMessage{Records: s.recordsToSend(), Refused: s.refused, Done: true}
 		s.state = expectDone
 	case expectLastRecords:
-		if err := s.setAside(now, out); err != nil {
+		if err := s.quarantine(now, out); err != nil {
 			return err
 		}
 		turn = SyncMessage{Refused: s.refused, Done: true}
@@ -239,7 +240,7 @@ func (s *Session) checkHello(m SyncMessage) error {
 	return nil
 }
 
-func (s *Session) answerHello(now time.Time, m SyncMessage) (out SyncOutput, err error) {
+func (s *Session) handleHello(now time.Time, m SyncMessage) (out SyncOutput, err error) {
 	if err := s.checkHello(m); err != nil {
 		return out, err
 	}
@@ -258,7 +259,7 @@ func (s *Session) answerHello(now time.Time, m SyncMessage) (out SyncOutput, err
 	return out, nil
 }
 
-func (s *Session) takeReply(now time.Time, m SyncMessage) (out SyncOutput, err error) {
+func (s *Session) handleReply(now time.Time, m SyncMessage) (out SyncOutput, err error) {
 	if err := s.checkHello(m); err != nil {
 		return out, err
 	}

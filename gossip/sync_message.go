@@ -25,15 +25,17 @@ type SyncMessage struct {
 
 // Hello is the first message of each side. All times are in Unix ms by the sender's clock.
 type Hello struct {
-	Min    int              `json:"min"` // protocol versions that the sender speaks
-	Max    int              `json:"max"`
-	Boot   string           `json:"boot"`
-	Digest string           `json:"digest"`
-	Offers bool             `json:"offers,omitempty"` // there are tombstones to offer, so the sync goes on even if the digests are equal
-	Now    int64            `json:"now,omitempty"`
-	Floor  int64            `json:"floor,omitempty"`  // see Meta
-	Synced int64            `json:"synced,omitempty"` // see Table.Synced
-	Heard  map[string]int64 `json:"heard,omitempty"`  // see Meta; sent only now and then, since it changes slowly and can be large
+	Min    int    `json:"min"` // protocol versions that the sender speaks
+	Max    int    `json:"max"`
+	Boot   string `json:"boot"`
+	Digest string `json:"digest"`
+	Offers bool   `json:"offers,omitempty"` // there are tombstones to offer, so the sync goes on even if the digests are equal
+	Now    int64  `json:"now,omitempty"`
+	Floor  int64  `json:"floor,omitempty"`  // time of the newest dropped tombstone, see Meta
+	Synced int64  `json:"synced,omitempty"` // up to when the sender knows all removals, see Table.Synced
+	// Heard is [Meta.Heard]: when any node last synced with each member. It is sent only now and then, since it
+	// changes slowly and can be large.
+	Heard map[string]int64 `json:"heard,omitempty"`
 }
 
 // Head is the key and the stamp of a record.
@@ -76,7 +78,8 @@ func (s *Session) countKeys(m SyncMessage) error {
 	return nil
 }
 
-// headsOf returns the heads of our records in the differing buckets, without the hidden ones.
+// headsOf returns the keys and stamps of our records in the differing buckets for which want returns true. It
+// leaves out expired tombstones and their children.
 func (s *Session) headsOf(want func(*entry) bool) []Head {
 	var out []Head
 	s.t.tree.Ascend(func(e *entry) bool {

@@ -49,9 +49,9 @@ type Table struct {
 	bucketHashes [bucketCount]uint64          // for each bucket of keys, the sum of the hashes of its entries that are not hidden
 	confirmed    map[string]confirmation      // what each peer was seen to hold, by node ID
 	dropped      map[uint64]struct{}          // hashes of the tombstones that were dropped
-	droppedOrder []uint64                     // the same, oldest first
+	droppedOrder []uint64                     // the keys of dropped, oldest first
 	meta         Meta
-	generation   uint64 // increases when syncs in progress become void
+	generation   uint64 // increases when syncs in progress are invalidated
 }
 
 // entry is a record in the tree. rec never changes, so that snapshots can read it without a lock.
@@ -66,8 +66,8 @@ type entry struct {
 
 func compareKeys(a, b *entry) int { return strings.Compare(a.rec.Key, b.rec.Key) }
 
-// NewTable returns an empty table. If a function in rules is nil, no record has a parent, all
-// records are kept, or none is ever set aside.
+// NewTable returns an empty table. If a function in rules is nil, no record has a parent, all records are kept, or
+// none is ever quarantined.
 func NewTable(rules Rules) *Table {
 	if rules.Parent == nil {
 		rules.Parent = func(string) string { return "" }

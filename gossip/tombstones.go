@@ -75,8 +75,9 @@ func (t *Table) Synced(members []Member) int64 {
 	return least
 }
 
-// mayHaveMissed reports whether a node that knows all removals up to synced may have missed one up
-// to floor. The two times can come from different clocks, so it allows for a small difference.
+// mayHaveMissed reports whether a node that knows all removals up to the time synced may have missed one whose
+// tombstone was dropped; floor is the time of the newest dropped tombstone. The two times can come from different
+// clocks, so it allows for a small skew.
 func (t *Table) mayHaveMissed(floor, synced int64) bool {
 	slack := min(time.Minute, t.Retention/20)
 	return floor > 0 && floor+slack.Milliseconds() > synced
@@ -87,8 +88,8 @@ func (t *Table) expired(now time.Time, r Record) bool {
 	return r.Removed && now.UnixMilli()-r.Time >= t.Retention.Milliseconds()
 }
 
-// HideExpired takes expired tombstones and their children out of the digests. If the clock was set
-// back, it returns those that are not expired any more.
+// HideExpired takes expired tombstones and their children out of the digests. If the clock was set back, it puts
+// those back in that are not expired any more.
 func (t *Table) HideExpired(now time.Time) {
 	for _, e := range t.tombstones {
 		b := t.expired(now, e.rec)
@@ -158,8 +159,8 @@ func (t *Table) notePeerBoot(peer, boot string) {
 	}
 }
 
-// unconfirmed returns the hidden tombstones that peer was not yet seen to hold. No digest covers
-// them, so they have to be offered by key.
+// unconfirmed returns the expired or otherwise hidden tombstones that peer was not yet seen to hold. No digest
+// covers them, so they have to be offered by key.
 func (t *Table) unconfirmed(peer string) []Head {
 	var out []Head
 	for _, e := range t.tombstones {
@@ -179,7 +180,8 @@ func (t *Table) markUnconfirmed(key string) {
 	}
 }
 
-// floor returns the floor, or 0 if it is in the future: then it comes from a clock that was ahead.
+// floor returns the time of the newest dropped tombstone, or 0 if it is in the future: then it comes from a clock
+// that was ahead.
 func (t *Table) floor(now time.Time) int64 {
 	if t.meta.Floor > now.UnixMilli() {
 		return 0
@@ -187,8 +189,8 @@ func (t *Table) floor(now time.Time) int64 {
 	return t.meta.Floor
 }
 
-// noteFloor raises the floor to that of a peer. It ignores a floor in the future, which would make
-// nodes set aside everything they have.
+// noteFloor raises [Meta.Floor] to that of a peer. It ignores a floor in the future, which would make nodes
+// quarantine everything they have.
 func (t *Table) noteFloor(now time.Time, floor int64) {
 	if floor > 0 && floor <= now.UnixMilli() {
 		t.meta.Floor = max(t.floor(now), floor)
@@ -209,7 +211,7 @@ func (t *Table) noteHeard(now time.Time, members []Member, heard map[string]int6
 	}
 }
 
-// forgetNonMembers deletes the entries of nodes that are not members if there are many.
+// forgetNonMembers deletes the entries of [Meta.Heard] for nodes that are not members, if there are many.
 func (t *Table) forgetNonMembers(members []Member) {
 	if len(members) == 0 || len(t.meta.Heard) < len(members)+maxNonMembers/2 {
 		return
@@ -221,8 +223,8 @@ func (t *Table) forgetNonMembers(members []Member) {
 	maps.DeleteFunc(t.meta.Heard, func(id string, _ int64) bool { return !known[id] })
 }
 
-// takeOut deletes the records under keys, with their children, and returns them.
-func (t *Table) takeOut(keys []string) []Record {
+// removeKeys deletes the records under keys, with their children, and returns them.
+func (t *Table) removeKeys(keys []string) []Record {
 	var out []Record
 	t.generation++
 	for _, k := range keys {

@@ -1,5 +1,5 @@
-// Package auctions holds the auctions of a node, and answers those of other nodes. It carries the
-// messages over libp2p streams; package bidding decides.
+// Package auctions runs a node's auctions, and serves the requests of other nodes' auctions. It sends the messages
+// over libp2p streams; package bidding makes the decisions.
 package auctions
 
 import (
@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// callTimeout is longer than bidding is open, since a late bid is still of use for a slot
-	// that another node refuses.
+	// callTimeout limits one call for a bid. It is longer than bidding is open, since a late bid is still of use
+	// for a slot that another node refuses.
 	callTimeout = 3 * time.Second
-	// awardTimeout is for one message. It is longer than AwardPatience, so that the auction
+	// awardTimeout limits the RPC of one award. It is longer than bidding.AwardTimeout, so that the auction
 	// decides when to give up, and not the stream.
 	awardTimeout = bidding.AwardPatience + 5*time.Second
 	// aliveInterval is how often the auctioneer checks that the nodes it waits for are alive.
@@ -33,14 +33,14 @@ const (
 type Config struct {
 	Host  host.Host
 	Self  api.NodeID
-	Boot  string // random for each start of the node
+	Boot  string // random ID of this run of the agent
 	Name  string
 	Local Handlers // this node as a bidder, which is asked without a stream
-	// Settle merges the records of an answer and returns what came of each slot of the award.
+	// Settle merges the records of a response and returns what came of each slot of the award.
 	Settle func(ctx context.Context, from api.NodeID, award bidding.Award, answer bidding.Answer) []bidding.Outcome
 	// BeforeSend is called just before an award is sent, and returns the award to send instead. If
-	// it returns a refusal, nothing is sent, and the refusal counts as the answer. The time that
-	// it takes is part of the time for the answer. nil sends every award as it is.
+	// it returns a refusal, nothing is sent, and the refusal counts as the response. The time that
+	// it takes is part of the time for the response. nil sends every award as it is.
 	BeforeSend func(ctx context.Context, to api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal)
 	// Alive reports whether a node is alive and can answer. The auction stops waiting for a node
 	// that is not.
@@ -53,39 +53,39 @@ type Config struct {
 
 // Auctioneer holds the auctions of a node. It is safe for concurrent use.
 type Auctioneer struct {
-	cfg    Config
-	calls  *p2p.Client
-	seq    bidding.Sequence
-	sheets *bidding.Sheets
+	cfg     Config
+	calls   *p2p.Client
+	seq     bidding.Sequence
+	records *bidding.Sheets
 }
 
 // New returns an auctioneer that has held no auction yet.
 func New(cfg Config) *Auctioneer {
-	return &Auctioneer{cfg: cfg, calls: p2p.NewClient(cfg.Host, BidProtocol, frameLimits), sheets: bidding.NewSheets()}
+	return &Auctioneer{cfg: cfg, calls: p2p.NewClient(cfg.Host, BidProtocol, frameLimits), records: bidding.NewSheets()}
 }
 
 // Sheets returns the records of the latest auctions.
-func (a *Auctioneer) Sheets() *bidding.Sheets { return a.sheets }
+func (a *Auctioneer) Sheets() *bidding.Sheets { return a.records }
 
-// Hold runs one auction. It returns when every slot is placed or given up, or soon after ctx
-// ends. It can take long: the auctioneer waits for nodes that are slow to answer an award. When
-// Hold returns, nothing of the auction goes on.
+// Hold runs one auction and returns its result and its auction record. It returns when every slot is placed or
+// given up, or soon after ctx ends. It can take long: the auctioneer waits for nodes that are slow to answer an
+// award. When Hold returns, all goroutines of the auction have ended.
 func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result, api.Sheet) {
 	lot.Auctioneer, lot.AuctioneerName, lot.Boot = a.cfg.Self, a.cfg.Name, a.cfg.Boot
 	auction := bidding.NewAuction(lot, &a.seq)
 	a.run(ctx, auction)
-	result, sheet := auction.Result(), auction.Sheet(time.Now())
+	result, record := auction.Result(), auction.Sheet(time.Now())
 	if !lot.Dry {
-		a.sheets.Add(sheet)
+		a.records.Add(record)
 	}
 	a.cfg.Log.WithFields(logrus.Fields{
-		"auction": lot.ID, "job": lot.Call.Job.Name, "slots": len(lot.Slots), "asked": len(sheet.Bids),
-		"placed": len(result.Placed), "left": len(result.Unplaced), "ms": sheet.TotalMS,
+		"auction": lot.ID, "job": lot.Call.Job.Name, "slots": len(lot.Slots), "asked": len(record.Bids),
+		"placed": len(result.Placed), "left": len(result.Unplaced), "ms": record.TotalMS,
 	}).Debug("auction held")
-	return result, sheet
+	return result, record
 }
 
-// event tells an auction what has happened, and returns what it wants sent.
+// An event applies the result of one RPC to an auction, and returns the messages that the auction wants sent.
 type event func(auction *bidding.Auction, now time.Time) []bidding.Effect
 
 // run sends the messages of an auction, each in a goroutine of its own, and feeds it the
@@ -129,7 +129,7 @@ func (a *Auctioneer) run(ctx context.Context, auction *bidding.Auction) {
 
 var errEnded = fmt.Errorf("the auction has ended: %w", context.Canceled)
 
-// send sends one message, waits for the answer, and returns it as an event.
+// send sends one message, waits for the response, and returns it as an event.
 func (a *Auctioneer) send(ctx context.Context, e bidding.Effect) event {
 	if e.Call != nil {
 		bid, err := a.call(ctx, e.To, *e.Call)
@@ -154,7 +154,7 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 	defer cancel()
 	call.Wire = a.wireFor(to)
 	if to == a.cfg.Self {
-		return a.cfg.Local.answerCall(ctx, to, call), nil
+		return a.cfg.Local.handleCall(ctx, to, call), nil
 	}
 	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Ask, to, call)
 }
@@ -171,7 +171,7 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	award.Wire = a.wireFor(to)
 	var answer bidding.Answer
 	if to == a.cfg.Self {
-		answer = a.cfg.Local.answerAward(ctx, to, award)
+		answer = a.cfg.Local.handleAward(ctx, to, award)
 	} else {
 		var err error
 		if answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award); err != nil {
@@ -184,7 +184,8 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	return a.cfg.Settle(ctx, to, award, answer), nil
 }
 
-// sendAward opens a stream of its own, since a bidder limits the time of a stream, and an award may need all of it.
+// sendAward sends an award on a new stream. A bidder limits the lifetime of a stream, and an award may need all of
+// it.
 func (a *Auctioneer) sendAward(ctx context.Context, to peer.ID, award, answer any) error {
 	return p2p.Request(ctx, a.cfg.Host, to, AwardProtocol, frameLimits, award, answer)
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// The stream protocols. One side sends a message, and the other answers with one. A stream may have several calls
-// for bids, one after the other.
+// The libp2p protocols of auctions. The auctioneer sends a request, and the bidder one response. A stream may be
+// used for several calls for bids, one after the other.
 const (
 	BidProtocol   protocol.ID = "/orch/bid/1"
 	AwardProtocol protocol.ID = "/orch/award/1"
 )
 
 const (
-	// serveTimeout bounds the time for one request, including the sending of the answer.
+	// serveTimeout bounds the time for one request, including the sending of the response.
 	serveTimeout = awardTimeout
 	// maxServed bounds the requests served at once, and maxServedPerPeer those of one peer,
 	// so that no peer can block the others. Streams beyond that are reset.
@@ -33,10 +33,10 @@ const (
 	maxServedPerPeer = 64
 )
 
-// frameLimits allow one element for each replica that a job can have.
+// frameLimits allow one JSON element for each slot that a job can have.
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 17}
 
-// exchange has ask send request to a node, and returns the answer.
+// exchange sends request to a node by means of ask, and returns the response after checking it.
 func exchange[Q, A bidding.Message](ctx context.Context, ask func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q) (answer A, err error) {
 	id, err := peer.Decode(string(to))
 	if err != nil {
@@ -53,14 +53,15 @@ func exchange[Q, A bidding.Message](ctx context.Context, ask func(context.Contex
 func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 	s, limit := p2p.NewServer(h, log), p2p.NewStreamLimit(maxServed, maxServedPerPeer)
 	handler := p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: serveTimeout}
-	handler.Answer = respondWith(handlers.answerCall)
+	handler.Answer = respondWith(handlers.handleCall)
 	s.Handle(BidProtocol, handler)
-	handler.Answer = respondWith(handlers.answerAward)
+	handler.Answer = respondWith(handlers.handleAward)
 	s.Handle(AwardProtocol, handler)
 	return s
 }
 
-// respondWith reads the requests on a stream, and sends what decide answers.
+// respondWith returns a stream handler that checks each request on the stream and responds with the result of
+// decide.
 func respondWith[Q, A bidding.Message](decide func(ctx context.Context, from api.NodeID, request Q) A) func(context.Context, *p2p.Stream) error {
 	return func(ctx context.Context, s *p2p.Stream) (err error) {
 		from := api.NodeID(s.Conn().RemotePeer().String())
@@ -88,9 +89,9 @@ type Handlers struct {
 	Award func(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer
 }
 
-// answerCall answers in the protocol version of the call, or refuses a version that this
+// handleCall answers in the protocol version of the call, or refuses a version that this
 // node does not speak.
-func (h Handlers) answerCall(ctx context.Context, from api.NodeID, call bidding.Call) bidding.Bid {
+func (h Handlers) handleCall(ctx context.Context, from api.NodeID, call bidding.Call) bidding.Bid {
 	if refusal := bidding.CheckWire(call.Wire); refusal != nil {
 		return bidding.Bid{Wire: wire.MaxVersion, Scores: []float64{}, Terms: []api.Term{}, StopFirst: []int{}, Refusal: refusal}
 	}
@@ -99,8 +100,9 @@ func (h Handlers) answerCall(ctx context.Context, from api.NodeID, call bidding.
 	return bid
 }
 
-// answerAward does the same for an award.
-func (h Handlers) answerAward(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer {
+// handleAward responds in the protocol version of the award, or refuses all its slots if this node does not speak
+// that version.
+func (h Handlers) handleAward(ctx context.Context, from api.NodeID, award bidding.Award) bidding.Answer {
 	refusal := bidding.CheckWire(award.Wire)
 	if refusal == nil {
 		answer := h.Award(ctx, from, award)

@@ -9,10 +9,10 @@ var (
 )
 
 type (
-	Number = number
-	Budget = budget
+	Number = nonce
+	Budget = rateLimit
 )
 
 const MaxAnswers = maxAnswers
 
-var Take = (*budget).take
+var Take = (*rateLimit).take

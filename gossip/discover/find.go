@@ -15,9 +15,9 @@ import (
 var ErrNobody = errors.New("no node answered by mDNS")
 
 const (
-	patience = 4 * time.Second        // for the first answer
-	more     = 500 * time.Millisecond // after the first answer, for those of other nodes
-	askAgain = time.Second            // packets get lost, above all on wireless networks
+	firstAnswerTimeout = 4 * time.Second        // how long Find waits for the first response
+	moreAnswersTimeout = 500 * time.Millisecond // how long it then waits for those of other nodes
+	resendInterval     = time.Second            // between queries; packets get lost, above all on wireless networks
 )
 
 // Find asks the local network for nodes of the cluster with this key. It returns at least one, or an
@@ -29,7 +29,7 @@ func Find(ctx context.Context, key []byte) ([]Found, error) {
 		return nil, err
 	}
 	defer m.close()
-	var n number
+	var n nonce
 	_, _ = rand.Read(n[:]) // never fails
 	question, err := packQuestion(key, n)
 	if err != nil {
@@ -52,13 +52,13 @@ func Find(ctx context.Context, key []byte) ([]Found, error) {
 			}
 		})
 	}()
-	heard := collect(asking, answers, func() { _, _ = m.send(question) }) // the first one went out
+	heard := collect(asking, answers, func() { _, _ = m.send(question) }) // the first query was sent, so errors do not matter
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case len(heard) == 0:
 		slices.Sort(asked)
-		return nil, fmt.Errorf("%w within %s (asked through %s)", ErrNobody, patience, strings.Join(asked, ", "))
+		return nil, fmt.Errorf("%w within %s (asked through %s)", ErrNobody, firstAnswerTimeout, strings.Join(asked, ", "))
 	}
 	return locate(ctx, heard), nil
 }
@@ -73,15 +73,15 @@ type answer struct {
 // Meanwhile it repeats the question with ask.
 func collect(ctx context.Context, answers <-chan answer, ask func()) map[Node][]netip.Addr {
 	heard := map[Node][]netip.Addr{}
-	again := time.NewTicker(askAgain)
+	again := time.NewTicker(resendInterval)
 	defer again.Stop()
-	end := time.NewTimer(patience)
+	end := time.NewTimer(firstAnswerTimeout)
 	defer end.Stop()
 	for {
 		select {
 		case a := <-answers:
 			if len(heard) == 0 {
-				end.Reset(more)
+				end.Reset(moreAnswersTimeout)
 			}
 			if !slices.Contains(heard[a.node], a.source) {
 				heard[a.node] = append(heard[a.node], a.source)

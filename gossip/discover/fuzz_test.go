@@ -14,7 +14,7 @@ var fuzzKey = bytes.Repeat([]byte{1}, 32)
 // FuzzPacket reads what anybody on the network can send. Without the key, no change of a packet makes
 // it say something else, and no packet is for another cluster too.
 func FuzzPacket(f *testing.F) {
-	asked, node := number{3, 4, 5}, Node{Name: "node-1", Addr: netip.MustParseAddrPort("192.0.2.1:7071")}
+	asked, node := nonce{3, 4, 5}, Node{Name: "node-1", Addr: netip.MustParseAddrPort("192.0.2.1:7071")}
 	question, err := packQuestion(fuzzKey, asked)
 	testkit.Must(f, err)
 	answer, err := packAnswer(fuzzKey, asked, node)
@@ -46,17 +46,17 @@ func FuzzSealedAnswer(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, plain []byte) {
-		box, err := answerBox(fuzzKey, number{})
+		box, err := answerBox(fuzzKey, nonce{})
 		testkit.Must(t, err)
-		node, err := openAnswer(fuzzKey, number{}, base64.RawStdEncoding.EncodeToString(box.Seal(nil, nil, plain, nil)))
+		node, err := openAnswer(fuzzKey, nonce{}, base64.RawStdEncoding.EncodeToString(box.Seal(nil, nil, plain, nil)))
 		if err != nil {
 			return
 		}
 		if !node.Addr.IsValid() || node.Addr.Port() == 0 {
 			t.Errorf("found %+v, want an address with a port", node)
 		}
-		if packet, err := packAnswer(fuzzKey, number{}, node); err == nil { // unless it is too long
-			if got, ok := readAnswer(fuzzKey, number{}, packet); !ok || got != node {
+		if packet, err := packAnswer(fuzzKey, nonce{}, node); err == nil { // unless it is too long
+			if got, ok := readAnswer(fuzzKey, nonce{}, packet); !ok || got != node {
 				t.Errorf("packed and read again: got %+v, %v, want %+v", got, ok, node)
 			}
 		}

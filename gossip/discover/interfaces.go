@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// ofEngine matches docker0, docker_gwbridge, the bridges of other networks, and the ends of containers' links. A bridge
-// such as br-lan is somebody else's.
-var ofEngine = regexp.MustCompile(`^(docker|veth|br-[0-9a-f]{12}$)`)
+// engineInterface matches the names of Docker's network interfaces: docker0, docker_gwbridge, the bridges of other
+// networks, and veth pairs. It does not match a bridge such as br-lan.
+var engineInterface = regexp.MustCompile(`^(docker|veth|br-[0-9a-f]{12}$)`)
 
 // IsEngineInterface reports whether an interface belongs to a container engine. Such interfaces have
 // the same address on every host, and no other machine is behind them.
-func IsEngineInterface(name string) bool { return ofEngine.MatchString(name) }
+func IsEngineInterface(name string) bool { return engineInterface.MatchString(name) }
 
 // usable returns the interfaces through which nodes may be found. Loopback is one of them, for other
 // nodes on this machine; on Linux it has no multicast flag, though it can do it.

@@ -17,16 +17,16 @@ const (
 	maxNodesDialled = 64          // at once
 )
 
-// Found is a node that has answered.
+// Found is a node that has responded to an mDNS query.
 type Found struct {
 	Name    string
-	Addr    netip.AddrPort // of its gossip
+	Addr    netip.AddrPort // its gossip address
 	Reached bool           // it accepts connections from this machine
 }
 
-// locate finds out at which address this machine reaches each node: the one that the node tells all
-// others, or else one from which it has answered. The first node of a cluster cannot know over which
-// network others will come, so what it tells may be wrong.
+// locate finds an address at which this machine reaches each node: its advertised address, or else a source
+// address of its responses. The first node of a cluster cannot know over which network others will come, so it may
+// advertise the wrong one.
 func locate(ctx context.Context, heard map[Node][]netip.Addr) []Found {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -19,8 +19,8 @@ const port = 5353
 // maxPacket is the size in bytes of the largest packet that is read whole. Ours are much smaller.
 const maxPacket = 2048
 
-// A socket sends to the group of mDNS in one version of IP, and receives from it. Interfaces are
-// given by their index.
+// A socket sends to and receives from the mDNS multicast group, over IPv4 or IPv6. receive returns the index of
+// the interface on which a packet arrived.
 type socket interface {
 	join(i *net.Interface) error
 	send(packet []byte, i *net.Interface) error
@@ -68,20 +68,20 @@ func (s socket6) receive(buf []byte) (n, index int, source net.Addr, err error) 
 	return n, index, source, err
 }
 
-// A packet was sent to a group.
+// A packet is a multicast packet that was received on the mDNS port.
 type packet struct {
-	data    []byte // valid until the handler returns
-	source  netip.Addr
-	through net.Interface
-	by      socket // that received it
+	data   []byte // valid until the handler returns
+	source netip.Addr
+	iface  net.Interface
+	socket socket // that received it
 }
 
 // multicast has a socket for each version of IP that works here.
 type multicast struct {
 	sockets []socket
 
-	mu      sync.Mutex // guards through
-	through map[int]net.Interface
+	mu     sync.Mutex // guards ifaces
+	ifaces map[int]net.Interface
 }
 
 // openMulticast opens the port of mDNS. The caller closes the result. IPv6 may be missing on this
@@ -128,15 +128,16 @@ func (m *multicast) refresh() error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.through = through
+	m.ifaces = through
 	return nil
 }
 
-// interfaces returns where packets go.
+// interfaces returns the interfaces on which the multicast group was joined, by index. The caller must not change
+// the map.
 func (m *multicast) interfaces() map[int]net.Interface {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.through
+	return m.ifaces
 }
 
 // send sends a packet through all interfaces, and returns the names of those that took it.
@@ -178,7 +179,7 @@ func (m *multicast) receive(handle func(packet)) error {
 				}
 				// The port gets packets of all groups that any program has joined.
 				if i, ok := m.interfaces()[index]; ok {
-					handle(packet{data: buf[:n], source: addrOf(source), through: i, by: s})
+					handle(packet{data: buf[:n], source: addrOf(source), iface: i, socket: s})
 				}
 			}
 		})

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// namePrefix is what a Name begins with in the text of users.
+// namePrefix marks a [Name] among the addresses that users give, as in dns:nodes.example.org.
 const namePrefix = "dns:"
 
 // A Name is a DNS name that stands for the nodes of a cluster.
@@ -77,8 +77,8 @@ func (n Name) Lookup(ctx context.Context, r *net.Resolver, defaultPort uint16) (
 	return srv, n.explain(srv, err, srvErr)
 }
 
-// explain returns nil if there are addresses, or else the more serious error. That a record does not
-// exist is normal if the other one does.
+// explain returns the error of a lookup: nil if it found addresses, or else the more serious of the errors of the
+// address and the SRV query. It is normal that only one of the two kinds of records exists.
 func (n Name) explain(found []netip.AddrPort, err, srvErr error) error {
 	var dnsErr *net.DNSError
 	switch {

@@ -16,20 +16,20 @@ import (
 	"github.com/miekg/dns"
 )
 
-// service ends the names that are asked for.
+// service is the suffix of the DNS names in mDNS queries.
 const service = "._orch._udp.local."
 
-// A Node is what a node says about itself.
+// A Node is the content of an mDNS response.
 type Node struct {
 	Name string         `json:"name"`
-	Addr netip.AddrPort `json:"addr"` // of its gossip, as it tells all other nodes
+	Addr netip.AddrPort `json:"addr"` // its advertised gossip address
 }
 
-// number makes a question unique.
-type number [16]byte
+// A nonce makes an mDNS query unique.
+type nonce [16]byte
 
 // derive returns 32 bytes that only those who have the key can compute.
-func derive(key []byte, purpose string, n number) []byte {
+func derive(key []byte, purpose string, n nonce) []byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte(purpose))
 	h.Write(n[:])
@@ -37,19 +37,19 @@ func derive(key []byte, purpose string, n number) []byte {
 }
 
 // questionName returns the DNS name that asks for the nodes of the cluster with this key.
-func questionName(key []byte, n number) string {
+func questionName(key []byte, n nonce) string {
 	return hex.EncodeToString(n[:]) + "." + hex.EncodeToString(derive(key, "question", n)[:16]) + service
 }
 
 // packQuestion returns the packet that asks for the nodes of the cluster with this key.
-func packQuestion(key []byte, n number) ([]byte, error) {
+func packQuestion(key []byte, n nonce) ([]byte, error) {
 	m := dns.Msg{Question: []dns.Question{{Name: questionName(key, n), Qtype: dns.TypeTXT, Qclass: dns.ClassINET}}}
 	return m.Pack()
 }
 
 // readQuestion returns the number of a question for the cluster with this key. Most packets on the
 // port of mDNS are something else, and ok is false.
-func readQuestion(key, packet []byte) (n number, ok bool) {
+func readQuestion(key, packet []byte) (n nonce, ok bool) {
 	var m dns.Msg
 	if err := m.Unpack(packet); err != nil || m.Response || len(m.Question) != 1 {
 		return n, false
@@ -65,7 +65,7 @@ func readQuestion(key, packet []byte) (n number, ok bool) {
 }
 
 // packAnswer returns the answer of a node to question n.
-func packAnswer(key []byte, n number, node Node) ([]byte, error) {
+func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 	plain, err := json.Marshal(node)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func packAnswer(key []byte, n number, node Node) ([]byte, error) {
 }
 
 // readAnswer returns the node that answers question n. If the packet is something else, ok is false.
-func readAnswer(key []byte, n number, packet []byte) (node Node, ok bool) {
+func readAnswer(key []byte, n nonce, packet []byte) (node Node, ok bool) {
 	var m dns.Msg
 	if err := m.Unpack(packet); err != nil || !m.Response || len(m.Answer) != 1 {
 		return node, false
@@ -99,7 +99,7 @@ func readAnswer(key []byte, n number, packet []byte) (node Node, ok bool) {
 	return node, err == nil
 }
 
-func openAnswer(key []byte, n number, text string) (node Node, err error) {
+func openAnswer(key []byte, n nonce, text string) (node Node, err error) {
 	sealed, err := base64.RawStdEncoding.DecodeString(text)
 	if err != nil {
 		return node, err
@@ -121,9 +121,9 @@ func openAnswer(key []byte, n number, text string) (node Node, err error) {
 	return node, nil
 }
 
-// answerBox seals and opens the answers to question n. Since each question has a key of its own, an
-// answer to another one does not open.
-func answerBox(key []byte, n number) (cipher.AEAD, error) {
+// answerBox returns the cipher for the responses to the query with the nonce n. Each query has a key of its own,
+// so a response to another query cannot be decrypted.
+func answerBox(key []byte, n nonce) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(derive(key, "answer", n))
 	if err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ type VersionConflict struct {
 	Seen       time.Time
 }
 
-// Involves reports whether the node is one of the two.
+// Involves reports whether the node with that ID is one of the pair.
 func (a VersionConflict) Involves(id string) bool { return a.Node.ID == id || a.With.ID == id }
 
 // Outdated reports whether Node is of the first release.

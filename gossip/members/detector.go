@@ -18,17 +18,17 @@ const (
 	ProbeUnclear ProbeResult = "unclear"
 )
 
-// DetectorAction tells the caller to dial the peer port of ID, or to have Helper dial it if that is
-// set. If Gossip is set, the caller must instead ping the gossip port of ID. The result goes to
-// Dialed, Confirmed or Pinged, with the same Round.
+// DetectorAction is a probe that the caller of a [Detector] has to make. It dials the libp2p port of the node ID,
+// or asks the node Helper to dial it if that is set. If Gossip is set, it pings the gossip port of ID instead. The
+// result goes to Dialed, Confirmed or Pinged respectively, with the same Round.
 type DetectorAction struct {
 	ID, Helper string
 	Gossip     bool
 	Round      uint64
 }
 
-// Detector finds out faster than Serf when the process of a node has died. It does no I/O, and gets
-// the time as an argument.
+// Detector is a failure detector that notices faster than Serf when the process of a node has died. It does no
+// I/O, and gets the time as an argument. Its decision that a peer is dead is called a verdict.
 //
 // A peer counts as dead if the connection to it broke, a new dial was refused, and another living
 // peer was refused as well. If no other peer is alive, or each of them refuses too, no confirmation
@@ -84,11 +84,11 @@ var probeBackoff = []time.Duration{
 	250 * time.Millisecond, 500 * time.Millisecond, time.Second,
 }
 
-// maxVerdictPeriods is after how many detection times a verdict ends even if the peer is silent.
-// Serf can take that many times as long as usual (AwarenessMaxMultiplier of memberlist).
+// maxVerdictPeriods limits how long a peer counts as dead while Serf lists it as alive, as a multiple of Serf's
+// detection time. Serf can take that many times as long as usual (AwarenessMaxMultiplier of memberlist).
 const maxVerdictPeriods = 8
 
-// maxHelpers is how many peers are asked for a confirmation. One is enough.
+// maxHelpers is how many peers are asked to confirm that a node refuses connections. One confirmation is enough.
 const maxHelpers = 3
 
 // NewDetector returns a detector that knows no peers. pick returns a random number in [0, n), by
@@ -165,7 +165,7 @@ func (d *Detector) Disconnected(id string) []DetectorAction {
 	return []DetectorAction{d.probe(id, p)}
 }
 
-// Dialed takes the result of a dial to id.
+// Dialed records the result of this node's dial to id, and returns the probes to make next.
 func (d *Detector) Dialed(id string, round uint64, r ProbeResult, now time.Time) []DetectorAction {
 	p := d.peers[id]
 	if p == nil || p.round != round || p.state != stateBroken {
@@ -193,7 +193,7 @@ func (d *Detector) Dialed(id string, round uint64, r ProbeResult, now time.Time)
 	return acts
 }
 
-// Confirmed takes the result of helper's dial to id, or ProbeUnclear if helper did not answer.
+// Confirmed records the result of helper's dial to id; r is ProbeUnclear if helper did not respond.
 func (d *Detector) Confirmed(id, helper string, round uint64, r ProbeResult, now time.Time) {
 	p := d.peers[id]
 	if p == nil || p.round != round || p.state != stateUnconfirmed {
@@ -210,7 +210,8 @@ func (d *Detector) Confirmed(id, helper string, round uint64, r ProbeResult, now
 	}
 }
 
-// Tick returns the dials that are due, and the pings of peers whose verdict is old.
+// Tick returns the dials that are due, and pings of the peers that count as dead but that Serf still lists after
+// its detection time.
 func (d *Detector) Tick(now time.Time) (acts []DetectorAction) {
 	for _, id := range d.ids() {
 		p := d.peers[id]
@@ -224,7 +225,8 @@ func (d *Detector) Tick(now time.Time) (acts []DetectorAction) {
 	return acts
 }
 
-// Pinged takes the result of pinging id after its verdict has become old.
+// Pinged records the result of pinging a peer that counts as dead. The peer stops counting as dead if it answered,
+// or after maxVerdictPeriods pings.
 func (d *Detector) Pinged(id string, round uint64, answered bool, now time.Time) {
 	p := d.peers[id]
 	if p == nil || p.round != round || p.state != stateDead {

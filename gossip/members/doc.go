@@ -1,6 +1,6 @@
 // Package members describes the nodes of a cluster, and decides which of them are dead. It has no
 // sockets. Package gossip/presence tells it what Serf says, and dials the nodes for it.
 //
-// [Member] is one start of a node. [Detector] finds out faster than Serf when a process has died, and
-// [LatenessGuard] protects the others from a node that gets their answers too late.
+// [Member] is one boot of a node. [Detector] is a failure detector that notices faster than Serf when a process
+// has died, and [OverloadMonitor] keeps an overloaded node from declaring healthy ones failed.
 package members

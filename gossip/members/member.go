@@ -9,8 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// TagName is the tag in which the owner of a node says what people call it. The log has this name in
-// place of the ID.
+// TagName is the key of the Serf tag that holds a node's name. Logs show this name in place of the ID.
 const TagName = "n"
 
 // Status is the state of one boot of a node according to Serf.
@@ -27,7 +26,7 @@ const (
 // until the earlier boot is forgotten.
 type Member struct {
 	ID         string // libp2p peer ID of the node
-	Boot       string // random, new with each start
+	Boot       string // random ID of this run of the agent
 	Started    int64  // Unix ms by the node's own clock; used only to order the boots of one node
 	Addr       netip.Addr
 	GossipPort int               // TCP and UDP
@@ -39,10 +38,10 @@ type Member struct {
 	Since      time.Time // when this node saw the current Status first
 }
 
-// GossipAddr is where the node takes gossip, over TCP and UDP.
+// GossipAddr returns the node's gossip address, for TCP and UDP.
 func (m Member) GossipAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, uint16(m.GossipPort)) }
 
-// PeerAddr is where the node takes connections of libp2p.
+// PeerAddr returns the address at which the node accepts libp2p connections.
 func (m Member) PeerAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, uint16(m.PeerPort)) }
 
 // Equal compares everything except Since.
@@ -63,7 +62,8 @@ func Newest(members []Member) map[string]Member {
 	return newest
 }
 
-// compareBoots returns a positive number if a counts rather than b.
+// compareBoots returns a positive number if boot a is preferred to b: it is alive and b is not, or else it started
+// later.
 func compareBoots(a, b Member) int {
 	if alive := a.Status == Alive; alive != (b.Status == Alive) {
 		if alive {

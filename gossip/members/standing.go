@@ -1,20 +1,21 @@
 package members
 
-// Standing says whether a boot counts as its node. Machines that were cloned have the same key, and so the same ID, but only
-// one of them can be the node.
+// Standing says whether a boot (one run of an agent) is the real node or a clone. Cloned machines have the same
+// key, and so the same ID, but only one of them can be the node.
 type Standing string
 
-// The standings. A boot gossips one of the first three.
+// Values of Standing. A boot gossips one of the first three; the last two are for releases that gossip none.
 const (
-	Original Standing = "o" // it counts as the node
-	Checking Standing = "w" // it has a new address, and does not know yet whether the node lives on elsewhere
-	Clone    Standing = "c" // it has met the original
+	Original Standing = "o" // the boot counts as the node
+	Checking Standing = "w" // the boot has a new address, and does not know yet whether the node still runs elsewhere
+	Clone    Standing = "c" // the boot has found the original running elsewhere
 
-	Unsaid Standing = ""  // it runs a release that knows no standings
-	Rival  Standing = "r" // the same, and it was seen beside a boot at the address that the node has on record
+	Unsaid Standing = ""  // the boot runs a release that gossips no standing
+	Rival  Standing = "r" // such a boot that was seen alive together with one at the address in the node's member record
 )
 
-// Apart reports whether a boot of that standing is kept apart from the cluster. It takes part in gossip, and in nothing else.
+// Excluded reports whether a boot with this standing is excluded from the cluster because it is or may be a clone.
+// Such a boot takes part in Serf's gossip, and in nothing else.
 func (s Standing) Apart() bool { return s == Checking || s == Clone || s == Rival }
 
 // A Twin is another boot of this node that gossip takes for alive, at another address.

@@ -9,29 +9,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lastOfAll is the priority that Linux has for transfers that may wait. A network device with the queues
-// of pfifo_fast, which Debian gives it, sends such packets only when there are no others.
-const lastOfAll = 2
+// bulkPriority is Linux's socket priority for bulk traffic (TC_PRIO_BULK). A network device with the queueing
+// discipline pfifo_fast, as on Debian, sends such packets only when there are no others.
+const bulkPriority = 2
 
-// Linux hands up to 64 KiB at a time to a network device, which sends them in one go. On a slow link,
-// what nodes say to each other would wait for that. So a bulk connection hands over smaller parts.
+// Linux hands up to 64 KiB at a time to a network device, which sends them in one burst. On a slow link, control
+// messages between nodes would wait behind it. So a bulk connection writes smaller chunks.
 const (
-	perSecond = 2000     // parts that the link can send in a second
-	most      = 64 << 10 // bytes of a part
+	chunksPerSecond = 2000     // a chunk is what the link sends in 1/chunksPerSecond of a second
+	maxChunk        = 64 << 10 // bytes
 )
 
-// Noise reads at most so many bytes when it can use fewer. When it asks for more, they are the rest of a
-// message, which is of no use before it is whole.
-const mayBeFewer = 4096
+// noiseReadAhead is the size in bytes of the buffered reads of the Noise transport, which can use a partial
+// result. A larger read asks for the rest of one message, which is of no use before it is complete.
+const noiseReadAhead = 4096
 
-// makeBulk has this machine send what c sends after all else, and a little at a time.
+// makeBulk marks c as bulk traffic: its packets get the lowest priority, and it writes in small chunks.
 func (s *sockets) makeBulk(c network.Conn) {
 	socket := s.of(c)
 	if socket == nil {
 		return
 	}
 	_ = socket.raw.Control(func(fd uintptr) { // fails only if the socket is closed
-		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, lastOfAll)
+		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, bulkPriority)
 	})
 	socket.bulk.Store(true)
 }
@@ -44,18 +44,18 @@ func (s *socket) Write(b []byte) (n int, err error) {
 	defer s.writing.Unlock()
 	failed := s.raw.Write(func(fd uintptr) bool {
 		for n < len(b) && err == nil {
-			if s.room == 0 {
-				s.room = partSize(int(fd))
+			if s.chunkLeft == 0 {
+				s.chunkLeft = chunkSize(int(fd))
 			}
 			part, flags := b[n:], unix.MSG_NOSIGNAL
-			if len(part) >= s.room {
-				part, flags = part[:s.room], flags|unix.MSG_EOR // what follows is handed over by itself
+			if len(part) >= s.chunkLeft {
+				part, flags = part[:s.chunkLeft], flags|unix.MSG_EOR // MSG_EOR keeps the kernel from merging it with the next chunk
 			}
 			var sent int
 			switch sent, err = unix.SendmsgN(int(fd), part, nil, nil, flags); err {
 			case nil:
 				n += sent
-				s.room -= sent
+				s.chunkLeft -= sent
 			case unix.EINTR:
 				err = nil
 			case unix.EAGAIN:
@@ -68,20 +68,22 @@ func (s *socket) Write(b []byte) (n int, err error) {
 	return n, cmp.Or(failed, os.NewSyscallError("sendmsg", err))
 }
 
-// partSize returns how many bytes a connection should hand over at a time.
-func partSize(fd int) int {
+// chunkSize returns how many bytes a bulk connection should write at a time: whole TCP segments, by its pacing
+// rate.
+func chunkSize(fd int) int {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	if err != nil || info.Snd_mss == 0 || info.Pacing_rate == 0 { // as where something else than Linux answers
-		return most
+	if err != nil || info.Snd_mss == 0 || info.Pacing_rate == 0 { // as under an emulation of Linux
+		return maxChunk
 	}
 	packet := uint64(info.Snd_mss)
-	return int(min(max(info.Pacing_rate/perSecond/packet, 1)*packet, most))
+	return int(min(max(info.Pacing_rate/chunksPerSecond/packet, 1)*packet, maxChunk))
 }
 
-// Read wakes this process once for the rest of a message, and not for each packet. A transfer over a slow
-// link takes a quarter less processor time then.
+// Read reads from the socket. For a large read on a bulk connection it sets SO_RCVLOWAT, so that the process wakes
+// once for the rest of a message and not for each packet. That saves a quarter of the CPU time of a transfer over
+// a slow link.
 func (s *socket) Read(b []byte) (n int, err error) {
-	if !s.bulk.Load() || len(b) <= mayBeFewer {
+	if !s.bulk.Load() || len(b) <= noiseReadAhead {
 		return s.tcpConn.Read(b)
 	}
 	waited := false

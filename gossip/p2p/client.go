@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	// streamAge is how long one question after the other may go over a stream. Servers end streams after
-	// some time, the earliest after ten seconds.
-	streamAge = 3 * time.Second
-	// mostIdle is how many streams to one peer are kept for later questions.
-	mostIdle = 4
+	// maxStreamAge is how long a stream is reused for further requests. Servers time streams out, the earliest
+	// after ten seconds.
+	maxStreamAge = 3 * time.Second
+	// maxIdle is how many idle streams to one peer are kept for later requests.
+	maxIdle = 4
 )
 
-// A Client asks other nodes questions of one protocol. It uses its streams several times, since to open one
-// takes several times as long as a short question and its answer.
+// A Client sends requests of one protocol to other nodes. It pools its streams, since opening one takes several
+// times as long as a short request and its response.
 type Client struct {
 	host     host.Host
 	protocol protocol.ID
-	limits   wire.Limits // of each answer
+	limits   wire.Limits // of each response
 
 	mu   sync.Mutex // guards the field below, and those of each clientStream
 	idle map[peer.ID][]*clientStream
@@ -36,8 +36,8 @@ type Client struct {
 // clientStream is a stream to one peer.
 type clientStream struct {
 	*Stream
-	peer peer.ID
-	old  bool // it is not to be used again
+	peer    peer.ID
+	retired bool // the stream is too old to be reused
 }
 
 // NewClient returns a client for a protocol whose servers answer each frame on a stream with one frame, until the
@@ -46,9 +46,9 @@ func NewClient(h host.Host, id protocol.ID, limits wire.Limits) *Client {
 	return &Client{host: h, protocol: id, limits: limits, idle: make(map[peer.ID][]*clientStream)}
 }
 
-// Ask sends a question to a peer, and reads the answer. If the peer has closed a stream that was used before, Ask sends
-// the question again on another one, so the question may arrive twice. Ask returns when ctx ends, at the latest.
-func (c *Client) Ask(ctx context.Context, to peer.ID, question, answer any) error {
+// Request sends a request to a peer, and reads the response. If a pooled stream fails, Request retries on another
+// one, so the request may arrive twice. It returns when ctx ends, at the latest.
+func (c *Client) Ask(ctx context.Context, to peer.ID, request, response any) error {
 	for {
 		s := c.take(to)
 		again := s != nil
@@ -58,9 +58,9 @@ func (c *Client) Ask(ctx context.Context, to peer.ID, question, answer any) erro
 				return fmt.Errorf("open a stream: %w", err)
 			}
 			s = &clientStream{Stream: opened, peer: to}
-			time.AfterFunc(streamAge, func() { c.retire(s) })
+			time.AfterFunc(maxStreamAge, func() { c.retire(s) })
 		}
-		err := s.exchange(ctx, question, answer)
+		err := s.exchange(ctx, request, response)
 		switch {
 		case err == nil:
 			c.putBack(s)
@@ -73,12 +73,12 @@ func (c *Client) Ask(ctx context.Context, to peer.ID, question, answer any) erro
 	}
 }
 
-// exchange resets the stream if it fails.
-func (s *clientStream) exchange(ctx context.Context, question, answer any) error {
+// exchange sends one request on s and reads the response. It resets the stream on failure.
+func (s *clientStream) exchange(ctx context.Context, request, response any) error {
 	stop := context.AfterFunc(ctx, func() { _ = s.Reset() })
-	err := s.Send(question)
+	err := s.Send(request)
 	if err == nil {
-		err = s.Receive(answer)
+		err = s.Receive(response)
 	}
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
@@ -89,7 +89,7 @@ func (s *clientStream) exchange(ctx context.Context, question, answer any) error
 	return err
 }
 
-// take returns a stream that was used before, or nil.
+// take removes an idle stream to a peer from the pool and returns it, or nil if there is none.
 func (c *Client) take(to peer.ID) *clientStream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,10 +103,10 @@ func (c *Client) take(to peer.ID) *clientStream {
 	return s
 }
 
-// putBack keeps a stream for the next question, or closes it.
+// putBack returns a stream to the pool, or closes it if it is retired or the pool is full.
 func (c *Client) putBack(s *clientStream) {
 	c.mu.Lock()
-	keep := !s.old && len(c.idle[s.peer]) < mostIdle
+	keep := !s.retired && len(c.idle[s.peer]) < maxIdle
 	if keep {
 		c.idle[s.peer] = append(c.idle[s.peer], s)
 	}
@@ -116,10 +116,10 @@ func (c *Client) putBack(s *clientStream) {
 	}
 }
 
-// retire closes a stream, or has it closed after the answer that it waits for.
+// retire ends the reuse of a stream. An idle stream is closed now, a busy one after its response.
 func (c *Client) retire(s *clientStream) {
 	c.mu.Lock()
-	s.old = true
+	s.retired = true
 	i := slices.Index(c.idle[s.peer], s)
 	if i >= 0 {
 		c.idle[s.peer] = slices.Delete(c.idle[s.peer], i, i+1)

@@ -7,9 +7,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// NewDataKey returns a new identity for a node's second host, which only carries data between tasks.
-// Its kind of key differs from that of nodes, so that every node can tell from the ID alone that
-// this is not a member.
+// NewDataKey returns a new key for a node's data host: a second libp2p host that only carries bulk traffic, such
+// as connections between tasks. Its key type differs from that of nodes, so that every node can tell from the ID
+// alone that this host is not a member.
 func NewDataKey() (crypto.PrivKey, error) {
 	key, _, err := crypto.GenerateSecp256k1Key(rand.Reader)
 	return key, err

@@ -14,9 +14,9 @@
 //
 // # Streams
 //
-// On a stream, each side sends frames: JSON, preceded by its length. The input and output of commands
-// are frames too, but not JSON. [Request] sends one frame and reads the answer. A [Client] uses its streams
-// for one question after the other. [Server] handles the streams that other nodes open.
+// On a stream, each side sends frames: JSON, preceded by its length. The input and output of commands are frames
+// too, but not JSON. [Request] sends one frame and reads the response. A [Client] reuses its streams for many
+// requests. [Server] handles the streams that other nodes open.
 //
 // A peer that has the cluster's secret may still be faulty or hostile. So every protocol limits the
 // size of a frame ([wire.Limits]), the number of open streams for one peer and for all ([StreamLimit]),
@@ -25,7 +25,7 @@
 // # Files
 //
 //   - host.go, listen.go, log.go: the libp2p host of a node
-//   - window.go: how much of a stream may be on its way
+//   - window.go: how much of a stream may be in flight
 //   - data.go: how a node's second host, which carries data between tasks, is told from a member
 //   - bulk_linux.go, sockets_linux.go: how that data lets other packets go first
 //   - stream.go, client.go: streams that carry frames

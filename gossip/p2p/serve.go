@@ -38,12 +38,12 @@ type Handler struct {
 	Limits  wire.Limits   // of each frame
 	Timeout time.Duration // of each stream; 0 for none
 
-	// Answer handles one stream. When ctx ends, or if Answer returns an error, the stream is reset;
-	// else the Server closes it.
+	// Serve handles one stream. When ctx ends, or if Serve returns an error, the stream is reset; otherwise the
+	// Server closes it.
 	Answer func(ctx context.Context, s *Stream) error
 
-	// Refusal is sent on a stream for which there is no place. Refusals limits the streams on which
-	// it is being sent. If Refusal is nil, such streams are reset.
+	// Refusal is the response to a stream that exceeds the limit Streams. If it is nil, such streams are reset.
+	// RefusalStreams limits the streams on which it is being sent.
 	Refusal        any
 	RefusalStreams *StreamLimit
 }
@@ -88,7 +88,7 @@ func (s *Server) serve(st *Stream, h Handler) {
 	}
 	defer cancel()
 	end := st.Bind(ctx)
-	err := h.answer(ctx, st, log)
+	err := h.handle(ctx, st, log)
 	if errors.Is(err, ErrTooManyStreams) && h.Refusal != nil && h.RefusalStreams.Acquire(from) {
 		st.SendAndReset(h.Refusal)
 		h.RefusalStreams.Release(from)
@@ -99,8 +99,9 @@ func (s *Server) serve(st *Stream, h Handler) {
 	}
 }
 
-// answer calls Answer if there is a place. It turns a panic into an error.
-func (h Handler) answer(ctx context.Context, st *Stream, log logrus.FieldLogger) (err error) {
+// handle calls h.Serve, or returns ErrTooManyStreams if the stream exceeds h.Streams. It turns a panic into an
+// error.
+func (h Handler) handle(ctx context.Context, st *Stream, log logrus.FieldLogger) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)

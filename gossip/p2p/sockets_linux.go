@@ -13,12 +13,12 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// sockets knows the TCP socket of each connection of a host, which libp2p does not show. libp2p passes
-// every new socket to its upgrader, and this one takes note of it.
+// sockets tracks the TCP socket of each connection of a host, which libp2p does not expose. It wraps the upgrader,
+// to which libp2p passes every new socket.
 type sockets struct {
 	transport.Upgrader
 	mu   sync.Mutex
-	open map[string]*socket // by both addresses
+	open map[string]*socket // by local and remote address
 }
 
 func newSockets(u transport.Upgrader) *sockets {
@@ -62,10 +62,10 @@ type socket struct {
 	tcpConn
 	sockets *sockets
 	raw     syscall.RawConn
-	bulk    atomic.Bool // see makeBulk
+	bulk    atomic.Bool // the socket carries bulk traffic, see makeBulk
 
-	writing sync.Mutex // guards the field below
-	room    int        // bytes that the current part still takes, see partSize
+	writing   sync.Mutex // guards the field below
+	chunkLeft int        // bytes left in the current chunk, see chunkSize
 }
 
 func (s *sockets) add(c manet.Conn) manet.Conn {

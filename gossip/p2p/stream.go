@@ -99,20 +99,20 @@ func OpenStream(ctx context.Context, h host.Host, to peer.ID, limits wire.Limits
 	return NewStream(s, limits), nil
 }
 
-// Request opens a stream to a peer, sends a question, and reads the answer. It returns when ctx
-// ends, at the latest.
-func Request(ctx context.Context, h host.Host, to peer.ID, id protocol.ID, limits wire.Limits, question, answer any) (err error) {
+// Request opens a stream to a peer, sends a request, and reads the response. It returns when ctx ends, at the
+// latest.
+func Request(ctx context.Context, h host.Host, to peer.ID, id protocol.ID, limits wire.Limits, request, response any) (err error) {
 	s, err := OpenStream(ctx, h, to, limits, id)
 	if err != nil {
 		return fmt.Errorf("open a stream: %w", err)
 	}
 	defer s.Bind(ctx)(&err)
-	if err = s.Send(question); err == nil {
+	if err = s.Send(request); err == nil {
 		err = s.CloseWrite()
 	}
 	if err != nil {
 		err = fmt.Errorf("send: %w", err)
-	} else if err = s.Receive(answer); err != nil {
+	} else if err = s.Receive(response); err != nil {
 		err = fmt.Errorf("receive: %w", err)
 	}
 	if err != nil && ctx.Err() != nil {

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// A window is how many bytes of a stream may be sent before the receiver has read them. Each begins
-// with 256 KiB. It grows while the receiver reads so fast that the sender has to wait for it, which
-// is the case on links with a high latency.
+// Limits of yamux's flow control windows, in bytes. A window is how much of a stream may be sent before the
+// receiver has read it. Each begins with 256 KiB, and grows while it limits the throughput, as on links with a
+// high latency.
 const (
-	maxWindow = 8 << 20   // about 30 MB/s at a latency of 100 ms there and back; 1 MiB allows 4 MB/s
+	maxWindow = 8 << 20   // of one stream; about 30 MB/s at a round-trip time of 100 ms, where 1 MiB allows 4 MB/s
 	maxGrowth = 256 << 20 // of all windows of a host together; when it is used up, windows stay as they are
 )
 
@@ -42,7 +42,7 @@ type growthScope struct {
 	growth *semaphore.Weighted
 }
 
-// BeginSpan is called for each stream.
+// BeginSpan returns the memory scope of a new stream, whose window grows within the host's common limit.
 func (s growthScope) BeginSpan() (network.ResourceScopeSpan, error) {
 	span, err := s.PeerScope.BeginSpan()
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *growthSpan) ReserveMemory(size int, prio uint8) error {
 	return nil
 }
 
-// Done is called when the stream ends, sometimes twice.
+// Done releases the stream's memory. yamux calls it when the stream ends, sometimes twice.
 func (s *growthSpan) Done() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

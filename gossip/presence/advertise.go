@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/discover"
 )
 
-// reasonFlag is the Why of an address that the user chose.
+// reasonFlag is the [Advertised.Reason] of an address that the user chose.
 const reasonFlag = "--advertise"
 
 var loopback = netip.MustParseAddr("127.0.0.1")
@@ -126,8 +126,8 @@ func chooseAddress(cfg AdvertiseConfig, source netip.Addr, ifaces []NetInterface
 	return Choice{Advertised: a, Note: a.Reason + ", until " + missing + " is there again", Temporary: true}, nil
 }
 
-// fromStored returns the stored choice, adapted to the present: the same address, or the current
-// one of its interface. It is invalid if this machine has neither.
+// fromStored returns the address that an earlier run advertised if this machine still has it, or else the current
+// address of the same interface. The result is invalid if there is neither.
 func fromStored(stored Advertised, ifaces []NetInterface) (now Advertised, note string) {
 	note = "as before"
 	if stored.Reason != "" {

@@ -12,8 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 )
 
-// SetStanding says whether this boot counts as its node. While it is kept apart, it has no libp2p connections: they carry the
-// ID of the node and no boot, so the others could not tell them from those of the original.
+// SetStanding sets and gossips whether this boot is the real node or a clone. While it is excluded as a possible
+// clone, it has no libp2p connections: they are identified by the node's ID without a boot, so peers could not
+// tell them from those of the original.
 func (m *Membership) SetStanding(s members.Standing) {
 	m.mu.Lock()
 	changed := m.standing != s
@@ -28,7 +29,7 @@ func (m *Membership) SetStanding(s members.Standing) {
 	}
 }
 
-// Apart reports whether this boot is kept apart.
+// Excluded reports whether this boot is excluded from the cluster because it is or may be a clone.
 func (m *Membership) Apart() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -43,14 +44,15 @@ func (m *Membership) toConnect() map[string]members.Member {
 	return m.livingOthers()
 }
 
-// refuseIfApart closes a new connection while this boot is kept apart.
-func (m *Membership) refuseIfApart(_ network.Network, c network.Conn) {
+// refuseIfExcluded closes a new libp2p connection while this boot is excluded as a possible clone.
+func (m *Membership) refuseIfExcluded(_ network.Network, c network.Conn) {
 	if m.Apart() {
 		go func() { _ = c.Close() }() // libp2p waits for this call before it closes a connection
 	}
 }
 
-// living returns the boots that are alive and that keep accepts, those that are kept apart included, sorted by address.
+// living returns the living boots for which keep returns true, sorted by address. It includes those that are
+// excluded as clones.
 func (m *Membership) living(keep func(members.Member) bool) (out []members.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -95,8 +97,9 @@ func (m *Membership) Twins() []members.Twin {
 	return twins
 }
 
-// markRivals sets the standing of boots of earlier releases that have long been alive beside a boot of their node at its
-// recorded address. They do not stand back by themselves. A rival stays one, also while the original restarts.
+// markRivals detects clones that run a release without clone detection, and so do not exclude themselves. It sets
+// the standing [members.Rival] in fresh for such a boot if it has long been alive together with a boot at the
+// address in the node's member record. A rival stays one, even while the original restarts.
 func (m *Membership) markRivals(fresh map[string]members.Member, now time.Time) {
 	long := 3 * m.cfg.Profile.DetectionTime(len(fresh))
 	old := map[string][]members.Member{}

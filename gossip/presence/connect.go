@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	connectHeadStart     = time.Second // the node with the greater ID may dial first, for so long
+	connectHeadStart     = time.Second // how long the node with the lesser ID waits for the other to dial
 	connectRetry         = 100 * time.Millisecond
 	connectMaxWait       = 10 * time.Second
 	connectTimeout       = 5 * time.Second
-	connectCheckInterval = 10 * time.Second // also without an event
+	connectCheckInterval = 10 * time.Second // how often connections are checked without an event
 	maxConnects          = 16
 	connectTag           = "orch-member"
 )
@@ -84,11 +84,10 @@ func (p *connectPlan) step(now time.Time, alive map[string]members.Member, conne
 	return dial, next
 }
 
-// connector keeps a libp2p connection to every living member. It closes the connection to a member
-// that Serf declares dead, for two reasons. After a silence, the connection could still work later,
-// but TCP retries more and more rarely, so the two nodes would go on not talking for as long again.
-// And a node that sends but receives nothing takes the others for dead; over an open connection it
-// could tell them that it has taken over their tasks.
+// connector keeps a libp2p connection to every living member. It closes the connection to a member that Serf
+// declares dead, for two reasons. After a silence, the connection could still work later, but TCP retries more and
+// more rarely, so the two nodes would stay disconnected for as long again. And a node that sends but receives
+// nothing takes the others for dead; over an open connection it could tell them that it has replaced their tasks.
 type connector struct {
 	host        host.Host
 	log         logrus.FieldLogger

@@ -29,7 +29,7 @@ type dialbackRequest struct {
 	Boot string `json:"boot"`
 }
 
-// DialbackAnswer is the result of dialling the ports of another member.
+// DialbackResponse is what a member found when it dialled the three ports of the node that asked for it.
 type DialbackAnswer struct {
 	GossipTCP members.ProbeResult `json:"gossip_tcp"`
 	GossipUDP members.ProbeResult `json:"gossip_udp"`
@@ -88,8 +88,8 @@ func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 	return fmt.Errorf("this node %w the peer port of any member (tcp %s): open it on these hosts", ErrUnreachable, strings.Join(addrs, ", "))
 }
 
-// askDialback asks until there is an answer: a busy helper may not know this boot yet, or may
-// refuse more requests.
+// askDialback asks helper to dial this node's ports, and retries until it responds or ctx ends: a busy helper may
+// not know this boot yet, or may refuse further requests.
 func (m *Membership) askDialback(ctx context.Context, helper peer.ID) (answer DialbackAnswer, err error) {
 	again := time.NewTicker(dialbackRetry)
 	defer again.Stop()

@@ -27,24 +27,23 @@
 //
 // An overloaded node may get the answers of the others too late, and take healthy nodes for dead.
 // So a node measures how late its own timers fire. While they are late, it asks a node once more
-// before it believes that the node has failed ([members.LatenessGuard]).
+// before it believes that the node has failed ([members.OverloadMonitor]).
 //
 // A node that is cut off needs a minute or more until Serf has declared all others failed.
 // [Membership.Isolated] says so much earlier.
 //
 // # Joining and finding the cluster again
 //
-// A node joins through the address of any member. After that it remembers the addresses of all
-// members in its peer book, and calls those that are not alive for as long as they are in it. So a
-// cluster also comes together again after a power cut, or when a network was divided for days.
-// Serf has a similar file, but empties it when a node stops in an orderly way.
+// A node joins through the address of any member. After that it remembers the addresses of all members in its peer
+// book, a file, and redials those that are not alive for as long as they are in it. So a cluster also comes
+// together again after a power cut, or when a network was divided for days. Serf has a similar file, but empties
+// it when a node stops in an orderly way.
 //
-// Nodes that have left or were removed ([Membership.Remove]) are deleted from the book, and are
-// not called any more, not even as seeds.
+// Nodes that have left or were removed ([Membership.Remove]) are deleted from the book, and are not dialled any
+// more, not even as seeds.
 //
-// A node can also be given a DNS name instead of an address. It then asks the DNS again and again, and
-// calls all nodes that the name stands for. So all machines can have the same settings, and start in
-// any order.
+// A node can also be given a DNS name instead of an address. It then asks the DNS again and again, and dials all
+// nodes that the name stands for. So all machines can have the same settings, and start in any order.
 //
 // The book keeps earlier addresses as well. When a node gets a new address, some members may reach
 // it only at the old one.
@@ -61,8 +60,9 @@
 //
 // # Clones
 //
-// Two machines with one key have one ID. A boot therefore gossips its [members.Standing], which its owner decides. One that is
-// kept apart has no connections, and the others do not list it as a member, so it cannot be taken for the node.
+// Two machines with one key have one ID. A boot therefore gossips its [members.Standing], which the user of this
+// package sets. A boot that is or may be a clone is excluded: it has no connections, and the others do not list it
+// as a member, so it cannot be taken for the node.
 //
 // # Releases
 //
@@ -83,9 +83,9 @@
 //   - membership.go, view.go: the parts put together, and what they say about the nodes
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
 //   - clones.go: several living boots of one node
-//   - join.go, names.go, peerbook.go: joining a cluster, and finding it again
-//   - forget.go: nodes that are not called any more
-//   - detector_run.go, doubt.go, profile.go: which nodes are dead, and how soon that is known
+//   - join.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
+//   - forget.go: nodes that are not dialled any more
+//   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - connect.go: libp2p connections to all living members
 //   - dialback.go, udpprobe.go, ports.go: whether the ports of a node can be reached
 //   - advertise.go, netinterface.go: the address that a node tells the others

@@ -158,7 +158,7 @@ func (u *udpProber) Probe(ctx context.Context, to netip.AddrPort, name string) b
 // AnsweredStream returns c as memberlist reads a stream that this node has opened.
 func AnsweredStream(c net.Conn, key []byte) (io.Reader, error) {
 	block, err := aes.NewCipher(key)
-	return &answeredStream{Conn: c, key: block}, err
+	return &outgoingStream{Conn: c, key: block}, err
 }
 
 // TestGate is a streamGate.
@@ -179,4 +179,4 @@ func (g TestGate) Passed() <-chan net.Conn { return g.passed }
 func (g TestGate) Close()                  { g.close() }
 
 // BeLate records that a timer of the node was late.
-func (m *Membership) BeLate(late time.Duration) { m.doubts.RecordLateness(time.Now(), late) }
+func (m *Membership) BeLate(late time.Duration) { m.overload.RecordLateness(time.Now(), late) }

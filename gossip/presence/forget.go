@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 )
 
-// Absent returns the IDs of the nodes that are called because they are not alive: those in the book, and those that Serf has
-// declared failed.
+// Absent returns the sorted IDs of the nodes that are not alive and are therefore redialled: those in the peer
+// book, and those that Serf has declared failed.
 func (m *Membership) Absent() []string {
 	all, absent := m.Members(), map[string]bool{}
 	m.bookMu.Lock()
@@ -27,7 +27,7 @@ func (m *Membership) Absent() []string {
 	return slices.Sorted(maps.Keys(absent))
 }
 
-// Forget deletes a node from the book. Its addresses are still called if they are seeds.
+// Forget deletes a node from the peer book. Its addresses are still dialled if they are seeds.
 func (m *Membership) Forget(id string) {
 	m.bookMu.Lock()
 	defer m.bookMu.Unlock()
@@ -38,8 +38,8 @@ func (m *Membership) Forget(id string) {
 	m.saveBook()
 }
 
-// Remove ends all calls to an absent node that is no member any more, also if its address is a seed, and also after a restart.
-// The node can still come back by calling a member. Remove does not wait for the network.
+// Remove stops redialling an absent node that is no longer a member, even if its address is a seed, and even after
+// a restart. The node can still come back by dialling a member. Remove does not wait for the network.
 func (m *Membership) Remove(id string) {
 	m.bookMu.Lock()
 	if m.book.remove(id) {
@@ -50,7 +50,7 @@ func (m *Membership) Remove(id string) {
 		if mem.ID != id || mem.Status != members.Failed {
 			continue
 		}
-		m.tasks.Go(func() { // Serf calls failed boots by itself, and waits here until it has told the others
+		m.tasks.Go(func() { // Serf redials failed boots by itself, and blocks here until it has told the others
 			if err := m.serf.RemoveFailedNode(serfName(mem.ID, mem.Boot)); err != nil {
 				m.log.WithError(err).WithField("node", m.NameOf(id)).Debug("not all nodes were told to stop calling a removed node")
 			}

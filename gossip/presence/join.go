@@ -24,9 +24,9 @@ const DefaultGossipPort = 7071
 
 // Reasons why a node cannot join.
 var (
-	// ErrWrongToken: the cluster at that address has another secret.
+	// ErrWrongToken means that the cluster at an address has another secret.
 	ErrWrongToken = errors.New("wrong token")
-	// ErrUnreachable: nothing answers at that address, or it is not a node of orch.
+	// ErrUnreachable means that nothing answers at an address, or that it is not a node of orch.
 	ErrUnreachable = errors.New("cannot reach")
 	errOnlyMembers = errors.New("only living members or removed nodes are there")
 )
@@ -252,8 +252,8 @@ func joinError(addr string, err error) error {
 	return fmt.Errorf("%w %s", ErrUnreachable, strings.TrimSpace(cmp.Or(reason, text)))
 }
 
-// redialLoop updates the peer book, and calls the nodes in the book and the seeds for as long as
-// they are not alive.
+// redialLoop updates the peer book, and dials the nodes in it and the seeds, with backoff, for as long as they are
+// not alive.
 func (m *Membership) redialLoop(ctx context.Context) {
 	plan := redialPlan{first: time.Second, cap: m.cfg.Profile.redialCap()}
 	var logged time.Time
@@ -277,7 +277,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 			known[addr] = true
 		}
 		m.bookMu.Unlock()
-		missing := m.addressesToCall(living, known)
+		missing := m.addressesToDial(living, known)
 		m.mu.Lock()
 		if m.leaving {
 			missing = nil
@@ -289,7 +289,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 			m.refresh()
 		}
 		if len(try) > 0 {
-			m.strangers.Store(errors.Is(err, ErrWrongToken))
+			m.sawOtherSecret.Store(errors.Is(err, ErrWrongToken))
 		}
 		if err != nil && !errors.Is(err, errOnlyMembers) && len(m.livingOthers()) == 0 && time.Since(logged) >= time.Minute && ctx.Err() == nil {
 			logged = time.Now()
@@ -304,7 +304,8 @@ func (m *Membership) redialLoop(ctx context.Context) {
 	}
 }
 
-// Call adds addresses to the seeds and calls them now, also those of removed nodes. The book remembers the nodes that answer.
+// AddSeeds adds addresses to the seeds and has them dialled now, even those of removed nodes. The peer book
+// remembers the nodes that answer.
 func (m *Membership) Call(addrs []string) {
 	m.bookMu.Lock()
 	seeds := slices.Clone(m.seeds)
@@ -320,12 +321,12 @@ func (m *Membership) Call(addrs []string) {
 	m.seeds = seeds[max(0, len(seeds)-maxSeeds):]
 	m.bookMu.Unlock()
 	wakeUp(m.redialNow)
-	wakeUp(m.askNow)
+	wakeUp(m.resolveNow)
 }
 
-// Strangers reports whether a node with another secret has answered the last call of a node that is not alive. The
-// cluster may have got that secret while this node was away.
-func (m *Membership) Strangers() bool { return m.strangers.Load() }
+// SawOtherSecret reports whether the latest redial of absent nodes met a node with another cluster secret. The
+// secret may have been rotated while this node was away.
+func (m *Membership) Strangers() bool { return m.sawOtherSecret.Load() }
 
 func (m *Membership) updateBook() {
 	newest := members.Newest(m.Members())

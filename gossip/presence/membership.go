@@ -70,7 +70,7 @@ type Config struct {
 	Tags    map[string]string // the first tags; see SetTags
 
 	BookPath string   // file of the peer book; "" for none
-	Seeds    []string // addresses to call besides those in the book, as long as no living member is known there
+	Seeds    []string // addresses to dial besides those in the peer book, as long as no living member is known there
 
 	// Outdated reports whether a node with these tags is of the first release, which is kept out of
 	// the cluster although it speaks the same version of the protocol. Nil for none.
@@ -80,10 +80,12 @@ type Config struct {
 	// say that another one has left. If HasLeft is nil, Serf is believed.
 	HasLeft func(id string) bool
 
-	// Standing is the first standing of this boot, see SetStanding. The default is members.Original.
+	// Standing says at first whether this boot is the real node or may be a clone; see SetStanding. The default is
+	// members.Original.
 	Standing members.Standing
 
-	// Recorded returns the gossip address that a node has on record, or "". It may be nil.
+	// Recorded returns the gossip address in a node's member record, or "". It is used to detect clones, and may
+	// be nil.
 	Recorded func(id string) string
 
 	OnChange  func()               // called after any change of Members or Dead; must not block
@@ -106,25 +108,25 @@ type Membership struct {
 	serf   *serf.Serf // set by Open
 	prober *udpProber // set by Open; nil if cfg.Transport is set
 
-	firstTags map[string]string // with which Open has started Serf
+	firstTags map[string]string // the tags with which Open has started Serf
 
-	serfChanged chan struct{} // Serf reported a change
-	tagsChanged chan struct{}
-	redialNow   chan struct{} // wakes redialLoop
-	askNow      chan struct{} // wakes nameLoop
-	tasks       sync.WaitGroup
-	doubts      members.LatenessGuard
-	closeCtx    context.Context // ends with Close
-	closeCancel context.CancelFunc
-	strangers   atomic.Bool // see Strangers
+	serfChanged    chan struct{} // Serf reported a change
+	tagsChanged    chan struct{}
+	redialNow      chan struct{} // wakes redialLoop
+	resolveNow     chan struct{} // wakes resolveLoop
+	tasks          sync.WaitGroup
+	overload       members.LatenessGuard
+	closeCtx       context.Context // ends with Close
+	closeCancel    context.CancelFunc
+	sawOtherSecret atomic.Bool // the latest redial met a node with another cluster secret
 
 	// exitSlot is held while Serf leaves or shuts down, because it panics if it does both at once.
 	// This takes seconds. It is a channel, not a mutex, since the virtual time of tests stands
 	// still while a goroutine waits for a mutex.
 	exitSlot chan struct{}
 
-	// Without a host these are nil.
-	watcher   *watcher
+	// detector, connector and server are nil if cfg.Host is.
+	detector  *failureDetector
 	connector *connector
 	server    *p2p.Server
 
@@ -142,10 +144,10 @@ type Membership struct {
 	standing     members.Standing
 	incompatible map[string]members.VersionConflict // by the IDs of both nodes
 
-	bookMu sync.Mutex // guards the fields below
-	book   *peerBook
-	seeds  []string                           // addresses to call besides those in the book
-	named  map[discover.Name][]netip.AddrPort // last answers of the DNS, for the names in seeds
+	bookMu   sync.Mutex // guards the fields below
+	book     *peerBook
+	seeds    []string                           // addresses to dial besides those in the peer book
+	resolved map[discover.Name][]netip.AddrPort // last answers of the DNS, for the names in seeds
 }
 
 // New checks cfg. It does not bind a port or start a goroutine.
@@ -167,7 +169,7 @@ func New(cfg Config) (*Membership, error) {
 		serfChanged:  make(chan struct{}, 1),
 		tagsChanged:  make(chan struct{}, 1),
 		redialNow:    make(chan struct{}, 1),
-		askNow:       make(chan struct{}, 1),
+		resolveNow:   make(chan struct{}, 1),
 		exitSlot:     make(chan struct{}, 1),
 		tags:         maps.Clone(cfg.Tags),
 		standing:     cmp.Or(cfg.Standing, members.Original),
@@ -175,12 +177,12 @@ func New(cfg Config) (*Membership, error) {
 		incompatible: map[string]members.VersionConflict{},
 		book:         &peerBook{peers: map[string]bookPeer{}},
 		seeds:        slices.Clone(cfg.Seeds),
-		named:        map[discover.Name][]netip.AddrPort{},
+		resolved:     map[discover.Name][]netip.AddrPort{},
 	}
 	m.names.Store(&map[string]string{})
 	m.closeCtx, m.closeCancel = context.WithCancel(context.Background())
 	if cfg.Host != nil {
-		m.watcher = newWatcher(m)
+		m.detector = newFailureDetector(m)
 		m.connector = newConnector(cfg.Host, cfg.Log, m.toConnect)
 	}
 	return m, nil
@@ -216,12 +218,12 @@ func checkConfig(cfg Config) error {
 
 // Open binds the gossip port, but does not join a cluster yet. Run or Close release what it takes.
 func (m *Membership) Open(ctx context.Context) error {
-	book, aside, err := openBook(m.cfg.BookPath)
+	book, movedTo, err := openBook(m.cfg.BookPath)
 	if err != nil {
 		return err
 	}
-	if aside != "" {
-		m.log.WithField("file", aside).Error("the peer book was damaged and has been moved aside: run orch join if this node stays alone")
+	if movedTo != "" {
+		m.log.WithField("file", movedTo).Error("the peer book was damaged and has been moved aside: run orch join if this node stays alone")
 	}
 	m.book = book
 	logger := serfLogger(m.log, m.NameOf)
@@ -241,7 +243,7 @@ func (m *Membership) Open(ctx context.Context) error {
 	if m.cfg.Host != nil {
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
-		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.watcher.serve})
+		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.detector.serve})
 		m.server.Handle(dialbackProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.serveDialback})
 	}
 	return nil
@@ -267,7 +269,7 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	p := m.cfg.Profile
 	list := p.memberlist()
 	list.Transport = transport
-	list.Merge, list.Alive = gatekeeper{m}, gatekeeper{m}
+	list.Merge, list.Alive = versionFilter{m}, versionFilter{m}
 	list.BindPort, list.AdvertisePort = m.cfg.Port, cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
 	list.AdvertiseAddr = cmp.Or(m.cfg.Advertise.Unmap(), boundAddr(m.cfg.Bind), loopback).String()
 	list.SecretKey = m.cfg.Key
@@ -318,12 +320,12 @@ func (m *Membership) Run(ctx context.Context) error {
 	m.tasks.Go(func() { m.refreshLoop(ctx) })
 	m.tasks.Go(func() { m.publishTags(ctx) })
 	m.tasks.Go(func() { m.redialLoop(ctx) })
-	m.tasks.Go(func() { m.nameLoop(ctx) })
+	m.tasks.Go(func() { m.resolveLoop(ctx) })
 	if m.cfg.Host != nil {
-		gate := &network.NotifyBundle{ConnectedF: m.refuseIfApart}
+		gate := &network.NotifyBundle{ConnectedF: m.refuseIfExcluded}
 		m.cfg.Host.Network().Notify(gate)
 		defer m.cfg.Host.Network().StopNotify(gate)
-		m.tasks.Go(func() { m.watcher.run(ctx) })
+		m.tasks.Go(func() { m.detector.run(ctx) })
 		m.tasks.Go(func() { m.connector.run(ctx) })
 	}
 	var err error

@@ -50,8 +50,8 @@ type peerBook struct {
 	path   string
 	peers  map[string]bookPeer
 	joined []string // host:port through which this node has joined, latest first
-	// removed has the addresses of nodes that have left or were removed, latest first. They are not called although they
-	// are seeds. A new node at one of them calls by itself.
+	// removed has the addresses of nodes that have left or were removed, latest first. They are not dialled even
+	// if they are seeds. A new node at one of them has to dial by itself.
 	removed []netip.AddrPort
 }
 
@@ -67,8 +67,8 @@ type bookFile struct {
 // BookEmpty reports whether the peer book at path contains no node. It returns false if the book
 // cannot be read.
 func BookEmpty(path string) bool {
-	b, aside, err := openBook(path)
-	return err == nil && aside == "" && len(b.peers) == 0
+	b, movedTo, err := openBook(path)
+	return err == nil && movedTo == "" && len(b.peers) == 0
 }
 
 // BookEmpty reports whether the peer book contains no node. It works only after Open, which reads
@@ -79,10 +79,10 @@ func (m *Membership) BookEmpty() bool {
 	return len(m.book.peers) == 0
 }
 
-// openBook reads the book at path; if path is "", the book is never written. If the file is
-// damaged, openBook renames it and returns the new name as aside: without the book a user may have
-// to join again, which is better than a node that does not start.
-func openBook(path string) (book *peerBook, aside string, err error) {
+// openBook reads the peer book at path; if path is "", the book is never written. If the file is damaged, openBook
+// renames it and returns an empty book, and the new path as movedTo: without the book a user may have to join
+// again, which is better than a node that does not start.
+func openBook(path string) (book *peerBook, movedTo string, err error) {
 	book = &peerBook{path: path, peers: map[string]bookPeer{}}
 	if path == "" {
 		return book, "", nil
@@ -104,11 +104,11 @@ func openBook(path string) (book *peerBook, aside string, err error) {
 		book.peers, book.joined, book.removed = f.Peers, f.Joined, f.Removed
 		return book, "", nil
 	}
-	aside = path + ".corrupt"
-	if err := os.Rename(path, aside); err != nil {
+	movedTo = path + ".corrupt"
+	if err := os.Rename(path, movedTo); err != nil {
 		return nil, "", fmt.Errorf("peer book: move the damaged file aside: %w", err)
 	}
-	return book, aside, nil
+	return book, movedTo, nil
 }
 
 func parseBook(raw []byte) (f bookFile, ok bool) {
@@ -159,7 +159,8 @@ func (b *peerBook) remove(id string) bool {
 	return true
 }
 
-// reuse notes that a node is at addr again, and reports whether that was the address of a removed one.
+// reuse takes addr off the list of removed nodes' addresses, since a node is there again. It reports whether addr
+// was listed.
 func (b *peerBook) reuse(addr netip.AddrPort) bool {
 	before := len(b.removed)
 	b.removed = slices.DeleteFunc(b.removed, func(a netip.AddrPort) bool { return a == addr })
@@ -230,7 +231,7 @@ func (b *peerBook) save() error {
 	return nil
 }
 
-// redialPlan decides when to call addresses that do not answer. It does no I/O.
+// redialPlan is the backoff state of the addresses that do not answer. It does no I/O.
 type redialPlan struct {
 	first, cap time.Duration
 	targets    map[string]redialTarget
@@ -248,8 +249,8 @@ func backOff(last, first, limit time.Duration, now time.Time, jitter float64) (w
 	return wait, now.Add(time.Duration((0.75 + jitter/2) * float64(wait)))
 }
 
-// due returns which of the missing addresses to call now, and when to ask again (zero for never).
-// If an address was not missing in the meantime, its waiting time starts anew. jitter is in [0, 1).
+// due returns which of the missing addresses to dial now, and when to call due again (zero for never). The backoff
+// of an address starts anew if it was not missing in the meantime. jitter is in [0, 1).
 func (p *redialPlan) due(missing []string, now time.Time, jitter float64) (try []string, next time.Time) {
 	targets := make(map[string]redialTarget, len(missing))
 	for _, addr := range missing {

@@ -75,5 +75,5 @@ func (p Profile) broadcastTimeout() time.Duration { return p.choose(time.Second,
 // reconnectInterval is how often Serf itself tries to reach one of the failed members.
 func (p Profile) reconnectInterval() time.Duration { return p.choose(2*time.Second, 5*time.Second) }
 
-// redialCap is the longest wait between two calls to a node in the peer book.
+// redialCap is the longest backoff between two dials to a node in the peer book.
 func (p Profile) redialCap() time.Duration { return p.choose(15*time.Second, time.Minute) }

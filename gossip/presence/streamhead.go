@@ -79,16 +79,16 @@ func hasKey(key cipher.Block, head []byte) bool {
 	return false
 }
 
-// answeredStream is a stream that this node has opened. If the other node is gone, another program
-// may answer at its address. If the answer is not encrypted with the key, only its head is read.
-type answeredStream struct {
+// outgoingStream is a gossip stream that this node has opened. If the other node is gone, another program may
+// respond at its address. If the response is not encrypted with the gossip key, only its first bytes are read.
+type outgoingStream struct {
 	net.Conn
 	key cipher.Block
 	in  io.Reader // what memberlist gets; nil until the head is read
 }
 
 // Read implements net.Conn.
-func (s *answeredStream) Read(b []byte) (int, error) {
+func (s *outgoingStream) Read(b []byte) (int, error) {
 	if s.in == nil {
 		head, _, err := readMessageHead(s.Conn)
 		if err != nil {

@@ -21,7 +21,7 @@ const (
 	udpMagic         = "orch-udp"
 	udpProbe         = 'q'
 	udpAnswer        = 'a'
-	udpProbeInterval = 150 * time.Millisecond // between two copies of a probe
+	udpProbeInterval = 150 * time.Millisecond // between retransmissions of a probe
 	// maxBindTries is how many ports are tried if any will do. One that is free for TCP may be
 	// taken for UDP.
 	maxBindTries = 10
@@ -29,24 +29,24 @@ const (
 
 type udpNonce [16]byte
 
-// udpProber is the gossip port on real sockets. It protects memberlist from strangers (see
-// streamGate), and can check whether the gossip port of another node answers by UDP. memberlist's
-// own ping does not serve for this, because it ignores answers that take longer than the profile's
-// probe timeout. On a busy machine all answers do.
+// udpProber is memberlist's transport on real sockets. It shields memberlist from senders without the key (see
+// streamGate), and can check whether the gossip port of another node answers by UDP. memberlist's own ping does
+// not serve for this, because it ignores answers that take longer than the profile's probe timeout. On a busy
+// machine all answers do.
 //
 // A probe contains no name in clear text. Only the boot for which it is meant answers it, and only
 // if the sender has the key. The answer is not longer than the probe, so a forged sender address
 // cannot be used to flood another host.
 type udpProber struct {
 	*memberlist.NetTransport
-	key     []byte
-	name    string                  // Serf name of this boot
-	packets chan *memberlist.Packet // for memberlist
-	gate    *streamGate
-	heard   atomic.Int64 // when the last packet arrived, in Unix ns
-	closing chan struct{}
-	closed  chan struct{}
-	once    sync.Once
+	key        []byte
+	name       string                  // Serf name of this boot
+	packets    chan *memberlist.Packet // for memberlist
+	gate       *streamGate
+	lastPacket atomic.Int64 // when the last packet arrived, in Unix ns
+	closing    chan struct{}
+	closed     chan struct{}
+	once       sync.Once
 
 	mu     sync.Mutex // guards probes
 	probes map[udpNonce]pendingProbe
@@ -88,7 +88,7 @@ func (u *udpProber) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 	if err != nil {
 		return nil, err
 	}
-	return &answeredStream{Conn: c, key: u.gate.key}, nil
+	return &outgoingStream{Conn: c, key: u.gate.key}, nil
 }
 
 // Shutdown closes the port, and makes forward return.
@@ -109,7 +109,7 @@ func (u *udpProber) forward() {
 		case c := <-u.NetTransport.StreamCh():
 			u.gate.accept(c)
 		case p := <-u.NetTransport.PacketCh():
-			u.heard.Store(p.Timestamp.UnixNano())
+			u.lastPacket.Store(p.Timestamp.UnixNano())
 			if u.handleOwn(p) {
 				continue
 			}
@@ -138,7 +138,7 @@ func (u *udpProber) handleOwn(p *memberlist.Packet) bool {
 	switch body[0] {
 	case udpProbe:
 		if is(udpProbe, u.name) {
-			// If the answer is lost, the next copy of the probe is answered.
+			// If the answer is lost, the probe's next retransmission is answered.
 			_, _ = u.WriteTo(u.datagram(udpAnswer, nonce, u.name), p.From.String())
 		}
 	case udpAnswer:
@@ -161,8 +161,8 @@ func (u *udpProber) datagram(kind byte, nonce udpNonce, name string) []byte {
 	return mac.Sum(b)
 }
 
-// probe reports whether the boot with that name answers at to before ctx ends. It sends copies of
-// one probe, and accepts an answer to any of them, however late.
+// probe reports whether the boot with that name answers at to before ctx ends. It retransmits one probe, and
+// accepts an answer to any transmission, however late.
 func (u *udpProber) probe(ctx context.Context, to netip.AddrPort, name string) bool {
 	var nonce udpNonce
 	_, _ = rand.Read(nonce[:]) // never fails
@@ -178,7 +178,7 @@ func (u *udpProber) probe(ctx context.Context, to netip.AddrPort, name string) b
 	again := time.NewTicker(udpProbeInterval)
 	defer again.Stop()
 	for {
-		// After an error, the next copy may still get through.
+		// After an error, the next retransmission may still get through.
 		_, _ = u.WriteTo(u.datagram(udpProbe, nonce, name), to.String())
 		select {
 		case <-q.answered:

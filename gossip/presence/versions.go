@@ -22,8 +22,8 @@ import (
 // orch that is too old or too new. joinError searches memberlist's errors for this text.
 var ErrVersions = errors.New("the versions of orch are too far apart")
 
-// VersionConflicts returns the pairs of nodes of which one was recently kept out of the cluster, whether this
-// node is one of them or not. A pair is listed as long as the two go on calling each other.
+// VersionConflicts returns the pairs of nodes of which one was recently kept out of the cluster, whether this node
+// is one of them or not. A pair is listed as long as the two go on dialling each other.
 func (m *Membership) VersionConflicts() []members.VersionConflict {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -35,14 +35,14 @@ func (m *Membership) VersionConflicts() []members.VersionConflict {
 	})
 }
 
-// gatekeeper keeps nodes out of the cluster that have no protocol version in common with a member.
+// versionFilter keeps nodes out of the cluster that have no protocol version in common with a member.
 // Otherwise they would count as alive, but could not exchange anything, and nobody would notice.
-type gatekeeper struct{ m *Membership }
+type versionFilter struct{ m *Membership }
 
 // NotifyMerge is called on both sides of a join. It refuses the join if any living node here and
 // any living node there have no version in common. Checking only the two nodes that talk would let
 // a node in through a third one.
-func (g gatekeeper) NotifyMerge(nodes []*memberlist.Node) error {
+func (g versionFilter) NotifyMerge(nodes []*memberlist.Node) error {
 	var there []members.Member
 	for _, n := range nodes {
 		if n.State != memberlist.StateAlive && n.State != memberlist.StateSuspect {
@@ -59,7 +59,7 @@ func (g gatekeeper) NotifyMerge(nodes []*memberlist.Node) error {
 
 // NotifyAlive is called for every node that Serf hears of. It refuses a node with which this node
 // has no version in common.
-func (g gatekeeper) NotifyAlive(n *memberlist.Node) error {
+func (g versionFilter) NotifyAlive(n *memberlist.Node) error {
 	mem, ok := g.read(n)
 	if !ok || mem.ID == g.m.cfg.ID {
 		return nil
@@ -68,7 +68,7 @@ func (g gatekeeper) NotifyAlive(n *memberlist.Node) error {
 }
 
 // self returns this node, even before it has read itself from Serf.
-func (g gatekeeper) self() members.Member {
+func (g versionFilter) self() members.Member {
 	self := g.m.Self()
 	self.ID, self.Versions = g.m.cfg.ID, g.m.wire
 	return self
@@ -76,7 +76,7 @@ func (g gatekeeper) self() members.Member {
 
 // read converts a node of memberlist. One of the first release gets no versions, so that it has none in
 // common with this node.
-func (g gatekeeper) read(n *memberlist.Node) (members.Member, bool) {
+func (g versionFilter) read(n *memberlist.Node) (members.Member, bool) {
 	tags := map[string]string{}
 	if len(n.Meta) > 0 { // the first byte is Serf's mark for tags
 		if err := codec.NewDecoder(bytes.NewReader(n.Meta[1:]), &codec.MsgpackHandle{}).Decode(&tags); err != nil {

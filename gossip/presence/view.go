@@ -18,8 +18,8 @@ import (
 // needs a minute or more to declare all others failed, but its score rises within about 2 s.
 const isolatedScore = 3
 
-// Members returns all boots of all nodes that Serf knows, this node included, sorted by ID and
-// start. Other boots that are kept apart are left out. The caller may change the slice, but not the tags.
+// Members returns all boots of all nodes that Serf knows, this node included, sorted by ID and start. Other boots
+// that are excluded as clones are left out. The caller may change the slice, but not the tags.
 func (m *Membership) Members() []members.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -30,7 +30,8 @@ func (m *Membership) Members() []members.Member {
 	return all
 }
 
-// counted returns this boot, and the others that are not kept apart.
+// counted returns the boots in all that count as members: this one, and the others unless they are excluded as
+// clones.
 func (m *Membership) counted(all map[string]members.Member) []members.Member {
 	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool { return mem.Standing.Apart() && !m.isThisBoot(mem) })
 }
@@ -48,10 +49,10 @@ func (m *Membership) GossipPort() int { return m.Self().GossipPort }
 // Dead reports whether the fast detector has found a node dead before Serf did, why, and since
 // when. It says nothing about nodes that Serf has declared failed or left.
 func (m *Membership) Dead(id string) (dead bool, why string, since time.Time) {
-	if m.watcher == nil {
+	if m.detector == nil {
 		return false, "", time.Time{}
 	}
-	return m.watcher.dead(id)
+	return m.detector.dead(id)
 }
 
 // Isolated reports whether this node is probably cut off from the others. There are two signs: its
@@ -91,10 +92,10 @@ func (m *Membership) Isolated() bool {
 // hearsNobody reports whether no packet has arrived at the gossip port for the time of three
 // probes. With a custom transport this is unknown, and it returns true.
 func (m *Membership) hearsNobody() bool {
-	return m.prober == nil || time.Since(time.Unix(0, m.prober.heard.Load())) > 3*m.cfg.Profile.memberlist().ProbeInterval
+	return m.prober == nil || time.Since(time.Unix(0, m.prober.lastPacket.Load())) > 3*m.cfg.Profile.memberlist().ProbeInterval
 }
 
-// Knows reports whether gossip has named this boot of a node, and does not keep it apart.
+// Knows reports whether Serf lists this boot of a node, and it is not excluded as a clone.
 func (m *Membership) Knows(id, boot string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -102,7 +103,8 @@ func (m *Membership) Knows(id, boot string) bool {
 	return ok && !mem.Standing.Apart()
 }
 
-// newestBoot returns the boot of id that Newest picks.
+// newestBoot returns the current boot of a node: a living one if there is any, and among several the last to
+// start.
 func (m *Membership) newestBoot(id string) (members.Member, bool) {
 	mem, ok := members.Newest(m.Members())[id]
 	return mem, ok
@@ -156,7 +158,7 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 	var warned time.Time
 	for {
 		m.refresh()
-		if addr := m.copyOfSelf(); addr.IsValid() && time.Since(warned) >= time.Minute {
+		if addr := m.cloneOfSelf(); addr.IsValid() && time.Since(warned) >= time.Minute {
 			warned = time.Now()
 			m.log.WithField("addr", addr).Error("another machine uses the key of this node, as after a machine was cloned or its data directory copied: the other nodes " +
 				"take the two for one. On the copy, stop the agent, move its data directory away, and run orch join PEER")
@@ -177,9 +179,9 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 	}
 }
 
-// copyOfSelf returns the address of another agent that runs with the key of this node, if there is
+// cloneOfSelf returns the address of another agent that runs with the key of this node, if there is
 // one. An earlier boot of this node can seem to be alive, too, but not for long.
-func (m *Membership) copyOfSelf() netip.AddrPort {
+func (m *Membership) cloneOfSelf() netip.AddrPort {
 	self, all := m.Self(), m.Members()
 	for _, mem := range all {
 		if mem.ID == m.cfg.ID && mem.Status == members.Alive && mem.GossipAddr() != self.GossipAddr() && time.Since(mem.Since) > 3*m.cfg.Profile.DetectionTime(len(all)) {
@@ -191,12 +193,12 @@ func (m *Membership) copyOfSelf() netip.AddrPort {
 
 func (m *Membership) notify() {
 	others := m.toConnect()
-	if m.watcher != nil {
+	if m.detector != nil {
 		alive := make(map[string]string, len(others))
 		for id, mem := range others {
 			alive[id] = mem.Boot
 		}
-		m.watcher.members(alive, m.cfg.Profile.DetectionTime(len(others)+1))
+		m.detector.members(alive, m.cfg.Profile.DetectionTime(len(others)+1))
 		wakeUp(m.connector.wake)
 	}
 	wakeUp(m.redialNow)
@@ -235,7 +237,7 @@ func (m *Membership) refresh() {
 		if mem.Status == members.Failed && known && old.Status == members.Alive && m.keepAlive(mem) {
 			mem.Status = members.Alive
 		} else {
-			m.doubts.Forget(name)
+			m.overload.Forget(name)
 		}
 		if known && old.Equal(mem) {
 			fresh[name] = old
@@ -270,11 +272,11 @@ func (m *Membership) isSelf(addr netip.AddrPort) bool {
 	return addr.Addr() == self.Addr || addr.Addr().String() == m.cfg.Bind || everywhere && OwnAddress(addr.Addr())
 }
 
-// addressesToCall returns the addresses at which nodes may be found that are not alive. First come
-// the latest addresses of such nodes in the book, the seeds, and what the DNS says of them; then the earlier addresses of these
-// nodes. A node that is alone also calls the addresses by which it once joined the cluster. Addresses
-// in known, which are those of living members and of removed nodes, are left out.
-func (m *Membership) addressesToCall(living map[string]members.Member, known map[netip.AddrPort]bool) []string {
+// addressesToDial returns the addresses at which nodes may be found that are not alive. First come the latest
+// addresses of such nodes in the peer book, the seeds, and what the DNS says of them; then the earlier addresses
+// of these nodes. A node that is alone also dials the addresses by which it once joined the cluster. Addresses in
+// known, which are those of living members and of removed nodes, are left out.
+func (m *Membership) addressesToDial(living map[string]members.Member, known map[netip.AddrPort]bool) []string {
 	var last, earlier []string
 	alone := len(m.livingOthers()) == 0
 	m.bookMu.Lock()
@@ -291,7 +293,7 @@ func (m *Membership) addressesToCall(living map[string]members.Member, known map
 		earlier = append(earlier, m.book.joined...)
 	}
 	seeds := m.seeds
-	for _, found := range m.named {
+	for _, found := range m.resolved {
 		for _, addr := range found {
 			last = append(last, addr.String())
 		}

@@ -13,7 +13,7 @@ var (
 	EncodeDisk   = encodeDisk
 	DecodeDisk   = decodeDisk
 	DecodeRecord = decodeRecord
-	WriteAside   = writeAside
+	WriteAside   = writeQuarantine
 )
 
 // DecodePushFrame decodes and checks a push, and returns its records.

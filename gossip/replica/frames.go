@@ -7,14 +7,14 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// pushRequest is one frame of records. The answer is a pushReply. A stream carries any number of
-// such pairs.
+// pushRequest is one frame of records that a node pushes to a peer. The response is a pushReply. A stream may be
+// used for any number of such pairs.
 type pushRequest struct {
-	Min     int             `json:"min"`
-	Max     int             `json:"max"`
+	Min     int             `json:"min"` // oldest protocol version that the sender speaks
+	Max     int             `json:"max"` // newest such version
 	Boot    string          `json:"boot"`
 	Durable bool            `json:"durable,omitempty"` // answer only when the records are on disk
-	Onward  bool            `json:"onward,omitempty"`  // not every node gets this push: pass on what is new to you
+	Onward  bool            `json:"onward,omitempty"`  // not every node gets this push, so the receiver forwards what is new to it
 	Records []gossip.Record `json:"records"`
 }
 
@@ -28,7 +28,7 @@ type pushReply struct {
 	Error    string          `json:"error,omitempty"`
 }
 
-// frameLimits limit the frames of both protocols.
+// frameLimits limit the frames of the sync and the push protocol.
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 16}
 
 // decodeFrame decodes a frame into v. It ignores unknown fields, so that a later release can add

@@ -15,15 +15,15 @@ import (
 type outbox struct {
 	recs     map[string]gossip.Record
 	bytes    int
-	due      time.Time // when the first of them has to go
+	due      time.Time // when the most urgent record has to be sent
 	forward  bool      // the peer is to pass on what is new to it
 	draining bool      // a goroutine is sending them
 }
 
-// spread queues records for the live peers, except for one. If these are at most cfg.PushToAllUpTo, each gets
-// them. Otherwise a few random ones do, and pass on what is new to them. For the time of wait at most, the records
-// stay in the outboxes, so that later ones can go in the same push.
-func (r *Replica) spread(recs []gossip.Record, except peer.ID, wait time.Duration) {
+// broadcast queues records for the live peers other than except. If there are at most cfg.PushToAllUpTo, each gets
+// them. Otherwise a few random ones do, and forward what is new to them. The records may stay in the outboxes for
+// up to wait, so that later ones are batched with them.
+func (r *Replica) broadcast(recs []gossip.Record, except peer.ID, wait time.Duration) {
 	if len(recs) == 0 {
 		return
 	}
@@ -63,7 +63,7 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward bool, due ti
 	}
 	if p.outbox.due.IsZero() || due.Before(p.outbox.due) {
 		p.outbox.due = due
-		signal(p.hurry)
+		signal(p.dueChanged)
 	}
 	start := !p.outbox.draining && len(p.outbox.recs) > 0
 	p.outbox.draining = p.outbox.draining || start
@@ -75,10 +75,10 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward bool, due ti
 	}
 }
 
-// drainOutbox pushes the content of id's outbox until it is empty. The first changes go at once. The
-// more follow, the longer they are collected. If a push fails, the next sync brings the records.
+// drainOutbox pushes the records in id's outbox until it is empty. The first go at once; while more follow, the
+// batching delay doubles up to maxPushDelay. If a push fails, the next sync delivers the records.
 func (r *Replica) drainOutbox(ctx context.Context, id peer.ID) {
-	for delay := firstPushDelay; r.awaitDue(ctx, id) && sleep(ctx, delay); delay = min(max(2*delay, leastPushDelay), maxPushDelay) {
+	for delay := firstPushDelay; r.awaitDue(ctx, id) && sleep(ctx, delay); delay = min(max(2*delay, minPushDelay), maxPushDelay) {
 		recs, forward := r.takeOutbox(id)
 		if recs == nil {
 			return
@@ -100,7 +100,7 @@ func (r *Replica) awaitDue(ctx context.Context, id peer.ID) bool {
 			return true
 		}
 		select {
-		case <-p.hurry:
+		case <-p.dueChanged:
 		case <-time.After(left):
 		case <-ctx.Done():
 		}
@@ -135,7 +135,8 @@ func (r *Replica) pushOutbox(ctx context.Context, id peer.ID, recs []gossip.Reco
 	return err
 }
 
-// latest returns those of recs of which the table has no newer version. Whoever wrote a newer one spreads it.
+// latest drops from recs those of which the table has a newer version, and returns the rest. The newer version is
+// pushed by its writer.
 func (r *Replica) latest(recs []gossip.Record) []gossip.Record {
 	r.mu.Lock()
 	defer r.mu.Unlock()

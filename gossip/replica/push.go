@@ -17,13 +17,14 @@ import (
 
 const (
 	pushTimeout = 10 * time.Second
-	// firstPushDelay lets other goroutines finish the step that has changed a record, after a time without changes.
+	// firstPushDelay delays the first push after an idle time, so that other goroutines can finish the step that
+	// has changed a record.
 	firstPushDelay = time.Microsecond
-	// leastPushDelay is how long changes are collected after the first push.
-	leastPushDelay = 2 * time.Millisecond
-	// maxPushDelay is how long changes are collected at most while there are always new ones.
+	// minPushDelay is the batching delay after the first push.
+	minPushDelay = 2 * time.Millisecond
+	// maxPushDelay is the longest batching delay, reached while changes keep coming.
 	maxPushDelay = 40 * time.Millisecond
-	// idlePushDelay is how long records that are only passed on wait for later ones.
+	// idlePushDelay is the batching delay of records that this node only forwards.
 	idlePushDelay = 100 * time.Millisecond
 	// pushFanout is the number of random peers that get new records in a large cluster. Since they
 	// pass on what is new to them, about 98 % of the nodes hear of a change that way. The others
@@ -39,8 +40,9 @@ const (
 	// pushQueuePerPeer is how many pushes to one peer may be in progress or wait for a slot. Above
 	// that a sync is cheaper.
 	pushQueuePerPeer = 1024
-	// slowDisks is how long a write waits for the peers that it has asked first, before it asks others too.
-	slowDisks = 50 * time.Millisecond
+	// hedgeDelay is how long a durable write waits for the disks of the peers that it has asked first, before it
+	// asks others too.
+	hedgeDelay = 50 * time.Millisecond
 	// busyRetry is how long to wait before trying again when a peer is busy.
 	busyRetry = 50 * time.Millisecond
 )
@@ -52,7 +54,7 @@ var (
 	errDiskNotCounted = errors.New("the disk of this node does not count: it is full, or the node is not a member yet")
 )
 
-// Ack says on how many disks a write is.
+// Ack is the result of a durable write: how many nodes have it on disk.
 type Ack struct {
 	Disks int // disks that hold exactly these records, this node's included
 	// Greater are newer versions that a peer had. They are merged here, and the write has no
@@ -104,13 +106,13 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 	}
 	ask(disks - 1)
 	if len(peers) > r.cfg.PushToAllUpTo {
-		r.spread(recs, "", 0)
+		r.broadcast(recs, "", 0)
 	} else {
 		for _, id := range left {
 			r.pushNow(id, recs, nil)
 		}
 	}
-	slow := time.After(slowDisks)
+	slow := time.After(hedgeDelay)
 	ack, own := Ack{Disks: 1}, wait(ctx)
 	if errors.Is(own, ErrDiskFull) {
 		ack.Disks = 0
@@ -167,7 +169,7 @@ func (r *Replica) pushNow(id peer.ID, recs []gossip.Record, results chan<- pushR
 	}
 }
 
-// pushFailed has the next sync with id come soon, and bring what the push did not.
+// pushFailed logs a failed push and schedules an early sync with id, which delivers the records.
 func (r *Replica) pushFailed(id peer.ID, err error) {
 	r.markBehind(id)
 	r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("push failed")
@@ -241,7 +243,7 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 	}
 	if len(greater) > 0 {
 		m, _, _ := r.mergeFromPeer(id, greater)
-		r.spread(m.Changed, id, 0)
+		r.broadcast(m.Changed, id, 0)
 	}
 	if refused > 0 && req.Durable && len(greater) == 0 {
 		return nil, fmt.Errorf("push to %s: %w", id, gossip.ErrNotKept)
@@ -249,8 +251,8 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 	return greater, nil
 }
 
-// stillInTable returns those of recs whose keys are in the table. The sync that preceded the push
-// may have set the others aside, and then the peer may not know that they were removed.
+// stillInTable returns those of recs whose keys are in the table. The sync that preceded the push may have
+// quarantined the others, and pushing them could bring removed records back.
 func (r *Replica) stillInTable(recs []gossip.Record) []gossip.Record {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -269,7 +271,7 @@ func (r *Replica) servePush(ctx context.Context, s *p2p.Stream) error {
 		} else if err != nil {
 			return err
 		}
-		reply, err := r.answerPush(ctx, s.Conn().RemotePeer(), frame)
+		reply, err := r.handlePush(ctx, s.Conn().RemotePeer(), frame)
 		if err != nil {
 			s.SendAndReset(pushReply{Error: err.Error()})
 			return err
@@ -280,7 +282,7 @@ func (r *Replica) servePush(ctx context.Context, s *p2p.Stream) error {
 	}
 }
 
-func (r *Replica) answerPush(ctx context.Context, from peer.ID, frame []byte) (reply pushReply, err error) {
+func (r *Replica) handlePush(ctx context.Context, from peer.ID, frame []byte) (reply pushReply, err error) {
 	var req pushRequest
 	var m gossip.Merged
 	var wait func(context.Context) error
@@ -301,7 +303,7 @@ func (r *Replica) answerPush(ctx context.Context, from peer.ID, frame []byte) (r
 		return pushReply{Unsynced: true}, nil
 	}
 	if req.Onward {
-		r.spread(m.Changed, from, 0)
+		r.broadcast(m.Changed, from, 0)
 	}
 	for _, g := range m.Stale {
 		reply.Stale = append(reply.Stale, g.Key)

@@ -29,26 +29,26 @@ const (
 // Config configures a Replica. Host, Boot and Path are required.
 type Config struct {
 	Host host.Host // the node's libp2p host; the Replica does not close it
-	Boot string    // random ID of this start of the process
+	Boot string    // random ID of this run of the agent
 	Path string    // data file
-	// AsideDir is the directory for files of records that were set aside. Default: "aside" next to
+	// QuarantineDir is the directory for files of quarantined records, see [Quarantine]. Default: "aside" next to
 	// Path.
 	AsideDir string
 	Rules    gossip.Rules
-	// Members returns the members of the cluster according to their records, with or without this
-	// node. Tombstones are kept until all of them have them. Default: none.
+	// Members returns the members of the cluster according to their records, with or without this node. Tombstones
+	// are kept until every member has them. Default: none.
 	Members func() []gossip.Member
 	// Alive returns the peers to talk to, with or without this node. Default: all that are
 	// connected.
 	Alive func() []peer.ID
-	// Admits reports whether to sync with a peer. Its boot is "" if the peer has yet to say it. Default:
-	// with all.
+	// Admits reports whether this node may sync with a peer. boot is "" until the peer has sent its hello.
+	// Default: all peers are admitted.
 	Admits func(id peer.ID, boot string) bool
 	// Name returns what the log calls a peer. It is called with a lock held, and must not call the
 	// Replica. Default: its ID.
 	Name func(peer.ID) string
-	// DiskCounts reports whether other nodes may count this node's disk as one that makes a write safe.
-	// They must not unless it will use the same data file after a restart. Default: they may.
+	// DiskCounts reports whether other nodes may count this node's disk towards a durable write. It must return
+	// false unless the node will use the same data file after a restart. Default: true.
 	DiskCounts func() bool
 	// Reserve is how many bytes the data file keeps allocated beyond those that it uses, so that it can
 	// grow when the disk is full. Default: none.
@@ -57,7 +57,7 @@ type Config struct {
 	// were deleted before the changed records were merged. It must not block, and may call the
 	// Replica.
 	OnChange func(changed []gossip.Record, dropped []string)
-	// OnAside is called when records were set aside in a file. It must not block.
+	// OnQuarantine is called when records were moved to a quarantine file. It must not block.
 	OnAside func(a Aside)
 	// OnSync is called after each sync that this node began, with its duration and its error. It
 	// must not block.
@@ -100,7 +100,7 @@ type Replica struct {
 	closing    bool
 	tasks      sync.WaitGroup // goroutines started by spawn
 
-	refusalStreams *p2p.StreamLimit // for streams above a limit, while they are told so
+	refusalStreams *p2p.StreamLimit // limits the streams on which a Busy response is being sent
 	mergeSlots     chan struct{}    // a slot is held while a frame is decoded and merged
 }
 
@@ -114,13 +114,13 @@ type replicaPeer struct {
 	pushSlots  chan struct{} // held by each push in progress
 	pushQueue  chan struct{} // held by each push in progress or waiting for a slot
 	outbox     outbox
-	hurry      chan struct{} // has a value if outbox is due earlier than before
+	dueChanged chan struct{} // signals that outbox.due has moved earlier
 }
 
 type replicaEvent struct {
-	changed []gossip.Record
-	dropped []string
-	aside   *Aside
+	changed    []gossip.Record
+	dropped    []string
+	quarantine *Aside
 }
 
 // New opens the data file and reads the table. It sends and writes nothing before Run. If
@@ -238,10 +238,10 @@ func (r *Replica) peer(id peer.ID) *replicaPeer {
 	p := r.peers[id]
 	if p == nil {
 		p = &replicaPeer{
-			syncSlot:  make(chan struct{}, 1),
-			pushSlots: make(chan struct{}, pushSlotsPerPeer),
-			pushQueue: make(chan struct{}, pushQueuePerPeer),
-			hurry:     make(chan struct{}, 1),
+			syncSlot:   make(chan struct{}, 1),
+			pushSlots:  make(chan struct{}, pushSlotsPerPeer),
+			pushQueue:  make(chan struct{}, pushQueuePerPeer),
+			dueChanged: make(chan struct{}, 1),
 		}
 		r.peers[id] = p
 	}

@@ -23,11 +23,11 @@ import (
 
 // Errors of a data file.
 var (
-	// ErrInUse: another process has the file open.
+	// ErrInUse means that another process has the data file open.
 	ErrInUse = errors.New("data directory is in use by another orch agent")
-	// ErrCorrupt: the file cannot be read as a table.
+	// ErrCorrupt means that the data file cannot be read as a table.
 	ErrCorrupt = errors.New("data file is damaged")
-	// ErrClosed: the store was closed before the write.
+	// ErrClosed means that the store was closed before the write.
 	ErrClosed = errors.New("store is closed")
 )
 
@@ -39,12 +39,12 @@ const (
 )
 
 var (
-	bucketMeta       = []byte("meta")
-	bucketRecords    = []byte("records")
-	bucketValues     = []byte("values")
-	bucketQuarantine = []byte("quarantine")
-	keyFormat        = []byte("format")
-	keyMeta          = []byte("meta")
+	bucketMeta    = []byte("meta")
+	bucketRecords = []byte("records")
+	bucketValues  = []byte("values")
+	bucketDamaged = []byte("quarantine")
+	keyFormat     = []byte("format")
+	keyMeta       = []byte("meta")
 )
 
 // Store is the data file of a table. One goroutine collects changes and writes them in one
@@ -57,8 +57,8 @@ type Store struct {
 	file       *os.File
 	commitNow  chan struct{} // a caller waits for the pending batch
 	hasPending chan struct{} // there is a pending batch
-	unclean    bool          // records have changed since the last scrub; only for Run
-	damaged    int           // see Damaged
+	needsScrub bool          // records have changed since the last scrub; only for Run
+	damaged    int           // how many records OpenStore could not decode
 	reserve    int64         // bytes to keep allocated beyond those in use; set before Run
 	allocated  int64         // bytes of the file that are known to be allocated; only for Run
 
@@ -127,12 +127,12 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
-	return s.checkWhole()
+	return s.checkTruncated()
 }
 
-// checkWhole returns an error if the file is shorter than its header says. Bolt would notice only
+// checkTruncated returns an error if the file is shorter than its header says. Bolt would notice only
 // when it reads the missing part.
-func (s *Store) checkWhole() error {
+func (s *Store) checkTruncated() error {
 	info, err := s.file.Stat()
 	if err != nil {
 		return err
@@ -293,7 +293,7 @@ func (s *Store) Run(ctx context.Context) error {
 		case <-s.hasPending:
 		case <-scrub:
 			s.tryScrub()
-			scrub, s.unclean = nil, false
+			scrub, s.needsScrub = nil, false
 			continue
 		case <-ctx.Done():
 			err := s.commitPending()
@@ -301,7 +301,7 @@ func (s *Store) Run(ctx context.Context) error {
 				s.log.WithError(err).Error("the last changes of the table are lost, unless other nodes have them")
 				return nil
 			}
-			if err == nil && (scrub != nil || s.unclean) {
+			if err == nil && (scrub != nil || s.needsScrub) {
 				s.tryScrub()
 			}
 			return err
@@ -321,7 +321,7 @@ func (s *Store) Run(ctx context.Context) error {
 			return err
 		}
 		s.fillReserve()
-		if scrub == nil && s.unclean {
+		if scrub == nil && s.needsScrub {
 			scrub = time.After(scrubDelay)
 		}
 	}
@@ -336,7 +336,7 @@ func (s *Store) commitPending() error {
 		return nil
 	}
 	if err == nil {
-		if err = s.recoverDamage(func() error { return s.write(b) }); noRoom(err) {
+		if err = s.recoverDamage(func() error { return s.write(b) }); isDiskFull(err) {
 			err = fmt.Errorf("write table %s: %w", s.path, ErrDiskFull)
 		} else if err != nil {
 			err = fmt.Errorf("write table %s: %w", s.path, err)
@@ -344,16 +344,16 @@ func (s *Store) commitPending() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.writing, s.unclean = nil, s.unclean || len(b.records) > 0
+	s.writing, s.needsScrub = nil, s.needsScrub || len(b.records) > 0
 	b.finish(err)
 	switch {
 	case s.failed != nil:
 	case errors.Is(err, ErrDiskFull):
-		s.putOff(b, err)
+		s.requeue(b, err)
 	case err != nil:
 		s.fail(err)
 	case s.full != nil:
-		s.full, s.unclean = nil, true
+		s.full, s.needsScrub = nil, true
 		s.log.Info("all changes of the table are on disk again")
 	}
 	return err
@@ -368,7 +368,7 @@ func (s *Store) fail(err error) {
 	}
 }
 
-// finish tells those who wait for b what became of it.
+// finish wakes those who wait for b, with err as the result of the write.
 func (b *storeBatch) finish(err error) {
 	b.err = err
 	close(b.done)

@@ -51,12 +51,13 @@ func decodeRecord(key, b []byte) (gossip.Record, error) {
 	return r, r.Check()
 }
 
-// load reads the whole file. It creates the buckets of a new one. One that has them can be read on a full disk too.
+// load reads the whole data file, and creates the buckets of a new one. A file that has its buckets can be loaded
+// on a full disk too.
 func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 	bad, used := make(map[string][]byte), false
 	err = s.db.Update(func(tx *bolt.Tx) error {
-		used = tx.Bucket(bucketQuarantine) != nil
-		for _, b := range [][]byte{bucketMeta, bucketRecords, bucketValues, bucketQuarantine} {
+		used = tx.Bucket(bucketDamaged) != nil
+		for _, b := range [][]byte{bucketMeta, bucketRecords, bucketValues, bucketDamaged} {
 			if _, err := tx.CreateBucketIfNotExists(b); err != nil {
 				return err
 			}
@@ -86,7 +87,7 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 		s.damaged = len(bad)
 		return s.loadRest(tx, bad)
 	})
-	if used && noRoom(err) { // all was read before the commit, which only tidies up
+	if used && isDiskFull(err) { // all was read before the commit, which only tidies up
 		err = nil
 	}
 	return recs, meta, err
@@ -105,16 +106,16 @@ func (s *Store) checkFormat(meta *bolt.Bucket) error {
 
 // loadRest reads the values, and moves the damaged records to their own bucket, in place of earlier ones.
 func (s *Store) loadRest(tx *bolt.Tx, bad map[string][]byte) error {
-	if k, _ := tx.Bucket(bucketQuarantine).Cursor().First(); k != nil {
-		if err := tx.DeleteBucket(bucketQuarantine); err != nil {
+	if k, _ := tx.Bucket(bucketDamaged).Cursor().First(); k != nil {
+		if err := tx.DeleteBucket(bucketDamaged); err != nil {
 			return err
 		}
-		if _, err := tx.CreateBucket(bucketQuarantine); err != nil {
+		if _, err := tx.CreateBucket(bucketDamaged); err != nil {
 			return err
 		}
 	}
 	for k, v := range bad {
-		if err := tx.Bucket(bucketQuarantine).Put([]byte(k), v); err != nil {
+		if err := tx.Bucket(bucketDamaged).Put([]byte(k), v); err != nil {
 			return err
 		}
 		if err := tx.Bucket(bucketRecords).Delete([]byte(k)); err != nil {
@@ -132,7 +133,7 @@ func (s *Store) write(b *storeBatch) error {
 	return s.db.Update(func(tx *bolt.Tx) error {
 		recs := tx.Bucket(bucketRecords)
 		for k, r := range b.records {
-			if err := errors.Join(putOrDelete(recs, k, r), tx.Bucket(bucketQuarantine).Delete([]byte(k))); err != nil {
+			if err := errors.Join(putOrDelete(recs, k, r), tx.Bucket(bucketDamaged).Delete([]byte(k))); err != nil {
 				return fmt.Errorf("record %s: %w", k, err)
 			}
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
-// A store outlasts a full disk in two steps. Its file has a reserve: room that is allocated before it is needed, and that no
-// other program can take. When that is used up too, changes stay in memory until they can be written, all in one transaction.
-// So the file is always the table of some earlier moment, as after a crash.
+// A store survives a full disk in two steps. Its file has a reserve: preallocated space that no other program can
+// take. When that is used up too, changes stay in memory until they can be written, all in one transaction. So the
+// file always holds an earlier state of the table, as after a crash.
 
 // ErrDiskFull says that changes are in the table but not on this node's disk, which has no room for them. They are written as
 // soon as it has.
@@ -24,8 +24,10 @@ var ErrDiskFull = errors.New("the disk is full")
 // retryFull is the pause before the next try to write to a full disk.
 const retryFull = time.Second
 
-// noRoom reports whether a write has failed because the file cannot grow.
-func noRoom(err error) bool { return disk.IsFull(err) || errors.Is(err, bolterrors.ErrMaxSizeReached) }
+// isDiskFull reports whether a write has failed because the file cannot grow.
+func isDiskFull(err error) bool {
+	return disk.IsFull(err) || errors.Is(err, bolterrors.ErrMaxSizeReached)
+}
 
 // unlessFull returns err, or nil if it is ErrDiskFull.
 func unlessFull(err error) error {
@@ -46,9 +48,9 @@ func (s *Store) fillReserve() {
 	}
 }
 
-// putOff queues b again after the disk had no room for it, ahead of what was queued since. All who wait get err. The caller
-// holds s.mu.
-func (s *Store) putOff(b *storeBatch, err error) {
+// requeue queues b again after the disk had no room for it, merged with what was queued since. Callers that wait
+// for the later changes get err. The caller holds s.mu.
+func (s *Store) requeue(b *storeBatch, err error) {
 	if s.full == nil {
 		s.log.WithError(err).Error("changes of the table are only in memory until the disk has room")
 	}

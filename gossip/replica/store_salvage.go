@@ -16,9 +16,9 @@ import (
 // recordHead begins each record in a data file, after its checksum.
 var recordHead = []byte(`{"k":"`)
 
-// Salvage returns the records that are whole in the content of a damaged data file, by key. It needs none of the file's structure,
-// since each record has a checksum. Of several versions of a record it returns the greatest. Records may be missing, and some
-// may be a few seconds out of date.
+// Salvage returns the intact records in the content of a damaged data file, sorted by key. It needs none of the
+// file's structure, since each record has a checksum. Of several versions of a record it returns the newest.
+// Records may be missing, and some may be a few seconds out of date.
 func Salvage(file []byte) []gossip.Record {
 	const sumSize = 4
 	found := map[string]gossip.Record{}

@@ -11,12 +11,12 @@ import (
 // what was removed from the table, such as the password in a job's environment, could be read in the file
 // for long. The store overwrites such pages.
 
-// scrubDelay is how long a page may keep what the table does not have any more.
+// scrubDelay is how long removed data may stay in the free pages of the data file before they are zeroed.
 const scrubDelay = 5 * time.Second
 
-// scrub overwrites the pages that the file does not need. The file has two headers, and after a power cut
-// bolt goes back to the older one if the newer one is not whole. So a page may only be overwritten if the
-// table needed it neither now nor before the last transaction.
+// scrub zeroes the free pages of the data file. The file has two meta pages, and after a power cut bolt falls back
+// to the older one if the newer one is torn. So a page is zeroed only if it is free both now and before the last
+// transaction.
 func (s *Store) scrub() error {
 	before := map[int]bool{}
 	err := s.db.Update(func(tx *bolt.Tx) error { return eachFreePage(tx, func(id int) error { before[id] = true; return nil }) })
@@ -64,7 +64,8 @@ func eachFreePage(tx *bolt.Tx, f func(id int) error) error {
 	}
 }
 
-// tryScrub scrubs the file. If that fails, the next write will say whether the disk works.
+// tryScrub zeroes the free pages of the data file, and only logs a failure: the next write will show whether the
+// disk works.
 func (s *Store) tryScrub() {
 	if err := s.recoverDamage(s.scrub); err != nil {
 		s.log.WithError(err).WithField("file", s.path).Warn("what was removed from the table can still be read in its file")

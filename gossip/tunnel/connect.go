@@ -18,24 +18,23 @@ import (
 )
 
 const (
-	connectTimeout = 5 * time.Second  // to make a data connection, also when nobody waits for it any more
-	greetTimeout   = time.Second      // for an answer on a connection of which the other side knows nothing
-	aliveTimeout   = 10 * time.Second // for any answer; more than a slow link needs that is full of data
+	connectTimeout = 5 * time.Second  // for establishing a data connection, even if nobody waits for it any more
+	helloTimeout   = time.Second      // for the response to a hello on an existing connection that the peer may have lost
+	aliveTimeout   = 10 * time.Second // for the response to a liveness check; more than a slow, saturated link needs
 )
 
 var errClosed = errors.New("this node is about to stop")
 
 var frameLimits = wire.Limits{Bytes: 4 << 10, Elements: 64}
 
-// hello is the first message on a data connection. It proves to which node the second host belongs
-// that has dialled: both keys have agreed to it, one with the signature and the other with the
-// connection.
+// hello is the first message on a data connection. It proves which node owns the data host that has dialled: the
+// node's key has made the signature, and the data host's key has authenticated the connection.
 type hello struct {
 	Node      string `json:"node"`
 	Signature []byte `json:"signature"` // of the node's key, see signed
 }
 
-// signed returns what a node signs to say that the host with the ID data is its own.
+// signed returns the message that a node signs to claim the data host with the ID data.
 func signed(data peer.ID) []byte { return []byte("orch data host " + data.String()) }
 
 func newHello(node host.Host, data peer.ID) (hello, error) {
@@ -63,40 +62,41 @@ func (h hello) verify(data peer.ID) (peer.ID, error) {
 	return node, nil
 }
 
-// helloAnswer and callAnswer report a failure in Error.
-type helloAnswer struct {
+// helloResponse is the response to a hello. Error says why the connection is refused, or is empty.
+type helloResponse struct {
 	Error string `json:"error,omitempty"`
 }
 
-type callAnswer struct {
-	Connected bool   `json:"connected,omitempty"` // else the caller should dial
+// callResponse is the response to a request for a data connection. Error says why the responder could not dial.
+type callResponse struct {
+	Connected bool   `json:"connected,omitempty"` // the responder has dialled; otherwise the requester should
 	Error     string `json:"error,omitempty"`
 }
 
 // connect returns the data connection with a node. If there is none, it makes one. Several calls at
 // once share the attempt, which goes on when ctx ends.
-func (l *Links) connect(ctx context.Context, node peer.ID) (network.Conn, error) {
-	if c := l.connection(node); c != nil {
+func (t *Links) connect(ctx context.Context, node peer.ID) (network.Conn, error) {
+	if c := t.connection(node); c != nil {
 		return c, nil
 	}
-	if err := l.share(ctx, &l.linking, node, l.link); err != nil {
+	if err := t.shareAttempt(ctx, &t.establishing, node, t.establish); err != nil {
 		return nil, err
 	}
-	if c := l.connection(node); c != nil {
+	if c := t.connection(node); c != nil {
 		return c, nil
 	}
 	return nil, errors.New("the data connection broke at once")
 }
 
-// share makes an attempt for all who need its result at the same time. It returns when ctx ends, while
+// shareAttempt runs attempt once for all concurrent callers with the same node. It returns when ctx ends, while
 // the attempt goes on.
-func (l *Links) share(ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error) error {
+func (t *Links) shareAttempt(ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error) error {
 	done := attempts.DoChan(string(node), func() (any, error) {
-		if !l.begin() {
+		if !t.begin() {
 			return nil, errClosed
 		}
-		defer l.work.Done()
-		ctx, cancel := context.WithTimeout(l.ctx, connectTimeout)
+		defer t.work.Done()
+		ctx, cancel := context.WithTimeout(t.ctx, connectTimeout)
 		defer cancel()
 		return nil, attempt(ctx, node)
 	})
@@ -109,41 +109,41 @@ func (l *Links) share(ctx context.Context, attempts *singleflight.Group, node pe
 }
 
 // connection returns the data connection with a node, or nil if there is none.
-func (l *Links) connection(node peer.ID) network.Conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if c := l.conns[node]; c != nil && !c.IsClosed() {
+func (t *Links) connection(node peer.ID) network.Conn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.conns[node]; c != nil && !c.IsClosed() {
 		return c
 	}
-	delete(l.conns, node)
+	delete(t.conns, node)
 	return nil
 }
 
-// hostOf returns the host to which a data connection belongs: the second one has dialled, and the
-// main one was dialled.
-func (l *Links) hostOf(c network.Conn) host.Host {
-	if c.LocalPeer() == l.data.ID() {
-		return l.data
+// hostOf returns the local host of a data connection: the data host if this node has dialled it, otherwise the
+// main host.
+func (t *Links) hostOf(c network.Conn) host.Host {
+	if c.LocalPeer() == t.data.ID() {
+		return t.data
 	}
-	return l.main
+	return t.main
 }
 
 func noDial(ctx context.Context) context.Context {
 	return network.WithNoDial(ctx, "only links and gossip make connections")
 }
 
-// link makes a data connection. The other node is asked first: it dials if it dialled the main
-// connection too.
-func (l *Links) link(ctx context.Context, node peer.ID) error {
-	var answer callAnswer
-	err := p2p.Request(noDial(ctx), l.main, node, callProtocol, frameLimits, struct{}{}, &answer)
+// establish makes a data connection with a node. It asks that node first, which dials if it dialled the main
+// connection too; otherwise this node dials.
+func (t *Links) establish(ctx context.Context, node peer.ID) error {
+	var answer callResponse
+	err := p2p.Request(noDial(ctx), t.main, node, callProtocol, frameLimits, struct{}{}, &answer)
 	if err != nil {
 		return fmt.Errorf("ask for a data connection: %w", err)
 	}
 	if answer.Connected {
 		return nil
 	}
-	if err := l.share(ctx, &l.dialling, node, l.dial); err != nil {
+	if err := t.shareAttempt(ctx, &t.dialling, node, t.dial); err != nil {
 		if answer.Error != "" {
 			err = fmt.Errorf("%w; the other node could not either: %.200s", err, answer.Error)
 		}
@@ -152,25 +152,26 @@ func (l *Links) link(ctx context.Context, node peer.ID) error {
 	return nil
 }
 
-// answerCall serves callProtocol.
-func (l *Links) answerCall(ctx context.Context, s *p2p.Stream) error {
+// serveCall serves a peer's request for a data connection. This node dials if it dialled the main connection;
+// otherwise it leaves that to the peer.
+func (t *Links) serveCall(ctx context.Context, s *p2p.Stream) error {
 	if err := s.Receive(&struct{}{}); err != nil {
 		return err
 	}
 	node := s.Conn().RemotePeer()
-	if l.addressOf(node) == nil {
-		return s.Send(callAnswer{})
+	if t.addressOf(node) == nil {
+		return s.Send(callResponse{})
 	}
-	if err := l.share(ctx, &l.dialling, node, l.dial); err != nil {
-		return s.Send(callAnswer{Error: err.Error()})
+	if err := t.shareAttempt(ctx, &t.dialling, node, t.dial); err != nil {
+		return s.Send(callResponse{Error: err.Error()})
 	}
-	return s.Send(callAnswer{Connected: true})
+	return s.Send(callResponse{Connected: true})
 }
 
 // addressOf returns the address at which this node has dialled the main connection with another, or
 // nil if the other has dialled.
-func (l *Links) addressOf(node peer.ID) ma.Multiaddr {
-	for _, c := range l.main.Network().ConnsToPeer(node) {
+func (t *Links) addressOf(node peer.ID) ma.Multiaddr {
+	for _, c := range t.main.Network().ConnsToPeer(node) {
 		if c.Stat().Direction == network.DirOutbound {
 			return c.RemoteMultiaddr()
 		}
@@ -178,60 +179,60 @@ func (l *Links) addressOf(node peer.ID) ma.Multiaddr {
 	return nil
 }
 
-// dial connects the second host to the main host of a node. This node needs it, or the other does.
-func (l *Links) dial(ctx context.Context, node peer.ID) error {
-	// The other node would not need one if it knew of this one. Maybe it does by now, or the connection
-	// has broken and only the other side has noticed.
-	if l.data.Network().Connectedness(node) == network.Connected {
-		greetCtx, cancel := context.WithTimeout(ctx, greetTimeout)
+// dial connects this node's data host to the main host of a node, for either node's sake.
+func (t *Links) dial(ctx context.Context, node peer.ID) error {
+	// A connection may exist that the other node does not know of. Perhaps it does by now, or the connection has
+	// broken and only the other side has noticed.
+	if t.data.Network().Connectedness(node) == network.Connected {
+		greetCtx, cancel := context.WithTimeout(ctx, helloTimeout)
 		defer cancel()
-		if l.greet(greetCtx, node) == nil {
+		if t.sendHello(greetCtx, node) == nil {
 			return nil
 		}
-		_ = l.data.Network().ClosePeer(node)
+		_ = t.data.Network().ClosePeer(node)
 	}
-	address := l.addressOf(node)
+	address := t.addressOf(node)
 	if address == nil {
 		return errors.New("this node did not dial the main connection, so it may not reach the other")
 	}
-	if s, ok := l.data.Network().(*swarm.Swarm); ok {
+	if s, ok := t.data.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(node) // otherwise libp2p refuses to dial for 5 s after a failure
 	}
-	if err := l.data.Connect(ctx, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
+	if err := t.data.Connect(ctx, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
 		return err
 	}
-	return l.greet(ctx, node)
+	return t.sendHello(ctx, node)
 }
 
-// greet says on the second host's connection with a node to whom that host belongs. From then on,
-// both sides use the connection.
-func (l *Links) greet(ctx context.Context, node peer.ID) error {
-	var answer helloAnswer
-	if err := p2p.Request(noDial(ctx), l.data, node, helloProtocol, frameLimits, l.hello, &answer); err != nil {
+// sendHello proves to a node, on the data host's connection with it, that the data host belongs to this node. From
+// then on, both sides use the connection.
+func (t *Links) sendHello(ctx context.Context, node peer.ID) error {
+	var answer helloResponse
+	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
 		return fmt.Errorf("say hello: %w", err)
 	}
 	if answer.Error != "" {
 		return fmt.Errorf("the other node refuses the connection: %.200s", answer.Error)
 	}
-	conns := l.data.Network().ConnsToPeer(node)
+	conns := t.data.Network().ConnsToPeer(node)
 	if len(conns) == 0 {
 		return errors.New("the connection broke at once")
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.conns[node] = conns[len(conns)-1] // the newest
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.conns[node] = conns[len(conns)-1] // the newest
 	return nil
 }
 
-// answerHello serves helloProtocol. The node that has dialled proves who it is. The other one, whose
-// ID libp2p has checked, only asks whether the connection is alive.
-func (l *Links) answerHello(_ context.Context, s *p2p.Stream) error {
+// serveHello serves a hello on a data connection. From the node that has dialled, it is the proof of who owns the
+// data host. From the other node, whose ID libp2p has checked, it is only a liveness check.
+func (t *Links) serveHello(_ context.Context, s *p2p.Stream) error {
 	var h hello
 	if err := s.Receive(&h); err != nil {
 		return err
 	}
-	if l.hostOf(s.Conn()) == l.data {
-		return s.Send(helloAnswer{})
+	if t.hostOf(s.Conn()) == t.data {
+		return s.Send(helloResponse{})
 	}
 	data := s.Conn().RemotePeer()
 	node, err := h.verify(data)
@@ -239,50 +240,50 @@ func (l *Links) answerHello(_ context.Context, s *p2p.Stream) error {
 		err = errors.New("this is no data connection")
 	}
 	if err != nil {
-		return s.Send(helloAnswer{Error: err.Error()})
+		return s.Send(helloResponse{Error: err.Error()})
 	}
-	l.mu.Lock()
-	if !l.closed && !s.Conn().IsClosed() { // else forget may have been called already
-		l.owners[data] = node
-		l.conns[node] = s.Conn()
+	t.mu.Lock()
+	if !t.closed && !s.Conn().IsClosed() { // else forget may have been called already
+		t.owners[data] = node
+		t.conns[node] = s.Conn()
 	}
-	l.mu.Unlock()
-	return s.Send(helloAnswer{})
+	t.mu.Unlock()
+	return s.Send(helloResponse{})
 }
 
 // nodeAt returns the node at the other end of a data connection.
-func (l *Links) nodeAt(c network.Conn) (peer.ID, bool) {
-	if l.hostOf(c) == l.data {
+func (t *Links) nodeAt(c network.Conn) (peer.ID, bool) {
+	if t.hostOf(c) == t.data {
 		return c.RemotePeer(), true
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	node, ok := l.owners[c.RemotePeer()]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	node, ok := t.owners[c.RemotePeer()]
 	return node, ok
 }
 
-// forget is called when a connection of the main host has ended.
-func (l *Links) forget(n network.Network, c network.Conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// forget drops the owner of a peer's data host once the main host has no connection with that host any more.
+func (t *Links) forget(n network.Network, c network.Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if data := c.RemotePeer(); n.Connectedness(data) != network.Connected {
-		delete(l.owners, data)
+		delete(t.owners, data)
 	}
 }
 
-// closeIfDead closes a data connection on which nothing comes back. After a cut, TCP sends again
-// more and more rarely, and libp2p needs up to 40 s to notice.
-func (l *Links) closeIfDead(c network.Conn) {
-	if !l.begin() {
+// closeIfDead closes a data connection that fails a liveness check. After a partition, TCP retransmits more and
+// more rarely, and libp2p needs up to 40 s to notice.
+func (t *Links) closeIfDead(c network.Conn) {
+	if !t.begin() {
 		return
 	}
-	defer l.work.Done()
-	_, _, _ = l.checking.Do(c.ID(), func() (any, error) {
-		ctx, cancel := context.WithTimeout(l.ctx, aliveTimeout)
+	defer t.work.Done()
+	_, _, _ = t.checking.Do(c.ID(), func() (any, error) {
+		ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
 		defer cancel()
-		err := p2p.Request(noDial(ctx), l.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, l.hello, &helloAnswer{})
-		if err != nil && l.ctx.Err() == nil && !c.IsClosed() {
-			l.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
+		err := p2p.Request(noDial(ctx), t.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, t.hello, &helloResponse{})
+		if err != nil && t.ctx.Err() == nil && !c.IsClosed() {
+			t.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
 			_ = c.Close()
 		}
 		return nil, nil

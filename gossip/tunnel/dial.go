@@ -17,27 +17,27 @@ import (
 
 const (
 	dialTimeout   = 2 * time.Second
-	acceptTimeout = 1500 * time.Millisecond // less, so that the refusal still arrives
+	acceptTimeout = 1500 * time.Millisecond // for connecting to a local task; less than dialTimeout, so that the refusal still arrives
 
 	maxTaskID = 255 // bytes
 )
 
-// Dial returns a connection of a user to a port of a task of another node. It takes at most 2 s. The error
-// wraps a [Refusal] if the other node gave a reason, or if there are too many connections already.
-// When there is no room for one of another user, the connection is reset
-// if its user has most of them.
-func (l *Links) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
+// Dial opens a TCP connection to a port of a task on another node. It takes at most 2 s. The error wraps a
+// [Refusal] if the other node gave a reason, or if there are too many connections already. user names the client
+// for the limit of connections to that node: at the limit, the user with the most is refused, or its oldest
+// connection is reset to make room for another user.
+func (t *Links) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
 	if len(task) > maxTaskID {
 		return nil, fmt.Errorf("connect to task %.80q: an ID has at most %d bytes", task, maxTaskID)
 	}
-	held, end := l.dialledTo(node).Begin(context.WithoutCancel(ctx), user)
+	held, end := t.dialledTo(node).Begin(context.WithoutCancel(ctx), user)
 	if held.Err() != nil {
 		return nil, Busy
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	defer context.AfterFunc(held, cancel)()
-	s, err := l.dialTask(ctx, node, carryProtocol, request(task, port))
+	s, err := t.dialTask(ctx, node, proxyProtocol, request(task, port))
 	if err != nil {
 		if held.Err() != nil {
 			err = Busy
@@ -50,33 +50,34 @@ func (l *Links) Dial(ctx context.Context, user string, node peer.ID, task string
 }
 
 // dialledTo returns the limit of the connections to the tasks of a node.
-func (l *Links) dialledTo(node peer.ID) *fairlimit.Limit {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.dialled[node] == nil {
-		l.dialled[node] = fairlimit.New(maxToNode)
+func (t *Links) dialledTo(node peer.ID) *fairlimit.Limit {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.dialled[node] == nil {
+		t.dialled[node] = fairlimit.New(maxToNode)
 	}
-	return l.dialled[node]
+	return t.dialled[node]
 }
 
-// dialTask tries again if the data connection breaks before there is an answer. It may have been
-// broken before, and nobody has noticed.
-func (l *Links) dialTask(ctx context.Context, node peer.ID, as protocol.ID, request []byte) (network.Stream, error) {
+// dialTask opens a stream to a task of a node. It retries once if the data connection breaks before the response,
+// since the connection may have been broken unnoticed.
+func (t *Links) dialTask(ctx context.Context, node peer.ID, as protocol.ID, request []byte) (network.Stream, error) {
 	for again := false; ; again = true {
-		conn, err := l.connect(ctx, node)
+		conn, err := t.connect(ctx, node)
 		if err != nil {
 			return nil, err
 		}
-		s, err := l.ask(ctx, conn, as, request)
+		s, err := t.openTaskStream(ctx, conn, as, request)
 		if err == nil || again || !conn.IsClosed() || ctx.Err() != nil {
 			return s, err
 		}
 	}
 }
 
-// ask asks for a task on a new stream, and waits for the answer.
-func (l *Links) ask(ctx context.Context, conn network.Conn, as protocol.ID, request []byte) (network.Stream, error) {
-	s, err := l.hostOf(conn).NewStream(noDial(ctx), conn.RemotePeer(), as)
+// openTaskStream opens a stream on conn, sends the request that names a task and port, and waits for the one-byte
+// response.
+func (t *Links) openTaskStream(ctx context.Context, conn network.Conn, as protocol.ID, request []byte) (network.Stream, error) {
+	s, err := t.hostOf(conn).NewStream(noDial(ctx), conn.RemotePeer(), as)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func (l *Links) ask(ctx context.Context, conn network.Conn, as protocol.ID, requ
 	switch {
 	case !inTime:
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			go l.closeIfDead(conn)
+			go t.closeIfDead(conn)
 		}
 		return nil, fmt.Errorf("no answer in time: %w", context.Cause(ctx))
 	case err != nil:
@@ -118,7 +119,7 @@ func readRequest(r io.Reader) (task string, port uint16, err error) {
 	return string(id), binary.BigEndian.Uint16(head[1:]), err
 }
 
-// dialledConn is a stream that counts until it is closed.
+// dialledConn is a stream to a task that counts against the limit of connections until it is closed or reset.
 type dialledConn struct {
 	network.Stream
 	release func()

@@ -1,49 +1,49 @@
-// Package tunnel carries TCP connections and datagrams between tasks of different nodes.
+// Package tunnel proxies TCP connections and UDP datagrams between tasks of different nodes.
 //
 // A node asks another for a connection to one of its tasks with [Links.Dial]. The other node
 // connects to the task, and from then on [Join] copies between the two ends. Each connection is a
 // stream of libp2p, so it is encrypted, and no port is open but that of the nodes.
 //
-// Datagrams go over streams too ([Links.DialFlow]), one for each sender. Each arrives whole, or not at all. Nodes of the
-// second release refuse such streams.
+// Datagrams go over streams too, one session for each sender ([Tunnel.DialSession]). Each arrives whole, or not at
+// all. Nodes of the second release refuse such streams.
 //
 // # The data connection
 //
-// These streams do not share the connection on which nodes talk to each other. There, the messages
-// by which nodes notice failures would wait behind somebody's backup. So a node has a second libp2p
-// host, which does not listen. It dials the main port of other nodes, and the data connection that
-// results is used in both directions.
+// These streams do not share the connection on which nodes talk to each other. There, the messages by which nodes
+// notice failures would wait behind somebody's backup. So a node has a second libp2p host, the data host, which
+// does not listen. It dials the main port of other nodes, and the data connection that results is used in both
+// directions.
 //
 // Only one of two nodes may be able to dial the other, which is behind a router, say. So whoever
 // dialled the main connection dials the data connection too. The other side asks for that over the
 // main connection. It is made when it is first needed, and made again when it is needed after it
 // broke.
 //
-// The second host has an identity of its own. When it connects, it proves with a signature to which
-// node it belongs. Its ID shows that it is no member ([p2p.IsData]).
+// The data host has an identity of its own. When it connects, it proves with a signature to which node it belongs.
+// Its ID shows that it is no member ([p2p.IsData]).
 //
 // Other bulk, such as images, goes over the data connection too, by protocols of its own: see
 // [Links.Handle] and [Links.Open].
 //
 // # Limits
 //
-// Two nodes carry at most 4,000 connections in each direction, and the tasks of one node take 16,384
-// from all others. At these limits, the largest user gives way: its next connection is refused with
-// [Busy], or its oldest one is reset for that of another user. A node knows the users of its own
-// connections. Of those that come from other nodes, it knows the node and the task. A connection whose reader has
-// stopped takes up to 256 KiB, or more if it was very fast before: up to 8 MiB, and 256 MiB for all
-// such connections together. An idle one takes about 25 KiB on each node.
+// Two nodes proxy at most 4,000 connections in each direction, and the tasks of one node take 16,384 from all
+// others. At these limits, the largest user gives way: its next connection is refused with [Busy], or its oldest
+// one is reset for that of another user. A node knows the users of its own connections. Of those that come from
+// other nodes, it knows the node and the task. A connection whose reader has stopped takes up to 256 KiB, or more
+// if it was very fast before: up to 8 MiB, and 256 MiB for all such connections together. An idle one takes about
+// 25 KiB on each node.
 //
-// A node has up to [MaxFlows] flows of datagrams to others, and takes as many from them.
+// A node has up to [MaxSessions] UDP sessions to others, and accepts as many from them.
 //
 // Connections that carry nothing stay open for as long as both ends want.
 //
 // # Files
 //
-//   - links.go: the two hosts of a node, and the limits
+//   - tunnel.go: the two hosts of a node, and the limits
 //   - connect.go: the data connection, and which node is at its other end
 //   - dial.go, refusal.go: a connection to a task of another node, or why there is none
-//   - flow.go: datagrams to a task
+//   - session.go: datagrams to a task
 //   - serve.go: connections that other nodes ask for
 //   - protocol.go: further protocols
 //   - join.go: copying between two connections

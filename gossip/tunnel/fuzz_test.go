@@ -44,7 +44,7 @@ func FuzzDatagrams(f *testing.F) {
 	f.Add([]byte{0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var sent bytes.Buffer
-		from, to := framedFlow{bufferStream{buf: bytes.NewBuffer(b)}}, framedFlow{bufferStream{buf: &sent}}
+		from, to := streamSession{bufferStream{buf: bytes.NewBuffer(b)}}, streamSession{bufferStream{buf: &sent}}
 		for d, err := from.Receive(); err == nil; d, err = from.Receive() {
 			testkit.Must(t, to.Send(d))
 		}

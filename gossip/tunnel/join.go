@@ -48,7 +48,8 @@ func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 	return toB, toA, nil
 }
 
-// forward copies one direction.
+// forward copies from one connection to the other until EOF, and then half-closes to. It calls abort after an
+// error.
 func forward(to, from Conn, abort func()) (n int64) {
 	_, toTCP := to.(*net.TCPConn)
 	_, fromTCP := from.(*net.TCPConn)

@@ -13,29 +13,27 @@ import (
 
 // Handle registers the handler of a further protocol, for streams of [Links.Open] and requests of
 // [Links.Ask]. It must not be called during or after Close.
-func (l *Links) Handle(id protocol.ID, h p2p.Handler) {
-	for _, s := range l.servers {
+func (t *Links) Handle(id protocol.ID, h p2p.Handler) {
+	for _, s := range t.servers {
 		s.Handle(id, h)
 	}
 }
 
-// Open opens a stream to another node on the data connection, so that what it carries does not slow
-// down gossip. The caller must close the stream
-// before it calls Close.
-func (l *Links) Open(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID) (*p2p.Stream, error) {
-	conn, err := l.connect(ctx, node)
+// Open opens a stream to another node on the data connection, so that its traffic does not delay gossip. The
+// caller must close the stream before it closes the Tunnel.
+func (t *Links) Open(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID) (*p2p.Stream, error) {
+	conn, err := t.connect(ctx, node)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
 	}
-	return p2p.OpenStream(noDial(ctx), l.hostOf(conn), conn.RemotePeer(), limits, id)
+	return p2p.OpenStream(noDial(ctx), t.hostOf(conn), conn.RemotePeer(), limits, id)
 }
 
-// Ask sends a short question to another node on the main connection, which exists already, and reads
-// the answer.
-func (l *Links) Ask(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID, question, answer any) error {
-	return p2p.Request(noDial(ctx), l.main, node, id, limits, question, answer)
+// Request sends a short request to another node on the main connection, and reads the response. It does not dial.
+func (t *Links) Ask(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID, request, response any) error {
+	return p2p.Request(noDial(ctx), t.main, node, id, limits, request, response)
 }
 
 // NodeOf returns the node that has opened a stream with [Links.Open]. It returns false for a stream on
 // the main connection.
-func (l *Links) NodeOf(s *p2p.Stream) (peer.ID, bool) { return l.nodeAt(s.Conn()) }
+func (t *Links) NodeOf(s *p2p.Stream) (peer.ID, bool) { return t.nodeAt(s.Conn()) }

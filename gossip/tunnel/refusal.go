@@ -16,7 +16,7 @@ const (
 	connected Refusal = iota
 	NoTask            // the node has no such task
 	Refused           // the task does not listen on the port
-	Busy              // too many connections are carried already
+	Busy              // too many connections are being proxied already
 	Unreached         // the task did not answer, or the node could not reach it
 )
 
@@ -27,7 +27,7 @@ func (r Refusal) Error() string {
 	case Refused:
 		return "the task does not listen on this port"
 	case Busy:
-		return fmt.Sprintf("too many connections between the tasks of two nodes: at most %d in each direction, and %d with all nodes; who has most of them is refused first", maxToNode, maxInAll)
+		return fmt.Sprintf("too many connections between the tasks of two nodes: at most %d in each direction, and %d with all nodes; who has most of them is refused first", maxToNode, maxTotal)
 	case Unreached:
 		return "the node did not reach its task in time"
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 // serveConnection connects another node to a task of this one, and copies until the connection ends.
-func (l *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
-	return l.serve(ctx, s, "tcp", l.accepted, func(ctx context.Context, task net.Conn) error {
+func (t *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
+	return t.serve(ctx, s, "tcp", t.accepted, func(ctx context.Context, task net.Conn) error {
 		to, ok := task.(Conn)
 		if !ok {
 			return errors.Join(fmt.Errorf("a connection of type %T cannot be carried", task), task.Close())
@@ -28,9 +28,9 @@ func (l *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
 	})
 }
 
-// serveFlow carries datagrams of another node to a task of this one, and back.
-func (l *Links) serveFlow(ctx context.Context, s *p2p.Stream) error {
-	return l.serve(ctx, s, "udp", l.flows, func(ctx context.Context, task net.Conn) error {
+// serveSession proxies the datagrams of another node to a task of this one, and its replies back.
+func (t *Links) serveSession(ctx context.Context, s *p2p.Stream) error {
+	return t.serve(ctx, s, "udp", t.sessions, func(ctx context.Context, task net.Conn) error {
 		to, err := NewFlow(task)
 		if err != nil {
 			return err
@@ -38,14 +38,15 @@ func (l *Links) serveFlow(ctx context.Context, s *p2p.Stream) error {
 		if err := answer(s, connected); err != nil {
 			return errors.Join(err, to.Close())
 		}
-		joinFlows(ctx, to, framedFlow{s.Stream})
+		joinSessions(ctx, to, streamSession{s.Stream})
 		return nil
 	})
 }
 
-// serve reads which task another node means, connects to it, and calls carry, which has to close the connection.
-func (l *Links) serve(ctx context.Context, s *p2p.Stream, network string, limit *fairlimit.Limit, carry func(context.Context, net.Conn) error) error {
-	from, ok := l.nodeAt(s.Conn())
+// serve reads from s which task and port another node wants, connects to it within limit, and calls proxy, which
+// has to close the connection.
+func (t *Links) serve(ctx context.Context, s *p2p.Stream, network string, limit *fairlimit.Limit, proxy func(context.Context, net.Conn) error) error {
+	from, ok := t.nodeAt(s.Conn())
 	if !ok {
 		return errors.New("connections to tasks are only carried on data connections that belong to a node")
 	}
@@ -61,12 +62,12 @@ func (l *Links) serve(ctx context.Context, s *p2p.Stream, network string, limit 
 	if ctx.Err() != nil {
 		return answer(s, Busy)
 	}
-	conn, err := l.cfg.Accept(askCtx, from, network, task, port)
+	conn, err := t.cfg.Accept(askCtx, from, network, task, port)
 	if err != nil {
-		l.cfg.Log.WithError(err).WithField("peer", from).Debug("a node was not connected to a task")
+		t.cfg.Log.WithError(err).WithField("peer", from).Debug("a node was not connected to a task")
 		return answer(s, refusalOf(err))
 	}
-	return carry(ctx, conn)
+	return proxy(ctx, conn)
 }
 
 func answer(s network.Stream, r Refusal) error {

@@ -15,9 +15,12 @@ import (
 )
 
 // Files by which a clone of a machine is told from the machine.
-const (
-	cloneFile    = "clone"    // exists from when the agent has met its original, whose address is the first line, until a person deletes it
-	hardwareFile = "hardware" // the Hardware on which the node has last acted, separated by white space
+const ( // Files that tell a cloned machine from the original.
+	// cloneFile exists from when the agent has found its original running until a user deletes the file. Its first
+	// line is the original's address.
+	cloneFile = "clone"
+	// hardwareFile has the Hardware on which the node last ran, separated by white space.
+	hardwareFile = "hardware"
 )
 
 // CloneOf reports whether this directory was found to be a clone, and returns the address that the original had, or "" if that
@@ -40,14 +43,14 @@ func (d *Dir) SetCloneOf(original string) error {
 	return nil
 }
 
-// Hardware is what a clone of a disk does not take along.
+// Hardware identifies a machine by what a clone of its disk does not take along.
 type Hardware struct {
 	UUID string   // of the firmware; "" if there is none, or this user may not read it
 	MACs []string // of the network interfaces
 }
 
-// ofDocker matches the names of the interfaces that Docker makes. A clone may give them the same addresses.
-var ofDocker = regexp.MustCompile(`^(docker|br-|veth)`)
+// dockerInterface matches the names of the interfaces that Docker makes. A clone may give them the same addresses.
+var dockerInterface = regexp.MustCompile(`^(docker|br-|veth)`)
 
 // ThisHardware returns what can be read of this machine.
 func ThisHardware() (h Hardware) {
@@ -55,7 +58,7 @@ func ThisHardware() (h Hardware) {
 	h.UUID = strings.TrimSpace(string(uuid))
 	all, _ := net.Interfaces()
 	for _, i := range all {
-		if len(i.HardwareAddr) == 6 && !ofDocker.MatchString(i.Name) {
+		if len(i.HardwareAddr) == 6 && !dockerInterface.MatchString(i.Name) {
 			h.MACs = append(h.MACs, i.HardwareAddr.String())
 		}
 	}

@@ -1,5 +1,5 @@
-// Package identity is what a node is and keeps between its runs: a data directory with its key, the secret of its
-// cluster, and the name and address that it was given. All keys of the cluster come from the secret.
+// Package identity manages a node's data directory: its key, the secret of its cluster, and the name and address
+// that it keeps between runs. All keys of the cluster are derived from the secret.
 package identity
 
 import (
@@ -31,14 +31,14 @@ var ErrInUse = errors.New("data directory in use")
 
 // These are files and directories of other packages in the data directory. Releases that do not know one leave it alone.
 const (
-	Asides     = "aside"           // what was set aside, see replica.Aside
+	Asides     = "aside"           // quarantined records, see replica.Quarantine
 	Containers = "containers.json" // which containers count as this node's
 	Events     = "events"          // what has happened, see events.Journal
 	Replaced   = "generations"     // earlier versions of jobs, one file for each job
-	Mounts     = "mounts.json"     // on which file systems the data of tasks are, see core.Mounted
+	Mounts     = "mounts.json"     // on which file systems the data of tasks are
 	Services   = "services.json"   // the addresses of services
 	Table      = "table.db"
-	Peers      = "peers.json" // members that gossip has met
+	Peers      = "peers.json" // the peer book of package presence
 )
 
 // Dir is a node's data directory. It has the node's key, the cluster's secret, the table, and the
@@ -49,7 +49,7 @@ type Dir struct {
 	ID   api.NodeID
 	lock *os.File
 
-	checked bool // see CheckTable
+	checked bool // CheckTable has run
 }
 
 // Open opens a data directory, or makes one with a new key, and locks it until Close.
@@ -161,13 +161,14 @@ func (d *Dir) SetSecret(s Secret) error {
 	return nil
 }
 
-// Forget takes the node out of its cluster, and overwrites on the disk what it knew. Only its key and the notes about
-// images that it has pulled stay. The logs of tasks are removed without that, since they may be long.
+// Forget takes the node out of its cluster, and overwrites the cluster's files on the disk. Only the node's key
+// and the notes about pulled images stay. The logs of tasks are removed without being overwritten, since they may
+// be long.
 func (d *Dir) Forget() error {
 	if err := os.RemoveAll(d.File("tasks")); err != nil {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
-	for _, name := range append([]string{"secret", earlierFile, nextFile, Table, formerTable, Asides, Peers, keptFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile}, d.DamagedTables()...) {
+	for _, name := range append([]string{"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, Asides, Peers, settingsFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile}, d.DamagedTables()...) {
 		if err := atomicfile.Wipe(d.File(name)); err != nil {
 			return fmt.Errorf("forget the cluster: %w", err)
 		}
@@ -180,8 +181,8 @@ func (d *Dir) Blank() bool {
 	return !slices.ContainsFunc([]string{Table, Peers, TableLost}, d.has)
 }
 
-// Unbound reports whether nothing would be lost with the directory's cluster: it never had another
-// node, or a job. No agent may be running here.
+// Unbound reports whether the directory can join another cluster without losing anything: its own never had
+// another node, or a job. No agent may be running here.
 func (d *Dir) Unbound(log logrus.FieldLogger) bool {
 	if d.Blank() {
 		return true

@@ -18,16 +18,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// JoinPrefix is what join tokens begin with, and changedPrefix what they do once a cluster has got another secret.
+// JoinPrefix begins a join token, and rotatedPrefix does so once the cluster's secret has been rotated.
 const (
 	JoinPrefix    = "orch-join-1-"
-	changedPrefix = "orch-join-2-"
+	rotatedPrefix = "orch-join-2-"
 )
 
 // Secret is what all nodes of a cluster share. All keys come from Key.
 type Secret struct {
 	Key     [32]byte
-	Cluster [5]byte // identifies the cluster, if it has had another secret before; else the id comes from Key
+	Cluster [5]byte // the cluster's ID once the secret has been rotated; before, it is zero and the ID is derived from Key
 }
 
 // Secret reads the cluster's secret; ok is false while the directory belongs to no cluster.
@@ -42,7 +42,7 @@ func NewSecret() Secret {
 	return s
 }
 
-// Next makes another secret for the same cluster.
+// Next returns a new random secret with the same cluster ID, for a rotation.
 func (s Secret) Next() Secret {
 	next := NewSecret()
 	next.Cluster = [5]byte(s.cluster())
@@ -55,12 +55,12 @@ func ParseToken(token string) (Secret, error) {
 	text, ok := strings.CutPrefix(token, JoinPrefix)
 	size := len(s.Key)
 	if !ok {
-		text, ok = strings.CutPrefix(token, changedPrefix)
+		text, ok = strings.CutPrefix(token, rotatedPrefix)
 		size += len(s.Cluster)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if !ok || err != nil || len(b) != size+4 {
-		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + changedPrefix + "; orch token prints it on a node of the cluster)")
+		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + rotatedPrefix + "; orch token prints it on a node of the cluster)")
 	}
 	_, err = base64.RawURLEncoding.Strict().DecodeString(text) // the last character may have bits that the check sum does not cover
 	if sum := sha256.Sum256(b[:size]); err != nil || string(sum[:4]) != string(b[size:]) {
@@ -77,7 +77,7 @@ func ParseToken(token string) (Secret, error) {
 func (s Secret) Token() string {
 	prefix, b := JoinPrefix, s.Key[:]
 	if s.Cluster != [5]byte{} {
-		prefix, b = changedPrefix, append(b, s.Cluster[:]...)
+		prefix, b = rotatedPrefix, append(b, s.Cluster[:]...)
 	}
 	sum := sha256.Sum256(b)
 	return prefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:4]...))
@@ -124,8 +124,9 @@ func (s Secret) DiscoveryKey() []byte { return s.derive("discovery", 32) }
 // SecretsKey returns the key that seals the secrets of users in the table.
 func (s Secret) SecretsKey() []byte { return s.derive("secrets", 32) }
 
-// Seal encrypts a value for the table. Equal values of one secret have equal versions. Nobody can find out
-// a value by its version without the cluster's secret.
+// Seal encrypts the value of a user's secret for the table. The result's Version is a keyed hash of name and
+// value: equal values have equal versions, but nobody can guess a value from its version without the cluster's
+// secret.
 func (s Secret) Seal(name string, value []byte) record.SealedValue {
 	sum := hmac.New(sha256.New, s.derive("secret versions", 32))
 	fmt.Fprintf(sum, "%d %s ", len(name), name)

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// Rules are those of these records. "j/NAME" has the life of a job in Stamp.Major, and is the parent of "a/NAME/LIFE/SLOT", which is
-// kept only beside a job of exactly that life.
+// Rules are the table's rules for the test records. "j/NAME" has the incarnation of a job in Stamp.Major, and is
+// the parent of "a/NAME/INCARNATION/SLOT", which is kept only while the job has exactly that incarnation.
 var Rules = gossip.Rules{
 	Parent: func(key string) string {
 		if p := strings.Split(key, "/"); len(p) == 4 && p[0] == "a" {
@@ -32,23 +32,22 @@ var Rules = gossip.Rules{
 var Start = time.UnixMilli(1_000_000_000)
 
 // Job returns the record of a job.
-func Job(name string, life, version uint64, writer string) gossip.Record {
+func Job(name string, incarnation, version uint64, writer string) gossip.Record {
 	return gossip.Record{
-		Key: "j/" + name, Stamp: gossip.Stamp{Major: life, Minor: version, Writer: writer},
-		Value: fmt.Appendf(nil, "%s %d %d %s", name, life, version, writer), Time: Start.UnixMilli(),
+		Key: "j/" + name, Stamp: gossip.Stamp{Major: incarnation, Minor: version, Writer: writer},
+		Value: fmt.Appendf(nil, "%s %d %d %s", name, incarnation, version, writer), Time: Start.UnixMilli(),
 	}
 }
 
 // Slot returns the record of a slot.
-func Slot(name string, life uint64, slot int, epoch uint64, writer string) gossip.Record {
+func Slot(name string, incarnation uint64, slot int, epoch uint64, writer string) gossip.Record {
 	return gossip.Record{
-		Key: fmt.Sprintf("a/%s/%d/%d", name, life, slot), Stamp: gossip.Stamp{Major: epoch, Writer: writer},
+		Key: fmt.Sprintf("a/%s/%d/%d", name, incarnation, slot), Stamp: gossip.Stamp{Major: epoch, Writer: writer},
 		Value: fmt.Appendf(nil, "%d %s", epoch, writer), Time: Start.UnixMilli(),
 	}
 }
 
-// Tombstone returns the tombstone of r. Within one life, a removal is greater than every other
-// version.
+// Tombstone returns the tombstone of r. Within one incarnation, a removal is greater than every other version.
 func Tombstone(r gossip.Record, at time.Time, writer string) gossip.Record {
 	r.Removed, r.Time = true, at.UnixMilli()
 	r.Stamp.Mid, r.Stamp.Writer = "x", writer

@@ -39,13 +39,14 @@ func Connect(t testing.TB, from, to host.Host) {
 	testkit.Must(t, from.Connect(t.Context(), peer.AddrInfo{ID: to.ID(), Addrs: to.Addrs()}))
 }
 
-// Linked is a host that carries data for others.
+// TunnelHost is a libp2p host with its tunnel.
 type Linked struct {
 	Host  host.Host
 	Links *tunnel.Links
 }
 
-// NewLinked opens n hosts of one network until the test ends, and connects the first with all others.
+// NewTunnelHosts opens n hosts with tunnels in one private network until the test ends, and connects the first
+// with all others.
 func NewLinked(t testing.TB, n int) (all []Linked) {
 	t.Helper()
 	secret := bytes.Repeat([]byte{7}, 32)
@@ -64,7 +65,7 @@ func NewLinked(t testing.TB, n int) (all []Linked) {
 	return all
 }
 
-// Limits returns those of a node with 256 MiB for connections.
+// Limits returns the libp2p resource manager of a node that has 256 MiB for connections.
 func Limits(t testing.TB) network.ResourceManager {
 	t.Helper()
 	l := rcmgr.DefaultLimits

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	imageAsks        = 16               // nodes that are asked for an image at once
-	registryPatience = 10 * time.Second // for a sign of a registry while another node has the image
+	maxFindRequests     = 16               // how many nodes are asked for an image at once
+	registryIdleTimeout = 10 * time.Second // without progress from a registry, if another node has the image
 )
 
-// Fetch gets the images that a task of a job needs which is about to start.
+// Fetch gets the images that a task of job needs before it starts: its own, and those of its image mounts.
 func (i *Images) Fetch(ctx context.Context, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
 	for _, v := range spec.Access.Volumes {
 		if !v.OfImage() {
@@ -31,8 +31,8 @@ func (i *Images) Fetch(ctx context.Context, job string, spec runtime.Spec, progr
 	return i.fetchImage(ctx, job, spec, progress)
 }
 
-// fetchMounted gets an image of which a task mounts something. Those that orch deploy has made are in no
-// registry.
+// fetchMounted gets the image of an image mount. Images of files that orch deploy has made are in no registry, so
+// only other nodes are asked for them.
 func (i *Images) fetchMounted(ctx context.Context, job, image string, progress func(api.TaskState, string)) error {
 	if !strings.HasPrefix(image, api.FilesImage) {
 		return i.fetchImage(ctx, job, runtime.Spec{Image: image, Pull: "missing"}, progress)
@@ -47,8 +47,8 @@ func (i *Images) fetchMounted(ctx context.Context, job, image string, progress f
 	return err
 }
 
-// fetchImage gets an image of a task, if the node lacks it: from a registry or, if none gives it, from
-// another node. An image that came from no registry is copied from a node at once.
+// fetchImage gets an image of a task, if the node lacks it: from a registry or, if none gives it, from another
+// node. An image that came from no registry is transferred from a node at once.
 //
 // With pull "always" a registry has to answer, since only that knows whether there is something newer.
 func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
@@ -56,16 +56,16 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		return nil
 	}
 	nodes := i.cfg.Nodes(job)
-	near := nodes[:min(imageAsks, len(nodes))]
+	near := nodes[:min(maxFindRequests, len(nodes))]
 	found := i.Find(ctx, spec.Image, near)
-	var unpulled error
+	var pullErr error
 	if spec.Pull != "never" && (len(found) == 0 || len(found[0].Digests) > 0) {
-		unpulled = pull(ctx, i.cfg.Engine, spec, len(found) > 0, progress)
-		if !errors.Is(unpulled, runtime.ErrNoImage) || errors.Is(unpulled, runtime.ErrNoPlatform) {
-			return unpulled
+		pullErr = pull(ctx, i.cfg.Engine, spec, len(found) > 0, progress)
+		if !errors.Is(pullErr, runtime.ErrNoImage) || errors.Is(pullErr, runtime.ErrNoPlatform) {
+			return pullErr
 		}
 	}
-	for more := range slices.Chunk(nodes[len(near):], imageAsks) {
+	for more := range slices.Chunk(nodes[len(near):], maxFindRequests) {
 		if len(found) > 0 || ctx.Err() != nil {
 			break
 		}
@@ -73,17 +73,17 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 	}
 	switch name, _, pinned := strings.Cut(spec.Image, "@"); {
 	case len(found) > 0:
-	case unpulled == nil, disk.IsFull(unpulled):
-		return unpulled // with pull "never", Start says what is wrong
+	case pullErr == nil, disk.IsFull(pullErr):
+		return pullErr // with pull "never", Start says what is wrong
 	case pinned: // it was there when the job was written, so what the registry says of a pushed image would mislead
-		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, spec.Image), unpulled)
+		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, spec.Image), pullErr)
 	default:
-		return fmt.Errorf("%w; no node has it either: %s", unpulled, Advice(job, spec.Image))
+		return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, spec.Image))
 	}
 	i.cfg.Log.WithField("image", spec.Image).WithField("from", i.cfg.NameOf(found[0].Node)).Info("copying an image from another node")
 	err := i.Copy(ctx, spec.Image, found, func(detail string) { progress(api.Pulling, detail) })
-	if err != nil && unpulled != nil {
-		err = fmt.Errorf("%w; nor from another node: %w", unpulled, err)
+	if err != nil && pullErr != nil {
+		err = fmt.Errorf("%w; nor from another node: %w", pullErr, err)
 	}
 	return err
 }
@@ -96,13 +96,13 @@ func pull(ctx context.Context, d runtime.Driver, spec runtime.Spec, elsewhere bo
 	}
 	pulling, cancel := context.WithCancel(ctx)
 	defer cancel()
-	late := time.AfterFunc(registryPatience, cancel)
+	late := time.AfterFunc(registryIdleTimeout, cancel)
 	err := d.Prepare(pulling, spec, func(state api.TaskState, detail string) {
-		late.Reset(registryPatience)
+		late.Reset(registryIdleTimeout)
 		progress(state, detail)
 	})
 	if !late.Stop() && err != nil && ctx.Err() == nil {
-		return fmt.Errorf("%w: no registry has answered within %s", runtime.ErrNoImage, registryPatience)
+		return fmt.Errorf("%w: no registry has answered within %s", runtime.ErrNoImage, registryIdleTimeout)
 	}
 	return err
 }

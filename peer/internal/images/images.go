@@ -20,24 +20,24 @@ import (
 const (
 	findProtocol  protocol.ID = "/orch/images/find/1"  // on the main connection: who has an image
 	fetchProtocol protocol.ID = "/orch/images/fetch/1" // on a data connection: an archive
-	takeProtocol  protocol.ID = "/orch/images/take/1"  // on a data connection: fetch an image from me
+	takeProtocol  protocol.ID = "/orch/images/take/1"  // on a data connection: asks the receiver to fetch an image from the sender
 )
 
 const (
-	savesOfOne = 2 // archives that a node sends at once to one node
-	savesOfAll = 4 // and to all, since each keeps the engine and the disk busy
+	maxSavesPerNode = 2 // archives that a node sends at once to one node
+	maxSaves        = 4 // archives that it sends at once to all nodes, since each keeps the engine and the disk busy
 
-	findWait  = 2 * time.Second  // for an answer whether a node has an image
-	silence   = 10 * time.Minute // without data, before a transfer is given up; an engine packs a large image first
-	tellEvery = 500 * time.Millisecond
-	partKept  = time.Hour // how long a part of an archive stays after a transfer broke
+	findTimeout      = 2 * time.Second        // for an answer whether a node has an image
+	idleTimeout      = 10 * time.Minute       // without data, before a transfer is given up; an engine packs a large image first
+	progressInterval = 500 * time.Millisecond // between progress messages
+	partRetention    = time.Hour              // how long a part of an archive stays after a transfer broke
 )
 
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 4096}
 
 // Config configures Images. All fields are needed.
 type Config struct {
-	Dir    string // for archives that are under way; Images makes it
+	Dir    string // for partial archives; created when needed
 	Arch   string // the processor of this node, such as amd64
 	Engine runtime.ImageDriver
 	Links  *tunnel.Links
@@ -46,22 +46,22 @@ type Config struct {
 	Log    logrus.FieldLogger
 }
 
-// Images copies images from and to other nodes. It ends with cfg.Links.
+// Images transfers images from and to other nodes. It stops serving when cfg.Tunnel is closed.
 type Images struct {
 	cfg Config
 
-	mu       sync.Mutex           // guards the map
-	underWay map[string]*transfer // by the ID of the image
+	mu        sync.Mutex           // guards the map
+	transfers map[string]*transfer // by the ID of the image
 }
 
 // Open begins to serve other nodes.
 func Open(cfg Config) *Images {
-	i := &Images{cfg: cfg, underWay: map[string]*transfer{}}
-	i.tidy()
-	cfg.Links.Handle(findProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findWait, Answer: i.answerFind})
+	i := &Images{cfg: cfg, transfers: map[string]*transfer{}}
+	i.removeStaleParts()
+	cfg.Links.Handle(findProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Answer: i.serveFind})
 	cfg.Links.Handle(fetchProtocol, p2p.Handler{
-		Streams: p2p.NewStreamLimit(savesOfAll, savesOfOne), Limits: frameLimits, Answer: i.serveFetch,
-		Refusal: fetchAnswer{Busy: true}, RefusalStreams: p2p.NewStreamLimit(1024, 64),
+		Streams: p2p.NewStreamLimit(maxSaves, maxSavesPerNode), Limits: frameLimits, Answer: i.serveFetch,
+		Refusal: fetchResponse{Busy: true}, RefusalStreams: p2p.NewStreamLimit(1024, 64),
 	})
 	cfg.Links.Handle(takeProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Limits: frameLimits, Answer: i.serveTake})
 	return i
@@ -73,25 +73,25 @@ type Source struct {
 	runtime.Image
 }
 
-type findQuestion struct {
+type findRequest struct {
 	Name string `json:"name"`
 	Arch string `json:"arch"`
 }
 
-type findAnswer struct {
+type findResponse struct {
 	Image *runtime.Image `json:"image,omitempty"`
 }
 
 // Find asks nodes at the same time whether they have an image for the processor of this one. The
 // result has the order of nodes.
 func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Source {
-	ctx, cancel := context.WithTimeout(ctx, findWait)
+	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
-	answers := make([]findAnswer, len(nodes))
+	answers := make([]findResponse, len(nodes))
 	var asking sync.WaitGroup
 	for at, node := range nodes {
 		asking.Go(func() {
-			err := i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findQuestion{name, i.cfg.Arch}, &answers[at])
+			err := i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findRequest{name, i.cfg.Arch}, &answers[at])
 			if err != nil {
 				i.cfg.Log.WithError(err).WithField("peer", node).Debug("a node does not say whether it has an image")
 			}
@@ -107,24 +107,26 @@ func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Sourc
 	return found
 }
 
-func (i *Images) answerFind(ctx context.Context, s *p2p.Stream) error {
-	var q findQuestion
+func (i *Images) serveFind(ctx context.Context, s *p2p.Stream) error {
+	var q findRequest
 	if err := s.Receive(&q); err != nil {
 		return err
 	}
 	found, err := i.cfg.Engine.FindImage(ctx, q.Name)
 	if err != nil || !found.For(q.Arch) {
-		return s.Send(findAnswer{})
+		return s.Send(findResponse{})
 	}
-	return s.Send(findAnswer{&found})
+	return s.Send(findResponse{&found})
 }
 
-// part returns the path of the archive of an image that is under way.
-func (i *Images) part(id string) string { return filepath.Join(i.cfg.Dir, filepath.Base(id)+".tar") }
+// partPath returns the path of the partial archive of the image with that ID.
+func (i *Images) partPath(id string) string {
+	return filepath.Join(i.cfg.Dir, filepath.Base(id)+".tar")
+}
 
-// tidy removes parts of archives for which nobody has come back, and looks again when the others are
-// due.
-func (i *Images) tidy() {
+// removeStaleParts removes partial archives that no transfer has resumed within partRetention. If files remain, it
+// schedules itself again.
+func (i *Images) removeStaleParts() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	entries, _ := os.ReadDir(i.cfg.Dir) // without the folder there are none
@@ -132,21 +134,21 @@ func (i *Images) tidy() {
 	for _, e := range entries {
 		path := filepath.Join(i.cfg.Dir, e.Name())
 		info, err := e.Info()
-		if err != nil || time.Since(info.ModTime()) < partKept || i.isUnderWay(path) {
+		if err != nil || time.Since(info.ModTime()) < partRetention || i.isTransferring(path) {
 			left = true
 		} else if err := os.Remove(path); err != nil {
 			i.cfg.Log.WithError(err).Warn("a part of an image cannot be removed")
 		}
 	}
 	if left {
-		time.AfterFunc(partKept, i.tidy)
+		time.AfterFunc(partRetention, i.removeStaleParts)
 	}
 }
 
-// isUnderWay reports whether a transfer writes the file at path. Lock held.
-func (i *Images) isUnderWay(path string) bool {
-	for id := range i.underWay {
-		if i.part(id) == path {
+// isTransferring reports whether a transfer writes the file at path. The caller holds i.mu.
+func (i *Images) isTransferring(path string) bool {
+	for id := range i.transfers {
+		if i.partPath(id) == path {
 			return true
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// spareDisk is how many bytes an archive of a client leaves free on the node's disk.
-const spareDisk = 128 << 20
+// minFreeDisk is how many bytes must stay free on the node's disk while a client uploads an image.
+const minFreeDisk = 128 << 20
 
 // Load gives the engine an image that a client sends, see api.ImageLoader. The image is removed once no job needs it.
 func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
@@ -27,7 +27,7 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 	if err := os.Remove(file.Name()); err != nil { // so nothing is left if the agent is killed
 		return err
 	}
-	id, to := load.ID, sparing{file, i.cfg.Dir}
+	id, to := load.ID, diskLimitWriter{file, i.cfg.Dir}
 	if api.IsFilesImage(load.Image) {
 		id, err = packFiles(to, load.Image, i.cfg.Arch, archive)
 	} else {
@@ -36,24 +36,24 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 	if err != nil {
 		return err
 	}
-	here, err := i.cfg.Engine.LoadImage(ctx, id, file)
+	localID, err := i.cfg.Engine.LoadImage(ctx, id, file)
 	if errors.Is(err, runtime.ErrOtherImage) {
 		return api.Errorf(api.Invalid, "%.300s", err).WithHint("docker save ID writes the archive")
 	}
 	if err != nil {
 		return fmt.Errorf("load %s: %w", load.Image, err)
 	}
-	return i.cfg.Engine.NameImage(ctx, runtime.Image{ID: here}, load.Image)
+	return i.cfg.Engine.NameImage(ctx, runtime.Image{ID: localID}, load.Image)
 }
 
-// sparing writes to a file in dir, and fails before that fills the disk.
-type sparing struct {
+// diskLimitWriter writes to a file in dir, and fails before that fills the disk.
+type diskLimitWriter struct {
 	file *os.File
 	dir  string
 }
 
-func (s sparing) WriteAt(b []byte, at int64) (int, error) {
-	if free, err := freeDisk(s.dir); err == nil && free < spareDisk {
+func (s diskLimitWriter) WriteAt(b []byte, at int64) (int, error) {
+	if free, err := freeDisk(s.dir); err == nil && free < minFreeDisk {
 		return 0, api.Errorf(api.TooLarge, "the image does not fit on the node's disk: after %s of it, %s has only %s free", api.Bytes(at), s.dir, api.Bytes(free))
 	}
 	return s.file.WriteAt(b, at)

@@ -14,14 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// registryWait is how long Missing waits for a registry.
-const registryWait = 5 * time.Second
+// registryTimeout is how long Missing waits for a registry.
+const registryTimeout = 5 * time.Second
 
-// errMayHave ends the search for an image that a node has, or does not say that it lacks.
+// errMayHave ends the search for an image when a node has it, or does not respond.
 var errMayHave = errors.New("a node may have the image")
 
-// Missing reports whether this node and all others say that they lack an image, and no registry gives it either. Others has the
-// processor of each node. With pull "never", no registry is asked.
+// Missing reports whether this node and all others confirm that they lack an image, and no registry has it either.
+// others maps each other node to its CPU architecture. With pull "never", no registry is asked.
 func (i *Images) Missing(ctx context.Context, name, pull string, others map[peer.ID]string) bool {
 	if _, err := i.cfg.Engine.FindImage(ctx, name); !errors.Is(err, runtime.ErrNoImage) || !i.allLack(ctx, name, others) {
 		return false
@@ -30,7 +30,7 @@ func (i *Images) Missing(ctx context.Context, name, pull string, others map[peer
 	if !ok || pull == "never" || strings.HasPrefix(name, api.FilesImage) {
 		return true
 	}
-	asking, cancel := context.WithTimeout(ctx, registryWait)
+	asking, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	_, err := registry.Digest(asking, name)
 	return err != nil && ctx.Err() == nil
@@ -38,14 +38,14 @@ func (i *Images) Missing(ctx context.Context, name, pull string, others map[peer
 
 // allLack reports whether all of the nodes answer that they lack an image for their processor.
 func (i *Images) allLack(ctx context.Context, name string, nodes map[peer.ID]string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*findWait)
+	ctx, cancel := context.WithTimeout(ctx, 2*findTimeout)
 	defer cancel()
 	asking, ctx := errgroup.WithContext(ctx)
-	asking.SetLimit(imageAsks)
+	asking.SetLimit(maxFindRequests)
 	for node, arch := range nodes {
 		asking.Go(func() error {
-			var a findAnswer
-			if i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findQuestion{name, arch}, &a) != nil || a.Image != nil {
+			var a findResponse
+			if i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findRequest{name, arch}, &a) != nil || a.Image != nil {
 				return errMayHave
 			}
 			return nil
@@ -54,8 +54,8 @@ func (i *Images) allLack(ctx context.Context, name string, nodes map[peer.ID]str
 	return asking.Wait() == nil
 }
 
-// Advice says how a job gets back an image that no node has and no registry gives. A job with a digest takes no image that was
-// built anew, so it has to be updated too.
+// Advice tells the user how to restore an image of a job that no node and no registry has. A job that names a
+// digest does not accept a rebuilt image, so it has to be updated too.
 func Advice(job, image string) string {
 	name, _, pinned := strings.Cut(image, "@")
 	switch {

@@ -17,20 +17,20 @@ import (
 )
 
 const (
-	frameSize  = 256 << 10
-	writeStall = time.Minute // a node that takes no data for so long has to ask again
+	frameSize    = 256 << 10
+	writeTimeout = time.Minute // a transfer is aborted if the receiver reads nothing for this long
 )
 
-// fetchQuestion asks for the archive of an image.
-type fetchQuestion struct {
+// fetchRequest asks for the archive of an image.
+type fetchRequest struct {
 	ID   string `json:"id"`
 	Have int64  `json:"have,omitempty"` // how many bytes of it the other node has already
-	Sum  string `json:"sum,omitempty"`  // their SHA-256
+	Sum  string `json:"sum,omitempty"`  // SHA-256 of those bytes, in hex
 }
 
-// fetchAnswer comes before the archive, which is frames of bytes. An empty frame ends it.
-type fetchAnswer struct {
-	From  int64  `json:"from,omitempty"` // how many bytes are left out: Have or 0
+// fetchResponse precedes the archive of an image, which follows as frames of bytes. An empty frame ends it.
+type fetchResponse struct {
+	From  int64  `json:"from,omitempty"` // offset at which the archive is resumed: the request's Have, or 0
 	Busy  bool   `json:"busy,omitempty"`
 	Error string `json:"error,omitempty"`
 }
@@ -40,22 +40,22 @@ func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := i.cfg.Links.NodeOf(s); !ok {
 		return errors.New("images are only sent on data connections that belong to a node")
 	}
-	var q fetchQuestion
+	var q fetchRequest
 	if err := s.Receive(&q); err != nil {
 		return err
 	}
 	archive, from, err := i.save(ctx, q)
 	if err != nil {
-		return s.Send(fetchAnswer{Error: err.Error()})
+		return s.Send(fetchResponse{Error: err.Error()})
 	}
 	defer archive.Close()
-	if err := s.Send(fetchAnswer{From: from}); err != nil {
+	if err := s.Send(fetchResponse{From: from}); err != nil {
 		return err
 	}
 	buf := make([]byte, frameSize)
 	for {
 		n, err := archive.Read(buf)
-		_ = s.SetWriteDeadline(time.Now().Add(writeStall))
+		_ = s.SetWriteDeadline(time.Now().Add(writeTimeout))
 		if n > 0 {
 			if err := s.SendBytes(buf[:n]); err != nil {
 				return err
@@ -72,7 +72,7 @@ func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
 
 // save opens the archive that q asks for, after the part that the other node has. If that part is not
 // from the same archive, it begins at the start.
-func (i *Images) save(ctx context.Context, q fetchQuestion) (archive io.ReadCloser, from int64, err error) {
+func (i *Images) save(ctx context.Context, q fetchRequest) (archive io.ReadCloser, from int64, err error) {
 	if !strings.HasPrefix(q.ID, "sha256:") {
 		return nil, 0, fmt.Errorf("%.80q is no ID of an image", q.ID)
 	}
@@ -89,14 +89,14 @@ func (i *Images) save(ctx context.Context, q fetchQuestion) (archive io.ReadClos
 	return archive, 0, err
 }
 
-// takeQuestion asks a node to get an image from the node that asks.
-type takeQuestion struct {
+// takeRequest asks a node to get an image from the node that asks.
+type takeRequest struct {
 	Name  string        `json:"name"`
 	Image runtime.Image `json:"image"`
 }
 
-// takeAnswer says how far that is. The last one has Done or Error.
-type takeAnswer struct {
+// takeResponse reports the progress of the transfer that a takeRequest began. The last one has Done or Error.
+type takeResponse struct {
 	Progress string `json:"progress,omitempty"`
 	Done     bool   `json:"done,omitempty"`
 	Error    string `json:"error,omitempty"`
@@ -110,12 +110,12 @@ func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runt
 		return err
 	}
 	defer s.Bind(ctx)(&err)
-	if err := s.Send(takeQuestion{name, image}); err != nil {
+	if err := s.Send(takeRequest{name, image}); err != nil {
 		return err
 	}
 	for {
-		var a takeAnswer
-		_ = s.SetReadDeadline(time.Now().Add(2 * silence))
+		var a takeResponse
+		_ = s.SetReadDeadline(time.Now().Add(2 * idleTimeout))
 		switch err := s.Receive(&a); {
 		case err != nil:
 			return err
@@ -133,24 +133,24 @@ func (i *Images) serveTake(ctx context.Context, s *p2p.Stream) error {
 	if !ok {
 		return errors.New("images are only taken from a node that asks on a data connection")
 	}
-	var q takeQuestion
+	var q takeRequest
 	if err := s.Receive(&q); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	err := i.take(ctx, from, q, func(detail string) {
-		if s.Send(takeAnswer{Progress: detail}) != nil {
+		if s.Send(takeResponse{Progress: detail}) != nil {
 			cancel() // the other node has gone, or its user has given up
 		}
 	})
 	if err != nil {
-		return s.Send(takeAnswer{Error: err.Error()})
+		return s.Send(takeResponse{Error: err.Error()})
 	}
-	return s.Send(takeAnswer{Done: true})
+	return s.Send(takeResponse{Done: true})
 }
 
-func (i *Images) take(ctx context.Context, from peer.ID, q takeQuestion, tell func(string)) error {
+func (i *Images) take(ctx context.Context, from peer.ID, q takeRequest, tell func(string)) error {
 	if !q.Image.For(i.cfg.Arch) {
 		return fmt.Errorf("the image is for %.20s, and this node is %s", q.Image.Arch, i.cfg.Arch)
 	}

@@ -16,11 +16,11 @@ func projectOf(project string) string {
 
 type nameKey struct{ project, name string }
 
-// directory says which service each name means. It never changes.
+// A directory resolves names to services. It is immutable.
 type directory struct {
 	jobs   map[string]*api.NamedService
 	names  map[nameKey]*api.NamedService  // by the names of jobs and of services
-	shared map[string][]*api.NamedService // that have the name on their networks, the oldest first
+	shared map[string][]*api.NamedService // by service name or alias, for lookups on shared networks; the oldest first
 }
 
 // newDirectory lists services. If a name is both that of a job and that of another job's service, it
@@ -92,7 +92,7 @@ func (d directory) lookUp(from Task, name string) (s *api.NamedService, each boo
 	return s, s != nil
 }
 
-// named is find for the names of a whole service.
+// named resolves the names of a whole service, that is, all that find knows except those with the prefix "tasks.".
 func (d directory) named(from Task, name string) *api.NamedService {
 	project, name := projectOf(from.Project), strings.ToLower(name)
 	first, rest, dotted := strings.Cut(name, ".") // names of services have no dot
@@ -138,8 +138,9 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(network string) bool { return slices.Contains(b, network) })
 }
 
-// inside reports whether nobody outside the cluster knows a name, even if it is that of no service.
-func inside(name string) bool {
+// isInternalName reports whether name is never forwarded to DNS servers outside the cluster: it has no dot, apart
+// from a prefix "tasks.".
+func isInternalName(name string) bool {
 	name = strings.ToLower(name)
 	return name != "" && !strings.Contains(strings.TrimPrefix(name, "tasks."), ".")
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // serveDNS answers the queries of one project, over UDP and TCP, until the result is closed.
-func (n *Names) serveDNS(g *gateway, at place) (io.Closer, error) {
+func (m *Names) serveDNS(g *gateway, at endpoint) (io.Closer, error) {
 	packets, err := g.ListenPacket(at.at)
 	if err != nil {
 		return nil, err
@@ -35,77 +35,78 @@ func (n *Names) serveDNS(g *gateway, at place) (io.Closer, error) {
 	}
 	h := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		from, _ := netip.ParseAddrPort(w.RemoteAddr().String())
-		_ = w.WriteMsg(n.respond(g, at, from.Addr().Unmap(), w.LocalAddr().Network(), q)) // a client that has gone asks again if it must
+		_ = w.WriteMsg(m.respond(g, at, from.Addr().Unmap(), w.LocalAddr().Network(), q)) // a client that has gone asks again if it must
 	})
 	d := &dnsServer{packets, l, [2]*dns.Server{
 		{PacketConn: borrowedPackets{packets}, UDPSize: dns.DefaultMsgSize, Handler: h},
-		{Listener: borrowedListener{l, n.clients}, Handler: h},
+		{Listener: borrowedListener{l, m.clients}, Handler: h},
 	}}
 	for _, s := range d.servers {
-		n.carried.Go(func() { _ = s.ActivateAndServe() }) // until Close
+		m.serving.Go(func() { _ = s.ActivateAndServe() }) // until Close
 	}
 	return d, nil
 }
 
-// respond returns the answer to a query that came from an address to a place. It may have to ask others.
-func (n *Names) respond(g *gateway, at place, from netip.Addr, network string, q *dns.Msg) *dns.Msg {
+// respond returns the answer to a DNS query that came from an address to an endpoint. Names that belong to no
+// service may be forwarded to the machine's DNS servers.
+func (m *Names) respond(g *gateway, at endpoint, from netip.Addr, network string, q *dns.Msg) *dns.Msg {
 	if len(q.Question) != 1 { // the server only checks how many the header announces
 		return reply(q, dns.RcodeFormatError)
 	}
 	name := strings.TrimSuffix(q.Question[0].Name, ".")
-	asker := n.asker(g.ctx, n.plan.Load().places[at].project, from, name)
-	p := n.plan.Load()
+	asker := m.identify(g.ctx, m.plan.Load().endpoints[at].project, from, name)
+	p := m.plan.Load()
 	s, each := p.lookUp(asker, name)
-	if s == nil && !inside(name) {
-		ctx, end := n.queries.Begin(g.ctx, from.String())
+	if s == nil && !isInternalName(name) {
+		ctx, end := m.queries.Begin(g.ctx, from.String())
 		defer end()
 		if ctx.Err() != nil && g.ctx.Err() == nil {
-			n.refuse(p.nameOf(p.places[at]), p.places[at], fmt.Errorf("too many queries wait for an answer, and %s has most of them", from))
+			m.refuse(p.nameOf(p.endpoints[at]), p.endpoints[at], fmt.Errorf("too many queries wait for an answer, and %s has most of them", from))
 		}
-		m := n.forward(ctx, g, q, network)
-		if m.Rcode != dns.RcodeSuccess {
+		msg := m.forward(ctx, g, q, network)
+		if msg.Rcode != dns.RcodeSuccess {
 			s, each = p.hosts.lookUp(asker, name)
 		}
 		if s == nil {
-			return m
+			return msg
 		}
 	}
-	var m *dns.Msg
+	var msg *dns.Msg
 	switch {
 	case each:
-		m = n.answerTasks(p, s, asker, q)
+		msg = m.answerTasks(p, s, asker, q)
 	case s != nil && !p.addresses[s.Job].IsValid():
-		m = n.give(s.Job).answer(s, asker, q)
+		msg = m.assignAddress(s.Job).answer(s, asker, q)
 	default:
-		m = p.answer(s, asker, q)
+		msg = p.answer(s, asker, q)
 	}
-	if len(m.Answer) > 0 {
-		n.keep()
+	if len(msg.Answer) > 0 {
+		m.flush()
 	}
-	return fit(m, q, network)
+	return truncate(msg, q, network)
 }
 
-// fit cuts m down to what the client takes that has sent q over that network. A client whose answer is cut off over UDP asks
-// again over TCP.
-func fit(m, q *dns.Msg, network string) *dns.Msg {
+// truncate cuts the answer down to the size that the client of q accepts over that network. A client whose answer
+// is truncated over UDP asks again over TCP.
+func truncate(msg, q *dns.Msg, network string) *dns.Msg {
 	size := uint16(dns.MinMsgSize)
 	if network != "udp" {
 		size = dns.MaxMsgSize
 	} else if o := q.IsEdns0(); o != nil {
 		size = max(size, o.UDPSize())
 	}
-	m.Truncate(int(size))
-	return m
+	msg.Truncate(int(size))
+	return msg
 }
 
-// give gives a service its address, and returns the plan with it. A service gets one only when somebody asks for its
-// name, since some networks have fewer addresses than a cluster has services.
-func (n *Names) give(job string) *plan {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	touch(n.book.Services, job, time.Now())
-	n.apply()
-	return n.plan.Load()
+// assignAddress gives a service its virtual IP address, and returns the plan that has it. A service gets one only
+// when its name is first resolved, since some networks have fewer addresses than a cluster has services.
+func (m *Names) assignAddress(job string) *plan {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	touch(m.book.Services, job, time.Now())
+	m.apply()
+	return m.plan.Load()
 }
 
 // dnsServer answers over UDP and over TCP.
@@ -125,8 +126,8 @@ func (d *dnsServer) Close() error {
 	return errors.Join(d.packets.Close(), d.listener.Close())
 }
 
-// Servers close their sockets when the last query is answered. By then, the next server may have the
-// address. So they only borrow the sockets.
+// borrowedPackets and borrowedListener wrap sockets so that a dns.Server cannot close them. It would do so only
+// after its last query, when the next server may have the address already.
 type (
 	borrowedPackets  struct{ net.PacketConn }
 	borrowedListener struct {
@@ -138,7 +139,7 @@ type (
 func (borrowedPackets) Close() error  { return nil }
 func (borrowedListener) Close() error { return nil }
 
-// Accept returns the next connection that may stay open.
+// Accept returns the next connection that the limit of DNS clients admits, and closes the others.
 func (l borrowedListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
@@ -154,7 +155,7 @@ func (l borrowedListener) Accept() (net.Conn, error) {
 	}
 }
 
-// dnsClient is a connection that counts until it is closed.
+// dnsClient is a TCP connection that counts against the limit of DNS clients until it is closed.
 type dnsClient struct {
 	net.Conn
 	end func()
@@ -165,14 +166,14 @@ func (c *dnsClient) Close() error {
 	return c.Conn.Close()
 }
 
-// answer returns the answer to a query for a service. Without one, that says that there is no such name.
+// answer returns the DNS answer to a query for the service s, or NXDOMAIN if s is nil.
 func (p *plan) answer(s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	ask := q.Question[0]
-	m := reply(q, dns.RcodeSuccess)
-	m.Authoritative = true
+	msg := reply(q, dns.RcodeSuccess)
+	msg.Authoritative = true
 	if s == nil {
-		m.Rcode = dns.RcodeNameError
-		return m
+		msg.Rcode = dns.RcodeNameError
+		return msg
 	}
 	address := p.addresses[s.Job]
 	if asker.Only && asker.Job == s.Job { // programs listen on their own name
@@ -180,24 +181,24 @@ func (p *plan) answer(s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	}
 	switch {
 	case !address.IsValid(): // all are in use
-		m.Rcode = dns.RcodeServerFailure
+		msg.Rcode = dns.RcodeServerFailure
 	case ask.Qtype == dns.TypeA && ask.Qclass == dns.ClassINET:
-		m.Answer = []dns.RR{record(ask, address, answerTTL)}
+		msg.Answer = []dns.RR{record(ask, address, answerTTL)}
 	}
-	return m
+	return msg
 }
 
-// record returns the record that answers a question with an address of IPv4, which is good for ttl seconds.
+// record returns the A record that answers a question with address, for ttl seconds.
 func record(ask dns.Question, address netip.Addr, ttl uint32) dns.RR {
 	return &dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: ttl}, A: address.AsSlice()}
 }
 
 // reply returns an answer to q without records.
 func reply(q *dns.Msg, code int) *dns.Msg {
-	m := new(dns.Msg).SetRcode(q, code)
-	m.RecursionAvailable = true
+	msg := new(dns.Msg).SetRcode(q, code)
+	msg.RecursionAvailable = true
 	if o := q.IsEdns0(); o != nil {
-		m.SetEdns0(udpSize, o.Do())
+		msg.SetEdns0(udpSize, o.Do())
 	}
-	return m
+	return msg
 }

@@ -1,19 +1,19 @@
-// Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each
-// node: it gives every service an address in the network of this node's tasks, answers their DNS
-// queries with it, and carries the connections that come there to a ready task of the service.
+// Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each node: it gives
+// every service an address in the network of this node's tasks, answers their DNS queries with it, and proxies the
+// connections that come there to a ready task of the service.
 //
 // A node has one [Names], which works as follows:
 //
-//	n := names.Open(config)            // reads the addresses that were handed out before
-//	go n.Run(ctx)                      // until the agent stops
-//	n.Set(services, projects)          // at the start, and whenever the table changes
-//	n.SetTasks(tasks)                  // whenever a container has started, or the networks of its job have changed
-//	dns, err := n.Prepare(ctx, "shop") // before a container is created: for runtime.Spec.DNS
-//	at, err := n.Local("shop", "db")   // before a process is started: for DB_HOST and DB_PORT
-//	c, err := n.Dial(ctx, client, at)  // to a container of this node, for Config.Dial and other nodes
-//	c, err := n.DialPacket(ctx, at)    // the same for datagrams, and Config.DialFlow
-//	n.Stats()                          // by job, for metrics and explanations
-//	n.Closed(ports)                    // the ingress ports that cannot be opened here, for users
+//	m := mesh.Open(config)             // reads the addresses that were handed out before
+//	go m.Run(ctx)                      // until the agent stops
+//	m.Set(services, projects)          // at the start, and whenever the table changes
+//	m.SetTasks(tasks)                  // whenever a container has started, or the networks of its job have changed
+//	dns, err := m.Prepare(ctx, "shop") // before a container is created: for runtime.Spec.DNS
+//	at, err := m.Local("shop", "db")   // before a process is started: for DB_HOST and DB_PORT
+//	c, err := m.Dial(ctx, client, at)  // to a container of this node, for Config.Dial and other nodes
+//	c, err := m.DialPacket(ctx, at)    // the same for datagrams, and Config.DialFlow
+//	m.Stats()                          // by job, for metrics and explanations
+//	m.Closed(ports)                    // the ingress ports that cannot be opened here, for users
 //
 // # Names
 //
@@ -55,11 +55,12 @@
 //
 // # Limits
 //
-// A node carries 16384 connections at once, or fewer if its agent may open few files. Beyond that, the
-// client or the task with most connections gives way to others. A client waits up to ten seconds until a task has answered, and each task has two.
+// A node proxies 16384 connections at once, or fewer if its agent may open few files. Beyond that, the client or
+// task with the most connections is refused or evicted first. A client waits up to ten seconds for a task to
+// accept, and two seconds for each task.
 //
-// It has 4096 senders of datagrams at once, or fewer. Beyond that, the task with most of them loses its oldest. What
-// finds no room in the queue of a port, 4 MiB, is dropped.
+// A node has 4096 UDP sessions at once, or fewer. Beyond that, the task with the most loses its oldest. Datagrams
+// that do not fit into the queue of a port, 4 MiB, are dropped.
 //
 // At most 1024 DNS queries wait for servers outside the cluster, and as many DNS clients are connected.
 // The task that has most of them gives way to others.

@@ -10,34 +10,34 @@ import (
 )
 
 // Order is order, for tests.
-var Order = order
+var Order = orderTasks
 
 // AskAll is askAll, for tests.
 var AskAll = askAll
 
 // LimitDNS sets how many queries wait, and how many connections of DNS clients are open, at once.
-func (n *Names) LimitDNS(most int) { n.queries, n.clients = fairlimit.New(most), fairlimit.New(most) }
+func (m *Names) LimitDNS(most int) { m.queries, m.clients = fairlimit.New(most), fairlimit.New(most) }
 
 // WaitForServers sets for how long a query waits for DNS servers outside the cluster.
-func (n *Names) WaitForServers(d time.Duration) { n.forwardTime = d }
+func (m *Names) WaitForServers(d time.Duration) { m.forwardTimeout = d }
 
 // LimitConnections sets how many connections to services the node carries at once.
-func (n *Names) LimitConnections(most int) { n.carrying = fairlimit.New(most) }
+func (m *Names) LimitConnections(most int) { m.connections = fairlimit.New(most) }
 
 // LimitFlows sets how many senders of datagrams may have a flow.
-func (n *Names) LimitFlows(most int) { n.flows = fairlimit.NewRolling(most) }
+func (m *Names) LimitFlows(most int) { m.sessions = fairlimit.NewRolling(most) }
 
 // IdleTime is idleTime, for tests.
 var IdleTime = idleTime
 
 // Waiting returns how many senders of datagrams there are, and how many bytes of them wait.
-func (n *Names) Waiting() (all, bytes int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, c := range n.opened {
-		if s, ok := c.(*senders); ok {
+func (m *Names) Waiting() (all, bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range m.opened {
+		if s, ok := c.(*udpProxy); ok {
 			s.mu.Lock()
-			all, bytes = all+len(s.all), bytes+s.waiting
+			all, bytes = all+len(s.senders), bytes+s.waiting
 			s.mu.Unlock()
 		}
 	}
@@ -59,7 +59,7 @@ func Bridge(udp bool, at ...time.Time) (ports [][]int) {
 		if udp {
 			s.Ports, s.UDPPorts = nil, s.Ports
 		}
-		s = bridge([]api.NamedService{s}, ready, now)[0]
+		s = withRecentPorts([]api.NamedService{s}, ready, now)[0]
 		ports = append(ports, slices.Concat(s.Ports, s.UDPPorts))
 	}
 	return ports
@@ -79,10 +79,10 @@ func Known(services []api.NamedService, project string, networks ...string) []st
 }
 
 // Book is a book, for tests.
-type Book struct{ b *book }
+type Book struct{ b *addressBook }
 
 // NewBook returns an empty book.
-func NewBook() Book { return Book{newBook()} }
+func NewBook() Book { return Book{newAddressBook()} }
 
 // Update hands out addresses to services and to the DNS servers of projects, and returns how many got
 // none.

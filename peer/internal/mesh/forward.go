@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	forwardTime = 5 * time.Second // as long as clients wait
-	serverTime  = time.Second     // for one server, before the next is asked as well
+	forwardTimeout = 5 * time.Second // for an answer from outside the cluster; as long as clients wait
+	hedgeDelay     = time.Second     // for one server, before the next is asked as well
 )
 
 // engineDNS is the DNS server that the engine has in each container.
@@ -25,16 +25,16 @@ var engineDNS = netip.MustParseAddrPort("127.0.0.11:53")
 // The engine's own server would not do: in the gateway it answers with the addresses of other containers
 // for their host names, such as www.example.org, and it never hears of new servers of the machine. It is
 // asked only for the names of containers by their addresses, and if the machine has no server.
-func (n *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network string) *dns.Msg {
-	ctx, cancel := context.WithTimeout(ctx, n.forwardTime)
+func (m *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network string) *dns.Msg {
+	ctx, cancel := context.WithTimeout(ctx, m.forwardTimeout)
 	defer cancel()
-	servers := n.cfg.Resolvers()
+	servers := m.cfg.Resolvers()
 	dial := func(server string) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, server) }
-	if len(servers) == 0 || g.ofTask(q.Question[0]) {
+	if len(servers) == 0 || g.isTaskReverseQuery(q.Question[0]) {
 		servers = []string{"engine"}
 		dial = func(string) (net.Conn, error) { return g.Dial(ctx, netip.AddrPort{}, engineDNS) }
 	}
-	m := askAll(ctx, servers, func(server string) *dns.Msg {
+	msg := askAll(ctx, servers, func(server string) *dns.Msg {
 		c, err := dial(server) // a new socket for each query, which no firewall takes for an old one
 		if err != nil {
 			return nil
@@ -43,18 +43,18 @@ func (n *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network str
 		defer context.AfterFunc(ctx, func() { c.Close() })()
 		ask := q.Copy() // which changes while it is sent
 		ask.Id = dns.Id()
-		client := dns.Client{Timeout: n.forwardTime}
-		m, _, err := client.ExchangeWithConnContext(ctx, ask, &dns.Conn{Conn: c, UDPSize: dns.MaxMsgSize})
+		client := dns.Client{Timeout: m.forwardTimeout}
+		msg, _, err := client.ExchangeWithConnContext(ctx, ask, &dns.Conn{Conn: c, UDPSize: dns.MaxMsgSize})
 		if err != nil {
 			return nil
 		}
-		return m
+		return msg
 	})
-	if m == nil {
+	if msg == nil {
 		return reply(q, dns.RcodeServerFailure)
 	}
-	m.Id = q.Id
-	return fit(m, q, network)
+	msg.Id = q.Id
+	return truncate(msg, q, network)
 }
 
 // askAll asks the servers one after the other, and returns the first answer that says whether the name exists.
@@ -69,15 +69,15 @@ func askAll(ctx context.Context, servers []string, ask func(server string) *dns.
 			server := servers[asked]
 			go func() { answers <- ask(server) }()
 			asked++
-			late = time.After(serverTime)
+			late = time.After(hedgeDelay)
 		}
 		select {
-		case m := <-answers:
+		case msg := <-answers:
 			answered++
-			if m != nil && (m.Rcode == dns.RcodeSuccess || m.Rcode == dns.RcodeNameError) {
-				return m
-			} else if m != nil {
-				other = m
+			if msg != nil && (msg.Rcode == dns.RcodeSuccess || msg.Rcode == dns.RcodeNameError) {
+				return msg
+			} else if msg != nil {
+				other = msg
 			}
 		case <-late:
 		case <-ctx.Done():
@@ -87,8 +87,8 @@ func askAll(ctx context.Context, servers []string, ask func(server string) *dns.
 	return other
 }
 
-// ofTask reports whether a question is for the name of an address in the network of the tasks.
-func (g *gateway) ofTask(q dns.Question) bool {
+// isTaskReverseQuery reports whether a question is for the name of an address in the network of the tasks.
+func (g *gateway) isTaskReverseQuery(q dns.Question) bool {
 	reversed, is := strings.CutSuffix(strings.ToLower(q.Name), ".in-addr.arpa.")
 	if !is {
 		return false

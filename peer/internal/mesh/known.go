@@ -8,8 +8,8 @@ import (
 
 // Known returns the names by which tasks of a project that are on these networks reach the services that there are
 // now, the short ones first. ".shop" stands for all names that end with it.
-func (n *Names) Known(project string, networks []string) []string {
-	return n.plan.Load().known(projectOf(project), networks)
+func (m *Names) Known(project string, networks []string) []string {
+	return m.plan.Load().known(projectOf(project), networks)
 }
 
 func (d directory) known(project string, networks []string) []string {

@@ -10,67 +10,66 @@ import (
 	"time"
 )
 
-// listen opens and closes places so that they are those of p. It leaves the others alone, with the
-// connections that wait there. What cannot be opened is tried again at the next call. The caller holds
-// mu.
-func (n *Names) listen(p *plan) {
-	n.closeThose(func(at place) bool { _, wanted := p.places[at]; return !wanted })
-	for _, c := range n.opened {
-		if s, ok := c.(*senders); ok {
-			s.follow(p)
+// listen opens and closes listeners so that they match the endpoints of p. Those that stay are left alone, with
+// the connections that wait there. What cannot be opened is tried again at the next call. The caller holds mu.
+func (m *Names) listen(p *plan) {
+	m.closeEndpoints(func(at endpoint) bool { _, wanted := p.endpoints[at]; return !wanted })
+	for _, c := range m.opened {
+		if s, ok := c.(*udpProxy); ok {
+			s.dropUnready(p)
 		}
 	}
-	for at := range n.faults {
-		if _, wanted := p.places[at]; !wanted {
-			delete(n.faults, at)
+	for at := range m.listenErrors {
+		if _, wanted := p.endpoints[at]; !wanted {
+			delete(m.listenErrors, at)
 		}
 	}
-	for at := range p.places {
-		if n.opened[at] != nil || !at.onNode() && !n.gateway.Load().runs() {
+	for at := range p.endpoints {
+		if m.opened[at] != nil || !at.onNode() && !m.gateway.Load().runs() {
 			continue
 		}
-		c, err := n.open(at)
+		c, err := m.open(at)
 		if err == nil {
-			n.opened[at] = c
-			delete(n.faults, at)
-		} else if fault := explain(at, err); n.faults[at] != fault {
-			n.faults[at] = fault
-			n.cfg.Log.WithField("service", p.nameOf(p.places[at])).Warn(fault + "; trying again every few seconds")
+			m.opened[at] = c
+			delete(m.listenErrors, at)
+		} else if fault := explain(at, err); m.listenErrors[at] != fault {
+			m.listenErrors[at] = fault
+			m.cfg.Log.WithField("service", p.nameOf(p.endpoints[at])).Warn(fault + "; trying again every few seconds")
 		}
 	}
-	n.noteClosed(p)
+	m.publishListenErrors(p)
 }
 
-// open opens a place. The caller holds mu.
-func (n *Names) open(p place) (io.Closer, error) {
-	g := n.gateway.Load()
+// open starts to listen and serve at an endpoint. The caller holds mu.
+func (m *Names) open(p endpoint) (io.Closer, error) {
+	g := m.gateway.Load()
 	switch p.kind {
-	case dnsThere:
-		return n.serveDNS(g, p)
-	case datagrams:
-		return n.serveDatagrams(g, p)
-	case toTasks:
+	case dnsPort:
+		return m.serveDNS(g, p)
+	case serviceUDP:
+		return m.serveDatagrams(g, p)
+	case serviceTCP:
 		l, err := g.Listen(p.at)
 		if err == nil {
-			n.serve(g.ctx, p, l)
+			m.serve(g.ctx, p, l)
 		}
 		return l, err
 	}
 	l, err := listenOnNode(p.at)
 	if err == nil {
-		n.serve(n.ctx, p, l)
+		m.serve(m.ctx, p, l)
 	}
 	return l, err
 }
 
-// serve carries all connections that come to l until l is closed. It ends them when ctx ends.
-func (n *Names) serve(ctx context.Context, p place, l net.Listener) {
-	n.carried.Go(func() {
+// serve proxies all connections that l accepts until l is closed. It ends them when ctx ends.
+func (m *Names) serve(ctx context.Context, p endpoint, l net.Listener) {
+	m.serving.Go(func() {
 		for {
 			c, err := l.Accept()
 			switch {
 			case err == nil:
-				n.carried.Go(func() { n.carry(ctx, c, p) })
+				m.serving.Go(func() { m.proxy(ctx, c, p) })
 			case errors.Is(err, net.ErrClosed) || !wait(ctx, 50*time.Millisecond): // too many open files, say
 				return
 			}
@@ -78,20 +77,20 @@ func (n *Names) serve(ctx context.Context, p place, l net.Listener) {
 	})
 }
 
-// closeThose closes the places that which selects. The caller holds mu.
-func (n *Names) closeThose(which func(place) bool) {
-	for p, c := range n.opened {
+// closeEndpoints closes the listeners of the endpoints for which the function returns true. The caller holds mu.
+func (m *Names) closeEndpoints(which func(endpoint) bool) {
+	for p, c := range m.opened {
 		if which(p) {
 			if err := c.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-				n.cfg.Log.WithError(err).WithField("address", p.at).Debug("closing a listener failed")
+				m.cfg.Log.WithError(err).WithField("address", p.at).Debug("closing a listener failed")
 			}
-			delete(n.opened, p)
+			delete(m.opened, p)
 		}
 	}
 }
 
-// explain says why a place cannot be opened, and what to do.
-func explain(p place, err error) string {
+// explain returns the message for users about an endpoint that cannot be opened.
+func explain(p endpoint, err error) string {
 	what := fmt.Sprintf("port %d of this node", p.at.Port())
 	if !p.onNode() {
 		what = fmt.Sprintf("%s in the network of this node's tasks", p.at)

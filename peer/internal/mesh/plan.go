@@ -10,78 +10,79 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// place is where connections or queries come in.
-type place struct {
-	kind kind
+// An endpoint is an address at which the mesh listens for connections, datagrams or DNS queries.
+type endpoint struct {
+	kind endpointKind
 	at   netip.AddrPort
 }
 
-type kind int
+type endpointKind int
 
 const (
-	forPrograms kind = iota // a TCP port on the node's loopback, for programs without a container
-	ingress                 // a TCP port that every node has for a service
-	toTasks                 // a TCP port in the network of the tasks
-	datagrams               // a UDP port in that network
-	dnsThere                // a DNS server there
+	localPort   endpointKind = iota // a TCP port on the node's loopback, for programs without a container
+	ingressPort                     // a TCP port that every node has for a service
+	serviceTCP                      // a TCP port in the network of the tasks
+	serviceUDP                      // a UDP port in the network of the tasks
+	dnsPort                         // a project's DNS server in the network of the tasks
 )
 
 // onNode reports whether p is on the node itself, and not in the network of the tasks.
-func (p place) onNode() bool { return p.kind == forPrograms || p.kind == ingress }
+func (p endpoint) onNode() bool { return p.kind == localPort || p.kind == ingressPort }
 
-// dnsAt returns the place of the DNS server with that address.
-func dnsAt(address netip.Addr) place { return place{dnsThere, netip.AddrPortFrom(address, 53)} }
+// dnsAt returns the endpoint of the DNS server with that address.
+func dnsAt(address netip.Addr) endpoint { return endpoint{dnsPort, netip.AddrPortFrom(address, 53)} }
 
-// loopback is where programs find services that run on the node without a container.
+// loopback is the address at which programs without a container reach services.
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// target is where a place leads. One of project, job and need is set.
+// A target is where an endpoint leads. One of project, job and need is set.
 type target struct {
-	project string  // its DNS server
-	job     string  // a service
-	slot    string  // with job: the only task of it that is meant, such as "db.0"
-	need    nameKey // a service as programs on the node name it
-	port    int     // of the service; 0 is the lowest that it has
-	proxy   bool    // whether the service wants the PROXY protocol there
+	project     string  // the DNS server of this project
+	job         string  // a service
+	slot        string  // with job: the only task of it that is meant, such as "db.0"
+	need        nameKey // a service as programs on the node name it
+	port        int     // of the service; 0 is the lowest that it has
+	proxyHeader bool    // whether the service wants the PROXY protocol there
 }
 
-// plan is what a node answers at one time, and where. It never changes.
+// A plan is an immutable snapshot of the mesh's routing: the names that it resolves, their addresses, and the
+// endpoints at which it listens.
 type plan struct {
 	directory
 	hosts     directory             // the names that count only where no DNS server outside the cluster knows them
 	addresses map[string]netip.Addr // by job
 	tasks     map[string]netip.Addr // of the tasks that were asked for, such as "db.0"; not valid if all are in use
-	places    map[place]target
+	endpoints map[endpoint]target
 }
 
 // newPlan works out where to listen. Services get a listener for each port on which one of their ready
 // tasks listens, so that clients of other ports are refused, as they would be by the task. Ports of
 // all nodes, and those for programs on the node, are open whether or not somebody serves them.
-func newPlan(services []api.NamedService, b *book, publishOn netip.Addr, now time.Time) *plan {
-	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{}, map[place]target{}}
+func newPlan(services []api.NamedService, b *addressBook, publishOn netip.Addr, now time.Time) *plan {
+	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{}, map[endpoint]target{}}
 	for project, e := range b.Projects {
 		if e.Address.IsValid() && e.inUse(now) {
-			p.places[dnsAt(e.Address)] = target{project: project}
+			p.endpoints[dnsAt(e.Address)] = target{project: project}
 		}
 	}
 	for owner, e := range b.Locals {
 		if e.Port != 0 && e.inUse(now) {
-			p.places[place{forPrograms, netip.AddrPortFrom(loopback, e.Port)}] = target{need: needOf(owner)}
+			p.endpoints[endpoint{localPort, netip.AddrPortFrom(loopback, e.Port)}] = target{need: parseNameKey(owner)}
 		}
 	}
 	for _, s := range p.jobs {
 		if e := b.Services[s.Job]; e != nil && e.Address.IsValid() {
 			p.addresses[s.Job] = e.Address
 			for _, port := range s.Ports {
-				p.places[place{toTasks, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
+				p.endpoints[endpoint{serviceTCP, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
 			}
 			for _, port := range s.UDPPorts {
-				p.places[place{datagrams, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
+				p.endpoints[endpoint{serviceUDP, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, port: port}
 			}
 		}
 		p.addTasks(s, b)
 		for _, port := range s.Ingress {
-			p.places[ingressAt(port, publishOn)] = target{job: s.Job, port: port.Target, proxy: port.ProxyProtocol}
+			p.endpoints[ingressAt(port, publishOn)] = target{job: s.Job, port: port.Target, proxyHeader: port.ProxyProtocol}
 		}
 	}
 	return p
@@ -108,7 +109,7 @@ func (p *plan) service(t target) (*api.NamedService, int, error) {
 	case s == nil:
 		return nil, 0, fmt.Errorf("the job %s was removed", t.job)
 	case t.slot != "":
-		return only(s, t.slot), t.port, nil
+		return filterSlot(s, t.slot), t.port, nil
 	case t.port == 0 && len(s.Ports) > 0:
 		return s, s.Ports[0], nil
 	}
@@ -129,9 +130,9 @@ func (p *plan) nameOf(t target) string {
 	return t.need.name + "." + t.need.project
 }
 
-// order returns the tasks to try for a connection to a port, the best first: those of this node, and
+// orderTasks returns the tasks to try for a connection to a port, the best first: those of this node, and
 // then the others. Within both groups, shuffle decides.
-func order(tasks []api.ServiceTask, port int, node api.NodeID, shuffle func(n int, swap func(i, j int))) []api.ServiceTask {
+func orderTasks(tasks []api.ServiceTask, port int, node api.NodeID, shuffle func(m int, swap func(i, j int))) []api.ServiceTask {
 	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return !t.Ready || !slices.Contains(t.Ports, port) })
 	shuffle(len(tasks), func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
 	own := slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return t.Node != node })

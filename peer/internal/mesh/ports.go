@@ -11,12 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// ingressAt returns the place of an ingress port on a node that publishes ports on that address.
-func ingressAt(port api.Port, publishOn netip.Addr) place {
+// ingressAt returns the endpoint of an ingress port. Its address is the port's HostIP, or else publishOn.
+func ingressAt(port api.Port, publishOn netip.Addr) endpoint {
 	if ip, err := netip.ParseAddr(port.HostIP); err == nil {
 		publishOn = ip
 	}
-	return place{ingress, netip.AddrPortFrom(publishOn, uint16(port.Published))}
+	return endpoint{ingressPort, netip.AddrPortFrom(publishOn, uint16(port.Published))}
 }
 
 // listenOnNode opens a TCP port of the node itself, on all its addresses if at has none.
@@ -31,16 +31,16 @@ func listenOnNode(at netip.AddrPort) (net.Listener, error) {
 // Closed returns those of the ingress ports that this node cannot open, each with the reason and what to do about it. It
 // tries the ports that are not open, so the result is right also for a job of which this node has not heard yet, and
 // for a port that has just become free. Before the first call of Set it returns nil.
-func (n *Names) Closed(ports []api.Port) map[int]string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.table.Load() == nil || n.ctx.Err() != nil {
+func (m *Names) Closed(ports []api.Port) map[int]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.table.Load() == nil || m.ctx.Err() != nil {
 		return nil
 	}
-	n.apply()
+	m.apply()
 	open := map[int]bool{}
-	for p := range n.opened {
-		if p.kind == ingress {
+	for p := range m.opened {
+		if p.kind == ingressPort {
 			open[int(p.at.Port())] = true
 		}
 	}
@@ -49,7 +49,7 @@ func (n *Names) Closed(ports []api.Port) map[int]string {
 		if open[port.Published] {
 			continue
 		}
-		l, err := listenOnNode(ingressAt(port, n.cfg.PublishOn).at)
+		l, err := listenOnNode(ingressAt(port, m.cfg.PublishOn).at)
 		switch {
 		case err == nil:
 			_ = l.Close() // nobody has used it

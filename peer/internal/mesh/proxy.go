@@ -1,38 +1,173 @@
 package mesh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/fairlimit"
 )
 
-// connect connects a client to a task. The task sees the client as its source or, if the job asks for that, reads
-// its address in front of what the client sends.
-func (n *Names) connect(ctx context.Context, client net.Conn, user string, t target) (Conn, error) {
-	from, _ := client.RemoteAddr().(*net.TCPAddr)
-	if !t.proxy {
-		return n.reach(ctx, Client{user, from.AddrPort()}, t)
-	}
-	task, err := n.reach(ctx, Client{User: user}, t) // the source is the gateway then, so that servers can trust it
-	if err != nil {
-		return nil, err
-	}
-	to, _ := client.LocalAddr().(*net.TCPAddr)
-	if _, err := io.WriteString(task, proxyLine(from.AddrPort(), to.AddrPort())); err != nil {
-		return nil, errors.Join(err, task.Close())
-	}
-	return task, nil
+const (
+	taskDialTimeout    = 2 * time.Second  // for connecting to one task
+	serviceDialTimeout = 10 * time.Second // for trying all tasks of a service, with retries
+)
+
+// ErrClosed is wrapped by an error of Config.Dial if the task does not listen on the port.
+var ErrClosed = errors.New("connection refused")
+
+// Conn is a connection to a task. A *net.TCPConn is one.
+type Conn interface {
+	io.ReadWriteCloser
+	CloseWrite() error // ends the writing, and leaves the reading open
 }
 
-// proxyLine returns the line that names a client in version 1 of the PROXY protocol. All servers with that protocol
-// read this version.
-func proxyLine(from, to netip.AddrPort) string {
-	family, source, target := "TCP4", from.Addr().Unmap(), to.Addr().Unmap()
-	if source.Is6() {
-		family, source, target = "TCP6", source.WithZone(""), target.WithZone("")
+// proxy connects a client that was accepted at p to a task, and returns when the connection has ended. When ctx
+// ends, so does the connection.
+func (m *Names) proxy(ctx context.Context, client net.Conn, p endpoint) {
+	plan := m.plan.Load()
+	t, open := plan.endpoints[p]
+	if !open { // it is being closed
+		reset(client)
+		return
 	}
-	return fmt.Sprintf("PROXY %s %s %s %d %d\r\n", family, source, target, from.Port(), to.Port())
+	name := plan.nameOf(t)
+	user := m.userOf(clientOf(client), p, t)
+	ctx, end := m.connections.Begin(ctx, user)
+	defer end()
+	err := m.join(ctx, client, user, t, name)
+	if errors.Is(context.Cause(ctx), fairlimit.ErrMost) {
+		err = fmt.Errorf("this node carries %d connections, which is its limit, and %s has most of them", m.connections.Most(), user)
+	}
+	if err != nil {
+		m.refuse(name, t, err) // first, so that whoever sees the reset finds it counted
+		reset(client)
+	}
+}
+
+// join connects a client to a task and copies between them. It returns when the connection has ended, or why there
+// was none. Then the client is still open.
+func (m *Names) join(ctx context.Context, client net.Conn, user string, t target, name string) error {
+	stop := context.AfterFunc(ctx, func() { reset(client) })
+	task, err := m.connect(ctx, client, user, t)
+	from, ok := client.(Conn)
+	if err == nil && !ok {
+		err = errors.Join(fmt.Errorf("a connection of type %T cannot be carried", client), task.Close())
+	}
+	if err != nil {
+		return err
+	}
+	stop() // from here on, Join does it
+	m.traffic.add(name, func(s *Stats) {
+		s.Connections++
+		s.Open++
+		s.Answers = s.Answers || s.refused == t
+	})
+	sent, received := m.cfg.Join(ctx, from, task)
+	m.traffic.add(name, func(s *Stats) { s.Open--; s.Sent += sent; s.Received += received })
+	return nil
+}
+
+// Client is who connects to a task.
+type Client struct {
+	User    string         // whom the connection counts for in the fair limit; the user with the most is refused first
+	Address netip.AddrPort // which the task sees as the source; not valid if that is to be the gateway
+}
+
+// clientOf returns the address of a client.
+func clientOf(c net.Conn) netip.Addr {
+	from, _ := netip.ParseAddrPort(c.RemoteAddr().String())
+	return from.Addr()
+}
+
+// userOf returns the user for whom a connection counts in the fair limit: the task that connects, or the address
+// of an external client. Programs on the node itself all have the same address, so they count by the service that
+// they connect to. IPv6 clients count by their /64 network.
+func (m *Names) userOf(from netip.Addr, p endpoint, t target) string {
+	address := from.Unmap().WithZone("")
+	task, known := (*m.tasks.Load())[address]
+	switch {
+	case p.kind == localPort:
+		return "the programs that need " + t.need.String()
+	case (p.kind == serviceTCP || p.kind == serviceUDP) && known:
+		return task.ID
+	case address.Is6():
+		return netip.PrefixFrom(address, 64).Masked().String()
+	}
+	return address.String()
+}
+
+// dialService connects to the first task of a service that accepts. It retries for up to serviceDialTimeout while
+// the nodes of ready tasks do not respond, or while the service briefly has no ready task.
+func (m *Names) dialService(ctx context.Context, client Client, t target) (Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, serviceDialTimeout)
+	defer cancel()
+	for {
+		c, again, err := m.tryTasks(ctx, m.plan.Load(), client, t)
+		if !again || !wait(ctx, minBackoff) {
+			return c, err
+		}
+	}
+}
+
+// tryTasks dials the ready tasks of a service in turn, and returns the first connection. again reports whether a
+// retry may succeed.
+func (m *Names) tryTasks(ctx context.Context, p *plan, client Client, t target) (c Conn, again bool, err error) {
+	s, port, err := p.service(t)
+	if err != nil {
+		return nil, false, err
+	}
+	err = fmt.Errorf("no ready task of %s listens on port %d", s.Job, port)
+	if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
+		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "none listens on a port"))
+	}
+	tasks := orderTasks(s.Tasks, port, m.cfg.Node, rand.Shuffle)
+	again = len(tasks) == 0 && slices.Contains(s.Ports, port) // one was ready a moment ago
+	for _, task := range tasks {
+		if ctx.Err() != nil {
+			break
+		}
+		c, fault := m.dial(ctx, client, task, port)
+		if fault == nil {
+			return c, false, nil
+		}
+		again = again || !errors.Is(fault, ErrClosed)
+		err = fmt.Errorf("%s on %s does not answer on port %d: %w", task.Task, task.NodeName, port, fault)
+	}
+	return nil, again, err
+}
+
+func (m *Names) dial(ctx context.Context, client Client, t api.ServiceTask, port int) (Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, taskDialTimeout)
+	defer cancel()
+	return m.cfg.Dial(ctx, client, t.Node, t.Task, uint16(port))
+}
+
+// refuse counts a connection that reached no task. It logs the reason if it is the first one after a
+// minute.
+func (m *Names) refuse(name string, t target, reason error) {
+	now := time.Now()
+	m.traffic.add(name, func(s *Stats) {
+		if now.Sub(s.RefusedAt) > time.Minute {
+			m.cfg.Log.WithField("service", name).WithError(reason).Info("a connection reached no task")
+		}
+		s.Refused++
+		s.Refusal, s.RefusedAt, s.refused, s.Answers = reason.Error(), now, t, false
+	})
+}
+
+// reset closes c so that the client sees a reset, and not an answer that has ended.
+func reset(c net.Conn) {
+	if tcp, ok := c.(interface{ SetLinger(sec int) error }); ok {
+		_ = tcp.SetLinger(0) // fails if c is closed already
+	}
+	_ = c.Close()
 }

@@ -9,45 +9,46 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Stats is what this node did for one service since Open.
+// Stats counts the traffic that this node has proxied to one service since Open.
 type Stats struct {
-	Connections    int64  // that reached a task
-	Open           int64  // of these, now
+	Connections    int64  // connections that reached a task
+	Open           int64  // those of them that are still open
 	Sent, Received int64  // bytes to and from tasks, on connections that have ended
 	Refused        int64  // connections that reached no task
-	Refusal        string // why, for the last one
+	Refusal        string // why the last of them reached none
 	RefusedAt      time.Time
-	Answers        bool     // since then, a connection to the same port has reached a task
+	Answers        bool     // since RefusedAt, a connection to the same port has reached a task
 	Faults         []string // ports that cannot be opened on this node, and why
-	InnerFaults    []string // those of them that are no ingress ports
+	InnerFaults    []string // those of ListenErrors that are not about ingress ports
 
 	refused target // of the last refusal
 }
 
-// closed has the faults of places that are not open, by what Stats calls them. It never changes.
-type closed map[string]struct{ all, inner []string }
+// listenErrorsByName has the errors of the endpoints that are not open, under the keys of [Mesh.Stats]. It is
+// immutable.
+type listenErrorsByName map[string]struct{ all, inner []string }
 
-// noteClosed tells Stats which places of p are not open. The caller holds mu.
-func (n *Names) noteClosed(p *plan) {
-	all := closed{}
-	for at, fault := range n.faults {
-		name := p.nameOf(p.places[at])
+// publishListenErrors stores for Stats which endpoints of p are not open, and why. The caller holds mu.
+func (m *Names) publishListenErrors(p *plan) {
+	all := listenErrorsByName{}
+	for at, fault := range m.listenErrors {
+		name := p.nameOf(p.endpoints[at])
 		faults := all[name]
-		if faults.all = append(faults.all, fault); at.kind != ingress {
+		if faults.all = append(faults.all, fault); at.kind != ingressPort {
 			faults.inner = append(faults.inner, fault)
 		}
 		all[name] = faults
 	}
-	n.closed.Store(&all)
+	m.unopened.Store(&all)
 }
 
-// Stats returns the figures of all services that had connections or have faults, by job. A name that
-// a program on this node needs and no service has is there as "db.shop". A DNS server with a fault is
-// there as "DNS of the project shop". Stats never waits for the disk or the gateway, so it may be called
+// Stats returns the figures of all services that had connections or have ports that cannot be opened, by job. A
+// name that a program on this node needs and no service has is there as "db.shop". A DNS server that cannot be
+// opened is there as "DNS of the project shop". Stats never waits for the disk or the gateway, so it may be called
 // with a lock held.
-func (n *Names) Stats() map[string]Stats {
-	out := n.traffic.all()
-	for name, faults := range *n.closed.Load() {
+func (m *Names) Stats() map[string]Stats {
+	out := m.traffic.all()
+	for name, faults := range *m.unopened.Load() {
 		s := out[name]
 		s.Faults, s.InnerFaults = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
 		out[name] = s
@@ -55,22 +56,24 @@ func (n *Names) Stats() map[string]Stats {
 	return out
 }
 
-// MostConnections returns how many connections a node carries at once with the files that its agent may open.
-func MostConnections() int { return connectionsWith(files()) }
+// MaxConnections returns how many connections this node proxies at once, which depends on the agent's limit of
+// open files.
+func MostConnections() int { return connectionsWith(fileLimit()) }
 
-// connectionsWith returns how many connections a node carries with so many files. Each takes six of them, two sockets
-// and the pipes through which the kernel copies. As many come from other nodes, which take one each, and the agent
-// needs some for itself. More than 16384 could not lead to other nodes.
+// connectionsWith returns how many connections a node proxies with that limit of open files. Each takes six: two
+// sockets, and the pipes through which the kernel copies. As many connections come from other nodes and take one
+// each, and the agent needs some for itself. More than 16384 could not lead to other nodes.
 func connectionsWith(files uint64) int { return int(min(16384, files/8)) }
 
-// mostFlows returns how many senders of datagrams may have a flow then. Each takes one file.
-func mostFlows(files uint64) int { return int(min(4096, files/16)) }
+// maxSessions returns how many UDP sessions a node allows with that limit of open files. Each takes one.
+func maxSessions(files uint64) int { return int(min(4096, files/16)) }
 
-// mostQueries returns how many DNS queries may wait for others then. Each takes up to three files.
-func mostQueries(files uint64) int { return int(min(1024, files/32)) }
+// maxQueries returns how many forwarded DNS queries a node allows at once with that limit of open files. Each
+// takes up to three.
+func maxQueries(files uint64) int { return int(min(1024, files/32)) }
 
-// files returns how many files the agent may open.
-func files() uint64 {
+// fileLimit returns how many files the agent may open.
+func fileLimit() uint64 {
 	most := syscall.Rlimit{Cur: 1024} // what most systems have at least
 	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &most)
 	return most.Cur

@@ -14,8 +14,7 @@ import (
 
 // The name tasks.SERVICE has one address for each task of the service, as in Swarm.
 
-// tasksTTL is the number of seconds for which a client may keep the answer for such a name. It is short, since tasks come
-// and go.
+// tasksTTL is the TTL in seconds of DNS answers for tasks.SERVICE. It is short, since tasks come and go.
 const tasksTTL = 5
 
 // slotOf returns "db.0" for the attempt "db.0@2". All attempts at a task have the same address.
@@ -24,10 +23,10 @@ func slotOf(attempt string) string {
 	return slot
 }
 
-// listed returns the tasks, such as "db.0", whose addresses an asker gets for the name tasks.SERVICE. These are the ready
-// ones, and the asker itself if it is a task of s. If none is ready, as with programs that listen on no port, they are all
-// that have a node.
-func listed(s *api.NamedService, asker Task) (slots []string) {
+// listedSlots returns the slots, such as "db.0", whose addresses the task asker gets for the name tasks.SERVICE:
+// the ready ones, and its own if it is a task of s. If none is ready, as with programs that listen on no port, it
+// returns all that have a node.
+func listedSlots(s *api.NamedService, asker Task) (slots []string) {
 	some := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready })
 	for _, t := range s.Tasks {
 		if t.Ready || !some {
@@ -43,7 +42,7 @@ func listed(s *api.NamedService, asker Task) (slots []string) {
 
 // addTasks adds to p the addresses that the tasks of s have in b, and the ports on which these tasks take connections and
 // datagrams.
-func (p *plan) addTasks(s *api.NamedService, b *book) {
+func (p *plan) addTasks(s *api.NamedService, b *addressBook) {
 	for _, t := range s.Tasks {
 		slot := slotOf(t.Task)
 		e := b.Tasks[slot]
@@ -53,16 +52,16 @@ func (p *plan) addTasks(s *api.NamedService, b *book) {
 		if p.tasks[slot] = e.Address; !t.Ready || !e.Address.IsValid() {
 			continue
 		}
-		for k, ports := range map[kind][]int{toTasks: t.Ports, datagrams: t.UDPPorts} {
+		for k, ports := range map[endpointKind][]int{serviceTCP: t.Ports, serviceUDP: t.UDPPorts} {
 			for _, port := range ports {
-				p.places[place{k, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, slot: slot, port: port}
+				p.endpoints[endpoint{k, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, slot: slot, port: port}
 			}
 		}
 	}
 }
 
-// only returns s with the attempts at one of its tasks, and no others.
-func only(s *api.NamedService, slot string) *api.NamedService {
+// filterSlot returns a copy of s that has only the attempts of one slot.
+func filterSlot(s *api.NamedService, slot string) *api.NamedService {
 	one := *s
 	one.Tasks = nil
 	for _, t := range s.Tasks {
@@ -73,34 +72,34 @@ func only(s *api.NamedService, slot string) *api.NamedService {
 	return &one
 }
 
-// giveTasks gives tasks their addresses, and returns the plan with them. As with services, a task gets one only when
+// assignTaskAddresses gives tasks their addresses, and returns the plan with them. As with services, a task gets one only when
 // somebody asks for it.
-func (n *Names) giveTasks(slots []string) *plan {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (m *Names) assignTaskAddresses(slots []string) *plan {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, slot := range slots {
-		touch(n.book.Tasks, slot, time.Now())
+		touch(m.book.Tasks, slot, time.Now())
 	}
-	n.apply()
-	return n.plan.Load()
+	m.apply()
+	return m.plan.Load()
 }
 
 // answerTasks returns the answer to a query for tasks.SERVICE, with the addresses in random order. A task of the service
 // finds its own address among them, so that it can tell itself from the others.
-func (n *Names) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
+func (m *Names) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	ask := q.Question[0]
-	m := reply(q, dns.RcodeSuccess)
-	m.Authoritative = true
-	slots := listed(s, asker)
+	msg := reply(q, dns.RcodeSuccess)
+	msg.Authoritative = true
+	slots := listedSlots(s, asker)
 	if len(slots) == 0 {
-		m.Rcode = dns.RcodeNameError
-		return m
+		msg.Rcode = dns.RcodeNameError
+		return msg
 	}
 	if ask.Qtype != dns.TypeA || ask.Qclass != dns.ClassINET {
-		return m
+		return msg
 	}
 	if slices.ContainsFunc(slots, func(slot string) bool { _, asked := p.tasks[slot]; return !asked }) {
-		p = n.giveTasks(slots)
+		p = m.assignTaskAddresses(slots)
 	}
 	rand.Shuffle(len(slots), func(i, j int) { slots[i], slots[j] = slots[j], slots[i] })
 	for _, slot := range slots {
@@ -109,11 +108,11 @@ func (n *Names) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg
 			address = asker.Address
 		}
 		if address.IsValid() {
-			m.Answer = append(m.Answer, record(ask, address, tasksTTL))
+			msg.Answer = append(msg.Answer, record(ask, address, tasksTTL))
 		}
 	}
-	if len(m.Answer) == 0 { // all addresses are in use
-		m.Rcode = dns.RcodeServerFailure
+	if len(msg.Answer) == 0 { // all addresses are in use
+		msg.Rcode = dns.RcodeServerFailure
 	}
-	return m
+	return msg
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Whoever has a name or a port gets the clients that look for it. So a token takes none that stands for somebody else.
+// Whoever has a name or a port gets the clients that look for it. So a token may take none that belongs to another
+// project.
 
 // mayName returns a Forbidden error if a new job would have a name that orch deploy gives to jobs of another project,
 // and that other programs may look for.
@@ -19,14 +20,15 @@ func (c *Cluster) mayName(who api.Token, name string) error {
 	return nil
 }
 
-// mayAnswer returns a Forbidden error if next would answer for a foreign name on a network that it shares with other
-// projects. What was, the present form or nil, has on a network already can stay.
-func (c *Cluster) mayAnswer(who api.Token, was, next *api.Job) error {
+// mayResolveAs returns a Forbidden error if the job version next would be resolved under another project's name on
+// a network that it shares with other projects. Names that the current version was (nil for a new job) has on a
+// network already may stay.
+func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 	for _, network := range next.Networks() {
 		var others []*api.Job
 		for _, j := range c.Jobs {
-			if form := j.Forms[0]; !j.Gone && !who.Has(*form) && slices.Contains(form.Networks(), network) {
-				others = append(others, form)
+			if version := j.Forms[0]; !j.Gone && !who.Has(*version) && slices.Contains(version.Networks(), network) {
+				others = append(others, version)
 			}
 		}
 		if len(others) == 0 && slices.Contains(who.Projects, c.owner(who, network, "_")) {
@@ -40,7 +42,7 @@ func (c *Cluster) mayAnswer(who api.Token, was, next *api.Job) error {
 			if name == next.NameInProject() { // many projects have a web or an app, and a proxy finds them by other names
 				rivals = nil
 			}
-			if whose := c.whose(who, name, rivals); whose != "" {
+			if whose := c.nameConflict(who, name, rivals); whose != "" {
 				return api.Errorf(api.Forbidden, "job %s would answer for %s on the shared network %s, and that name %s; token %s is for %s", next.Name, name, network, whose, who.Name, projects(who)).
 					WithHint("choose a name without a dot that no other project has, or have an admin run the job")
 			}
@@ -49,8 +51,9 @@ func (c *Cluster) mayAnswer(who api.Token, was, next *api.Job) error {
 	return nil
 }
 
-// whose says for whom a name stands on a network with these jobs of other projects, or returns "" if who may have it.
-func (c *Cluster) whose(who api.Token, name string, others []*api.Job) string {
+// nameConflict returns the end of an error message that says whose name this is, on a network with these jobs of
+// other projects. It returns "" if the token who may use the name.
+func (c *Cluster) nameConflict(who api.Token, name string, others []*api.Job) string {
 	for _, o := range others {
 		if name == o.Name || name == o.NameInProject() || slices.Contains(aliases(o), name) {
 			return "is one of job " + o.Name
@@ -80,8 +83,9 @@ func aliases(j *api.Job) (names []string) {
 	return names
 }
 
-// mayPublish returns a Forbidden error if next gains a port on which commands look for orch, or a port of all nodes that a
-// job of another project has on its own nodes. Nobody gains a port of all nodes that a job has, so that is not asked here.
+// mayPublish returns a Forbidden error if the job version next newly publishes one of orch's own ports, or an
+// ingress port that a job of another project has as a host port. was is the current version, or nil. Collisions
+// with existing ingress ports are refused for everybody, and not checked here.
 func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 	for _, p := range next.Spec().Ports {
 		if was != nil && slices.ContainsFunc(was.Ports, func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }) {
@@ -91,8 +95,8 @@ func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 			return api.Errorf(api.Forbidden, "port %d is one of orch itself, and token %s cannot publish it", p.Published, who.Name).WithHint("choose another port")
 		}
 		for _, j := range c.Jobs {
-			if form := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*form) && slices.ContainsFunc(form.HostPorts(), p.Collides) {
-				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s", form.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
+			if version := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*version) && slices.ContainsFunc(version.HostPorts(), p.Collides) {
+				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s", version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
 			}
 		}
 	}

@@ -1,8 +1,9 @@
 // Package rights decides what the holder of a token with the role deploy may do with jobs, tasks, volumes and secrets.
 //
-// A token changes, enters and feeds only what it could have made itself. [Cluster.couldMake] asks that of one form of a
-// job, and of all jobs that a program in that form can take over. Everything else here finds the forms to ask it of, or
-// says to which project a name belongs.
+// A token may change, run commands in, and set the secrets of only what it could have created itself.
+// [Cluster.couldMake] checks that for one version of a job, and for all jobs that a program in that version can
+// gain control of. The rest of the package finds the versions to check, or decides to which project a name
+// belongs.
 //
 // The package is pure: the caller describes the cluster.
 package rights
@@ -17,32 +18,34 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Cluster is what exists when a request comes.
+// Cluster describes the jobs, volumes and secrets that exist when a request is authorized.
 type Cluster struct {
 	Jobs     []Job
 	Volumes  map[string]Volume // the named volumes
-	Secrets  map[string]string // the project that each secret has noted, or ""
-	Projects []string          // that are known besides those of Jobs, as from tokens
-	OwnPorts []int             // on which agents listen, or commands look for one
+	Secrets  map[string]string // by secret: the project recorded with it, or ""
+	Projects []string          // projects known besides those of Jobs, as from tokens
+	OwnPorts []int             // ports on which agents listen, or on which commands look for one
 }
 
-// Job is a job with all that its tasks may be.
+// Job is a job with all versions in which its tasks may run.
 type Job struct {
-	// Forms has the present specification, and then those in which tasks still run or to which the job may go back.
+	// Versions has the current version first, and then those in which tasks still run or to which the job may roll
+	// back.
 	Forms   []*api.Job
-	Unknown bool // a task may run in a form that Forms lacks
-	Runs    bool // it is to have tasks
+	Unknown bool // a task may run in a version that Versions lacks
+	Runs    bool // the job wants tasks
 	Gone    bool // it was removed or created anew, and some of its tasks have not ended yet
 }
 
 // Volume is a named volume as engines have it.
 type Volume struct {
-	Project string       // that it has noted, or ""
+	Project string       // the project recorded with the volume, or ""
 	Foreign bool         // orch did not make it, so it may have data of other programs
 	As      []api.Volume // the driver and the options that it has on each engine
 }
 
-// MayStore returns a Forbidden error unless who may create the job next, or give the job of that name this specification.
+// MayStore returns a Forbidden error unless the token who may create the job next, or update the job of that name
+// to it.
 func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 	old := c.job(next.Name)
 	var was *api.Job
@@ -67,7 +70,7 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
-	return cmp.Or(c.mayBorrow(who, &next), c.couldMake(who, &next), c.mayAnswer(who, was, &next), c.mayPublish(who, was, &next))
+	return cmp.Or(c.mayShare(who, &next), c.couldMake(who, &next), c.mayResolveAs(who, was, &next), c.mayPublish(who, was, &next))
 }
 
 // OnlyScales reports whether next differs from old in no more than the number of its tasks, and what orch itself notes in a job.
@@ -89,70 +92,74 @@ func OnlyScales(old, next api.Job) bool {
 	return len(bare(old).Differs(bare(next))) == 0
 }
 
-// MayEnter returns a Forbidden error unless who may run a command in a task of a job. Task has the forms that this one task may have.
+// MayEnter returns a Forbidden error unless the token who may run a command in a task of job. task has the
+// versions in which this one task may run.
 func (c *Cluster) MayEnter(who api.Token, job api.Job, task Job) error {
 	if err := who.MayHave(job); err != nil {
 		return err
 	}
 	if task.Unknown {
-		return unknownForm(who, job.Name)
+		return unknownVersion(who, job.Name)
 	}
 	return refuse(c.couldMake(who, task.Forms...), "run a command in this task")
 }
 
-// MaySetSecret returns a Forbidden error unless who may give a secret another value, and so feed the jobs that use it.
+// MaySetSecret returns a Forbidden error unless the token who may change the value of a secret, and so influence
+// the jobs that use it.
 func (c *Cluster) MaySetSecret(who api.Token, name string) error {
 	if err := c.OwnsSecret(who, name); err != nil {
 		return err
 	}
 	var fed []*api.Job
-	for _, form := range c.forms() {
-		if form.UsesSecret(name) {
-			fed = append(fed, form)
+	for _, version := range c.versions() {
+		if version.UsesSecret(name) {
+			fed = append(fed, version)
 		}
 	}
 	return refuse(c.couldMake(who, fed...), "set secret "+name)
 }
 
-// couldMake returns a Forbidden error unless who could have made all that programs in these forms can take over: the forms
-// themselves, the jobs with which they share a network, those that mount a volume to which they write, and so on from there.
-func (c *Cluster) couldMake(who api.Token, forms ...*api.Job) error {
-	queue, way := slices.Clone(forms), map[*api.Job]string{}
-	for _, form := range forms {
-		way[form] = ""
+// couldMake returns a Forbidden error unless the token who could have created all that programs in these job
+// versions can gain control of: the versions themselves, the jobs with which they share a network namespace, those
+// that mount a volume to which they write, and so on transitively.
+func (c *Cluster) couldMake(who api.Token, versions ...*api.Job) error {
+	queue, way := slices.Clone(versions), map[*api.Job]string{}
+	for _, version := range versions {
+		way[version] = ""
 	}
 	for ; len(queue) > 0; queue = queue[1:] {
-		form := queue[0]
-		if err := cmp.Or(who.MayUse(*form), c.mayShow(who, form)); err != nil {
-			return prefixed(err, way[form])
+		version := queue[0]
+		if err := cmp.Or(who.MayUse(*version), c.mayExposeHost(who, version)); err != nil {
+			return prefixed(err, way[version])
 		}
-		if lender := c.job(form.NetworkOf()); lender != nil && lender.Unknown {
-			return unknownForm(who, form.NetworkOf())
+		if networkOwner := c.job(version.NetworkOf()); networkOwner != nil && networkOwner.Unknown {
+			return unknownVersion(who, version.NetworkOf())
 		}
-		for other, how := range c.reached(form) {
+		for other, how := range c.controlled(version) {
 			if _, seen := way[other]; !seen {
-				queue, way[other] = append(queue, other), way[form]+how+"; "
+				queue, way[other] = append(queue, other), way[version]+how+"; "
 			}
 		}
 	}
 	return nil
 }
 
-// reached yields the forms that a program in this form can take over directly, each with the words for how.
-func (c *Cluster) reached(form *api.Job) iter.Seq2[*api.Job, string] {
+// controlled yields the job versions that a program in this version can gain control of directly, through a shared
+// network namespace or a volume. Each comes with a description of the way, for error messages.
+func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 	return func(yield func(*api.Job, string) bool) {
 		var written []string
-		for _, v := range form.Volumes {
+		for _, v := range version.Volumes {
 			if v.Named() && !v.ReadOnly {
 				written = append(written, c.namesOf(v)...)
 			}
 		}
-		for _, other := range c.forms() {
+		for _, other := range c.versions() {
 			how := ""
-			if other.Name == form.NetworkOf() || other.NetworkOf() == form.Name {
-				how = fmt.Sprintf("job %s shares its network with %s", form.Name, other.Name)
+			if other.Name == version.NetworkOf() || other.NetworkOf() == version.Name {
+				how = fmt.Sprintf("job %s shares its network with %s", version.Name, other.Name)
 			} else if i := slices.IndexFunc(written, func(name string) bool { return reads(other, name) }); i >= 0 {
-				how = fmt.Sprintf("job %s writes to volume %s, which %s mounts", form.Name, written[i], other.Name)
+				how = fmt.Sprintf("job %s writes to volume %s, which %s mounts", version.Name, written[i], other.Name)
 			}
 			if how != "" && !yield(other, how) {
 				return
@@ -171,12 +178,12 @@ func (c *Cluster) job(name string) *Job {
 	return nil
 }
 
-// forms yields all forms of all jobs.
-func (c *Cluster) forms() iter.Seq2[*Job, *api.Job] {
+// versions yields all versions of all jobs.
+func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 	return func(yield func(*Job, *api.Job) bool) {
 		for i := range c.Jobs {
-			for _, form := range c.Jobs[i].Forms {
-				if !yield(&c.Jobs[i], form) {
+			for _, version := range c.Jobs[i].Forms {
+				if !yield(&c.Jobs[i], version) {
 					return
 				}
 			}
@@ -184,15 +191,16 @@ func (c *Cluster) forms() iter.Seq2[*Job, *api.Job] {
 	}
 }
 
-func unknownForm(who api.Token, job string) error {
+func unknownVersion(who api.Token, job string) error {
 	return api.Errorf(api.Forbidden, "a task of job %s runs in an earlier form that this node does not know, and that may have more than token %s allows", job, who.Name).
 		WithHint("wait until the task is replaced, or ask another node")
 }
 
-// refuse returns err as the reason why the token cannot do something, or nil if err is.
+// refuse prefixes err with "the token cannot WHAT: ". It returns nil if err is nil.
 func refuse(err error, what string) error { return prefixed(err, "the token cannot "+what+": ") }
 
-// prefixed returns a refusal with words before its detail, or nil if err is.
+// prefixed returns a copy of an *api.Error with words before its detail. It returns other errors, and nil, as they
+// are.
 func prefixed(err error, words string) error {
 	var e *api.Error
 	if !errors.As(err, &e) {

@@ -9,21 +9,23 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A volume or secret belongs to the projects whose jobs use it. One that no job uses belongs to the project with whose name
-// its own begins, as shop_data does. Since shop_eu_data may be of shop or of shop_eu, it notes the project that used it.
+// A volume or secret belongs to the projects whose jobs use it. One that no job uses belongs to the project with
+// whose name its own begins, as shop_data does. Since shop_eu_data may belong to shop or to shop_eu, the project
+// that used it is recorded with it.
 
-// mayBorrow returns a Forbidden error if form uses a network, a volume or a secret that is not its project's to use.
-func (c *Cluster) mayBorrow(who api.Token, form *api.Job) error {
-	if name := form.NetworkOf(); name != "" && !c.usedBy(who, func(j *api.Job) bool { return j.NetworkOf() == name }) {
+// mayShare returns a Forbidden error if a job version uses a network namespace, a volume or a secret that the
+// token's projects neither own nor use already.
+func (c *Cluster) mayShare(who api.Token, version *api.Job) error {
+	if name := version.NetworkOf(); name != "" && !c.usedBy(who, func(j *api.Job) bool { return j.NetworkOf() == name }) {
 		err := c.mayName(who, name)
-		if lender := c.job(name); lender != nil {
-			err = who.MayHave(*lender.Forms[0])
+		if networkOwner := c.job(name); networkOwner != nil {
+			err = who.MayHave(*networkOwner.Forms[0])
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for _, v := range form.Volumes {
+	for _, v := range version.Volumes {
 		for _, name := range c.namesOf(v) {
 			if c.usedBy(who, func(j *api.Job) bool { return writes(j, name) || (v.ReadOnly || v.OfCopy()) && reads(j, name) }) {
 				continue
@@ -33,7 +35,7 @@ func (c *Cluster) mayBorrow(who api.Token, form *api.Job) error {
 			}
 		}
 	}
-	for _, f := range form.Secrets {
+	for _, f := range version.Secrets {
 		if c.usedBy(who, func(j *api.Job) bool { return j.UsesSecret(f.Secret) }) {
 			continue
 		}
@@ -50,7 +52,7 @@ func (c *Cluster) OwnsSecret(who api.Token, name string) error {
 	if err := c.unshared(who, "secret "+name, uses); err != nil || c.usedBy(who, uses) {
 		return err
 	}
-	return c.named(who, "secret", name, c.Secrets[name])
+	return c.ownsByName(who, "secret", name, c.Secrets[name])
 }
 
 // OwnsVolume returns a Forbidden error unless a volume belongs to the projects of who, and to no other.
@@ -66,7 +68,7 @@ func (c *Cluster) OwnsVolume(who api.Token, name string) error {
 		owner = c.owner(who, name, "-_")
 	}
 	if !slices.Contains(who.Projects, owner) || !strings.HasPrefix(name, owner+"-") || !strings.Contains(name[len(owner):], "_") {
-		if err := c.named(who, "volume", name, v.Project); err != nil {
+		if err := c.ownsByName(who, "volume", name, v.Project); err != nil {
 			return err
 		}
 	}
@@ -74,7 +76,8 @@ func (c *Cluster) OwnsVolume(who api.Token, name string) error {
 	return v.Permit(who, name)
 }
 
-// Permit returns a Forbidden error if the volume, which has that name, gives a task more of its node than who allows.
+// Permit returns a Forbidden error if the volume with that name gives a task access to its node's files, and the
+// token who does not allow host mounts.
 func (v Volume) Permit(who api.Token, name string) error {
 	if slices.Contains(who.Allow, api.AllowHostMounts) {
 		return nil
@@ -89,15 +92,16 @@ func (v Volume) Permit(who api.Token, name string) error {
 	return nil
 }
 
-// mayShow returns a Forbidden error if a named volume of form shows files of its node, although form may not say so: an
-// engine mounts the volume that it has, and another job can be the one that makes it.
-func (c *Cluster) mayShow(who api.Token, form *api.Job) error {
-	for _, v := range form.Volumes {
+// mayExposeHost returns a Forbidden error if a named volume of a job version exposes files of its node and the
+// token does not allow that. The version itself may not say so: an engine mounts the volume that it has, and
+// another job can be the one that creates it.
+func (c *Cluster) mayExposeHost(who api.Token, version *api.Job) error {
+	for _, v := range version.Volumes {
 		for _, name := range c.namesOf(v) {
 			as := slices.Clone(c.Volumes[name].As)
-			for _, other := range c.forms() {
+			for _, other := range c.versions() {
 				for _, o := range other.Volumes {
-					if len(o.Options)+len(o.Driver) > 0 && means(o, name) {
+					if len(o.Options)+len(o.Driver) > 0 && refersTo(o, name) {
 						as = append(as, o)
 					}
 				}
@@ -110,24 +114,26 @@ func (c *Cluster) mayShow(who api.Token, form *api.Job) error {
 	return nil
 }
 
-// usedBy reports whether the present form of a job of who uses something.
+// usedBy reports whether uses returns true for the current version of some job in the token's projects.
 func (c *Cluster) usedBy(who api.Token, uses func(*api.Job) bool) bool {
 	return slices.ContainsFunc(c.Jobs, func(j Job) bool { return !j.Gone && who.Has(*j.Forms[0]) && uses(j.Forms[0]) })
 }
 
-// unshared returns a Forbidden error if a job of another project uses something.
+// unshared returns a Forbidden error if uses returns true for a version of a job outside the token's projects.
+// what names the volume or secret in the message.
 func (c *Cluster) unshared(who api.Token, what string, uses func(*api.Job) bool) error {
-	for j, form := range c.forms() {
-		if uses(form) && !who.Has(*j.Forms[0]) {
-			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s", form.Name, what, who.Name, projects(who)).
+	for j, version := range c.versions() {
+		if uses(version) && !who.Has(*j.Forms[0]) {
+			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s", version.Name, what, who.Name, projects(who)).
 				WithHint("choose another name, or have an admin do it")
 		}
 	}
 	return nil
 }
 
-// named returns a Forbidden error unless a volume or secret belongs to who by its name, and by the project that it has noted.
-func (c *Cluster) named(who api.Token, kind, name, noted string) error {
+// ownsByName returns a Forbidden error unless a volume or secret belongs to the token's projects both by its name
+// and by noted, the project recorded with it.
+func (c *Cluster) ownsByName(who api.Token, kind, name, noted string) error {
 	if !who.Names(name) {
 		return who.NotNamed(kind + " " + name)
 	}
@@ -152,8 +158,8 @@ func (c *Cluster) owner(who api.Token, name, separators string) (owner string) {
 	return owner
 }
 
-// namesOf returns the names of the volumes that tasks may get where their job says v. If each task has its own, these are
-// the first two, and all that exist or that other jobs name.
+// namesOf returns the names of the named volumes that the mount v can refer to. If each task has its own volume,
+// these are those of the first two slots, and all matching ones that exist or that other jobs name.
 func (c *Cluster) namesOf(v api.Volume) []string {
 	if !v.Named() && !v.OfCopy() {
 		return nil
@@ -162,22 +168,22 @@ func (c *Cluster) namesOf(v api.Volume) []string {
 		return []string{v.Source}
 	}
 	names := append(slices.Collect(maps.Keys(c.Volumes)), v.For(0).Source, v.For(1).Source)
-	for _, form := range c.forms() {
-		for _, o := range form.Volumes {
+	for _, version := range c.versions() {
+		for _, o := range version.Volumes {
 			names = append(names, o.For(0).Source, o.For(1).Source)
 		}
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !means(v, name) })
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !refersTo(v, name) })
 }
 
-// means reports whether some task gets the volume of that name, or a copy of it, where its job says v.
-func means(v api.Volume, name string) bool { return reads(&api.Job{Volumes: []api.Volume{v}}, name) }
+// refersTo reports whether the mount v gives some task the volume of that name, or a replica of it.
+func refersTo(v api.Volume, name string) bool { return reads(&api.Job{Volumes: []api.Volume{v}}, name) }
 
 func reads(j *api.Job, volume string) bool { return j.Mounts(volume) || j.ReadsCopy(volume) }
 
 func writes(j *api.Job, volume string) bool {
-	return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Named() && !v.ReadOnly && means(v, volume) })
+	return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Named() && !v.ReadOnly && refersTo(v, volume) })
 }
 
 func projectOf(j *api.Job) string { return cmp.Or(j.Project(), api.DefaultProject) }

@@ -19,11 +19,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
-// TableLost is a file that exists from when the table was found damaged or missing, until another member has given it back or
-// a person has deleted the file. Its first line is the time at which that was found.
+// TableLost is the name of a marker file. It exists from when the table was found damaged or missing until it has
+// been synced from another member or a user has deleted the file. Its first line is the time of the finding.
 const TableLost = "table.lost"
 
-// damagedTable begins the names under which damaged tables are kept. The time follows.
+// damagedTable is the prefix of the file names under which damaged tables are kept. A timestamp follows.
 const damagedTable = Table + ".damaged-"
 
 // CheckTable notes in [TableLost] if the table is missing or damaged, and keeps a damaged file under another name. Only the
@@ -78,8 +78,8 @@ func (d *Dir) checkTable(log logrus.FieldLogger) error {
 	return nil
 }
 
-// salvage makes a new table of the whole records in a damaged file, if this node is the only member. One with others gets
-// their table, and must not bring back what they have removed and forgotten.
+// salvage builds a new table from the intact records of a damaged file, if this node is the only member. A node
+// with peers syncs their table instead, and must not bring back records whose tombstones they have dropped.
 func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
 	b, err := os.ReadFile(damaged)
 	if err != nil {

@@ -24,8 +24,9 @@ const (
 	maxForwarded = 256
 )
 
-// errStranger also meets a node that has joined a moment ago. The sync is then tried again.
-var errStranger = errors.New("the other node is not known as a member")
+// errNotMember refuses a sync with a peer that Config.Admits rejects. That can also be a node that has only just
+// joined; the sync is then retried.
+var errNotMember = errors.New("the other node is not known as a member")
 
 // Synced reports whether a sync with id has completed on the current connection, between the
 // current boots of both nodes.
@@ -36,7 +37,7 @@ func (r *Replica) Synced(id peer.ID) bool {
 	return p != nil && p.synced != ""
 }
 
-// syncedBoot is Synced for a message that names the boot of its sender.
+// syncedBoot reports whether a sync has completed on the current connection with exactly that boot of id.
 func (r *Replica) syncedBoot(id peer.ID, boot string) bool {
 	r.peersMu.Lock()
 	defer r.peersMu.Unlock()
@@ -54,8 +55,8 @@ func (r *Replica) EverSynced() bool {
 // SyncNow syncs with id. When it returns nil, each side has on disk what the other had when the
 // sync began. Only one sync with a peer is begun at a time; other calls wait.
 //
-// A node whose disk is full syncs all the same, since it has to hear of removals. If it restarts
-// before it could write them, its file has the Meta of before too, so it knows what it may have missed.
+// A node whose disk is full syncs all the same, since it has to learn of removals. If it restarts before it could
+// write them, its file has the old Meta too, so it knows what it may have missed.
 func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
@@ -87,7 +88,7 @@ func (r *Replica) syncWith(ctx context.Context, id peer.ID) (err error) {
 	}
 	defer s.Bind(ctx)(&err)
 	if !r.admits(id, "") {
-		return errStranger
+		return errNotMember
 	}
 	c := r.newSyncRun(s)
 	if err := unlessFull(r.store.Flush(ctx)); err != nil {
@@ -145,7 +146,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 		err = c.r.handleFrame(ctx, frame, &m, func() (err error) {
 			if m.Hello != nil {
 				if c.boot = m.Hello.Boot; !c.r.admits(c.peer, c.boot) {
-					return errStranger
+					return errNotMember
 				}
 			}
 			out, err = c.step(session, m)
@@ -175,7 +176,7 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 		over = out.Complete
 	}
 	if len(c.merged) <= maxForwarded {
-		c.r.spread(c.merged, c.peer, 0)
+		c.r.broadcast(c.merged, c.peer, 0)
 	}
 	return nil
 }
@@ -199,7 +200,7 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 			Warn("this node and a peer were both away and each missed removals: all records are kept, and removed ones may be back")
 	}
 	if len(out.Aside) > 0 {
-		err = r.putAside(c.peer, out.Aside, out.Before)
+		err = r.saveQuarantined(c.peer, out.Aside, out.Before)
 	}
 	return out, err
 }
@@ -213,13 +214,13 @@ func (r *Replica) logBlocked(id peer.ID, err error) {
 	}
 }
 
-// putAside writes the records that a sync took out of the table to a file. If that fails, it puts
-// back the records and the Meta of before, so that the next sync again finds that this node has
-// missed removals. The caller holds r.mu.
-func (r *Replica) putAside(id peer.ID, recs []gossip.Record, before gossip.Meta) error {
+// saveQuarantined writes the records that a sync with id took out of the table to a quarantine file. If that
+// fails, it restores the records and the earlier Meta, so that the next sync again finds that this node has missed
+// removals. The caller holds r.mu.
+func (r *Replica) saveQuarantined(id peer.ID, recs []gossip.Record, before gossip.Meta) error {
 	a := Aside{Time: r.cfg.Now(), Peer: id.String(), Records: recs}
 	var err error
-	if a.File, err = writeAside(r.cfg.AsideDir, a); err != nil {
+	if a.File, err = writeQuarantine(r.cfg.AsideDir, a); err != nil {
 		r.table.Load(r.cfg.Now(), recs...)
 		r.table.SetMeta(before)
 		r.logBlocked(id, err)
@@ -229,7 +230,7 @@ func (r *Replica) putAside(id peer.ID, recs []gossip.Record, before gossip.Meta)
 	for i, rec := range recs {
 		keys[i] = rec.Key
 	}
-	r.queueEvent(replicaEvent{dropped: keys, aside: &a})
+	r.queueEvent(replicaEvent{dropped: keys, quarantine: &a})
 	r.store.Commit(Batch{Delete: keys})
 	r.requireNewSync(id)
 	r.log.WithFields(map[string]any{"peer": r.cfg.Name(id), "file": a.File, "keys": keys}).
@@ -237,8 +238,8 @@ func (r *Replica) putAside(id peer.ID, recs []gossip.Record, before gossip.Meta)
 	return nil
 }
 
-// requireNewSync makes all peers except one sync again before records from them are merged: they
-// may have been away as well, and still have what was just set aside. The caller holds r.mu.
+// requireNewSync makes all peers except one sync again before records from them are merged: they may have been
+// away as well, and still have what was just quarantined. The caller holds r.mu.
 func (r *Replica) requireNewSync(except peer.ID) {
 	r.peersMu.Lock()
 	for id, p := range r.peers {
@@ -304,9 +305,9 @@ func (r *Replica) disconnected(n network.Network, c network.Conn) {
 	p.synced = ""
 }
 
-// startFirstSync syncs with a peer that has just connected. It tries a few times, since the peer
-// may accept connections a moment before it serves the protocol. After that, syncLoop takes over.
-// A host that only carries data has no table.
+// startFirstSync syncs with a peer that has just connected. It tries a few times, since the peer may accept
+// connections a moment before it serves the protocol. After that, syncLoop retries. A node's data host (see
+// p2p.IsData) has no table, and is skipped.
 func (r *Replica) startFirstSync(id peer.ID) {
 	if p2p.IsData(id) {
 		return

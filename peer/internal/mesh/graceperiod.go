@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// gap is how long a port of a service stays open without a ready task. Clients wait for the next one
+// portGracePeriod is how long a port of a service stays open without a ready task. Clients wait for the next task
 // meanwhile. It is long enough for an agent that restarts, and for most tasks that are replaced.
-const gap = patience
+const portGracePeriod = serviceDialTimeout
 
 type servicePort struct {
 	job  string
@@ -17,9 +17,9 @@ type servicePort struct {
 	udp  bool
 }
 
-// bridge returns services with the ports that they had until a moment ago. Ready says when a task was
-// last ready on a port, and bridge keeps it up to date.
-func bridge(services []api.NamedService, ready map[servicePort]time.Time, now time.Time) []api.NamedService {
+// withRecentPorts returns services with the ports added on which they had a ready task within portGracePeriod.
+// ready says when each port last had one, and is updated.
+func withRecentPorts(services []api.NamedService, ready map[servicePort]time.Time, now time.Time) []api.NamedService {
 	services = slices.Clone(services)
 	at := make(map[string]int, len(services))
 	for i, s := range services {
@@ -34,7 +34,7 @@ func bridge(services []api.NamedService, ready map[servicePort]time.Time, now ti
 	for p, last := range ready {
 		i, known := at[p.job]
 		switch {
-		case !known || now.Sub(last) >= gap:
+		case !known || now.Sub(last) >= portGracePeriod:
 			delete(ready, p)
 		case last != now:
 			ports := &services[i].Ports

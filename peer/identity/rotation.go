@@ -17,17 +17,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
-// Files in a data directory, beside that with the cluster's secret.
+// Files in a data directory that serve the rotation of the cluster's secret.
 const (
-	earlierFile = "secret.earlier" // tokens of earlier secrets of the cluster, one a line
-	nextFile    = "secret.next"    // a nextSecret as JSON
-	formerTable = "table.former"   // what HideTable has moved away
+	earlierSecretsFile = "secret.earlier" // tokens of earlier secrets of the cluster, one a line
+	nextSecretFile     = "secret.next"    // a nextSecret as JSON
+	formerTable        = "table.former"   // what HideTable has moved away
 )
 
-// Earlier returns the secrets that the cluster had before, the latest first. The node needs them until what was sealed
-// with them is sealed with the present one.
+// EarlierSecrets returns the cluster's secrets from before a rotation, the latest first. The node needs them until
+// all that was encrypted with them is encrypted with the current one.
 func (d *Dir) Earlier() (out []Secret, err error) {
-	b, err := os.ReadFile(d.File(earlierFile))
+	b, err := os.ReadFile(d.File(earlierSecretsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -41,7 +41,7 @@ func (d *Dir) Earlier() (out []Secret, err error) {
 	return out, err
 }
 
-// keepEarlier stores the present secret as an earlier one, if next is another one of the same cluster.
+// keepEarlier adds the current secret to the earlier ones, if next replaces it within the same cluster.
 func (d *Dir) keepEarlier(next Secret) error {
 	now, ok, err := d.Secret()
 	if err != nil || !ok || now == next || now.ClusterID() != next.ClusterID() {
@@ -57,25 +57,26 @@ func (d *Dir) keepEarlier(next Secret) error {
 			fmt.Fprintln(&text, s.Token())
 		}
 	}
-	if err := atomicfile.Save(d.File(earlierFile), []byte(text.String())); err != nil {
+	if err := atomicfile.Save(d.File(earlierSecretsFile), []byte(text.String())); err != nil {
 		return fmt.Errorf("keep the cluster's earlier secret: %w", err)
 	}
 	return nil
 }
 
 // ForgetEarlier removes the earlier secrets.
-func (d *Dir) ForgetEarlier() error { return atomicfile.Wipe(d.File(earlierFile)) }
+func (d *Dir) ForgetEarlier() error { return atomicfile.Wipe(d.File(earlierSecretsFile)) }
 
-// nextSecret is a secret that the cluster is about to get.
+// nextSecret is the stored form of the cluster's next secret during a rotation.
 type nextSecret struct {
 	Token string    `json:"token"`
 	At    time.Time `json:"at"` // when the node got it
 }
 
-// Next returns the secret that the cluster is about to get, and when this node got it. It returns false if there is none.
+// NextSecret returns the secret to which the cluster is being rotated, and when this node got it. It returns false
+// if there is none.
 func (d *Dir) Next() (s Secret, at time.Time, ok bool) {
 	var n nextSecret
-	b, err := os.ReadFile(d.File(nextFile))
+	b, err := os.ReadFile(d.File(nextSecretFile))
 	if err == nil {
 		err = json.Unmarshal(b, &n)
 	}
@@ -85,17 +86,17 @@ func (d *Dir) Next() (s Secret, at time.Time, ok bool) {
 	return s, n.At, err == nil
 }
 
-// SetNext stores the secret that the cluster is about to get.
+// SetNextSecret stores the secret to which the cluster is being rotated.
 func (d *Dir) SetNext(s Secret, now time.Time) error {
 	b, err := json.Marshal(nextSecret{s.Token(), now})
 	if err != nil {
 		return err
 	}
-	return atomicfile.Save(d.File(nextFile), b)
+	return atomicfile.Save(d.File(nextSecretFile), b)
 }
 
 // ForgetNext removes what SetNext has stored.
-func (d *Dir) ForgetNext() error { return atomicfile.Wipe(d.File(nextFile)) }
+func (d *Dir) ForgetNext() error { return atomicfile.Wipe(d.File(nextSecretFile)) }
 
 // HideTable moves the table away, so that the next run begins without one. No agent may be running here.
 func (d *Dir) HideTable() error {
@@ -115,7 +116,7 @@ func (d *Dir) ShowTable() error {
 	return nil
 }
 
-// FormerTable returns what was in the table that HideTable has moved away, and removes it.
+// FormerTable returns the records of the table that HideTable has moved away, and wipes that file.
 func (d *Dir) FormerTable(log logrus.FieldLogger) ([]gossip.Record, error) {
 	if _, err := os.Stat(d.File(formerTable)); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

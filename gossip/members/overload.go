@@ -6,19 +6,19 @@ import (
 )
 
 const (
-	patienceFactor = 20               // wait for an answer this many times as long as this node was late
-	maxPatience    = 5 * time.Second  // but not longer
-	latenessWindow = 10 * time.Second // lateness counts for one to two windows
+	pingTimeoutFactor = 20               // the ping timeout is this multiple of the lateness of this node's timers
+	maxPingTimeout    = 5 * time.Second  // cap of the ping timeout
+	latenessWindow    = 10 * time.Second // a late timer is remembered for one to two windows
 )
 
-// LatenessGuard protects members from being declared failed by an overloaded node. If a node gets
+// OverloadMonitor protects members from being declared failed by an overloaded node. If a node gets
 // too little CPU time, it processes the answers of the others late, and Serf declares them failed
-// although they are alive. LatenessGuard therefore measures how late the timers of this node fire.
+// although they are alive. OverloadMonitor therefore measures how late the timers of this node fire.
 // While they are late, a member that Serf declares failed is pinged once more with a longer
 // timeout, and counts as alive until that ping fails. A node that is not late believes Serf at
 // once.
 //
-// LatenessGuard does no I/O. The zero value is ready to use. It is safe for concurrent use.
+// OverloadMonitor does no I/O. The zero value is ready to use. It is safe for concurrent use.
 type LatenessGuard struct {
 	mu          sync.Mutex    // guards the fields below
 	currentMax  time.Duration // greatest lateness since windowStart
@@ -53,12 +53,12 @@ func (d *LatenessGuard) Lateness() time.Duration {
 
 // PingTimeout returns how long to wait for the answer to a ping.
 func (d *LatenessGuard) PingTimeout() time.Duration {
-	return min(patienceFactor*d.Lateness(), maxPatience)
+	return min(pingTimeoutFactor*d.Lateness(), maxPingTimeout)
 }
 
-// Failed must be called when Serf declares a living member failed. spared says that the member
-// still counts as alive. If round is not 0, the caller must ping the member and pass the result to
-// Asked. This node counts as late if it was late by more than from.
+// Failed must be called when Serf declares a living member failed. spared reports that the member still counts as
+// alive. If round is not 0, the caller must ping the member and pass the result to PingDone. This node counts as
+// overloaded if a timer was recently late by more than from.
 func (d *LatenessGuard) Failed(name string, from time.Duration) (spared bool, round uint64) {
 	late := d.Lateness() > from
 	d.mu.Lock()
@@ -77,8 +77,8 @@ func (d *LatenessGuard) Failed(name string, from time.Duration) (spared bool, ro
 	return true, d.lastRound
 }
 
-// PingDone takes the result of a ping. It returns true if the member must be pinged again after a
-// while.
+// PingDone records the result of a ping that Failed asked for. It returns true if the member answered, and must be
+// pinged again after a while.
 func (d *LatenessGuard) PingDone(name string, round uint64, answered bool) (again bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,38 +14,40 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Flow carries datagrams to a task, and those with which it answers. Sends and receives may be concurrent.
+// Session proxies the datagrams of one sender to a task, and the task's replies. Sends and receives may be
+// concurrent.
 type Flow interface {
 	// Send sends datagrams one after the other. It may wait for a slow link, but not for the task.
 	Send(datagrams ...[]byte) error
 	// Receive waits for a datagram.
 	Receive() ([]byte, error)
-	// Close ends the flow. It does not block, and ends all other calls.
+	// Close ends the session. It does not block, and makes all other calls return.
 	Close() error
 }
 
 // maxDatagram is more than a datagram can have over IPv4, in bytes.
 const maxDatagram = 1<<16 - 1
 
-// DialFlow returns a flow to a port of a task of another node. It takes at most 2 s, and its errors are those of
-// [Links.Dial]. The caller has to bound how many are open: beyond [MaxFlows], they are reset.
-func (l *Links) DialFlow(ctx context.Context, node peer.ID, task string, port uint16) (Flow, error) {
+// DialSession opens a UDP session with a port of a task on another node. It takes at most 2 s, and its errors are
+// those of [Tunnel.Dial]. The caller has to bound the number of open sessions: beyond [MaxSessions], they are
+// reset.
+func (t *Links) DialFlow(ctx context.Context, node peer.ID, task string, port uint16) (Flow, error) {
 	if len(task) > maxTaskID {
 		return nil, fmt.Errorf("send to task %.80q: an ID has at most %d bytes", task, maxTaskID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	s, err := l.dialTask(ctx, node, flowProtocol, request(task, port))
+	s, err := t.dialTask(ctx, node, sessionProtocol, request(task, port))
 	if err != nil {
 		return nil, err
 	}
-	return framedFlow{s}, nil
+	return streamSession{s}, nil
 }
 
-// framedFlow sends datagrams on a stream. Each follows its length, which has two bytes.
-type framedFlow struct{ network.Stream }
+// streamSession is a Session over a libp2p stream. Each datagram is preceded by its length in two bytes.
+type streamSession struct{ network.Stream }
 
-func (f framedFlow) Send(datagrams ...[]byte) error {
+func (f streamSession) Send(datagrams ...[]byte) error {
 	var all []byte // one packet of the data connection for many small datagrams
 	for _, d := range datagrams {
 		all = append(binary.BigEndian.AppendUint16(all, uint16(len(d))), d...)
@@ -54,7 +56,7 @@ func (f framedFlow) Send(datagrams ...[]byte) error {
 	return err
 }
 
-func (f framedFlow) Receive() ([]byte, error) {
+func (f streamSession) Receive() ([]byte, error) {
 	var size [2]byte
 	if _, err := io.ReadFull(f, size[:]); err != nil {
 		return nil, err
@@ -64,19 +66,19 @@ func (f framedFlow) Receive() ([]byte, error) {
 	return d, err
 }
 
-func (f framedFlow) Close() error {
+func (f streamSession) Close() error {
 	reset(f.Stream)
 	return nil
 }
 
-// socketFlow is a flow to a task of this node.
-type socketFlow struct {
+// socketSession is a Session with a task of this node, over a connected UDP socket.
+type socketSession struct {
 	*net.UDPConn
 	raw syscall.RawConn
 }
 
-// NewFlow returns a flow on a connected *net.UDPConn. After an error, c is closed. Datagrams to a port on which nobody
-// listens yet are lost, and do not end the flow.
+// NewSession returns a session on a connected *net.UDPConn. After an error, c is closed. Datagrams to a port on
+// which nobody listens yet are lost, and do not end the session.
 func NewFlow(c net.Conn) (Flow, error) {
 	udp, ok := c.(*net.UDPConn)
 	if !ok {
@@ -86,13 +88,13 @@ func NewFlow(c net.Conn) (Flow, error) {
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	return socketFlow{udp, raw}, nil
+	return socketSession{udp, raw}, nil
 }
 
-func (f socketFlow) Send(datagrams ...[]byte) error {
+func (f socketSession) Send(datagrams ...[]byte) error {
 	for _, d := range datagrams {
 		_, err := f.Write(d)
-		if errors.Is(err, syscall.ECONNREFUSED) { // that was for an earlier one, and this one was not sent
+		if errors.Is(err, syscall.ECONNREFUSED) { // the error is about an earlier datagram, and this one was not sent
 			_, err = f.Write(d)
 		}
 		if err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
@@ -102,10 +104,11 @@ func (f socketFlow) Send(datagrams ...[]byte) error {
 	return nil
 }
 
-// readBuffers are for datagrams that have arrived. Flows that wait need none, since there may be thousands.
+// readBuffers pools the buffers for reading datagrams. A session takes one only when a datagram has arrived, since
+// thousands may be waiting.
 var readBuffers = sync.Pool{New: func() any { return new([maxDatagram]byte) }}
 
-func (f socketFlow) Receive() (d []byte, err error) {
+func (f socketSession) Receive() (d []byte, err error) {
 	read := func(fd uintptr) (done bool) {
 		buf := readBuffers.Get().(*[maxDatagram]byte)
 		defer readBuffers.Put(buf)
@@ -123,8 +126,8 @@ func (f socketFlow) Receive() (d []byte, err error) {
 	}
 }
 
-// joinFlows copies between a and b until one of them or ctx ends, and closes both.
-func joinFlows(ctx context.Context, a, b Flow) {
+// joinSessions copies between a and b until one of them or ctx ends, and closes both.
+func joinSessions(ctx context.Context, a, b Flow) {
 	end := func() { _, _ = a.Close(), b.Close() }
 	defer context.AfterFunc(ctx, end)()
 	copyAll := func(to, from Flow) {

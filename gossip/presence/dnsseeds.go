@@ -13,29 +13,29 @@ import (
 )
 
 const (
-	nameTimeout     = 5 * time.Second  // for one question to the DNS
-	nameEveryAlone  = 15 * time.Second // between questions, while no other node is alive
-	nameEvery       = time.Minute      // otherwise
-	nameWarnedEvery = time.Minute
+	resolveTimeout       = 5 * time.Second  // for one DNS lookup
+	resolveIntervalAlone = 15 * time.Second // longest time between lookups while no other node is alive
+	resolveInterval      = time.Minute      // longest time between lookups otherwise
+	resolveWarnInterval  = time.Minute
 )
 
-// nameLoop asks the DNS for the addresses of the seeds that are names, for as long as this node runs.
-// So nodes that start in any order find each other, and one that was cut off finds the others at new
-// addresses. redialLoop calls those that are not alive; that this node is among them does no harm.
-func (m *Membership) nameLoop(ctx context.Context) {
+// resolveLoop regularly resolves the seeds that are DNS names, until ctx ends. So nodes that start in any order
+// find each other, and one that was cut off finds the others at new addresses. redialLoop dials the results; that
+// this node is among them does no harm.
+func (m *Membership) resolveLoop(ctx context.Context) {
 	var wait time.Duration
 	var warned time.Time
 	for {
 		names := m.seedNames()
 		alone := len(m.livingOthers()) == 0
-		err := m.askNames(ctx, names)
-		if err != nil && alone && time.Since(warned) >= nameWarnedEvery && ctx.Err() == nil {
+		err := m.resolveNames(ctx, names)
+		if err != nil && alone && time.Since(warned) >= resolveWarnInterval && ctx.Err() == nil {
 			warned = time.Now()
 			m.log.WithError(err).Warn("this node is alone, and the DNS gives no other: it goes on asking")
 		}
-		every := nameEvery
+		every := resolveInterval
 		if alone {
-			every = nameEveryAlone
+			every = resolveIntervalAlone
 		}
 		var due time.Time
 		wait, due = backOff(wait, time.Second, every, time.Now(), rand.Float64())
@@ -46,7 +46,7 @@ func (m *Membership) nameLoop(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.askNow:
+		case <-m.resolveNow:
 			wait = 0
 		case <-timer:
 		}
@@ -66,9 +66,9 @@ func (m *Membership) seedNames() []discover.Name {
 	return names
 }
 
-// askNames stores what the DNS says about names, and has new addresses called. If the DNS does not
-// answer, the last answer stays. The error is about the names that give no other node.
-func (m *Membership) askNames(ctx context.Context, names []discover.Name) (err error) {
+// resolveNames looks up DNS seeds, stores their addresses, and wakes redialLoop if they have changed. If a lookup
+// fails, the last result stays. The error lists the names that yield no other node.
+func (m *Membership) resolveNames(ctx context.Context, names []discover.Name) (err error) {
 	for _, name := range names {
 		found, e := m.lookup(ctx, name)
 		if e != nil {
@@ -76,8 +76,8 @@ func (m *Membership) askNames(ctx context.Context, names []discover.Name) (err e
 			continue
 		}
 		m.bookMu.Lock()
-		isNew := !slices.Equal(m.named[name], found)
-		m.named[name] = found
+		isNew := !slices.Equal(m.resolved[name], found)
+		m.resolved[name] = found
 		m.bookMu.Unlock()
 		if isNew {
 			wakeUp(m.redialNow)
@@ -91,7 +91,7 @@ func (m *Membership) askNames(ctx context.Context, names []discover.Name) (err e
 
 // lookup returns the addresses of a name, sorted.
 func (m *Membership) lookup(ctx context.Context, name discover.Name) ([]netip.AddrPort, error) {
-	ctx, cancel := context.WithTimeout(ctx, nameTimeout)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	found, err := name.Lookup(ctx, m.cfg.Resolver, DefaultGossipPort)
 	slices.SortFunc(found, netip.AddrPort.Compare)

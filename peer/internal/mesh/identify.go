@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	unknownTime = 4 * time.Second // less than clients wait for an answer
-	unknownLook = 20 * time.Millisecond
+	identifyTimeout  = 4 * time.Second // how long a DNS query waits for its task to become known; less than clients wait
+	identifyInterval = 20 * time.Millisecond
 )
 
-// Task is a task that runs on this node in a container, as far as names depend on it.
+// Task is a task that runs in a container on this node, with what name resolution needs to know of it.
 type Task struct {
 	ID       string // the attempt, such as "shop-db.0@2"
 	Job      string
@@ -30,12 +30,12 @@ type tasks map[netip.Addr]Task
 
 // SetTasks says which tasks have an address in the network of the tasks. The caller must not change
 // their networks afterwards.
-func (n *Names) SetTasks(list []Task) {
+func (m *Names) SetTasks(list []Task) {
 	known := make(tasks, len(list))
 	for _, t := range list {
 		known[t.Address] = t
 	}
-	n.tasks.Store(&known)
+	m.tasks.Store(&known)
 }
 
 // has reports whether the attempt id is among the tasks.
@@ -48,34 +48,35 @@ func (ts tasks) has(id string) bool {
 	return false
 }
 
-// asker returns the task of a project that asks for a name from an address. For a moment after its start a
-// task is not known. If the answer depends on it, asker waits. A task that stays unknown has only its project.
-func (n *Names) asker(ctx context.Context, project string, from netip.Addr, name string) Task {
-	t, sure := n.taskAt(project, from, name)
+// identify returns the task of a project that has sent a DNS query for name from an address. For a moment after
+// its start a task is not known yet; if the answer depends on the task, identify waits. For a task that stays
+// unknown, only Project is set.
+func (m *Names) identify(ctx context.Context, project string, from netip.Addr, name string) Task {
+	t, sure := m.taskAt(project, from, name)
 	if sure {
 		return t
 	}
-	ctx, end := n.queries.Begin(ctx, from.String())
+	ctx, end := m.queries.Begin(ctx, from.String())
 	defer end()
-	for until := time.Now().Add(unknownTime); !sure && time.Now().Before(until) && wait(ctx, unknownLook); {
-		t, sure = n.taskAt(project, from, name)
+	for until := time.Now().Add(identifyTimeout); !sure && time.Now().Before(until) && wait(ctx, identifyInterval); {
+		t, sure = m.taskAt(project, from, name)
 	}
 	return t
 }
 
 // taskAt returns the task of a project at an address, as far as that is known now, and whether it is enough to
 // answer a query for name.
-func (n *Names) taskAt(project string, from netip.Addr, name string) (t Task, sure bool) {
-	known := *n.tasks.Load()
+func (m *Names) taskAt(project string, from netip.Addr, name string) (t Task, sure bool) {
+	known := *m.tasks.Load()
 	if t, is := known[from]; is && projectOf(t.Project) == project {
 		return t, true
 	}
-	return Task{Project: project}, !n.plan.Load().depends(project, name, n.cfg.Node, known)
+	return Task{Project: project}, !m.plan.Load().dependsOnTask(project, name, m.cfg.Node, known)
 }
 
-// depends reports whether the answer for a name can be another one for a task of the project that is not
-// known yet: the task may be on a network where a service has the name, or may be the service itself.
-func (d directory) depends(project, name string, node api.NodeID, known tasks) bool {
+// dependsOnTask reports whether the DNS answer for name may depend on which still unknown task of the project
+// asks: the task may be on a network where a service has the name, or may be the service itself.
+func (d directory) dependsOnTask(project, name string, node api.NodeID, known tasks) bool {
 	name = strings.ToLower(name)
 	for _, name := range []string{name, strings.TrimPrefix(name, "tasks.")} {
 		if d.names[nameKey{project, name}] == nil && len(d.shared[name]) > 0 {

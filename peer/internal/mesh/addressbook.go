@@ -10,42 +10,43 @@ import (
 	"time"
 )
 
-// rest is how long after its last use an address is kept for its owner, at least. A program that has
-// remembered it must not reach another service.
-const rest = time.Hour
+// addressRetention is how long an address stays reserved for its owner after its last use, at least. A program
+// that has cached it must not reach another service.
+const addressRetention = time.Hour
 
-// book has the addresses that this node has handed out. It is kept on disk, so that they stay the
-// same for good.
-type book struct {
+// addressBook has the virtual IP addresses and loopback ports that this node has assigned. It is stored on disk,
+// so that they survive restarts.
+type addressBook struct {
 	Services map[string]*entry `json:"services"` // by job
-	Projects map[string]*entry `json:"projects"` // their DNS servers
+	Projects map[string]*entry `json:"projects"` // the addresses of DNS servers, by project
 	Locals   map[string]*entry `json:"locals"`   // by project and service, such as "shop/db": ports for programs on the node itself
-	// Tasks are by job and index, such as "shop-db.0". The files of earlier releases lack them.
+	// Tasks has the addresses of single tasks by slot, such as "shop-db.0". The files of earlier releases lack it.
 	Tasks map[string]*entry `json:"tasks"`
 }
 
-// entry is what one owner has. Owners of all kinds share the addresses.
+// An entry is the address or port of one owner: a service, a project's DNS server, a task, or a service's loopback
+// port. Owners of all kinds draw from one pool of addresses.
 type entry struct {
 	Address netip.Addr `json:"address,omitzero"` // in the network of the tasks
 	Port    uint16     `json:"port,omitempty"`   // on the node's loopback; only of Locals
-	Unused  time.Time  `json:"unused,omitzero"`  // since when; zero while it is in use
+	Unused  time.Time  `json:"unused,omitzero"`  // since when the owner is gone; zero while it is in use
 }
 
-// String returns the key of k in [book.Locals].
+// String returns the key of k in [addressBook.Locals].
 func (k nameKey) String() string { return k.project + "/" + k.name }
 
-// needOf is the opposite of [nameKey.String]. Names of services have no slash.
-func needOf(owner string) nameKey {
+// parseNameKey is the opposite of [nameKey.String]. Names of services have no slash.
+func parseNameKey(owner string) nameKey {
 	at := strings.LastIndexByte(owner, '/')
 	return nameKey{owner[:max(at, 0)], owner[at+1:]}
 }
 
-func newBook() *book {
-	return &book{map[string]*entry{}, map[string]*entry{}, map[string]*entry{}, map[string]*entry{}}
+func newAddressBook() *addressBook {
+	return &addressBook{map[string]*entry{}, map[string]*entry{}, map[string]*entry{}, map[string]*entry{}}
 }
 
 // check fails if b cannot have been written by this package.
-func (b *book) check() error {
+func (b *addressBook) check() error {
 	if b.Services == nil || b.Projects == nil || b.Locals == nil {
 		return errors.New("a part is missing")
 	}
@@ -65,10 +66,12 @@ func (b *book) check() error {
 }
 
 // inUse reports whether e was used within the last hour.
-func (e *entry) inUse(now time.Time) bool { return e.Unused.IsZero() || now.Sub(e.Unused) < rest }
+func (e *entry) inUse(now time.Time) bool {
+	return e.Unused.IsZero() || now.Sub(e.Unused) < addressRetention
+}
 
-// mark makes entries for all owners that are used now, and notes of the others since when they are
-// not. It reports whether b changed.
+// mark creates or revives the entries of all owners in used, and stamps the others with the time since when they
+// are unused. It reports whether entries changed.
 func mark(entries map[string]*entry, used map[string]bool, now time.Time) (changed bool) {
 	for owner, is := range used {
 		if e := entries[owner]; !is {
@@ -87,12 +90,12 @@ func mark(entries map[string]*entry, used map[string]bool, now time.Time) (chang
 	return changed
 }
 
-// markLocals is like mark for the ports of programs, which are in use while their project has tasks
-// on this node. It gives up those that were unused for an hour.
-func (b *book) markLocals(projects map[string]bool, now time.Time) (changed bool) {
+// markLocals updates which loopback ports are in use: those whose project has tasks on this node. It releases
+// those that were unused for an hour, and reports whether b changed.
+func (b *addressBook) markLocals(projects map[string]bool, now time.Time) (changed bool) {
 	used := map[string]bool{}
 	for owner := range b.Locals {
-		used[owner] = projects[needOf(owner).project]
+		used[owner] = projects[parseNameKey(owner).project]
 	}
 	changed = mark(b.Locals, used, now)
 	for owner, e := range b.Locals {
@@ -123,7 +126,7 @@ func touch(entries map[string]*entry, owner string, now time.Time) *entry {
 // It returns how many owners got none, and whether b changed.
 //
 // The first address of all is the gateway's own, and the last may be the broadcast address.
-func (b *book) assign(all netip.Prefix, now time.Time) (without int, changed bool) {
+func (b *addressBook) assign(all netip.Prefix, now time.Time) (without int, changed bool) {
 	type holder struct {
 		entries map[string]*entry
 		owner   string

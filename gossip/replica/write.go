@@ -22,12 +22,12 @@ func (r *Replica) Put(ctx context.Context, recs ...gossip.Record) error {
 	return wait(ctx)
 }
 
-// Post is like Put, but returns at once; the returned function waits for the disk. The push to the other nodes is put off by
-// the given time at most, so that later records can go in the same message.
+// Post is like Put, but returns at once; the returned function waits for the disk. The push to the other nodes is
+// delayed by at most within, so that later records are batched with these.
 func (r *Replica) Post(within time.Duration, recs ...gossip.Record) (wait func(context.Context) error, err error) {
 	wait, err = r.write(recs)
 	if err == nil {
-		r.spread(recs, "", within)
+		r.broadcast(recs, "", within)
 	}
 	return wait, err
 }
@@ -105,8 +105,8 @@ func (r *Replica) deliverEvents() {
 func (r *Replica) runCallbacks(e replicaEvent) {
 	r.mu.Unlock()
 	defer r.mu.Lock()
-	if e.aside != nil && r.cfg.OnAside != nil {
-		r.cfg.OnAside(*e.aside)
+	if e.quarantine != nil && r.cfg.OnAside != nil {
+		r.cfg.OnAside(*e.quarantine)
 	}
 	if r.cfg.OnChange != nil && (len(e.changed) > 0 || len(e.dropped) > 0) {
 		r.cfg.OnChange(e.changed, e.dropped)
@@ -134,7 +134,7 @@ func (r *Replica) ReceiveAsync(from peer.ID, recs ...gossip.Record) (synced bool
 func (r *Replica) receive(from peer.ID, recs []gossip.Record) (wait func(context.Context) error, synced bool) {
 	m, wait, synced := r.mergeFromPeer(from, recs)
 	if synced {
-		r.spread(m.Changed, from, idlePushDelay) // the node that wrote them may do so first
+		r.broadcast(m.Changed, from, idlePushDelay) // delayed, since the writer's own push may arrive first
 	} else {
 		r.startFirstSync(from)
 	}

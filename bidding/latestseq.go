@@ -2,8 +2,8 @@ package bidding
 
 import "github.com/exitae337/orchestergo/api"
 
-// SeqKey names a slot and one start of an auctioneer. The awards of the two are numbered
-// together.
+// SeqKey identifies the awards whose sequence numbers a bidder compares: those of one slot from one boot of an
+// auctioneer.
 type SeqKey struct {
 	Auctioneer api.NodeID
 	Boot       string
@@ -12,16 +12,15 @@ type SeqKey struct {
 	Slot       int
 }
 
-// LatestSeq remembers the highest number of an award ([Award.Seq]) that a bidder has received
-// for each slot from each auctioneer. By it the bidder refuses awards that arrive late. Old
-// entries are forgotten, but not before many other slots were awarded, so that no message
-// of that age can still be on its way. It is not safe for concurrent use.
+// LatestSeq remembers the highest [Award.Seq] that a bidder has received for each slot from each auctioneer, so
+// that the bidder can refuse awards that arrive out of order. Old entries are evicted, but not before many other
+// slots were awarded, so that no message of that age can still be in flight. It is not safe for concurrent use.
 type LatestSeq struct {
 	limit         int
 	recent, older map[SeqKey]uint64 // older is dropped when recent is full
 }
 
-// NewLatestSeq returns a memory of at least the last limit slots, and at most twice as many.
+// NewLatestSeq returns a LatestSeq that remembers at least the last limit slots, and at most twice as many.
 func NewLatestSeq(limit int) *LatestSeq {
 	return &LatestSeq{limit: max(1, limit), recent: map[SeqKey]uint64{}}
 }

@@ -18,69 +18,70 @@ import (
 )
 
 const (
-	retryPause = time.Second // after a transfer broke, or while the sources are busy
-	maxBreaks  = 5           // in a row without any data
+	retryDelay  = time.Second // after a transfer broke, or while the sources are busy
+	maxFailures = 5           // failed transfers in a row without any data, before giving up
 )
 
-// errBusy says that a node sends as many archives as it can.
+// errBusy means that the source node is at its limit of concurrent image transfers.
 var errBusy = errors.New("it sends images to other nodes already")
 
 // transfer is an image that is on its way to this node.
 type transfer struct {
-	done   chan struct{}
-	detail atomic.Value // a string: how far it is
-	here   string       // the ID that the image has got; like err, only to be read when done is closed
-	err    error
+	done    chan struct{}
+	detail  atomic.Value // the latest progress message, a string
+	localID string       // the image's ID in the local engine; like err, valid only once done is closed
+	err     error
 }
 
-// Copy gets an image for the engine from one of the sources, and lets tasks use it under a name. Sources
-// of another image than the first one are not used. If the image is on its way already, Copy waits for
-// that. It calls tell often while there is progress.
+// Transfer fetches an image into the local engine from one of the sources, and lets tasks use it under name.
+// Sources whose image differs from that of the first are not used. If a transfer of the image is in progress,
+// Transfer waits for that one. It calls tell often with progress messages.
 func (i *Images) Copy(ctx context.Context, name string, from []Source, tell func(string)) error {
 	image := from[0].Image
 	from = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return s.ID != image.ID })
-	here, err := i.share(ctx, from, tell)
+	localID, err := i.fetchOnce(ctx, from, tell)
 	if err != nil {
 		return err
 	}
-	image.ID = here
+	image.ID = localID
 	return i.cfg.Engine.NameImage(ctx, image, name)
 }
 
-// share calls fetch, or waits for a call for the same image that is under way.
-func (i *Images) share(ctx context.Context, from []Source, tell func(string)) (here string, err error) {
+// fetchOnce calls fetch, or waits for a transfer of the same image that is in progress. It returns the image's
+// local ID.
+func (i *Images) fetchOnce(ctx context.Context, from []Source, tell func(string)) (localID string, err error) {
 	id := from[0].ID
 	for {
 		i.mu.Lock()
-		t, exists := i.underWay[id]
+		t, exists := i.transfers[id]
 		if !exists {
 			t = &transfer{done: make(chan struct{})}
-			i.underWay[id] = t
+			i.transfers[id] = t
 		}
 		i.mu.Unlock()
 		if !exists {
-			t.here, t.err = i.fetch(ctx, from, func(detail string) {
+			t.localID, t.err = i.fetch(ctx, from, func(detail string) {
 				t.detail.Store(detail)
 				tell(detail)
 			})
 			i.mu.Lock()
-			delete(i.underWay, id)
+			delete(i.transfers, id)
 			i.mu.Unlock()
 			close(t.done)
-			return t.here, t.err
+			return t.localID, t.err
 		}
 		if err := t.wait(ctx, tell); err != nil {
 			return "", err
 		}
-		if !errors.Is(t.err, context.Canceled) { // else whoever had begun it does not want it any more
-			return t.here, t.err
+		if !errors.Is(t.err, context.Canceled) { // else the caller that began it has given up, and this one retries
+			return t.localID, t.err
 		}
 	}
 }
 
 // wait returns when t has ended or, with an error, when ctx has. It passes on the progress of t.
 func (t *transfer) wait(ctx context.Context, tell func(string)) error {
-	tick := time.NewTicker(tellEvery)
+	tick := time.NewTicker(progressInterval)
 	defer tick.Stop()
 	var last any
 	for {
@@ -98,21 +99,21 @@ func (t *transfer) wait(ctx context.Context, tell func(string)) error {
 	}
 }
 
-// fetch gets an image from the sources, which all have the same. When the connection with one breaks, it
-// goes on with the next.
-func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (here string, err error) {
-	if here, err := i.cfg.Engine.FindImage(ctx, from[0].ID); err == nil {
-		return here.ID, nil
+// fetch gets an image from the sources, which all have the same one, and returns its local ID. When a transfer
+// breaks, it resumes with the next source.
+func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (localID string, err error) {
+	if localID, err := i.cfg.Engine.FindImage(ctx, from[0].ID); err == nil {
+		return localID.ID, nil
 	}
-	for breaks := 0; ; {
+	for failures := 0; ; {
 		s := from[0]
 		name := i.cfg.NameOf(s.Node)
-		here, got, err := i.fetchFrom(ctx, s, func(detail string) { tell(detail + " from " + name) })
+		localID, got, err := i.fetchFrom(ctx, s, func(detail string) { tell(detail + " from " + name) })
 		switch {
 		case err == nil:
-			return here, nil
+			return localID, nil
 		case ctx.Err() != nil:
-			time.AfterFunc(partKept, i.tidy)
+			time.AfterFunc(partRetention, i.removeStaleParts)
 			return "", ctx.Err()
 		}
 		err = fmt.Errorf("get the image from %s: %w", name, err)
@@ -128,11 +129,11 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (h
 		case errors.Is(err, errBusy):
 			tell("waiting for " + name + ", which sends images to other nodes")
 		default:
-			if breaks++; got > 0 {
-				breaks = 0
+			if failures++; got > 0 {
+				failures = 0
 			}
-			if breaks == maxBreaks {
-				time.AfterFunc(partKept, i.tidy)
+			if failures == maxFailures {
+				time.AfterFunc(partRetention, i.removeStaleParts)
 				return "", err
 			}
 			log.Info("an image did not arrive yet, trying again")
@@ -140,17 +141,18 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (h
 		from = append(from, s)
 		select {
 		case <-ctx.Done():
-		case <-time.After(retryPause):
+		case <-time.After(retryDelay):
 		}
 	}
 }
 
-// fetchFrom gets an image from one source. Got is how many bytes came from there.
-func (i *Images) fetchFrom(ctx context.Context, s Source, tell func(string)) (here string, got int64, err error) {
+// fetchFrom gets an image from one source and loads it into the engine. It returns the image's local ID, and how
+// many bytes came from that source.
+func (i *Images) fetchFrom(ctx context.Context, s Source, tell func(string)) (localID string, got int64, err error) {
 	if err := os.MkdirAll(i.cfg.Dir, 0o700); err != nil {
 		return "", 0, err
 	}
-	part, err := os.OpenFile(i.part(s.ID), os.O_RDWR|os.O_CREATE, 0o600)
+	part, err := os.OpenFile(i.partPath(s.ID), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", 0, err
 	}
@@ -159,12 +161,12 @@ func (i *Images) fetchFrom(ctx context.Context, s Source, tell func(string)) (he
 		return "", got, err
 	}
 	tell("unpacking " + api.Bytes(s.Size).String())
-	defer func() { _ = os.Remove(part.Name()) }() // if that fails, tidy tries again
-	here, err = i.cfg.Engine.LoadImage(ctx, s.ID, part)
-	return here, got, err
+	defer func() { _ = os.Remove(part.Name()) }() // if that fails, removeStaleParts tries again
+	localID, err = i.cfg.Engine.LoadImage(ctx, s.ID, part)
+	return localID, got, err
 }
 
-// receive gets the archive of an image, except for what part has of it.
+// receive downloads the archive of an image into part, resuming after the bytes that part has already.
 func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func(string)) (got int64, err error) {
 	sum := sha256.New()
 	have, err := io.Copy(sum, part)
@@ -179,11 +181,11 @@ func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func
 		return 0, err
 	}
 	defer stream.Bind(ctx)(&err)
-	if err := stream.Send(fetchQuestion{ID: s.ID, Have: have, Sum: hex.EncodeToString(sum.Sum(nil))}); err != nil {
+	if err := stream.Send(fetchRequest{ID: s.ID, Have: have, Sum: hex.EncodeToString(sum.Sum(nil))}); err != nil {
 		return 0, err
 	}
-	var a fetchAnswer
-	_ = stream.SetReadDeadline(time.Now().Add(silence))
+	var a fetchResponse
+	_ = stream.SetReadDeadline(time.Now().Add(idleTimeout))
 	switch err := stream.Receive(&a); {
 	case err != nil:
 		return 0, err
@@ -202,7 +204,7 @@ func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func
 	}
 	var told time.Time
 	for {
-		_ = stream.SetReadDeadline(time.Now().Add(silence))
+		_ = stream.SetReadDeadline(time.Now().Add(idleTimeout))
 		b, err := stream.NextBytes()
 		if err != nil || len(b) == 0 { // an empty frame is the end
 			return got, err
@@ -211,14 +213,15 @@ func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func
 			return got, err
 		}
 		got += int64(len(b))
-		if now := time.Now(); now.Sub(told) >= tellEvery {
+		if now := time.Now(); now.Sub(told) >= progressInterval {
 			told = now
 			tell(progress(have+got, s.Size))
 		}
 	}
 }
 
-// progress is how much of an image has arrived. Its archive is a little larger than the image.
+// progress returns the progress message of a transfer. It stops at 99%, since an archive is a little larger than
+// its image.
 func progress(have, size int64) string {
 	return fmt.Sprintf("%d%% of %s", min(99, 100*have/max(1, size)), api.Bytes(size))
 }

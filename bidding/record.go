@@ -7,12 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxSheetScores is how many scores of a bid a sheet keeps. The first few show how they
-// fall, and all of them could be thousands.
-const maxSheetScores = 16
+// maxRecordScores is how many scores of a bid an auction record keeps. The first few show how they fall, and all
+// of them could be thousands.
+const maxRecordScores = 16
 
-// Sheet returns the record of the auction for people, as it stands at now. The best bid
-// comes first.
+// Record returns the auction record as of now: whom the auction asked, what they bid, and what it awarded. The
+// best bid comes first.
 func (a *Auction) Sheet(now time.Time) api.Sheet {
 	if a.Done() {
 		now = a.ended
@@ -39,7 +39,7 @@ func (a *Auction) Sheet(now time.Time) api.Sheet {
 		TotalMS:        milliseconds(now.Sub(a.started)),
 	}
 	for _, b := range a.order {
-		s.Bids = append(s.Bids, b.sheetBid())
+		s.Bids = append(s.Bids, b.recordBid())
 	}
 	first := func(b api.SheetBid) offer {
 		o := offer{node: b.Node, score: -1, tie: tieBreak(a.lot.Seed, b.Node)}
@@ -57,12 +57,12 @@ func (a *Auction) notAsked() []api.NotAsked {
 	return slices.DeleteFunc(append([]api.NotAsked{}, a.lot.NotAsked...), func(n api.NotAsked) bool { return a.bidders[n.Node] != nil })
 }
 
-// sheetBid is what the sheet says of b.
-func (b *bidder) sheetBid() api.SheetBid {
+// recordBid returns b's entry in the auction record.
+func (b *bidder) recordBid() api.SheetBid {
 	line := api.SheetBid{
 		Node:      b.ID,
 		NodeName:  b.Name,
-		Scores:    append([]float64{}, b.bid.Scores[:min(maxSheetScores, len(b.bid.Scores))]...),
+		Scores:    append([]float64{}, b.bid.Scores[:min(maxRecordScores, len(b.bid.Scores))]...),
 		Terms:     append([]api.Term{}, b.bid.Terms...),
 		Free:      b.bid.Free,
 		HasImage:  b.bid.HasImage,
@@ -79,8 +79,8 @@ func (b *bidder) sheetBid() api.SheetBid {
 	return line
 }
 
-// sheetRow is the line of the sheet for a slot that is about to be awarded.
-func (a *Auction) sheetRow(p Placement) api.SheetRow {
+// recordRow returns the row of the auction record for a slot that is about to be awarded.
+func (a *Auction) recordRow(p Placement) api.SheetRow {
 	r := api.SheetRow{
 		Slot:          p.Slot,
 		Epoch:         a.slots[p.Slot].Epoch,

@@ -17,27 +17,26 @@ import (
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
-// keptFile is the name of the file of [Kept]. Older releases leave it alone.
-const keptFile = "node.json"
+// settingsFile is the name of the file of [Settings]. Older releases leave it alone.
+const settingsFile = "node.json"
 
-// Kept is the name and address that a node was given, or found out, in an earlier run. It uses them
-// again unless it is given others.
+// Settings are the name and address that a node was given, or chose, in an earlier run. It uses them again unless
+// it is given others.
 type Kept struct {
 	Cluster    string              `json:"cluster"`             // the id of the cluster
 	Name       string              `json:"name,omitempty"`      // "" if an earlier release took that of the host
 	Advertised presence.Advertised `json:"advertised,omitzero"` // zero if no address is settled
 }
 
-// Kept returns what was kept for the cluster with that id, or nothing if the directory belonged to
-// another. Older releases left no file. Then Kept uses this node's member record in the table,
-// except for a name that equals host, which is the default. If the file cannot be read, Kept logs
-// that and returns nothing, since a node with another name or address is better than none. No agent
-// may be running here.
+// Settings returns the settings stored for the cluster with that ID, or empty ones if the directory belonged to
+// another. Older releases left no file; then the result comes from this node's member record in the table, except
+// for a name that equals host, which is the default. If the file cannot be read, Settings logs that and returns
+// empty ones, since a node with another name or address is better than none. No agent may be running here.
 func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 	none := Kept{Cluster: cluster}
-	b, err := os.ReadFile(d.File(keptFile))
+	b, err := os.ReadFile(d.File(settingsFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		m := d.enrolled(log)
+		m := d.memberRecord(log)
 		if m == nil {
 			return none
 		}
@@ -60,7 +59,7 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 		err = fmt.Errorf("port %d is out of range", p)
 	}
 	if err != nil {
-		log.WithError(err).WithField("file", d.File(keptFile)).Warn("the name and the address that this node had before cannot be read: give --name and --advertise if they were not the defaults")
+		log.WithError(err).WithField("file", d.File(settingsFile)).Warn("the name and the address that this node had before cannot be read: give --name and --advertise if they were not the defaults")
 		return none
 	}
 	if k.Cluster != cluster {
@@ -73,7 +72,7 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 func (d *Dir) Keep(k Kept) error {
 	b, err := json.MarshalIndent(k, "", "  ")
 	if err == nil {
-		err = atomicfile.Save(d.File(keptFile), append(b, '\n'))
+		err = atomicfile.Save(d.File(settingsFile), append(b, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("store the name and the address of this node: %w", err)
@@ -81,8 +80,8 @@ func (d *Dir) Keep(k Kept) error {
 	return nil
 }
 
-// enrolled returns this node's member record in the table, or nil.
-func (d *Dir) enrolled(log logrus.FieldLogger) *record.Member {
+// memberRecord returns this node's member record in the table, or nil.
+func (d *Dir) memberRecord(log logrus.FieldLogger) *record.Member {
 	if d.Blank() {
 		return nil
 	}

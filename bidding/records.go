@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Limits on what Sheets keeps: the auctions, and the slots and awards in all of them
-// together. One auction can have about a hundred thousand.
+// Limits of AuctionRecords: the number of auctions, and of slots and awards in all of them together. One auction
+// can have about a hundred thousand.
 const (
-	maxSheets = 1000
-	maxRows   = 200_000
+	maxRecords = 1000
+	maxRows    = 200_000
 )
 
 // Sheets keeps the records of the latest auctions in memory. It is safe for concurrent use.
@@ -27,7 +27,7 @@ func NewSheets() *Sheets {
 	return &Sheets{byID: map[string]api.Sheet{}}
 }
 
-// Add stores s. It drops the oldest sheets if there are too many, but never s itself.
+// Add stores s. It drops the oldest records if there are too many, but never s itself.
 func (k *Sheets) Add(s api.Sheet) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -36,18 +36,17 @@ func (k *Sheets) Add(s api.Sheet) {
 	}
 	k.order = append(k.order, s.ID)
 	k.byID[s.ID] = s
-	k.rows += sheetSize(s)
-	for len(k.order) > 1 && (len(k.order) > maxSheets || k.rows > maxRows) {
-		k.rows -= sheetSize(k.byID[k.order[0]])
+	k.rows += recordSize(s)
+	for len(k.order) > 1 && (len(k.order) > maxRecords || k.rows > maxRows) {
+		k.rows -= recordSize(k.byID[k.order[0]])
 		delete(k.byID, k.order[0])
 		k.order = slices.Delete(k.order, 0, 1)
 	}
 }
 
-func sheetSize(s api.Sheet) int { return len(s.Slots) + len(s.Awards) }
+func recordSize(s api.Sheet) int { return len(s.Slots) + len(s.Awards) }
 
-// Get returns the sheet of an auction, if it is still stored. Its lists are shared and must
-// not be changed.
+// Get returns the record of an auction, if it is still stored. Its slices are shared and must not be changed.
 func (k *Sheets) Get(id string) (api.Sheet, bool) {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
@@ -55,13 +54,14 @@ func (k *Sheets) Get(id string) (api.Sheet, bool) {
 	return s, ok
 }
 
-// Of returns all sheets about a slot, newest first. The same holds for their lists.
-func (k *Sheets) Of(job string, life int64, slot int) []api.Sheet {
+// Of returns the records of all stored auctions of a slot, newest first. Their slices are shared and must not be
+// changed.
+func (k *Sheets) Of(job string, incarnation int64, slot int) []api.Sheet {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
 	var out []api.Sheet
 	for _, id := range slices.Backward(k.order) {
-		if s := k.byID[id]; s.Job == job && s.Life == life && slices.Contains(s.Slots, slot) {
+		if s := k.byID[id]; s.Job == job && s.Life == incarnation && slices.Contains(s.Slots, slot) {
 			out = append(out, s)
 		}
 	}

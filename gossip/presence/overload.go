@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 )
 
-// pingInterval is the time between two pings of a suspect that answers, until Serf has heard of it.
+// pingInterval is the time between pings of a member that Serf has declared failed but that still answers.
 const pingInterval = time.Second
 
 // measureLateness regularly records how late a timer fires, until ctx ends.
@@ -23,28 +23,28 @@ func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 		case <-timer.C:
 		}
 		now := time.Now()
-		m.doubts.RecordLateness(now, now.Sub(due))
+		m.overload.RecordLateness(now, now.Sub(due))
 	}
 }
 
-// lateThreshold returns the lateness from which this node may be the only one that finds others
-// silent.
+// lateThreshold returns how late a timer must fire for this node to count as overloaded. From there on, its own
+// delay may be why probes of other nodes time out.
 func (m *Membership) lateThreshold() time.Duration {
 	return m.cfg.Profile.memberlist().ProbeTimeout / 4
 }
 
-// isLate reports whether this node was late recently.
-func (m *Membership) isLate() bool { return m.doubts.Lateness() > m.lateThreshold() }
+// isLate reports whether this node is overloaded: one of its timers recently fired later than lateThreshold.
+func (m *Membership) isLate() bool { return m.overload.Lateness() > m.lateThreshold() }
 
-// keepAlive reports whether a member that Serf has just declared failed still counts as alive. The
-// caller holds m.mu.
+// keepAlive reports whether a member that Serf has just declared failed still counts as alive, because this node
+// is overloaded and has to ping it first. The caller holds m.mu.
 func (m *Membership) keepAlive(mem members.Member) bool {
 	if m.closeCtx.Err() != nil {
 		return true // a node that is closing declares nobody failed
 	}
-	spared, round := m.doubts.Failed(serfName(mem.ID, mem.Boot), m.lateThreshold())
+	spared, round := m.overload.Failed(serfName(mem.ID, mem.Boot), m.lateThreshold())
 	if round != 0 {
-		m.log.WithField("node", m.NameOf(mem.ID)).WithField("late", m.doubts.Lateness()).
+		m.log.WithField("node", m.NameOf(mem.ID)).WithField("late", m.overload.Lateness()).
 			Info("a member seems to have failed, but this node is overloaded: pinging it once more")
 		m.tasks.Go(func() { m.pingUntilSilent(mem, round) })
 	}
@@ -54,10 +54,10 @@ func (m *Membership) keepAlive(mem members.Member) bool {
 // pingUntilSilent pings a member until it does not answer, or until Serf has heard of it again.
 func (m *Membership) pingUntilSilent(mem members.Member, round uint64) {
 	for {
-		ctx, cancel := context.WithTimeout(m.closeCtx, m.doubts.PingTimeout())
+		ctx, cancel := context.WithTimeout(m.closeCtx, m.overload.PingTimeout())
 		answered := m.ping(ctx, mem) == members.ProbeOpen
 		cancel()
-		if !m.doubts.PingDone(serfName(mem.ID, mem.Boot), round, answered) {
+		if !m.overload.PingDone(serfName(mem.ID, mem.Boot), round, answered) {
 			wakeUp(m.serfChanged)
 			return
 		}

@@ -17,21 +17,24 @@ import (
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
-// Aside is a file of records that a node took out of its table after an absence, because they may
-// have been removed on the other nodes meanwhile. The user decides whether to restore them.
+// Quarantine is a file of records that a node took out of its table after a long absence, because they may have
+// been removed on the other nodes meanwhile. The user, who sees them as "set aside", decides whether to restore
+// them.
 type Aside struct {
 	File    string          `json:"-"`
 	Time    time.Time       `json:"time"`
-	Until   time.Time       `json:"until,omitzero"` // when the file goes; zero if that has not been decided
+	Until   time.Time       `json:"until,omitzero"` // when the file is deleted; zero if that has not been decided
 	Peer    string          `json:"peer"`           // node ID of the peer that did not know them
 	Records []gossip.Record `json:"records"`
-	// Settled are the keys of records that the user has decided about. Earlier releases kept such records.
+	// Settled lists the keys of records that the user has restored or dropped. Earlier releases kept such records
+	// in the file.
 	Settled []string `json:"settled,omitempty"`
 	// Damage is the reason why the file cannot be read, or nil.
 	Damage error `json:"-"`
 }
 
-// SetAside writes records that are not in the table to a file, as after an absence, and tells Config.OnAside.
+// Quarantine writes records that are not in the table to a new quarantine file, as a sync does after a long
+// absence, and calls Config.OnQuarantine.
 func (r *Replica) SetAside(recs []gossip.Record) (err error) {
 	if len(recs) == 0 {
 		return nil
@@ -40,15 +43,15 @@ func (r *Replica) SetAside(recs []gossip.Record) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := Aside{Time: r.cfg.Now(), Records: recs}
-	if a.File, err = writeAside(r.cfg.AsideDir, a); err == nil {
-		r.queueEvent(replicaEvent{aside: &a})
+	if a.File, err = writeQuarantine(r.cfg.AsideDir, a); err == nil {
+		r.queueEvent(replicaEvent{quarantine: &a})
 	}
 	return err
 }
 
-// writeAside writes a to a new file in dir, and returns its name when it is on disk. Calls must not
+// writeQuarantine writes a to a new file in dir, and returns its name when it is on disk. Calls must not
 // overlap.
-func writeAside(dir string, a Aside) (string, error) {
+func writeQuarantine(dir string, a Aside) (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", fmt.Errorf("set aside: %w", err)
 	}
@@ -64,8 +67,8 @@ func writeAside(dir string, a Aside) (string, error) {
 	}
 }
 
-// save writes a to its file and waits for the disk. A crash leaves the old file or the new one. It overwrites what the
-// file had before, since jobs have passwords in their variables.
+// save writes a to its file and waits for the disk. A crash leaves the old file or the new one. The old content is
+// overwritten on the disk, since jobs have passwords in their environment.
 func (a Aside) save() error {
 	b, err := json.MarshalIndent(a, "", " ")
 	if err != nil {
@@ -74,7 +77,8 @@ func (a Aside) save() error {
 	return atomicfile.Overwrite(a.File, b)
 }
 
-// Drop takes records out of the file, and overwrites them on the disk. Calls must not overlap.
+// Drop removes the records for which the function returns true from the quarantine file, and overwrites them on
+// the disk. Calls must not overlap.
 func (a Aside) Drop(which func(gossip.Record) bool) error {
 	a.Records = slices.DeleteFunc(slices.Clone(a.Records), which)
 	if err := a.save(); err != nil {
@@ -83,7 +87,7 @@ func (a Aside) Drop(which func(gossip.Record) bool) error {
 	return nil
 }
 
-// KeepUntil notes in the file when it goes. Calls must not overlap.
+// KeepUntil stores in the quarantine file when it is to be deleted. Calls must not overlap.
 func (a Aside) KeepUntil(t time.Time) error {
 	a.Until = t.UTC()
 	if err := a.save(); err != nil {
@@ -92,8 +96,8 @@ func (a Aside) KeepUntil(t time.Time) error {
 	return nil
 }
 
-// ListAside reads the files in dir, oldest first. If dir does not exist, the list is empty. A file
-// that cannot be read is listed with its Damage and the time of its last change.
+// ListAside reads the quarantine files in dir, oldest first. If dir does not exist, the list is empty. A file that
+// cannot be read is listed with its Damage and the time of its last change.
 func ListAside(dir string) ([]Aside, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -104,13 +108,13 @@ func ListAside(dir string) ([]Aside, error) {
 		if !strings.HasPrefix(e.Name(), "aside-") || filepath.Ext(e.Name()) != ".json" {
 			continue
 		}
-		out = append(out, readAside(filepath.Join(dir, e.Name())))
+		out = append(out, readQuarantine(filepath.Join(dir, e.Name())))
 	}
 	slices.SortFunc(out, func(a, b Aside) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.File, b.File)) })
 	return out, nil
 }
 
-func readAside(name string) Aside {
+func readQuarantine(name string) Aside {
 	a := Aside{File: name}
 	b, err := os.ReadFile(name)
 	if err == nil {

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	refreshEvery = 10 * time.Second // interfaces come and go
-	maxAnswers   = 100              // in a second, whoever asks
+	refreshEvery = 10 * time.Second // how often the network interfaces are listed again
+	maxAnswers   = 100              // mDNS responses per second, to all askers together
 )
 
-// Answer lets machines with the key of the cluster find this node by mDNS. For each question it calls
-// self, which returns false if nobody should find the node now. It returns nil when ctx ends.
+// Answer responds to mDNS queries from machines that have the cluster's key. For each query it calls self, which
+// returns false if the node should not be found now. It returns nil when ctx ends.
 func Answer(ctx context.Context, key []byte, self func() (Node, bool)) error {
 	m, err := openMulticast(ctx)
 	if err != nil {
@@ -22,18 +22,18 @@ func Answer(ctx context.Context, key []byte, self func() (Node, bool)) error {
 	refreshing, stop := context.WithCancel(ctx)
 	defer stop()
 	go m.refreshLoop(refreshing)
-	var budget budget
+	var budget rateLimit
 	return m.receive(func(p packet) {
 		n, ok := readQuestion(key, p.data)
 		if !ok || !budget.take(time.Now()) {
 			return
 		}
 		node, ok := self()
-		if !ok || node.Addr.Addr().IsLoopback() && !isLoopback(p.through) {
+		if !ok || node.Addr.Addr().IsLoopback() && !isLoopback(p.iface) {
 			return // other machines do not reach it
 		}
 		if answer, err := packAnswer(key, n, node); err == nil {
-			_ = p.by.send(answer, &p.through) // who asks will ask again
+			_ = p.socket.send(answer, &p.iface) // the query will be repeated
 		}
 	})
 }
@@ -51,14 +51,14 @@ func (m *multicast) refreshLoop(ctx context.Context) {
 	}
 }
 
-// A budget limits the answers of each second, so that nobody can use nodes to flood the network.
-type budget struct {
+// A rateLimit allows maxAnswers mDNS responses each second, so that nobody can use nodes to flood the network.
+type rateLimit struct {
 	mu     sync.Mutex
 	second int64
 	taken  int
 }
 
-func (b *budget) take(now time.Time) bool {
+func (b *rateLimit) take(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now.Unix() != b.second {

@@ -1,0 +1,336 @@
+package mesh
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+)
+
+// The range of loopback ports at which programs without a container reach services. Systems do not use it for
+// outgoing connections.
+const (
+	firstLocal = 20000
+	lastLocal  = 29999
+)
+
+const (
+	minBackoff    = 100 * time.Millisecond // first pause between retries, as for opening the gateway
+	maxBackoff    = 10 * time.Second       // longest pause between tries to open the gateway
+	retryInterval = 3 * time.Second        // how often to try again what could not be opened
+)
+
+// Config says what a [Names] works with. All fields but OpenGateway and PublishOn are needed.
+type Config struct {
+	Node api.NodeID // this node
+	File string     // where the addresses are kept
+	// PublishOn is the address of the node on which ingress ports are opened. The zero value stands
+	// for all.
+	PublishOn netip.Addr
+	// OpenGateway is runtime.NetworkDriver.OpenNetwork. It is called again whenever the gateway has
+	// ended. If it is nil, containers of this node reach no services.
+	OpenGateway func(context.Context) (runtime.Gateway, error)
+	// Resolvers is runtime.NetworkDriver.Resolvers. It is needed with OpenGateway.
+	Resolvers func() []string
+	// Dial connects a client to a TCP port of a task ("db.0@2") on this node or another. After an error
+	// other than ErrClosed, it is called again. If there are too many connections, that of the user with most of
+	// them may be refused or end.
+	Dial func(ctx context.Context, c Client, node api.NodeID, task string, port uint16) (Conn, error)
+	// DialSession opens a UDP session with a port of a task on this node or another.
+	DialFlow func(ctx context.Context, node api.NodeID, task string, port uint16) (Flow, error)
+	// Join copies between a and b until both directions have ended, and closes both. It returns how
+	// many bytes went to b and to a. When ctx ends, it resets both.
+	Join func(ctx context.Context, a, b Conn) (toB, toA int64)
+	Log  logrus.FieldLogger
+}
+
+// Mesh is the DNS server and proxy through which the tasks of this node reach the services of the cluster. Its
+// methods are safe for concurrent use.
+type Names struct {
+	cfg         Config
+	ctx         context.Context // ends with Run
+	stop        context.CancelFunc
+	wake        chan struct{}
+	table       atomic.Pointer[table] // the last one from Set
+	plan        atomic.Pointer[plan]  // the last one that was applied; never nil
+	tasks       atomic.Pointer[tasks] // the last ones from SetTasks; never nil
+	serving     sync.WaitGroup        // goroutines that serve listeners and connections
+	traffic     traffic
+	connections *fairlimit.Limit                   // connections to services, with those that wait for a task to answer
+	sessions    *fairlimit.Limit                   // UDP sessions
+	sockets     chan struct{}                      // semaphore for calls of DialPacket that use the gateway
+	queries     *fairlimit.Limit                   // DNS queries that wait, as for servers outside the cluster
+	clients     *fairlimit.Limit                   // connections of DNS clients
+	gateway     atomic.Pointer[gateway]            // nil while there is none; changed with mu held
+	unsaved     atomic.Bool                        // the address book has changed since it was stored; see flush
+	unopened    atomic.Pointer[listenErrorsByName] // what the last call of listen could not open; never nil
+
+	forwardTimeout time.Duration // for how long a query waits for servers outside the cluster
+
+	mu           sync.Mutex // guards the fields below
+	book         *addressBook
+	gatewayErr   error // why there is no gateway
+	unassigned   int   // owners without an address
+	opened       map[endpoint]io.Closer
+	ready        map[servicePort]time.Time // when each port last had a ready task, see withRecentPorts
+	listenErrors map[endpoint]string       // why an endpoint is not open
+}
+
+// table holds the arguments of the latest call of Set: all services, and the projects with tasks on this node.
+type table struct {
+	services []api.NamedService
+	projects map[string]bool
+}
+
+// Open reads the addresses that this node has handed out before. If the file cannot be read, Open logs
+// that and starts afresh: containers that run already may have to be restarted then.
+func Open(cfg Config) *Names {
+	m := &Names{cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{}, ready: map[servicePort]time.Time{}, listenErrors: map[endpoint]string{}}
+	m.traffic.services, m.connections = map[string]*Stats{}, fairlimit.New(MostConnections())
+	m.sessions, m.sockets = fairlimit.NewRolling(maxSessions(fileLimit())), make(chan struct{}, 16)
+	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
+	m.forwardTimeout = forwardTimeout
+	m.ctx, m.stop = context.WithCancel(context.Background())
+	m.SetTasks(nil)
+	m.unopened.Store(&listenErrorsByName{})
+	m.plan.Store(newPlan(nil, m.book, cfg.PublishOn, time.Time{}))
+	m.gatewayErr = errors.New("the gateway of this node's tasks is not running yet")
+	if cfg.OpenGateway == nil {
+		m.gatewayErr = runtime.ErrNoNetwork
+	}
+	b, err := os.ReadFile(cfg.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return m
+	}
+	kept := new(addressBook)
+	if err == nil {
+		err = json.Unmarshal(b, kept)
+	}
+	if err == nil {
+		err = kept.check()
+	}
+	if err != nil {
+		cfg.Log.WithError(err).WithField("file", cfg.File).Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
+		return m
+	}
+	if kept.Tasks == nil {
+		kept.Tasks = m.book.Tasks
+	}
+	m.book = kept
+	return m
+}
+
+// Local returns where a program that runs on this node without a container reaches a service of its
+// project, or of another one as "shop-db". The service need not exist yet. The port stays the same as
+// long as the project has tasks on this node, unless another program takes it while no agent runs.
+// Set must have been called before.
+func (m *Names) Local(project, service string) (netip.AddrPort, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.ctx.Err() != nil:
+		return netip.AddrPort{}, errors.New("the agent is stopping")
+	case m.table.Load() == nil:
+		return netip.AddrPort{}, errNoTable
+	}
+	need := nameKey{projectOf(project), service}
+	e := touch(m.book.Locals, need.String(), time.Now())
+	m.apply()
+	defer m.save()
+	if at := netip.AddrPortFrom(loopback, e.Port); m.opened[endpoint{localPort, at}] != nil {
+		return at, nil
+	}
+	for port := uint16(firstLocal); port <= lastLocal; port++ {
+		at := netip.AddrPortFrom(loopback, port)
+		if l, err := net.Listen("tcp4", at.String()); err == nil {
+			m.opened[endpoint{localPort, at}] = l
+			m.serve(m.ctx, endpoint{localPort, at}, l)
+			e.Port = port
+			m.unsaved.Store(true)
+			m.apply()
+			return at, nil
+		}
+	}
+	return netip.AddrPort{}, fmt.Errorf("%s needs a port on this node to reach %s, and none from %d to %d is free", need.project, service, firstLocal, lastLocal)
+}
+
+// Run maintains the gateway, the DNS servers and the listeners until ctx ends, and then ends all proxied
+// connections. The sockets inside the gateway stay open for the next agent.
+func (m *Names) Run(ctx context.Context) {
+	var gateway sync.WaitGroup
+	if m.cfg.OpenGateway != nil {
+		gateway.Go(func() { m.superviseGateway(ctx) })
+	}
+	tick := time.NewTicker(retryInterval)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		store := true
+		select {
+		case <-ctx.Done():
+		case <-m.wake:
+			store = false // see flush
+		case <-tick.C:
+		}
+		m.mu.Lock()
+		m.apply()
+		if store {
+			m.save()
+		}
+		m.mu.Unlock()
+	}
+	gateway.Wait()
+	m.mu.Lock()
+	m.stop()
+	m.closeEndpoints(func(endpoint) bool { return true })
+	m.mu.Unlock()
+	m.serving.Wait()
+}
+
+// Set says which services there are, and which projects have tasks of any kind on this node. It does
+// not wait until that has taken effect. The caller must not change services afterwards.
+func (m *Names) Set(services []api.NamedService, projects []string) {
+	t := &table{services, make(map[string]bool, len(projects))}
+	for _, p := range projects {
+		t.projects[projectOf(p)] = true
+	}
+	m.table.Store(t)
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Prepare makes the names of all services known to the tasks of a project, and returns the address of
+// their DNS server. It waits for the gateway and for the first call of Set as long as ctx allows. If
+// this node has no network for tasks, the error wraps runtime.ErrNoNetwork.
+func (m *Names) Prepare(ctx context.Context, project string) (netip.Addr, error) {
+	for {
+		address, err := m.prepare(projectOf(project))
+		if err == nil || errors.Is(err, runtime.ErrNoNetwork) || errors.Is(err, errFull) {
+			return address, err
+		}
+		if !wait(ctx, minBackoff) {
+			return address, fmt.Errorf("tasks of the project %s cannot reach services yet: %w", projectOf(project), err)
+		}
+	}
+}
+
+var errFull = errors.New("all addresses for services and projects of this node are in use: remove some jobs")
+
+func (m *Names) prepare(project string) (netip.Addr, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case !m.gateway.Load().runs():
+		return netip.Addr{}, m.gatewayErr
+	case m.table.Load() == nil:
+		return netip.Addr{}, errNoTable
+	}
+	e := touch(m.book.Projects, project, time.Now())
+	if !e.Unused.IsZero() {
+		m.unsaved.Store(true)
+	}
+	m.apply()
+	m.save()
+	switch at := dnsAt(e.Address); {
+	case !e.Address.IsValid():
+		return netip.Addr{}, errFull
+	case m.opened[at] == nil:
+		return netip.Addr{}, errors.New(cmp.Or(m.listenErrors[at], "the gateway of this node's tasks is ending"))
+	}
+	return e.Address, nil
+}
+
+var errNoTable = errors.New("this node does not know the services yet")
+
+// wait waits for d, and reports whether ctx has not ended meanwhile.
+func wait(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-t.C:
+		return true
+	}
+}
+
+// apply brings addresses, DNS servers and listeners in line with the last table. The caller holds mu.
+func (m *Names) apply() {
+	t := m.table.Load()
+	if t == nil || m.ctx.Err() != nil {
+		return // the listeners of the last agent keep connections waiting until the services are known
+	}
+	now := time.Now()
+	changed := m.book.markLocals(t.projects, now)
+	if g := m.gateway.Load(); g != nil {
+		jobs, slots := make(map[string]bool, len(t.services)), map[string]bool{}
+		for _, s := range t.services {
+			jobs[s.Job] = m.book.Services[s.Job] != nil // see assignAddress
+			for _, task := range s.Tasks {
+				if slot := slotOf(task.Task); m.book.Tasks[slot] != nil {
+					slots[slot] = true
+				}
+			}
+		}
+		changed = mark(m.book.Tasks, slots, now) || changed
+		changed = mark(m.book.Services, jobs, now) || changed
+		changed = mark(m.book.Projects, t.projects, now) || changed
+		without, assigned := m.book.assign(g.Addresses(), now)
+		changed = changed || assigned
+		if without > m.unassigned {
+			m.cfg.Log.WithField("without", without).Error("some services or their tasks have no address, since all are in use: tasks of this node cannot reach them")
+		}
+		m.unassigned = without
+	}
+	if changed {
+		m.unsaved.Store(true)
+	}
+	p := newPlan(withRecentPorts(t.services, m.ready, now), m.book, m.cfg.PublishOn, now)
+	m.plan.Store(p)
+	m.traffic.forget(p.jobs, now)
+	m.listen(p)
+}
+
+// flush returns when all assigned addresses are on disk. It is called before a DNS answer reveals one. They are
+// not stored as soon as a new job gets its address, since the disk is busy with the job itself then.
+func (m *Names) flush() {
+	if !m.unsaved.Load() {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.save()
+}
+
+// save writes the addresses to disk if they have changed. The caller holds mu.
+func (m *Names) save() {
+	if !m.unsaved.Load() {
+		return
+	}
+	b, err := json.MarshalIndent(m.book, "", "  ")
+	if err == nil {
+		err = atomicfile.Save(m.cfg.File, append(b, '\n'))
+	}
+	if err != nil {
+		m.cfg.Log.WithError(err).Error("the addresses of services cannot be stored: after a restart of the agent, tasks may not find services")
+		return
+	}
+	m.unsaved.Store(false)
+}
