@@ -95,10 +95,14 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	}
 	// The owner may have accepted the slot although the auctioneer has not heard so.
 	if st.Job.Frozen() && st.Known && st.Served && st.OwnerUnreachable && st.Owner != b.ID {
-		return Verdict{Refusal: refuseFor(time.Second, CodeFrozen, "%s may run on %s, which is out of reach", taskName(st, slot), st.Owner.Short())}
+		return Verdict{
+			Refusal: refuseFor(time.Second, CodeFrozen, "%s may run on %s, which is out of reach", taskName(st, slot), st.Owner.Short()),
+		}
 	}
 	if st.Rival != "" {
-		return Verdict{Refusal: refuseFor(time.Second, CodeRival, "%s auctions %s too, and may have awarded it", st.Rival.Short(), taskName(st, slot))}
+		return Verdict{
+			Refusal: refuseFor(time.Second, CodeRival, "%s auctions %s too, and may have awarded it", st.Rival.Short(), taskName(st, slot)),
+		}
 	}
 	if refusal := b.whyNot(st.Job); refusal != nil {
 		return Verdict{Refusal: refusal}
@@ -110,7 +114,9 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 	case (v.StopFirst || runsElsewhere) && st.NotPrepared != nil:
 		return Verdict{Refusal: st.NotPrepared}
 	case runsElsewhere:
-		return Verdict{Refusal: refuseFor(time.Second, CodeAfterStop, "%s runs on %s and must stop first", taskName(st, slot), st.Owner.Short())}
+		return Verdict{
+			Refusal: refuseFor(time.Second, CodeAfterStop, "%s runs on %s and must stop first", taskName(st, slot), st.Owner.Short()),
+		}
 	}
 	return v
 }
@@ -128,7 +134,10 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 	case st.Known && st.Epoch == slot.Epoch && st.Owner == self && st.Served && known == slot.Epoch:
 		return Verdict{Accept: true, Already: true}, true
 	case slot.Epoch <= known: // this includes an award without an epoch
-		return Verdict{Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s is known, epoch %d was awarded", known, taskName(st, slot), slot.Epoch)}, true
+		return Verdict{
+			Refusal: refuseFor(time.Second, CodeStaleEpoch, "epoch %d of %s is known, epoch %d was awarded",
+				known, taskName(st, slot), slot.Epoch),
+		}, true
 	case slot.Epoch >= MaxEpoch:
 		return Verdict{Refusal: refuse(CodeStaleEpoch, RetryNever, "no epoch above %d can be awarded", uint64(MaxEpoch-1))}, true
 	case st.MayHaveRun:
@@ -140,7 +149,10 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 // decideByCapacity checks that the slot fits into the ledger. The node's own instance of the slot
 // does not count if it is kept as the new one, or stops before the new one starts.
 func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
-	claim := Claim{Job: st.Job.Name, Life: st.Life, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports, Most: b.MaxPerNode}
+	claim := Claim{
+		Job: st.Job.Name, Life: st.Life, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports,
+		Most: b.MaxPerNode,
+	}
 	ledger := b.Ledger
 	without := ledger.Without(claim.Job, claim.Life, claim.Slot)
 	try := func(l Ledger, stopFirst bool) Verdict {

@@ -62,7 +62,10 @@ func TestConsider(t *testing.T) {
 			s.b.Ledger = bidding.NewLedger(capacity, []bidding.Claim{claim(3, 5, most)})
 			s.b.NotAccepting = &api.Refusal{Code: "draining"}
 		}, want: bidding.Verdict{Accept: true, Already: true}},
-		{name: "that epoch failed here", change: func(s *situation) { s.st.Known, s.st.Epoch, s.st.Owner = true, 5, "me" }, code: "stale_epoch"},
+		{
+			name: "that epoch failed here", change: func(s *situation) { s.st.Known, s.st.Epoch, s.st.Owner = true, 5, "me" },
+			code: "stale_epoch",
+		},
 		{name: "that epoch is another's", change: func(s *situation) { elsewhere(s); s.st.Epoch = 5 }, code: "stale_epoch"},
 		{name: "a later epoch is another's", change: func(s *situation) { elsewhere(s); s.st.Epoch = 6 }, code: "stale_epoch"},
 		{name: "own container has the epoch", change: func(s *situation) { s.st.LabelEpoch = 5 }, code: "stale_epoch"},
@@ -82,18 +85,43 @@ func TestConsider(t *testing.T) {
 
 		{name: "a service beside the old copy elsewhere", change: elsewhere, want: bidding.Verdict{Accept: true}},
 		{name: "a rival auctions it too", change: func(s *situation) { s.st.Rival = "other" }, code: "rival"},
-		{name: "batch, an old copy elsewhere", change: func(s *situation) { elsewhere(s); s.st.Job.Type = api.BatchJob }, code: "after_stop"},
-		{name: "batch, its owner is dead", change: func(s *situation) { elsewhere(s); s.st.Job.Type, s.st.OwnerAlive = api.BatchJob, false }, want: bidding.Verdict{Accept: true}},
-		{name: "batch, stopped elsewhere", change: func(s *situation) { elsewhere(s); s.st.Job.Type, s.st.Served = api.BatchJob, false }, want: bidding.Verdict{Accept: true}},
-		{name: "batch, its own old copy", change: func(s *situation) { old(s, half); s.st.Job.Type = api.BatchJob }, want: bidding.Verdict{Accept: true, StopFirst: true}},
+		{
+			name: "batch, an old copy elsewhere", change: func(s *situation) { elsewhere(s); s.st.Job.Type = api.BatchJob },
+			code: "after_stop",
+		},
+		{
+			name:   "batch, its owner is dead",
+			change: func(s *situation) { elsewhere(s); s.st.Job.Type, s.st.OwnerAlive = api.BatchJob, false },
+			want:   bidding.Verdict{Accept: true},
+		},
+		{
+			name:   "batch, stopped elsewhere",
+			change: func(s *situation) { elsewhere(s); s.st.Job.Type, s.st.Served = api.BatchJob, false },
+			want:   bidding.Verdict{Accept: true},
+		},
+		{
+			name: "batch, its own old copy", change: func(s *situation) { old(s, half); s.st.Job.Type = api.BatchJob },
+			want: bidding.Verdict{Accept: true, StopFirst: true},
+		},
 
 		{name: "frozen, its owner is out of reach", change: func(s *situation) {
 			elsewhere(s)
 			s.st.Job.OnPartition, s.st.OwnerAlive, s.st.OwnerUnreachable = "freeze", false, true
 		}, code: "frozen"},
-		{name: "frozen, its owner was removed", change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition, s.st.OwnerAlive = "freeze", false }, want: bidding.Verdict{Accept: true}},
-		{name: "frozen, its owner moves it", change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition = "freeze" }, want: bidding.Verdict{Accept: true}},
-		{name: "replaced, its owner is out of reach", change: func(s *situation) { elsewhere(s); s.st.OwnerAlive, s.st.OwnerUnreachable = false, true }, want: bidding.Verdict{Accept: true}},
+		{
+			name:   "frozen, its owner was removed",
+			change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition, s.st.OwnerAlive = "freeze", false },
+			want:   bidding.Verdict{Accept: true},
+		},
+		{
+			name: "frozen, its owner moves it", change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition = "freeze" },
+			want: bidding.Verdict{Accept: true},
+		},
+		{
+			name:   "replaced, its owner is out of reach",
+			change: func(s *situation) { elsewhere(s); s.st.OwnerAlive, s.st.OwnerUnreachable = false, true },
+			want:   bidding.Verdict{Accept: true},
+		},
 
 		{name: "closed", change: func(s *situation) { s.b.NotAccepting = &api.Refusal{Code: "draining"} }, code: "draining"},
 		{name: "no driver", change: func(s *situation) { s.b.Drivers = nil }, code: "no_driver"},
@@ -106,15 +134,24 @@ func TestConsider(t *testing.T) {
 			s.b.Ledger = s.b.Ledger.With(claim(9, 1, api.Resources{}, 80))
 		}, code: "port_taken"},
 
-		{name: "beside its own old copy", change: func(s *situation) { old(s, half); s.slot.StopFirst = true }, want: bidding.Verdict{Accept: true}},
-		{name: "in place of its own old copy", change: func(s *situation) { old(s, most); s.slot.StopFirst = true }, want: bidding.Verdict{Accept: true, StopFirst: true}},
+		{
+			name: "beside its own old copy", change: func(s *situation) { old(s, half); s.slot.StopFirst = true },
+			want: bidding.Verdict{Accept: true},
+		},
+		{
+			name: "in place of its own old copy", change: func(s *situation) { old(s, most); s.slot.StopFirst = true },
+			want: bidding.Verdict{Accept: true, StopFirst: true},
+		},
 		{name: "not allowed to stop it first", change: func(s *situation) { old(s, most) }, code: "no_room"},
 		{name: "too large even without it", change: func(s *situation) {
 			old(s, half)
 			s.slot.StopFirst = true
 			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Life: 1, Epoch: 1, Resources: most})
 		}, code: "no_room"},
-		{name: "keeps its current copy, though two would not fit", change: func(s *situation) { old(s, most); s.st.CanKeep = true }, want: bidding.Verdict{Accept: true}},
+		{
+			name:   "keeps its current copy, though two would not fit",
+			change: func(s *situation) { old(s, most); s.st.CanKeep = true }, want: bidding.Verdict{Accept: true},
+		},
 
 		// The node counts its tasks again, since it may have got others since its bid.
 		{name: "the second of two", change: func(s *situation) { mayHaveTwo(s, 1) }, want: bidding.Verdict{Accept: true}},

@@ -139,10 +139,12 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 	barred := a.rules.Barred[slot]
 	next := func() (best *zoneOffers) {
 		for _, z := range a.zones {
-			for len(z.curves) > 0 && (slices.Contains(barred, z.curves[0].node) || slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
+			for len(z.curves) > 0 && (slices.Contains(barred, z.curves[0].node) ||
+				slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
 			}
-			if len(z.curves) > 0 && (best == nil || z.instances < best.instances || z.instances == best.instances && z.curves[0].compare(best.curves[0].offer) < 0) {
+			if len(z.curves) > 0 && (best == nil || z.instances < best.instances ||
+				z.instances == best.instances && z.curves[0].compare(best.curves[0].offer) < 0) {
 				best = z
 			}
 		}

@@ -109,7 +109,7 @@ func (m *simulation) arrives(do func()) {
 	}
 }
 
-func (m *simulation) carry(effects []bidding.Effect) {
+func (m *simulation) execute(effects []bidding.Effect) {
 	for _, e := range effects {
 		n := m.nodes[e.To]
 		if e.Award != nil {
@@ -118,7 +118,7 @@ func (m *simulation) carry(effects []bidding.Effect) {
 		if n.silent {
 			if m.lot.StopFirst && !m.dead[e.To] { // otherwise a batch job would wait for ever
 				m.dead[e.To] = true
-				m.in(5*time.Second, func() { m.carry(m.auction.NotAlive(e.To, m.now)) })
+				m.in(5*time.Second, func() { m.execute(m.auction.NotAlive(e.To, m.now)) })
 			}
 			if e.Call == nil || m.rnd.IntN(2) == 0 {
 				continue // some bid first, and are silent then
@@ -127,16 +127,16 @@ func (m *simulation) carry(effects []bidding.Effect) {
 		if e.Call != nil {
 			m.arrives(func() {
 				bid := bidding.MakeBid(*e.Call, n.Bidder)
-				m.arrives(func() { m.carry(m.auction.Bid(e.To, bid, nil, m.now)) })
+				m.arrives(func() { m.execute(m.auction.Bid(e.To, bid, nil, m.now)) })
 			})
 			continue
 		}
 		if m.loss > 0 && m.rnd.IntN(20) == 0 {
-			m.in(0, func() { m.carry(m.auction.Unanswered(e.To, e.Award.Seq, errors.New("reset"), m.now)) })
+			m.in(0, func() { m.execute(m.auction.Unanswered(e.To, e.Award.Seq, errors.New("reset"), m.now)) })
 		}
 		m.arrives(func() {
 			outcomes := m.decide(n, *e.Award)
-			m.arrives(func() { m.carry(m.auction.Settled(e.To, e.Award.Seq, outcomes, m.now)) })
+			m.arrives(func() { m.execute(m.auction.Settled(e.To, e.Award.Seq, outcomes, m.now)) })
 		})
 	}
 }
@@ -196,7 +196,7 @@ func (m *simulation) decide(n *simBidder, aw bidding.Award) []bidding.Outcome {
 // run runs the auction to its end. It fails if that takes far too long.
 func (m *simulation) run() {
 	m.auction = bidding.NewAuction(m.lot, &bidding.Sequence{})
-	m.carry(m.auction.Start(m.now))
+	m.execute(m.auction.Start(m.now))
 	for !m.auction.Done() {
 		next := m.auction.Next()
 		if len(m.queue) > 0 && !m.queue[0].at.After(next) {
@@ -206,7 +206,7 @@ func (m *simulation) run() {
 		if m.now = next; m.now.After(start.Add(30 * time.Minute)) {
 			m.t.Fatalf("not done after 30 minutes; waiting for %v", m.auction.Waiting())
 		}
-		m.carry(m.auction.Tick(m.now))
+		m.execute(m.auction.Tick(m.now))
 	}
 	took := m.now.Sub(start)
 	if limit := bidding.MaxDeadline + time.Duration(1+len(m.nodes))*bidding.AwardPatience; !m.lot.StopFirst && took > limit {

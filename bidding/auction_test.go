@@ -23,7 +23,10 @@ func lot(stopFirst bool, n int, nodes ...api.NodeID) bidding.Lot {
 	if stopFirst {
 		j.Type = api.BatchJob
 	}
-	l := bidding.Lot{ID: "a1", Call: call(j, upTo(n)...), JobRecord: []byte("job"), Known: len(nodes), StopFirst: stopFirst, Boot: "b1", Auctioneer: nodes[0]}
+	l := bidding.Lot{
+		ID: "a1", Call: call(j, upTo(n)...), JobRecord: []byte("job"), Known: len(nodes), StopFirst: stopFirst, Boot: "b1",
+		Auctioneer: nodes[0],
+	}
 	for i := range n {
 		l.Slots = append(l.Slots, bidding.LotSlot{Slot: i, Epoch: 5})
 	}
@@ -79,7 +82,9 @@ func accepted(slot int) []bidding.Outcome {
 }
 
 func TestAuctionAccepted(t *testing.T) {
-	a, effects := begin(t, lot(false, 1, "x", "y", "z"), map[api.NodeID]bidding.Bid{"x": bidOf(.5), "y": bidOf(.9), "z": {Wire: 1, Refusal: &api.Refusal{Code: "no_room", Reason: "full"}}})
+	a, effects := begin(t, lot(false, 1, "x", "y", "z"), map[api.NodeID]bidding.Bid{
+		"x": bidOf(.5), "y": bidOf(.9), "z": {Wire: 1, Refusal: &api.Refusal{Code: "no_room", Reason: "full"}},
+	})
 	aw := only(t, effects, "y", 5)
 	if a.Done() {
 		t.Fatal("done before the answer")
@@ -88,7 +93,8 @@ func TestAuctionAccepted(t *testing.T) {
 		t.Fatalf("after the answer: %+v, done=%v", more, a.Done())
 	}
 	r := a.Result()
-	if want := (bidding.Placed{Slot: 0, Epoch: 5, Node: "y", Score: .9}); len(r.Placed) != 1 || r.Placed[0] != want || len(r.Unplaced)+len(r.Unanswered) != 0 {
+	if want := (bidding.Placed{Slot: 0, Epoch: 5, Node: "y", Score: .9}); len(r.Placed) != 1 ||
+		r.Placed[0] != want || len(r.Unplaced)+len(r.Unanswered) != 0 {
 		t.Errorf("got %+v, want only %+v", r, want)
 	}
 	s := a.Sheet(after(time.Hour))
@@ -99,7 +105,10 @@ func TestAuctionAccepted(t *testing.T) {
 	if want := []api.NodeID{"y", "x", "z"}; !slices.Equal(order, want) {
 		t.Errorf("bids of %v, want %v: best first, refusals last", order, want)
 	}
-	want := api.SheetRow{Slot: 0, Epoch: 5, Node: "y", NodeName: "Y", Score: .9, RunnerUp: "x", RunnerUpName: "X", RunnerUpScore: .5, Outcome: "accepted", TookMS: 2}
+	want := api.SheetRow{
+		Slot: 0, Epoch: 5, Node: "y", NodeName: "Y", Score: .9, RunnerUp: "x", RunnerUpName: "X", RunnerUpScore: .5,
+		Outcome: "accepted", TookMS: 2,
+	}
 	if len(s.Awards) != 1 || s.Awards[0] != want {
 		t.Errorf("awards %+v, want %+v", s.Awards, want)
 	}
@@ -116,7 +125,8 @@ func TestRefusalGoesToTheNextBestAtTheSameEpoch(t *testing.T) {
 	}
 	a.Settled("x", next.Seq, refused(0, "no_room"), start)
 	r := a.Result()
-	if !a.Done() || len(r.Unplaced) != 1 || r.Unplaced[0].Retry != "capacity" || !r.Unplaced[0].Refused("no_room") || len(r.Unanswered) != 0 {
+	if !a.Done() || len(r.Unplaced) != 1 || r.Unplaced[0].Retry != "capacity" || !r.Unplaced[0].Refused("no_room") ||
+		len(r.Unanswered) != 0 {
 		t.Fatalf("nobody left: done=%v, %+v", a.Done(), r)
 	}
 	if want := "X, Y: says no_room"; r.Unplaced[0].Why != want {
@@ -170,7 +180,8 @@ func TestBatchRepeatsToTheSameNode(t *testing.T) {
 		t.Fatalf("an error is repeated in its turn, not at once: %+v", got)
 	}
 	last := first
-	for _, wait := range []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Second, 8 * time.Second} { // to the next repeat, so that a slow answer can arrive before
+	// to the next repeat, so that a slow answer can arrive before
+	for _, wait := range []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Second, 8 * time.Second} {
 		now := a.Next()
 		again := only(t, a.Tick(now), "y", 5)
 		if again.Seq <= last.Seq {
@@ -360,7 +371,8 @@ func TestCancelRemembersTheUnanswered(t *testing.T) {
 	only(t, effects, "x", 5)
 	a.Cancel(after(time.Second))
 	r := a.Result()
-	if !a.Done() || len(r.Unplaced) != 1 || !r.Unplaced[0].Refused("cancelled") || !slices.Equal(r.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
+	if !a.Done() || len(r.Unplaced) != 1 || !r.Unplaced[0].Refused("cancelled") ||
+		!slices.Equal(r.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
 		t.Errorf("got %+v, want the slot left and its epoch unanswered", r)
 	}
 }

@@ -146,7 +146,8 @@ func (c *bidBuilder) addBeside() {
 		case c.instances == wanted:
 			return
 		case len(claim.Ports) > 0:
-			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "one copy a node: each wants port %s/%s", claim.Ports[0].HostPort(), transport(claim.Ports[0]))
+			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "one copy a node: each wants port %s/%s",
+				claim.Ports[0].HostPort(), transport(claim.Ports[0]))
 		case claim.Most > 0 && had+c.instances >= claim.Most:
 			c.bid.Refusal = refuseMaxPerNode(claim)
 		default:
@@ -204,7 +205,10 @@ func (c *bidBuilder) ownOldSlots() []int {
 // claim is what an instance of slot would take. Its epoch is 0, which no claim in the ledger
 // has.
 func (c *bidBuilder) claim(slot int) Claim {
-	return Claim{Job: c.call.Job.Name, Life: c.call.Life, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports, Most: c.bidder.MaxPerNode}
+	return Claim{
+		Job: c.call.Job.Name, Life: c.call.Life, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports,
+		Most: c.bidder.MaxPerNode,
+	}
 }
 
 // addScore adds the score of one more instance. c.used includes that instance.

@@ -25,7 +25,10 @@ func call(j api.Job, slots ...int) bidding.Call {
 }
 
 func node(id api.NodeID, capacity api.Resources, claims ...bidding.Claim) bidding.Bidder {
-	return bidding.Bidder{ID: id, Name: string(id), Drivers: map[string]string{"process": ""}, MaxStarts: 4, Ledger: bidding.NewLedger(capacity, claims)}
+	return bidding.Bidder{
+		ID: id, Name: string(id), Drivers: map[string]string{"process": ""}, MaxStarts: 4,
+		Ledger: bidding.NewLedger(capacity, claims),
+	}
 }
 
 func upTo(n int) []int {
@@ -49,7 +52,10 @@ func TestMakeBidRefuses(t *testing.T) {
 		{"closed", "draining", func(_ *bidding.Call, b *bidding.Bidder) { b.NotAccepting, b.Excluded = closed, excluded }},
 		{"no driver", "no_driver", func(c *bidding.Call, b *bidding.Bidder) { c.Job.Driver, b.Excluded = "docker", excluded }},
 		{"driver hangs", "no_driver", func(_ *bidding.Call, b *bidding.Bidder) { b.Drivers["process"] = "does not answer" }},
-		{"not allowed", "not_allowed", func(c *bidding.Call, b *bidding.Bidder) { c.Job.Privileged, b.Allow = true, []string{"host-mounts"} }},
+		{
+			"not allowed", "not_allowed",
+			func(c *bidding.Call, b *bidding.Bidder) { c.Job.Privileged, b.Allow = true, []string{"host-mounts"} },
+		},
 		{"a constraint", "constraint", func(_ *bidding.Call, b *bidding.Bidder) { b.Misfit = &api.Refusal{Code: bidding.CodeConstraint} }},
 		{"excluded", "excluded", func(_ *bidding.Call, b *bidding.Bidder) { b.Excluded = excluded }},
 		{"no room", "no_room", func(c *bidding.Call, _ *bidding.Bidder) { c.Job.Resources.CPUs = 1001 }},
@@ -168,8 +174,11 @@ func TestMakeBidStopsOldCopyFirst(t *testing.T) {
 		{"room beside for the only slot", process("web", half), []int{0}, map[int]uint64{0: 1}, []bidding.Claim{claim(0, 1, half)}, 1, nil},
 		{"grown too large for either", process("web", capacity), []int{0, 1}, map[int]uint64{0: 1, 1: 1},
 			[]bidding.Claim{claim(0, 1, half), claim(1, 1, half)}, 0, nil},
-		{"room that a larger old copy leaves is not passed on", process("web", api.Resources{CPUs: 600, Memory: 600}), []int{0, 1}, map[int]uint64{0: 1, 1: 1},
-			[]bidding.Claim{claim(0, 1, api.Resources{CPUs: 900, Memory: 900}), claim(1, 1, api.Resources{CPUs: 100, Memory: 100})}, 1, []int{0}},
+		{"room that a larger old copy leaves is not passed on", process("web", api.Resources{CPUs: 600, Memory: 600}),
+			[]int{0, 1}, map[int]uint64{0: 1, 1: 1},
+			[]bidding.Claim{
+				claim(0, 1, api.Resources{CPUs: 900, Memory: 900}), claim(1, 1, api.Resources{CPUs: 100, Memory: 100}),
+			}, 1, []int{0}},
 		{"its own port", ported, []int{0}, map[int]uint64{0: 1}, []bidding.Claim{claim(0, 1, half, 80)}, 1, []int{0}},
 		{"a batch slot never beside", batch, []int{0, 3}, map[int]uint64{0: 1}, []bidding.Claim{claim(0, 1, half)}, 2, []int{0}},
 	}
@@ -179,7 +188,8 @@ func TestMakeBidStopsOldCopyFirst(t *testing.T) {
 			b.OldCopies = test.old
 			bid := bidding.MakeBid(call(test.job, test.slots...), b)
 			if len(bid.Scores) != test.scores || !slices.Equal(bid.StopFirst, test.stopFirst) {
-				t.Fatalf("got %d scores and stop first %v, want %d and %v (%+v)", len(bid.Scores), bid.StopFirst, test.scores, test.stopFirst, bid.Refusal)
+				t.Fatalf("got %d scores and stop first %v, want %d and %v (%+v)",
+					len(bid.Scores), bid.StopFirst, test.scores, test.stopFirst, bid.Refusal)
 			}
 			if err := bid.Check(); err != nil {
 				t.Errorf("the bid does not pass its own check: %v", err)
@@ -232,7 +242,9 @@ func TestZoneTerm(t *testing.T) {
 func TestMakeBidProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		amount := func(name string, most int) api.Resources {
-			return api.Resources{CPUs: api.CPUs(rapid.IntRange(0, most).Draw(t, name)), Memory: api.Bytes(rapid.IntRange(0, most).Draw(t, name))}
+			return api.Resources{
+				CPUs: api.CPUs(rapid.IntRange(0, most).Draw(t, name)), Memory: api.Bytes(rapid.IntRange(0, most).Draw(t, name)),
+			}
 		}
 		j := process("web", amount("need", 400))
 		j.Pack = rapid.Bool().Draw(t, "pack")

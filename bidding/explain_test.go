@@ -13,7 +13,9 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	const gib = 1 << 30
 	node := func(id string, cpus api.CPUs, memory api.Bytes) bidding.Candidate {
 		r := api.Resources{CPUs: cpus, Memory: memory}
-		return bidding.Candidate{ID: api.NodeID(id), Name: id, Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: r, Free: r}
+		return bidding.Candidate{
+			ID: api.NodeID(id), Name: id, Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: r, Free: r,
+		}
 	}
 	home, vps := node("home", 8000, 32*gib), node("vps", 2000, 4*gib)
 	dead, blind := node("dead", 8000, 256*gib), node("blind", 0, 0)
@@ -30,9 +32,11 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 			"needs 64GiB; the best is vps with 4GiB free of 4GiB; dead: failed"},
 		{api.Resources{CPUs: 100, Memory: 64 * gib}, []bidding.Candidate{vps, blind}, nil,
 			"needs 64GiB; the best is vps with 4GiB free of 4GiB; blind: failed"},
-		{api.Resources{CPUs: 100, Memory: 16 * gib}, []bidding.Candidate{home, vps}, map[api.NodeID]api.Resources{"home": {Memory: 20 * gib}},
+		{api.Resources{CPUs: 100, Memory: 16 * gib}, []bidding.Candidate{home, vps},
+			map[api.NodeID]api.Resources{"home": {Memory: 20 * gib}},
 			"needs 16GiB; the best is home with 12GiB free of 32GiB"},
-		{api.Resources{CPUs: 1500, Memory: gib}, []bidding.Candidate{home, vps}, map[api.NodeID]api.Resources{"home": {CPUs: 7500}, "vps": {CPUs: 1000}},
+		{api.Resources{CPUs: 1500, Memory: gib}, []bidding.Candidate{home, vps},
+			map[api.NodeID]api.Resources{"home": {CPUs: 7500}, "vps": {CPUs: 1000}},
 			"needs 1.5 cpus; the best is vps with 1 cpus free of 2 (more with orch start --cpus)"},
 		{api.Resources{CPUs: 4000, Memory: 8 * gib}, []bidding.Candidate{home, vps}, map[api.NodeID]api.Resources{"home": {CPUs: 7000}},
 			"needs 4 cpus; the best is vps with 2 cpus free of 2 (more with orch start --cpus)"},

@@ -35,11 +35,23 @@ func TestLedgerFits(t *testing.T) {
 		{name: "fits", claim: claim(1, 1, api.Resources{CPUs: 1500, Memory: 512 << 20}, 81)},
 		{name: "the same attempt again", claim: claim(0, 1, api.Resources{CPUs: 500, Memory: 512 << 20}, 80)},
 		{name: "only the growth counts", claim: claim(0, 1, capacity, 80)},
-		{name: "memory", claim: claim(1, 1, api.Resources{CPUs: 1, Memory: 600 << 20}), code: "no_room", reason: "needs 600MiB; 512MiB free of 1GiB", retry: "capacity"},
-		{name: "cpus", claim: claim(1, 1, api.Resources{CPUs: 1750}), code: "no_room", reason: "needs 1.75 cpus; 1.5 free of 2", retry: "capacity"},
-		{name: "never", claim: claim(1, 1, api.Resources{Memory: 64 << 30}), code: "no_room", reason: "needs 64GiB; 512MiB free of 1GiB (never fits here)", retry: "never"},
+		{
+			name: "memory", claim: claim(1, 1, api.Resources{CPUs: 1, Memory: 600 << 20}), code: "no_room",
+			reason: "needs 600MiB; 512MiB free of 1GiB", retry: "capacity",
+		},
+		{
+			name: "cpus", claim: claim(1, 1, api.Resources{CPUs: 1750}), code: "no_room",
+			reason: "needs 1.75 cpus; 1.5 free of 2", retry: "capacity",
+		},
+		{
+			name: "never", claim: claim(1, 1, api.Resources{Memory: 64 << 30}), code: "no_room",
+			reason: "needs 64GiB; 512MiB free of 1GiB (never fits here)", retry: "never",
+		},
 		{name: "port", claim: claim(1, 1, mem(1), 80), code: "port_taken", reason: "port 80/tcp is taken by web.0", retry: "capacity"},
-		{name: "port of another epoch of the slot", claim: claim(0, 2, mem(1), 80), code: "port_taken", reason: "port 80/tcp is taken by web.0", retry: "capacity"},
+		{
+			name: "port of another epoch of the slot", claim: claim(0, 2, mem(1), 80), code: "port_taken",
+			reason: "port 80/tcp is taken by web.0", retry: "capacity",
+		},
 	}
 	for _, test := range tests {
 		var want *api.Refusal
@@ -126,7 +138,9 @@ func drawClaim(t *rapid.T) bidding.Claim {
 	c := bidding.Claim{
 		Job: rapid.SampledFrom([]string{"a", "a1", "b"}).Draw(t, "job"), Life: rapid.Int64Range(1, 2).Draw(t, "life"),
 		Slot: rapid.IntRange(0, 12).Draw(t, "slot"), Epoch: rapid.Uint64Range(1, 2).Draw(t, "epoch"),
-		Resources: api.Resources{CPUs: api.CPUs(rapid.IntRange(0, 500).Draw(t, "cpus")), Memory: api.Bytes(rapid.IntRange(0, 500).Draw(t, "memory"))},
+		Resources: api.Resources{
+			CPUs: api.CPUs(rapid.IntRange(0, 500).Draw(t, "cpus")), Memory: api.Bytes(rapid.IntRange(0, 500).Draw(t, "memory")),
+		},
 	}
 	for range rapid.IntRange(0, 2).Draw(t, "ports") {
 		c.Ports = append(c.Ports, api.Port{

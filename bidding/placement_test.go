@@ -32,14 +32,22 @@ func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 		{"an empty node", []bidding.Claim{other}, nil, 2, nil, "may have only 2 of web"},
 		{"it has one", []bidding.Claim{claim(7, 1, small)}, nil, 1, nil, "may have only 2 of web"},
 		{"it has two", []bidding.Claim{claim(7, 1, small), claim(8, 1, small)}, nil, 0, nil, "may have only 2 of web"},
-		{"the old copies have to go first", []bidding.Claim{claim(0, 1, small), claim(1, 1, small)}, map[int]uint64{0: 1, 1: 1}, 2, []int{0, 1}, "may have only 2 of web"},
-		{"one beside the old copy, and one after it", []bidding.Claim{claim(0, 1, small)}, map[int]uint64{0: 1}, 2, []int{0}, "may have only 2 of web"},
+		{
+			"the old copies have to go first", []bidding.Claim{claim(0, 1, small), claim(1, 1, small)},
+			map[int]uint64{0: 1, 1: 1}, 2, []int{0, 1}, "may have only 2 of web",
+		},
+		{
+			"one beside the old copy, and one after it", []bidding.Claim{claim(0, 1, small)}, map[int]uint64{0: 1}, 2, []int{0},
+			"may have only 2 of web",
+		},
 	} {
 		b := node("n1", roomy, tt.claims...)
 		b.MaxPerNode, b.OldCopies = 2, tt.old
 		bid := bidding.MakeBid(call(process("web", small), 0, 1, 2), b)
-		if len(bid.Scores) != tt.scores || !slices.Equal(bid.StopFirst, tt.stopFirst) || bid.Refusal == nil || bid.Refusal.Reason != tt.why {
-			t.Errorf("%s: got %d copies, %v after the old copy, and %+v; want %d, %v and %q", tt.name, len(bid.Scores), bid.StopFirst, bid.Refusal, tt.scores, tt.stopFirst, tt.why)
+		if len(bid.Scores) != tt.scores || !slices.Equal(bid.StopFirst, tt.stopFirst) || bid.Refusal == nil ||
+			bid.Refusal.Reason != tt.why {
+			t.Errorf("%s: got %d copies, %v after the old copy, and %+v; want %d, %v and %q",
+				tt.name, len(bid.Scores), bid.StopFirst, bid.Refusal, tt.scores, tt.stopFirst, tt.why)
 		}
 	}
 }
@@ -104,7 +112,10 @@ func TestShortlistPassesOverFullNodes(t *testing.T) {
 	c.Job.MaxPerNode, c.Siblings = 1, map[api.NodeID]int{}
 	var all []bidding.Candidate
 	for i := range 40 {
-		n := bidding.Candidate{ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy, Free: roomy}
+		n := bidding.Candidate{
+			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy,
+			Free: roomy,
+		}
 		if i < 30 {
 			c.Siblings[n.ID] = 1
 		} else {

@@ -64,7 +64,8 @@ func refuseFor(d time.Duration, code, format string, args ...any) *api.Refusal {
 // the auction awards nothing more to the node.
 func isAboutSlot(code string) bool {
 	switch code {
-	case CodeStaleAward, CodeNotWanted, CodeStaleEpoch, CodeComplete, CodeAfterStop, CodePreparing, CodeDataElsewhere, CodeDataLost, CodeFrozen, CodeRival, CodeMayHaveRun, CodeTooFewDisks:
+	case CodeStaleAward, CodeNotWanted, CodeStaleEpoch, CodeComplete, CodeAfterStop, CodePreparing,
+		CodeDataElsewhere, CodeDataLost, CodeFrozen, CodeRival, CodeMayHaveRun, CodeTooFewDisks:
 		return true
 	}
 	return false
@@ -79,5 +80,7 @@ func CheckWire(version int) *api.Refusal {
 	if version > wire.MaxVersion {
 		older = "here"
 	}
-	return refuse(CodeWire, RetryNever, "speaks protocol versions %d to %d, and was asked in version %d: upgrade the older orch, which is the one %s", wire.MinVersion, wire.MaxVersion, version, older)
+	return refuse(CodeWire, RetryNever,
+		"speaks protocol versions %d to %d, and was asked in version %d: upgrade the older orch, which is the one %s",
+		wire.MinVersion, wire.MaxVersion, version, older)
 }

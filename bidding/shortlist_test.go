@@ -15,7 +15,8 @@ import (
 
 func candidate(i int, free api.Bytes) bidding.Candidate {
 	return bidding.Candidate{
-		ID: api.NodeID(fmt.Sprintf("n%03d", i)), Name: fmt.Sprintf("node%d", i), Alive: true, State: "ready", Drivers: []string{"process"}, Allow: []string{"privileged"},
+		ID: api.NodeID(fmt.Sprintf("n%03d", i)), Name: fmt.Sprintf("node%d", i), Alive: true, State: "ready",
+		Drivers: []string{"process"}, Allow: []string{"privileged"},
 		Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Free: api.Resources{CPUs: 1000, Memory: free},
 	}
 }
@@ -138,32 +139,32 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestSheets(t *testing.T) {
-	sheets := bidding.NewSheets()
-	sheet := func(i int, slots ...int) api.Sheet {
+	records := bidding.NewSheets()
+	record := func(i int, slots ...int) api.Sheet {
 		return api.Sheet{ID: fmt.Sprint("a", i), Job: "web", Life: 1, Slots: slots, Awards: []api.SheetRow{{Slot: slots[0]}}}
 	}
 	for i := range 1001 {
-		sheets.Add(sheet(i, i%10, 50))
+		records.Add(record(i, i%10, 50))
 	}
-	if _, ok := sheets.Get("a0"); ok {
+	if _, ok := records.Get("a0"); ok {
 		t.Error("the first of 1,001 is still kept")
 	}
-	if _, ok := sheets.Get("a1"); !ok {
+	if _, ok := records.Get("a1"); !ok {
 		t.Error("the second of 1,001 is gone")
 	}
 	for slot, want := range map[int]string{50: "a1000", 0: "a1000", 9: "a999"} {
-		if got := sheets.Of("web", 1, slot)[0].ID; got != want {
+		if got := records.Of("web", 1, slot)[0].ID; got != want {
 			t.Errorf("the latest of slot %d is %q, want %s", slot, got, want)
 		}
 	}
-	if len(sheets.Of("web", 2, 0)) > 0 {
+	if len(records.Of("web", 2, 0)) > 0 {
 		t.Error("another life has a sheet")
 	}
-	sheets.Add(sheet(2000, upTo(250_000)...))
-	if _, ok := sheets.Get("a1000"); ok {
+	records.Add(record(2000, upTo(250_000)...))
+	if _, ok := records.Get("a1000"); ok {
 		t.Error("the rows of a huge auction did not push out others")
 	}
-	huge := sheets.Of("web", 1, 200_000)
+	huge := records.Of("web", 1, 200_000)
 	if len(huge) != 1 {
 		t.Fatal("the last auction is not kept")
 	}
@@ -178,7 +179,10 @@ func BenchmarkShortlist(b *testing.B) {
 	all := make([]bidding.Candidate, 10000)
 	for i := range all {
 		free := api.Resources{CPUs: api.CPUs(rng.IntN(100)), Memory: api.Bytes(rng.IntN(100))}
-		all[i] = bidding.Candidate{ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy, Free: free}
+		all[i] = bidding.Candidate{
+			ID: api.NodeID(fmt.Sprint("n", i)), Alive: true, State: "ready", Drivers: []string{"process"}, Capacity: roomy,
+			Free: free,
+		}
 	}
 	for b.Loop() {
 		bidding.Shortlist(call(process("web", small), 0), all, rng.Float64)

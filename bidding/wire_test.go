@@ -20,7 +20,10 @@ func someCall() bidding.Call {
 }
 
 func someAward() bidding.Award {
-	return bidding.Award{Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"), Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1, Reason: "new"}}}
+	return bidding.Award{
+		Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"),
+		Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1, Reason: "new"}},
+	}
 }
 
 // encoded returns m as it is sent, and whether that fits into a frame.
@@ -121,7 +124,8 @@ func TestLargestMessagesFit(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, m := range []any{someCall(), someAward(), bidding.MakeBid(someCall(), node("n1", mem(9))), bidding.Answer{Wire: 1, Slots: []bidding.AnswerSlot{{Slot: 1}}}} {
+	for _, m := range []any{someCall(), someAward(), bidding.MakeBid(someCall(), node("n1", mem(9))),
+		bidding.Answer{Wire: 1, Slots: []bidding.AnswerSlot{{Slot: 1}}}} {
 		b, _ := encoded(f, m)
 		f.Add(b)
 	}
@@ -144,7 +148,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		if m, err := bidding.Decode[bidding.Answer](b); err == nil {
 			again(t, m)
-		} else if len(err.Error()) > 400 { // the auctioneer keeps it in the auction's sheet
+		} else if len(err.Error()) > 400 { // the auctioneer keeps it in the auction record
 			t.Errorf("an error of %d bytes: %.500v", len(err.Error()), err)
 		}
 	})

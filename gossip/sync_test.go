@@ -159,9 +159,12 @@ func TestSyncRefusesAnotherProtocol(t *testing.T) {
 }
 
 func FuzzSyncFrame(f *testing.F) {
-	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b","digest":"00"},"last":true}`), []byte(`{"picked":"","heads":[{"k":"j/x","s":{"a":1,"w":"w"}}],"last":true}`))
-	f.Add([]byte(`{"hello":{"min":1,"max":9,"boot":"b","floor":5},"last":true}`), []byte(`{"wants":[{"k":"j/web","u":true}],"records":[{"k":"a/web/7/1","s":{"a":1,"w":"w"},"t":0}],"last":true}`))
-	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b"},"equal":true,"last":true}`), []byte(`{"refused":["j/web"],"done":true,"last":true}`))
+	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b","digest":"00"},"last":true}`),
+		[]byte(`{"picked":"","heads":[{"k":"j/x","s":{"a":1,"w":"w"}}],"last":true}`))
+	f.Add([]byte(`{"hello":{"min":1,"max":9,"boot":"b","floor":5},"last":true}`),
+		[]byte(`{"wants":[{"k":"j/web","u":true}],"records":[{"k":"a/web/7/1","s":{"a":1,"w":"w"},"t":0}],"last":true}`))
+	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b"},"equal":true,"last":true}`),
+		[]byte(`{"refused":["j/web"],"done":true,"last":true}`))
 	f.Add([]byte(`{"error":"no"}`), []byte(`[]`))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		for _, initiate := range []bool{false, true} {

@@ -23,14 +23,14 @@ var (
 func randomRecords() *rapid.Generator[[]gossip.Record] {
 	one := rapid.Custom(func(t *rapid.T) gossip.Record {
 		name := rapid.SampledFrom([]string{"x", "y"}).Draw(t, "name")
-		life := rapid.Uint64Range(1, 3).Draw(t, "life")
+		incarnation := rapid.Uint64Range(1, 3).Draw(t, "life")
 		writer := rapid.SampledFrom([]string{"n1", "n2"}).Draw(t, "writer")
 		if rapid.Bool().Draw(t, "slot") {
-			return slotRecord(name, life, rapid.IntRange(1, 2).Draw(t, "i"), rapid.Uint64Range(1, 3).Draw(t, "epoch"), writer)
+			return slotRecord(name, incarnation, rapid.IntRange(1, 2).Draw(t, "i"), rapid.Uint64Range(1, 3).Draw(t, "epoch"), writer)
 		}
-		r := jobRecord(name, life, rapid.Uint64Range(1, 2).Draw(t, "version"), writer)
+		r := jobRecord(name, incarnation, rapid.Uint64Range(1, 2).Draw(t, "version"), writer)
 		if rapid.IntRange(0, 3).Draw(t, "removed") == 0 {
-			age := time.Duration(int(life)*20) * time.Hour // the same for equal stamps; some are expired
+			age := time.Duration(int(incarnation)*20) * time.Hour // the same for equal stamps; some are expired
 			r = tombstoneOf(r, testStart.Add(-age), writer)
 		}
 		return r
@@ -196,7 +196,10 @@ func BenchmarkMerge10k(b *testing.B) {
 // removed, and removals make room.
 func TestFullTable(t *testing.T) {
 	record := func(key string, version uint64, size int) gossip.Record {
-		return gossip.Record{Key: key, Value: make([]byte, size), Stamp: gossip.Stamp{Major: 1, Minor: version, Writer: "w"}, Time: testStart.UnixMilli()}
+		return gossip.Record{
+			Key: key, Value: make([]byte, size), Stamp: gossip.Stamp{Major: 1, Minor: version, Writer: "w"},
+			Time: testStart.UnixMilli(),
+		}
 	}
 	removed := record("j/a", 9, 1040)
 	removed.Removed = true

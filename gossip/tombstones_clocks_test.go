@@ -14,7 +14,10 @@ func afterAbsence() (now time.Time, here, away *syncSide) {
 	now = testStart.Add(50 * time.Hour)
 	n := newSides(2)
 	here, away = n[0], n[1]
-	here.table.SetMeta(gossip.Meta{Floor: testStart.Add(time.Hour).UnixMilli(), LastSync: now.UnixMilli(), Heard: map[string]int64{away.id: now.UnixMilli()}})
+	here.table.SetMeta(gossip.Meta{
+		Floor: testStart.Add(time.Hour).UnixMilli(), LastSync: now.UnixMilli(),
+		Heard: map[string]int64{away.id: now.UnixMilli()},
+	})
 	away.table.SetMeta(gossip.Meta{LastSync: testStart.UnixMilli(), Heard: map[string]int64{here.id: testStart.UnixMilli()}})
 	away.table.Merge(now, jobRecord("web", 7, 1, away.id))
 	return now, here, away

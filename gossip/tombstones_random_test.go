@@ -12,20 +12,20 @@ import (
 
 // history is a random history of three nodes, with facts that no node knows by itself.
 type history struct {
-	now     time.Time
-	nodes   []*syncSide
-	down    []bool
-	cut     [3][3]bool
-	life    uint64
-	removed map[string]bool    // "name life" of acknowledged removals
-	created map[string]int     // the writer, by "name life"
-	dropped [3]map[string]bool // "name life" of the tombstones that each node has dropped
+	now         time.Time
+	nodes       []*syncSide
+	down        []bool
+	cut         [3][3]bool
+	incarnation uint64
+	removed     map[string]bool    // "name incarnation" of acknowledged removals
+	created     map[string]int     // the writer, by "name incarnation"
+	dropped     [3]map[string]bool // "name incarnation" of the tombstones that each node has dropped
 }
 
 func lifeOf(r gossip.Record) string { return fmt.Sprint(r.Key, " ", r.Stamp.Major) }
 
 func newHistory() *history {
-	h := &history{now: testStart, nodes: newSides(3), down: make([]bool, 3), life: 10,
+	h := &history{now: testStart, nodes: newSides(3), down: make([]bool, 3), incarnation: 10,
 		removed: make(map[string]bool), created: make(map[string]int)}
 	for i := range h.dropped {
 		h.dropped[i] = make(map[string]bool)
@@ -58,9 +58,9 @@ func (h *history) create(i int, name string) {
 	if h.down[i] || describeRecord(h.nodes[i], "j/"+name) == "the record" {
 		return
 	}
-	h.life = max(h.life+1, uint64(h.now.UnixMilli()))
-	job := jobRecord(name, h.life, 1, fmt.Sprint(i))
-	h.nodes[i].table.Merge(h.now, job, slotRecord(name, h.life, 0, 1, fmt.Sprint(i)))
+	h.incarnation = max(h.incarnation+1, uint64(h.now.UnixMilli()))
+	job := jobRecord(name, h.incarnation, 1, fmt.Sprint(i))
+	h.nodes[i].table.Merge(h.now, job, slotRecord(name, h.incarnation, 0, 1, fmt.Sprint(i)))
 	h.created[lifeOf(job)] = i
 }
 
@@ -115,13 +115,13 @@ func (h *history) expire(t fatalf, i int) {
 }
 
 // survives reports whether node 0 or 1 knows of a removal.
-func (h *history) survives(life string) bool {
+func (h *history) survives(incarnation string) bool {
 	for i, s := range h.nodes[:2] {
-		if h.dropped[i][life] {
+		if h.dropped[i][incarnation] {
 			return true
 		}
 		for _, r := range allRecords(s.table) {
-			if r.Removed && lifeOf(r) == life {
+			if r.Removed && lifeOf(r) == incarnation {
 				return true
 			}
 		}
@@ -179,16 +179,16 @@ func TestNothingComesBackAndNothingIsLost(t *testing.T) {
 		}
 		h.checkSettled(t)
 		for _, name := range []string{"x", "y"} {
-			var life uint64 // the greatest life wins
+			var incarnation uint64 // the greatest incarnation wins
 			for k := range h.created {
 				var l uint64
 				if n, _ := fmt.Sscanf(k, "j/"+name+" %d", &l); n == 1 {
-					life = max(life, l)
+					incarnation = max(incarnation, l)
 				}
 			}
 			r, ok := h.nodes[0].table.Get("j/" + name)
-			if life > 0 && !h.removed[fmt.Sprint("j/", name, " ", life)] && (!ok || r.Stamp.Major != life) {
-				t.Fatalf("life %d of %s was never removed and is lost: %v", life, name, allRecords(h.nodes[0].table))
+			if incarnation > 0 && !h.removed[fmt.Sprint("j/", name, " ", incarnation)] && (!ok || r.Stamp.Major != incarnation) {
+				t.Fatalf("life %d of %s was never removed and is lost: %v", incarnation, name, allRecords(h.nodes[0].table))
 			}
 		}
 		for _, s := range h.nodes {
@@ -200,7 +200,7 @@ func TestNothingComesBackAndNothingIsLost(t *testing.T) {
 }
 
 // A node that starts with an old copy of its disk does not bring back removed records either. It
-// may have to set aside records that only it has, but nothing is lost that other nodes have.
+// may have to quarantine records that only it has, but nothing is lost that other nodes have.
 func TestOldDiskBringsNothingBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory()
@@ -212,9 +212,9 @@ func TestOldDiskBringsNothingBack(t *testing.T) {
 				return
 			}
 			h.down[2] = false
-			for life := range h.removed {
-				if !h.survives(life) {
-					delete(h.removed, life) // the removal was only on the disk that is lost
+			for incarnation := range h.removed {
+				if !h.survives(incarnation) {
+					delete(h.removed, incarnation) // the removal was only on the disk that is lost
 				}
 			}
 			h.nodes[2].restart(h.now, old)

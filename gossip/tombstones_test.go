@@ -110,7 +110,7 @@ func TestPartitionDoesNotBringBackWhatWasRemoved(t *testing.T) {
 }
 
 // A job was removed and created anew while a node was away. That node does not bring back the
-// former life, nor a slot of it.
+// former incarnation, nor a slot of it.
 func TestOldLifeDoesNotComeBackBesideTheNewOne(t *testing.T) {
 	n := newSides(3)
 	n[0].table.Merge(testStart, jobRecord("web", 7, 1, "0"), slotRecord("web", 7, 1, 1, "2"))
@@ -137,7 +137,7 @@ func TestOldLifeDoesNotComeBackBesideTheNewOne(t *testing.T) {
 	}
 }
 
-// A tombstone that all nodes have dropped is not merged again, and does not remove a later life of
+// A tombstone that all nodes have dropped is not merged again, and does not remove a later incarnation of
 // the same name.
 func TestDroppedTombstoneIsNotMergedAgain(t *testing.T) {
 	n := newSides(2)
@@ -296,9 +296,13 @@ func TestDeadMemberMakesNobodyAbsent(t *testing.T) {
 	here, away, dead := n[0], n[1], n[2]
 	hours := func(h int) int64 { return testStart.Add(time.Duration(h) * time.Hour).UnixMilli() }
 	now := time.UnixMilli(hours(400))
-	away.table.SetMeta(gossip.Meta{Floor: hours(180), LastSync: hours(300), Heard: map[string]int64{here.id: hours(300), dead.id: hours(0)}})
+	away.table.SetMeta(gossip.Meta{
+		Floor: hours(180), LastSync: hours(300), Heard: map[string]int64{here.id: hours(300), dead.id: hours(0)},
+	})
 	away.table.Merge(now, jobRecord("web", 7, 1, away.id))
-	here.table.SetMeta(gossip.Meta{Floor: hours(310), LastSync: hours(400), Heard: map[string]int64{away.id: hours(300), dead.id: hours(0)}})
+	here.table.SetMeta(gossip.Meta{
+		Floor: hours(310), LastSync: hours(400), Heard: map[string]int64{away.id: hours(300), dead.id: hours(0)},
+	})
 	here.restart(now, nil)
 	mustSync(t, now, away, here)
 	expectRecord(t, "nothing", "j/web", here, away)

@@ -117,7 +117,9 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 		as := bidding.AnswerSlot{Slot: slot.Slot, Refusal: v.Refusal}
 		if v.Accept {
 			s.held[slot.Slot] = slot.Epoch
-			s.bidder.Ledger = s.bidder.Ledger.With(bidding.Claim{Job: "web", Life: 1, Slot: slot.Slot, Epoch: slot.Epoch, Resources: mem(1)})
+			s.bidder.Ledger = s.bidder.Ledger.With(bidding.Claim{
+				Job: "web", Life: 1, Slot: slot.Slot, Epoch: slot.Epoch, Resources: mem(1),
+			})
 			as.Record = []byte("accepted")
 		}
 		ans.Slots = append(ans.Slots, as)
@@ -163,7 +165,10 @@ func web() api.Job {
 
 // lotFor returns n slots of the job web, for which the nodes are to be asked.
 func lotFor(n int, stopFirst bool, asked ...*testNode) bidding.Lot {
-	l := bidding.Lot{ID: "a1", Call: bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: web(), Life: 1}, JobRecord: []byte("job"), Known: len(asked), StopFirst: stopFirst}
+	l := bidding.Lot{
+		ID: "a1", Call: bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: web(), Life: 1}, JobRecord: []byte("job"),
+		Known: len(asked), StopFirst: stopFirst,
+	}
 	for i := range n {
 		l.Call.Slots = append(l.Call.Slots, i)
 		l.Slots = append(l.Slots, bidding.LotSlot{Slot: i, Epoch: 5})
@@ -180,13 +185,14 @@ func ignoreAwards(s *testNode, until chan struct{}) {
 	defer s.mu.Unlock()
 	s.server.Close()
 	h := s.handlers()
-	s.server = auctions.Serve(s.host, auctions.Handlers{Bid: h.Bid, Award: func(ctx context.Context, _ api.NodeID, _ bidding.Award) bidding.Answer {
-		select {
-		case <-until:
-		case <-ctx.Done():
-		}
-		return bidding.Answer{}
-	}}, testkit.Quiet())
+	s.server = auctions.Serve(s.host,
+		auctions.Handlers{Bid: h.Bid, Award: func(ctx context.Context, _ api.NodeID, _ bidding.Award) bidding.Answer {
+			select {
+			case <-until:
+			case <-ctx.Done():
+			}
+			return bidding.Answer{}
+		}}, testkit.Quiet())
 }
 
 func TestAuctionOverStreams(t *testing.T) {
@@ -206,7 +212,7 @@ func TestAuctionOverStreams(t *testing.T) {
 		d := me.auctioneer()
 		l := lotFor(9, false, all...)
 		l.Deadline = bidding.MaxDeadline // its own bid covers all slots, so it would not wait long for the others
-		result, sheet := d.Hold(t.Context(), l)
+		result, auctionRecord := d.Hold(t.Context(), l)
 		if len(result.Placed) != 9 || len(result.Unplaced) != 0 {
 			t.Fatalf("placed %d, left %+v; want all 9 placed on the three that can", len(result.Placed), result.Unplaced)
 		}
@@ -220,10 +226,11 @@ func TestAuctionOverStreams(t *testing.T) {
 			}
 		}
 		if above == 0 || above != len(result.Unanswered) {
-			t.Errorf("%d slots are placed under a higher epoch and %d awards are unanswered, want the same number, and not 0", above, len(result.Unanswered))
+			t.Errorf("%d slots are placed under a higher epoch and %d awards are unanswered, want the same number, and not 0",
+				above, len(result.Unanswered))
 		}
 		outcomes := map[string]int{}
-		for _, row := range sheet.Awards {
+		for _, row := range auctionRecord.Awards {
 			outcomes[row.Outcome]++
 		}
 		if outcomes["accepted"] != 9 || outcomes["refused"] == 0 || outcomes["silent"] < above {
@@ -249,7 +256,8 @@ func TestAwardsThatMustNotBeSent(t *testing.T) {
 		}
 		connect(t, me, other)
 		result, _ := me.auctioneer().Hold(t.Context(), lotFor(1, true, other))
-		if len(result.Placed) != 0 || len(result.Unplaced) != 1 || !result.Unplaced[0].Refused(bidding.CodeNotWanted) || len(result.Unanswered) != 0 {
+		if len(result.Placed) != 0 || len(result.Unplaced) != 1 || !result.Unplaced[0].Refused(bidding.CodeNotWanted) ||
+			len(result.Unanswered) != 0 {
 			t.Errorf("got %+v, want the slot left, as not wanted", result)
 		}
 		other.mu.Lock()
@@ -266,14 +274,14 @@ func TestSilentBidderDoesNotHoldUpTheRest(t *testing.T) {
 		silent.block = make(chan struct{})
 		connect(t, me, silent)
 		begun := time.Now()
-		result, sheet := me.auctioneer().Hold(t.Context(), lotFor(1, false, me, silent))
+		result, auctionRecord := me.auctioneer().Hold(t.Context(), lotFor(1, false, me, silent))
 		if len(result.Placed) != 1 || result.Placed[0].Node != me.id {
 			t.Fatalf("got %+v, want the slot placed here", result)
 		}
 		if took := time.Since(begun); took > bidding.MaxDeadline {
 			t.Errorf("took %v, want at most %v, for which bidding is open", took, bidding.MaxDeadline)
 		}
-		if r := sheet.Bids[1].Refusal; r == nil || r.Code != "no_answer" {
+		if r := auctionRecord.Bids[1].Refusal; r == nil || r.Code != "no_answer" {
 			t.Errorf("the silent one is on the sheet with %+v, want no_answer", r)
 		}
 	})
@@ -301,12 +309,13 @@ func TestUnreachableNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		me := c.node(mem(100))
 		l := lotFor(1, false, me)
-		l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"}, bidding.Candidate{ID: api.NodeID(c.host().ID().String()), Name: "gone"})
-		result, sheet := me.auctioneer().Hold(t.Context(), l)
-		if len(result.Placed) != 1 || len(sheet.Bids) != 3 {
+		l.Candidates = append(l.Candidates, bidding.Candidate{ID: "not-a-peer-id", Name: "bad"},
+			bidding.Candidate{ID: api.NodeID(c.host().ID().String()), Name: "gone"})
+		result, auctionRecord := me.auctioneer().Hold(t.Context(), l)
+		if len(result.Placed) != 1 || len(auctionRecord.Bids) != 3 {
 			t.Fatalf("got %+v, want the slot placed here", result)
 		}
-		for _, b := range sheet.Bids[1:] {
+		for _, b := range auctionRecord.Bids[1:] {
 			if b.Refusal == nil || b.Refusal.Code != "no_answer" {
 				t.Errorf("%s: %+v, want no_answer", b.NodeName, b.Refusal)
 			}
@@ -354,13 +363,18 @@ func TestServerSurvivesBadRequests(t *testing.T) {
 		}
 
 		other.server.Close()
-		other.server = auctions.Serve(other.host, auctions.Handlers{Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award}, testkit.Quiet())
+		other.server = auctions.Serve(other.host, auctions.Handlers{
+			Bid: func(context.Context, api.NodeID, bidding.Call) bidding.Bid { panic("a bug") }, Award: other.award,
+		}, testkit.Quiet())
 		t.Cleanup(other.server.Close)
 		b := encoded(t, lotFor(1, false).Call)
 		if got, err := ask(t, me, other, auctions.BidProtocol, frame(string(b))); err == nil {
 			t.Errorf("a panicking handler answered %q", got)
 		}
-		b = encoded(t, bidding.Award{Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"), Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1}}})
+		b = encoded(t, bidding.Award{
+			Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 1, Job: []byte("{}"),
+			Slots: []bidding.AwardSlot{{Slot: 3, Epoch: 1}},
+		})
 		if _, err := ask(t, me, other, auctions.AwardProtocol, frame(string(b))); err != nil {
 			t.Errorf("after the panic: %v, want other requests answered", err)
 		}

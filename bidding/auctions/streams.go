@@ -37,7 +37,9 @@ const (
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 17}
 
 // exchange sends request to a node by means of ask, and returns the response after checking it.
-func exchange[Q, A bidding.Message](ctx context.Context, ask func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q) (answer A, err error) {
+func exchange[Q, A bidding.Message](
+	ctx context.Context, ask func(context.Context, peer.ID, any, any) error, to api.NodeID, request Q,
+) (answer A, err error) {
 	id, err := peer.Decode(string(to))
 	if err != nil {
 		return answer, fmt.Errorf("%.80q is not a node id: %w", string(to), err)
@@ -62,7 +64,9 @@ func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 
 // respondWith returns a stream handler that checks each request on the stream and responds with the result of
 // decide.
-func respondWith[Q, A bidding.Message](decide func(ctx context.Context, from api.NodeID, request Q) A) func(context.Context, *p2p.Stream) error {
+func respondWith[Q, A bidding.Message](
+	decide func(ctx context.Context, from api.NodeID, request Q) A,
+) func(context.Context, *p2p.Stream) error {
 	return func(ctx context.Context, s *p2p.Stream) (err error) {
 		from := api.NodeID(s.Conn().RemotePeer().String())
 		for err == nil {

@@ -42,7 +42,8 @@ func FuzzPacket(f *testing.F) {
 
 // FuzzSealedAnswer reads what a machine with the key says about itself. A node that is found can be dialled.
 func FuzzSealedAnswer(f *testing.F) {
-	for _, s := range []string{`{"name":"n1","addr":"192.0.2.1:7071"}`, `{"addr":"[fe80::1%eth0]:1"}`, `{"addr":"192.0.2.1:0"}`, `{"addr":""}`, `null`} {
+	for _, s := range []string{`{"name":"n1","addr":"192.0.2.1:7071"}`, `{"addr":"[fe80::1%eth0]:1"}`,
+		`{"addr":"192.0.2.1:0"}`, `{"addr":""}`, `null`} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, plain []byte) {

@@ -154,7 +154,8 @@ func TestFindFromOtherMachines(t *testing.T) {
 		listen(t, ":"+port)
 	}
 	// A machine that does not reach the address that a node tells takes the one in its own network.
-	answer(t, key, node("lan", "10.0.0.1:7071"), node("vpn", "10.9.0.1:7171"), node("six", "[fd00::1]:7271"), node("local", "127.0.0.1:7371"))
+	answer(t, key, node("lan", "10.0.0.1:7071"), node("vpn", "10.9.0.1:7171"), node("six", "[fd00::1]:7271"),
+		node("local", "127.0.0.1:7371"))
 	find(t, key, "[{lan 10.0.0.1:7071 true} {vpn 10.9.0.1:7171 true} {local 127.0.0.1:7371 true} {six [fd00::1]:7271 true}] <nil>")
 	for _, m := range machines {
 		fmt.Fprintln(m.ready)
@@ -180,7 +181,8 @@ type machine struct {
 func connect(t *testing.T, link, addr, want string) *machine {
 	t.Helper()
 	m := &machine{link: link, want: want}
-	m.cmd = exec.CommandContext(t.Context(), "sh", "-ec", "read ready\nexec \"$@\"", "sh", os.Args[0], "-test.run=^TestFindFromOtherMachines$")
+	m.cmd = exec.CommandContext(t.Context(), "sh", "-ec", "read ready\nexec \"$@\"", "sh", os.Args[0],
+		"-test.run=^TestFindFromOtherMachines$")
 	m.cmd.Env = append(os.Environ(), "ORCH_TEST_FIND=1")
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	m.cmd.Stdout, m.cmd.Stderr = &m.out, &m.out
@@ -192,7 +194,8 @@ func connect(t *testing.T, link, addr, want string) *machine {
 	line := fmt.Sprintf(`ip link add %[1]s type veth peer name eth0 netns %[2]d
 ip addr add %[3]s dev %[1]s
 ip link set %[1]s addrgenmode none up
-nsenter --target %[2]d --net sh -ec "ip link set lo up; ip addr add %[4]s dev eth0; ip link set eth0 addrgenmode none up"`, link, m.cmd.Process.Pid, fmt.Sprintf(addr, 1), fmt.Sprintf(addr, 2))
+nsenter --target %[2]d --net sh -ec "ip link set lo up; ip addr add %[4]s dev eth0; ip link set eth0 addrgenmode none up"`,
+		link, m.cmd.Process.Pid, fmt.Sprintf(addr, 1), fmt.Sprintf(addr, 2))
 	if out, err := exec.CommandContext(t.Context(), "sh", "-ec", line).CombinedOutput(); err != nil {
 		t.Fatalf("connect %s: %v: %s", link, err, out)
 	}

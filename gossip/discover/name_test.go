@@ -100,7 +100,8 @@ func TestLookup(t *testing.T) {
 	}
 	for _, name := range []string{"gone.test", "none.test", "text.test"} {
 		addrs, err := discover.Name{Host: name}.Lookup(t.Context(), r, 7071)
-		if err == nil || len(addrs) > 0 || !strings.Contains(err.Error(), "dns:"+name+": ") || !strings.Contains(err.Error(), "A, AAAA or SRV records") {
+		if err == nil || len(addrs) > 0 || !strings.Contains(err.Error(), "dns:"+name+": ") ||
+			!strings.Contains(err.Error(), "A, AAAA or SRV records") {
 			t.Errorf("%s: got %v, %v, want an error", name, addrs, err)
 		}
 		t.Log(err)

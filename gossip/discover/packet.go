@@ -79,7 +79,8 @@ func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 		return nil, fmt.Errorf("the answer of node %.80q is too long", node.Name)
 	}
 	m := dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Authoritative: true}, Answer: []dns.RR{&dns.TXT{
-		Hdr: dns.RR_Header{Name: questionName(key, n), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 1}, // nobody asks for that name again
+		// nobody asks for that name again
+		Hdr: dns.RR_Header{Name: questionName(key, n), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 1},
 		Txt: []string{text},
 	}}}
 	return m.Pack()

@@ -36,7 +36,10 @@ func goOn(t *testing.T, limit func(most int) *fairlimit.Limit, tests map[string]
 }
 
 func TestLargestUserIsRefusedFirst(t *testing.T) {
-	goOn(t, fairlimit.New, map[string]string{"aab": "1 2 3", "aaaaa": "1 2 3", "aaab": "2 3 4", "aaabb": "2 3 4", "aaabbb": "2 3 4", "abcd": "1 2 3", "aaabc": "3 4 5"})
+	goOn(t, fairlimit.New, map[string]string{
+		"aab": "1 2 3", "aaaaa": "1 2 3", "aaab": "2 3 4", "aaabb": "2 3 4", "aaabbb": "2 3 4", "abcd": "1 2 3",
+		"aaabc": "3 4 5",
+	})
 }
 
 // A rolling limit refuses nobody who has something open, and ends the oldest of the largest user.

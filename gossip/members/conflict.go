@@ -22,7 +22,8 @@ func (a VersionConflict) Outdated() bool { return a.Node.Versions == wire.Versio
 
 func (a VersionConflict) String() string {
 	if a.Outdated() {
-		return fmt.Sprintf("node %s at %s runs the first release of orch: upgrade it to the second release (commit 3bdc99b) first", a.Node.Tags[TagName], a.Node.GossipAddr())
+		return fmt.Sprintf("node %s at %s runs the first release of orch: upgrade it to the second release (commit 3bdc99b) first",
+			a.Node.Tags[TagName], a.Node.GossipAddr())
 	}
 	older := a.Node
 	if a.With.Versions.Max < a.Node.Versions.Max {

@@ -270,8 +270,9 @@ type refusal struct {
 func TestDetectorNeverWithoutEvidence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := members.NewDetector(func(n int) int { return rapid.IntRange(0, n-1).Draw(t, "pick") })
-		m := detectorModel{alive: map[string]string{}, connected: map[string]bool{}, refused: map[refusal]bool{}, refuses: map[string]bool{},
-			armed: map[string]bool{}, judged: map[string]bool{}, looked: map[string]uint64{}}
+		m := detectorModel{alive: map[string]string{}, connected: map[string]bool{}, refused: map[refusal]bool{},
+			refuses: map[string]bool{},
+			armed:   map[string]bool{}, judged: map[string]bool{}, looked: map[string]uint64{}}
 		now := detectorStart
 		var out []members.DetectorAction
 		id := func() string { return fmt.Sprintf("n%d", rapid.IntRange(0, 3).Draw(t, "id")) }
@@ -346,7 +347,8 @@ func TestDetectorNeverWithoutEvidence(t *testing.T) {
 				if rapid.Bool().Draw(t, "once") {
 					out = slices.Delete(out, i, i+1)
 				}
-				result := rapid.SampledFrom([]members.ProbeResult{members.ProbeRefused, members.ProbeRefused, members.ProbeOpen, members.ProbeUnclear}).Draw(t, "result")
+				result := rapid.SampledFrom([]members.ProbeResult{members.ProbeRefused, members.ProbeRefused,
+					members.ProbeOpen, members.ProbeUnclear}).Draw(t, "result")
 				if a.Gossip {
 					d.Pinged(a.ID, a.Round, result == members.ProbeOpen, now)
 					if result == members.ProbeOpen && a.Round == m.looked[a.ID] && dead(a.ID) {

@@ -16,21 +16,22 @@ func TestClient(t *testing.T) {
 	for _, tt := range []struct{ answers, streams int }{{100, 1}, {2, 5}, {1, 10}} {
 		s, of, client := pair(t)
 		var streams atomic.Int32
-		s.Handle("/greet", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(_ context.Context, s *p2p.Stream) error {
-			streams.Add(1)
-			for range tt.answers {
-				var name string
-				if err := s.Receive(&name); errors.Is(err, io.EOF) {
-					return nil
-				} else if err != nil {
-					return err
+		s.Handle("/greet",
+			p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(_ context.Context, s *p2p.Stream) error {
+				streams.Add(1)
+				for range tt.answers {
+					var name string
+					if err := s.Receive(&name); errors.Is(err, io.EOF) {
+						return nil
+					} else if err != nil {
+						return err
+					}
+					if err := s.Send("hello " + name); err != nil {
+						return err
+					}
 				}
-				if err := s.Send("hello " + name); err != nil {
-					return err
-				}
-			}
-			return nil
-		}})
+				return nil
+			}})
 		c := p2p.NewClient(client, "/greet", limits)
 		for range 10 {
 			var got string
@@ -48,21 +49,22 @@ func TestClient(t *testing.T) {
 func TestClientEnds(t *testing.T) {
 	s, of, client := pair(t)
 	asked := make(chan struct{})
-	s.Handle("/greet", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(ctx context.Context, s *p2p.Stream) error {
-		for {
-			var name string
-			if err := s.Receive(&name); err != nil {
-				return err
+	s.Handle("/greet",
+		p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(ctx context.Context, s *p2p.Stream) error {
+			for {
+				var name string
+				if err := s.Receive(&name); err != nil {
+					return err
+				}
+				if name == "nobody" {
+					asked <- struct{}{}
+					<-ctx.Done()
+				}
+				if err := s.Send("hello " + name); err != nil {
+					return err
+				}
 			}
-			if name == "nobody" {
-				asked <- struct{}{}
-				<-ctx.Done()
-			}
-			if err := s.Send("hello " + name); err != nil {
-				return err
-			}
-		}
-	}})
+		}})
 	c := p2p.NewClient(client, "/greet", limits)
 	var got string
 	testkit.Must(t, c.Ask(t.Context(), of.ID(), "first", &got))

@@ -85,7 +85,10 @@ func (cfg *Config) newHost() (*basichost.BasicHost, error) {
 	bus := eventbus.NewBus()
 	// By default, libp2p stops to dial a whole family of addresses after a number of failures. Here
 	// these counters are off, since hosts that are down prove nothing about the others.
-	options := []swarm.Option{swarm.WithResourceManager(cfg.Limits), swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil)}
+	options := []swarm.Option{
+		swarm.WithResourceManager(cfg.Limits), swarm.WithUDPBlackHoleSuccessCounter(nil),
+		swarm.WithIPv6BlackHoleSuccessCounter(nil),
+	}
 	if cfg.DialTimeout > 0 {
 		options = append(options, swarm.WithDialTimeout(cfg.DialTimeout), swarm.WithDialTimeoutLocal(cfg.DialTimeout))
 	}

@@ -82,7 +82,8 @@ func TestListensForBothFamilies(t *testing.T) {
 		}
 		own.Close()
 		client := p2ptest.New(t)
-		if err := client.Connect(t.Context(), peer.AddrInfo{ID: server.ID(), Addrs: []ma.Multiaddr{ma.StringCast(addr + port)}}); err != nil {
+		if err := client.Connect(t.Context(),
+			peer.AddrInfo{ID: server.ID(), Addrs: []ma.Multiaddr{ma.StringCast(addr + port)}}); err != nil {
 			t.Errorf("it is not reached at %s: %v", addr+port, err)
 		}
 	}

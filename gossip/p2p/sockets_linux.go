@@ -26,7 +26,10 @@ func newSockets(u transport.Upgrader) *sockets {
 }
 
 // Upgrade is called for each socket that this host has opened.
-func (s *sockets) Upgrade(ctx context.Context, t transport.Transport, c manet.Conn, dir network.Direction, p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
+func (s *sockets) Upgrade(
+	ctx context.Context, t transport.Transport, c manet.Conn, dir network.Direction, p peer.ID,
+	scope network.ConnManagementScope,
+) (transport.CapableConn, error) {
 	return s.Upgrader.Upgrade(ctx, t, s.add(c), dir, p, scope)
 }
 

@@ -43,7 +43,10 @@ func TestAsk(t *testing.T) {
 	for _, tt := range []struct {
 		question any
 		want     string // "" for an error
-	}{{"orch", "hello orch"}, {[]int{1}, ""}, {strings.Repeat("x", 2<<10), ""}, {strings.Repeat("x", wire.MaxFrame), ""}, {"panic", ""}, {"again", "hello again"}} {
+	}{
+		{"orch", "hello orch"}, {[]int{1}, ""}, {strings.Repeat("x", 2<<10), ""}, {strings.Repeat("x", wire.MaxFrame), ""},
+		{"panic", ""}, {"again", "hello again"},
+	} {
 		var got string
 		err := p2p.Request(t.Context(), client, of.ID(), "/greet", limits, tt.question, &got)
 		if got != tt.want || (err == nil) != (tt.want != "") {
@@ -56,11 +59,12 @@ func TestAsk(t *testing.T) {
 func TestNoPlace(t *testing.T) {
 	s, of, client := pair(t)
 	entered := make(chan struct{})
-	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 1), Limits: limits, Refusal: "busy", RefusalStreams: p2p.NewStreamLimit(4, 4), Answer: func(ctx context.Context, s *p2p.Stream) error {
-		entered <- struct{}{}
-		var question string
-		return errors.Join(s.Receive(&question), s.Send("done"))
-	}})
+	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 1), Limits: limits, Refusal: "busy",
+		RefusalStreams: p2p.NewStreamLimit(4, 4), Answer: func(ctx context.Context, s *p2p.Stream) error {
+			entered <- struct{}{}
+			var question string
+			return errors.Join(s.Receive(&question), s.Send("done"))
+		}})
 	first := make(chan error, 1)
 	open, err := client.NewStream(t.Context(), of.ID(), "/wait")
 	testkit.Must(t, err)
@@ -97,12 +101,13 @@ func TestNoPlace(t *testing.T) {
 func TestCloseServer(t *testing.T) {
 	s, of, client := pair(t)
 	entered, left := make(chan struct{}), false
-	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Timeout: time.Hour, Answer: func(ctx context.Context, s *p2p.Stream) error {
-		close(entered)
-		<-ctx.Done()
-		left = true
-		return ctx.Err()
-	}})
+	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Timeout: time.Hour,
+		Answer: func(ctx context.Context, s *p2p.Stream) error {
+			close(entered)
+			<-ctx.Done()
+			left = true
+			return ctx.Err()
+		}})
 	asked := make(chan error, 1)
 	go func() { asked <- p2p.Request(t.Context(), client, of.ID(), "/wait", limits, "x", new(string)) }()
 	<-entered

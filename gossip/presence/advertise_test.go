@@ -107,9 +107,11 @@ func TestAddressIsKept(t *testing.T) {
 			"192.168.1.9", "eth0, --bind", false},
 		{"bound to all addresses", presence.AdvertiseConfig{Stored: joined, Bind: "0.0.0.0"}, []presence.NetInterface{lo, eth, vpn},
 			"100.64.0.2", "wg0, as before: the way to 100.64.0.1", false},
-		{"another address of the interface", presence.AdvertiseConfig{Stored: joined}, []presence.NetInterface{lo, eth, iface("wg0", "100.64.0.77", "2001:db8::77")},
+		{"another address of the interface", presence.AdvertiseConfig{Stored: joined},
+			[]presence.NetInterface{lo, eth, iface("wg0", "100.64.0.77", "2001:db8::77")},
 			"100.64.0.77", "wg0, which had 100.64.0.2 before: the way to 100.64.0.1", false},
-		{"another name of the interface", presence.AdvertiseConfig{Stored: joined}, []presence.NetInterface{lo, eth, iface("wg1", "100.64.0.2")},
+		{"another name of the interface", presence.AdvertiseConfig{Stored: joined},
+			[]presence.NetInterface{lo, eth, iface("wg1", "100.64.0.2")},
 			"100.64.0.2", "wg1, as before: the way to 100.64.0.1", false},
 		{"the interface is not up yet", presence.AdvertiseConfig{Stored: joined}, []presence.NetInterface{lo, eth},
 			"192.168.1.9", "eth0, the default route, until wg0 is there again", true},
@@ -117,9 +119,11 @@ func TestAddressIsKept(t *testing.T) {
 			"100.64.0.2", "as before, though wg0 is not there now", true},
 		{"a router in front", presence.AdvertiseConfig{Stored: router}, []presence.NetInterface{lo, eth},
 			"198.51.100.9", "as before: --advertise", false},
-		{"of an older release", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.2")}}, []presence.NetInterface{lo, eth, vpn},
+		{"of an older release", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.2")}},
+			[]presence.NetInterface{lo, eth, vpn},
 			"100.64.0.2", "wg0, as before", false},
-		{"of an older release, and gone", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.3")}}, []presence.NetInterface{lo, eth, vpn},
+		{"of an older release, and gone", presence.AdvertiseConfig{Stored: presence.Advertised{Addr: ip("100.64.0.3")}},
+			[]presence.NetInterface{lo, eth, vpn},
 			"192.168.1.9", "eth0, the default route, until 100.64.0.3 is there again", true},
 	}
 	for _, tt := range tests {
@@ -129,7 +133,8 @@ func TestAddressIsKept(t *testing.T) {
 		}
 		got, err := presence.PickAdvertise(tt.cfg, source, tt.ifaces)
 		if err != nil || got.Addr.String() != tt.want || got.Note != tt.note || got.Temporary != tt.standIn {
-			t.Errorf("%s: got %v (%s), stand-in %v, %v; want %s (%s), %v", tt.name, got.Addr, got.Note, got.Temporary, err, tt.want, tt.note, tt.standIn)
+			t.Errorf("%s: got %v (%s), stand-in %v, %v; want %s (%s), %v",
+				tt.name, got.Addr, got.Note, got.Temporary, err, tt.want, tt.note, tt.standIn)
 		}
 		if tt.cfg.Bind == "192.168.1.9" && len(got.Others) > 0 {
 			t.Errorf("%s: %q are offered, where nothing listens", tt.name, got.Others)

@@ -46,7 +46,9 @@ type connectPeer struct {
 // step takes the living members, and returns which of them to dial now and when to call step again.
 // Of two nodes, the one with the greater ID dials first, so that they do not open two connections
 // at once. jitter is in [0, 1).
-func (p *connectPlan) step(now time.Time, alive map[string]members.Member, connected func(id string) bool, jitter float64) (dial []string, next time.Time) {
+func (p *connectPlan) step(
+	now time.Time, alive map[string]members.Member, connected func(id string) bool, jitter float64,
+) (dial []string, next time.Time) {
 	for id := range p.peers {
 		if _, ok := alive[id]; !ok {
 			delete(p.peers, id)

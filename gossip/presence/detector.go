@@ -52,8 +52,11 @@ type failureDetector struct {
 }
 
 func newFailureDetector(m *Membership) *failureDetector {
-	return &failureDetector{host: m.cfg.Host, dial: m.cfg.Dial, log: m.log, newestBoot: m.newestBoot, nameOf: m.NameOf, ping: m.ping, onChange: m.cfg.OnChange,
-		wake: make(chan struct{}, 1), core: members.NewDetector(rand.IntN)}
+	return &failureDetector{
+		host: m.cfg.Host, dial: m.cfg.Dial, log: m.log, newestBoot: m.newestBoot,
+		nameOf: m.NameOf, ping: m.ping, onChange: m.cfg.OnChange,
+		wake: make(chan struct{}, 1), core: members.NewDetector(rand.IntN),
+	}
 }
 
 func (d *failureDetector) dead(id string) (bool, string, time.Time) {

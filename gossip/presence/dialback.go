@@ -61,7 +61,8 @@ func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	}
 	answer, err := m.askDialback(ctx, helper)
 	if err != nil {
-		return fmt.Errorf("%s did not say in time whether it reaches this node (is one of the two very busy?): try again: %w", other.Addr, err)
+		return fmt.Errorf("%s did not say in time whether it reaches this node (is one of the two very busy?): try again: %w",
+			other.Addr, err)
 	}
 	return ExplainDialback(other.Addr.String(), m.Self(), answer)
 }
@@ -85,7 +86,8 @@ func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 		return nil
 	}
 	slices.Sort(addrs)
-	return fmt.Errorf("this node %w the peer port of any member (tcp %s): open it on these hosts", ErrUnreachable, strings.Join(addrs, ", "))
+	return fmt.Errorf("this node %w the peer port of any member (tcp %s): open it on these hosts",
+		ErrUnreachable, strings.Join(addrs, ", "))
 }
 
 // askDialback asks helper to dial this node's ports, and retries until it responds or ctx ends: a busy helper may

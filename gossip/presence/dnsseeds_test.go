@@ -39,7 +39,10 @@ func startDNS(t *testing.T) *nameServer {
 		case q.Name == "nodes.test." && q.Qtype == dns.TypeSRV:
 			ns.asked.Add(1)
 			for _, port := range *ns.ports.Load() {
-				answer.Answer = append(answer.Answer, &dns.SRV{Hdr: dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: q.Qclass}, Port: uint16(port), Target: "here.test."})
+				answer.Answer = append(answer.Answer, &dns.SRV{
+					Hdr: dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: q.Qclass}, Port: uint16(port),
+					Target: "here.test.",
+				})
 			}
 		}
 		_ = w.WriteMsg(answer)
@@ -92,7 +95,8 @@ func TestJoinByName(t *testing.T) {
 	if err := second.Join(t.Context(), []string{"dns:nodes.test"}); err != nil || second.alive() != 2 {
 		t.Errorf("got %v and %d nodes, want 2", err, second.alive())
 	}
-	for addr, ok := range map[string]bool{"dns:nodes.test": true, "dns:nodes.test:7171": true, "dns:7071": true, "dns:a b": false, "dns:a:0": false} {
+	for addr, ok := range map[string]bool{"dns:nodes.test": true, "dns:nodes.test:7171": true, "dns:7071": true,
+		"dns:a b": false, "dns:a:0": false} {
 		if err := presence.CheckAddress(addr); (err == nil) != ok {
 			t.Errorf("%s: got %v, want valid %v", addr, err, ok)
 		}

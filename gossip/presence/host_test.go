@@ -192,7 +192,10 @@ func TestExplainDialback(t *testing.T) {
 		{presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: o}, "<nil>"},
 		{presence.DialbackAnswer{GossipTCP: o, GossipUDP: u, PeerTCP: o},
 			"203.0.113.7 cannot reach this node at 192.168.1.9:7071/udp (tcp works): open UDP 7071 or give --advertise"},
-		{presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: r}, "(7072/tcp refuses; the rest works): open TCP 7072 or give --advertise"},
+		{
+			presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: r},
+			"(7072/tcp refuses; the rest works): open TCP 7072 or give --advertise",
+		},
 		{presence.DialbackAnswer{GossipTCP: u, GossipUDP: u, PeerTCP: u},
 			"(7071/tcp does not answer, 7071/udp does not answer, 7072/tcp does not answer): open TCP 7071, UDP 7071, TCP 7072"},
 		{presence.DialbackAnswer{}, "7071/tcp does not answer"},

@@ -244,7 +244,9 @@ func (m *Membership) Open(ctx context.Context) error {
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
 		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.detector.serve})
-		m.server.Handle(dialbackProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.serveDialback})
+		m.server.Handle(dialbackProtocol, p2p.Handler{
+			Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.serveDialback,
+		})
 	}
 	return nil
 }

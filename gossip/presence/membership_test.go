@@ -142,8 +142,14 @@ func TestJoinSaysWhy(t *testing.T) {
 		is         error
 		want       string
 	}{
-		{"wrong token", ours.gossipAddr(), presence.ErrWrongToken, "wrong token: it does not belong to the cluster at " + ours.gossipAddr()},
-		{"nothing listens", nobody, presence.ErrUnreachable, "cannot reach " + nobody + ": connection refused: is orch running there, and is " + port + " its gossip port?"},
+		{
+			"wrong token", ours.gossipAddr(), presence.ErrWrongToken,
+			"wrong token: it does not belong to the cluster at " + ours.gossipAddr(),
+		},
+		{
+			"nothing listens", nobody, presence.ErrUnreachable,
+			"cannot reach " + nobody + ": connection refused: is orch running there, and is " + port + " its gossip port?",
+		},
 		{"itself", s.gossipAddr(), presence.ErrUnreachable, "own address"},
 		{"not orch", web.Addr().String(), presence.ErrUnreachable, "is not orch's gossip, or the network loses large packets"},
 		{"no address", "a b", presence.ErrUnreachable, "want HOST or HOST:PORT"},

@@ -48,8 +48,14 @@ func TestSerfLogsAreParsed(t *testing.T) {
 		{"[ERR] memberlist: Decrypt packet failed", logrus.WarnLevel, "memberlist: Decrypt packet failed"},
 		{"[ERR] memberlist: Push/Pull with x failed: dial", logrus.DebugLevel, "memberlist: Push/Pull with x failed: dial"},
 		{"[WARN] serf: Shutdown without a Leave", logrus.DebugLevel, "serf: Shutdown without a Leave"},
-		{"[WARN] memberlist: Was able to connect to x over TCP but UDP probes failed", logrus.InfoLevel, "memberlist: Was able to connect to x over TCP but UDP probes failed"},
-		{`[ERR] memberlist: discarding stream with unacceptable label "": from=x`, logrus.DebugLevel, `memberlist: discarding stream with unacceptable label "": from=x`},
+		{
+			"[WARN] memberlist: Was able to connect to x over TCP but UDP probes failed", logrus.InfoLevel,
+			"memberlist: Was able to connect to x over TCP but UDP probes failed",
+		},
+		{
+			`[ERR] memberlist: discarding stream with unacceptable label "": from=x`, logrus.DebugLevel,
+			`memberlist: discarding stream with unacceptable label "": from=x`,
+		},
 		{"[INFO] serf: EventMemberJoin", logrus.DebugLevel, "serf: EventMemberJoin"},
 		{"no level [ERR] here", logrus.DebugLevel, "no level [ERR] here"},
 		{"[", logrus.DebugLevel, "["},
@@ -163,9 +169,9 @@ func memberAt(id, addr string, status members.Status) members.Member {
 
 func TestBookKeepsLivingNodes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "peers.json")
-	book, aside, err := presence.TestOpenBook(path)
-	if err != nil || aside != "" {
-		t.Fatalf("no file yet: %q %v", aside, err)
+	book, movedTo, err := presence.TestOpenBook(path)
+	if err != nil || movedTo != "" {
+		t.Fatalf("no file yet: %q %v", movedTo, err)
 	}
 	see := func(want bool, seen ...members.Member) {
 		t.Helper()
@@ -203,21 +209,23 @@ func TestBookKeepsEarlierAddresses(t *testing.T) {
 	testkit.Must(t, book.Save())
 	again, _, err := presence.TestOpenBook(path)
 	testkit.Must(t, err)
-	if got, want := again.Earlier("a"), []string{"192.0.2.1:7", "192.0.2.2:7"}; again.Addr("a") != "192.0.2.3:7" || !slices.Equal(got, want) {
+	if got, want := again.Earlier("a"), []string{"192.0.2.1:7", "192.0.2.2:7"}; again.Addr("a") != "192.0.2.3:7" ||
+		!slices.Equal(got, want) {
 		t.Errorf("the node is at %s and was at %q, want 192.0.2.3:7 and %q", again.Addr("a"), got, want)
 	}
 
 	crowd := make([]members.Member, 4096)
 	for move := range 12 {
 		for i := range crowd {
-			crowd[i] = memberAt(fmt.Sprintf("12D3KooW%044d", i), fmt.Sprintf("[2001:db8:1111:2222:3333:4444:%x:%x]:7071", move, i), members.Alive)
+			crowd[i] = memberAt(fmt.Sprintf("12D3KooW%044d", i), fmt.Sprintf("[2001:db8:1111:2222:3333:4444:%x:%x]:7071", move, i),
+				members.Alive)
 		}
 		book.Update(members.Newest(crowd), "self", time.Now())
 	}
 	testkit.Must(t, book.Save())
-	again, aside, err := presence.TestOpenBook(path)
-	if err != nil || aside != "" {
-		t.Fatalf("a full book is not readable: %q, %v", aside, err)
+	again, movedTo, err := presence.TestOpenBook(path)
+	if err != nil || movedTo != "" {
+		t.Fatalf("a full book is not readable: %q, %v", movedTo, err)
 	}
 	if got := again.Addr(crowd[9].ID); got != "[2001:db8:1111:2222:3333:4444:b:9]:7071" {
 		t.Errorf("of a full book, a node is at %q", got)
@@ -232,12 +240,12 @@ func TestCorruptBookIsMovedAside(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), "peers.json")
 		testkit.Write(t, path, content)
-		book, aside, err := presence.TestOpenBook(path)
-		if err != nil || aside == "" {
-			t.Errorf("%s: aside %q, %v, want it moved aside", name, aside, err)
+		book, movedTo, err := presence.TestOpenBook(path)
+		if err != nil || movedTo == "" {
+			t.Errorf("%s: aside %q, %v, want it moved aside", name, movedTo, err)
 			continue
 		}
-		if got, err := os.ReadFile(aside); err != nil || string(got) != content {
+		if got, err := os.ReadFile(movedTo); err != nil || string(got) != content {
 			t.Errorf("%s: what was moved aside is not what was there (%v)", name, err)
 		}
 		if err := book.Save(); err != nil {

@@ -14,7 +14,9 @@ func FuzzPeerBook(f *testing.F) {
 	good, err := presence.EncodeBook(memberAt("a", "192.0.2.1:7", members.Alive), memberAt("b", "[2001:db8::1]:7", members.Alive))
 	testkit.Must(f, err)
 	f.Add(good)
-	for _, b := range []string{`{"version":1}`, `{"version":2}`, `{"version":1,"peers":{"a":{"addr":"[fe80::1%eth0]:0","seen":"9999-12-31T23:59:59+23:59"}}}`, `{"version":1,"peers":{"../a":{"addr":"192.0.2.1:7"}}}`} {
+	for _, b := range []string{`{"version":1}`, `{"version":2}`,
+		`{"version":1,"peers":{"a":{"addr":"[fe80::1%eth0]:0","seen":"9999-12-31T23:59:59+23:59"}}}`,
+		`{"version":1,"peers":{"../a":{"addr":"192.0.2.1:7"}}}`} {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -151,7 +151,8 @@ func TestUDPProberPassesPacketsOn(t *testing.T) {
 	helper, _ := startProber(t, 1, "helper")
 	u, to := startProber(t, 1, "asker")
 	c, from := udpSocket(t)
-	for _, want := range []string{"\xf4\x04orch...", "x", "orch-ud", "orch-tcp" + string(make([]byte, 49)), string(bytes.Repeat([]byte("big"), 9000))} {
+	for _, want := range []string{"\xf4\x04orch...", "x", "orch-ud", "orch-tcp" + string(make([]byte, 49)),
+		string(bytes.Repeat([]byte("big"), 9000))} {
 		udpSend(t, c, to, []byte("orch-udp"))      // one of orch's own, and not for memberlist
 		udpSend(t, c, to, []byte("orch-udp junk")) // the same
 		udpSend(t, c, to, []byte(want))
@@ -181,7 +182,8 @@ func FuzzUDPProbe(f *testing.F) {
 	asker, _ := udpSocket(f)
 	asked, last := presence.TestUDPNonce{1}, presence.TestUDPNonce{2}
 	for _, b := range [][]byte{
-		u.Datagram(presence.TestUDPAsk, asked, "me"), u.Datagram(presence.TestUDPAsk, asked, "you"), u.Datagram(presence.TestUDPAnswer, asked, "you"),
+		u.Datagram(presence.TestUDPAsk, asked, "me"), u.Datagram(presence.TestUDPAsk, asked, "you"),
+		u.Datagram(presence.TestUDPAnswer, asked, "you"),
 		u.Datagram(presence.TestUDPAnswer, asked, "me"), u.Datagram(presence.TestUDPAnswer, last, "you"), u.Datagram('x', asked, "me"),
 		[]byte("orch-udp"), []byte("\xf4\x04orch"), nil,
 	} {
@@ -226,7 +228,8 @@ func TestCheckReachableBehindUDPBlackHole(t *testing.T) {
 	node.join(t, helper)
 	start := time.Now()
 	got := fmt.Sprint(node.CheckReachable(t.Context(), helper.cfg.Host.ID()))
-	want := fmt.Sprintf("127.0.0.1 cannot reach this node at 127.0.0.1:%d/udp (tcp works): open UDP %[1]d or give --advertise", cfg.AdvertisePort)
+	want := fmt.Sprintf("127.0.0.1 cannot reach this node at 127.0.0.1:%d/udp (tcp works): open UDP %[1]d or give --advertise",
+		cfg.AdvertisePort)
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

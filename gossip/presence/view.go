@@ -33,7 +33,9 @@ func (m *Membership) Members() []members.Member {
 // counted returns the boots in all that count as members: this one, and the others unless they are excluded as
 // clones.
 func (m *Membership) counted(all map[string]members.Member) []members.Member {
-	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool { return mem.Standing.Apart() && !m.isThisBoot(mem) })
+	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool {
+		return mem.Standing.Apart() && !m.isThisBoot(mem)
+	})
 }
 
 // Self returns this boot as the other nodes see it.
@@ -160,8 +162,9 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 		m.refresh()
 		if addr := m.cloneOfSelf(); addr.IsValid() && time.Since(warned) >= time.Minute {
 			warned = time.Now()
-			m.log.WithField("addr", addr).Error("another machine uses the key of this node, as after a machine was cloned or its data directory copied: the other nodes " +
-				"take the two for one. On the copy, stop the agent, move its data directory away, and run orch join PEER")
+			m.log.WithField("addr", addr).
+				Error("another machine uses the key of this node, as after a machine was cloned or its data directory copied: the other nodes " +
+					"take the two for one. On the copy, stop the agent, move its data directory away, and run orch join PEER")
 		}
 		m.mu.Lock()
 		version := m.version
@@ -184,7 +187,8 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 func (m *Membership) cloneOfSelf() netip.AddrPort {
 	self, all := m.Self(), m.Members()
 	for _, mem := range all {
-		if mem.ID == m.cfg.ID && mem.Status == members.Alive && mem.GossipAddr() != self.GossipAddr() && time.Since(mem.Since) > 3*m.cfg.Profile.DetectionTime(len(all)) {
+		if mem.ID == m.cfg.ID && mem.Status == members.Alive && mem.GossipAddr() != self.GossipAddr() &&
+			time.Since(mem.Since) > 3*m.cfg.Profile.DetectionTime(len(all)) {
 			return mem.GossipAddr()
 		}
 	}
@@ -248,7 +252,8 @@ func (m *Membership) refresh() {
 		if known && old.Status == mem.Status {
 			mem.Since = old.Since
 		} else if mem.ID != m.cfg.ID {
-			m.log.WithFields(logrus.Fields{"node": m.NameOf(mem.ID), "boot": mem.Boot, "addr": mem.GossipAddr()}).Infof("member is %s", mem.Status)
+			m.log.WithFields(logrus.Fields{"node": m.NameOf(mem.ID), "boot": mem.Boot, "addr": mem.GossipAddr()}).
+				Infof("member is %s", mem.Status)
 		}
 		fresh[name] = mem
 	}

@@ -54,7 +54,8 @@ func FuzzDiskMeta(f *testing.F) {
 	good, err := replica.EncodeDisk(gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}})
 	testkit.Must(f, err)
 	f.Add(good[4:])
-	for _, b := range []string{"null", `{"floor":9223372036854775807}`, `{"heard":{"x":-1,"":0},"last_sync":-9223372036854775808}`, `{"heard":[]}`} {
+	for _, b := range []string{"null", `{"floor":9223372036854775807}`, `{"heard":{"x":-1,"":0},"last_sync":-9223372036854775808}`,
+		`{"heard":[]}`} {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -81,16 +82,19 @@ func FuzzDiskMeta(f *testing.F) {
 	})
 }
 
-// FuzzAsideFile checks that any file of records set aside is listed, and that what can be read of
+// FuzzAsideFile checks that any file of quarantined records is listed, and that what can be read of
 // it can be written again.
 func FuzzAsideFile(f *testing.F) {
 	dir := f.TempDir()
-	name, err := replica.WriteAside(dir, replica.Aside{Time: testStart, Peer: "p", Records: []gossip.Record{jobRecord("a", 1, 1, "n")}, Settled: []string{"j/b"}})
+	name, err := replica.WriteAside(dir, replica.Aside{
+		Time: testStart, Peer: "p", Records: []gossip.Record{jobRecord("a", 1, 1, "n")}, Settled: []string{"j/b"},
+	})
 	testkit.Must(f, err)
 	good := []byte(testkit.Read(f, name))
 	f.Add(good)
 	f.Add(good[:len(good)/2])
-	for _, b := range []string{"", "null", `{"time":"0000-01-01T00:00:00-23:59","records":[{}]}`, `{"time":"` + strings.Repeat("0", 1000) + `"}`} {
+	for _, b := range []string{"", "null", `{"time":"0000-01-01T00:00:00-23:59","records":[{}]}`,
+		`{"time":"` + strings.Repeat("0", 1000) + `"}`} {
 		f.Add([]byte(b))
 	}
 	read := func(t *testing.T, b []byte) replica.Aside {
@@ -104,7 +108,8 @@ func FuzzAsideFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		a := read(t, b)
 		if a.Damage != nil {
-			if !strings.Contains(a.Damage.Error(), filepath.Base(name)) || len(a.Damage.Error()) > len(name)+400 || a.Records != nil || a.Time.IsZero() {
+			if !strings.Contains(a.Damage.Error(), filepath.Base(name)) || len(a.Damage.Error()) > len(name)+400 ||
+				a.Records != nil || a.Time.IsZero() {
 				t.Errorf("%.80q is listed as %+v", b, a)
 			}
 			return

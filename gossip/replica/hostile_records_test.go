@@ -108,7 +108,9 @@ func TestAMillionTinyRecords(t *testing.T) {
 	honest := newNode(t, nil)
 	testkit.Must(t, honest.Put(t.Context(), jobRecord("theirs", 7, 1, "h")))
 	p2ptest.Connect(t, honest.host, a.node.host)
-	testkit.Await(t, "the removal, and all else, at an honest peer with room", func() bool { return hasRecord(honest, gone) && honest.Len() == room+1 })
+	testkit.Await(t, "the removal, and all else, at an honest peer with room", func() bool {
+		return hasRecord(honest, gone) && honest.Len() == room+1
+	})
 	if ack, err := honest.Replicate(t.Context(), 2, jobRecord("more", 7, 1, "h")); err != nil || ack.Disks != 1 {
 		t.Errorf("a record for which the other has no room: %+v, %v, want 1 disk", ack, err)
 	}

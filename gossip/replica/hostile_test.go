@@ -88,7 +88,8 @@ func (a *attack) unhurt(base usage) {
 	ok := func() bool { now = used(); return now.goroutines <= base.goroutines+20 && now.heap <= base.heap+32<<20 }
 	for deadline := time.Now().Add(30 * time.Second); !ok(); <-time.After(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			a.t.Fatalf("afterwards %d goroutines and %d KiB, before %d and %d", now.goroutines, now.heap>>10, base.goroutines, base.heap>>10)
+			a.t.Fatalf("afterwards %d goroutines and %d KiB, before %d and %d",
+				now.goroutines, now.heap>>10, base.goroutines, base.heap>>10)
 		}
 	}
 }
@@ -175,7 +176,8 @@ func TestFloodOfPushes(t *testing.T) {
 func TestEndlessStreams(t *testing.T) {
 	a := newAttack(t, nil)
 	base := used()
-	for name, junk := range map[string][]byte{"no frame at all": bytes.Repeat([]byte{0xff}, 64<<10), "spaces": bytes.Repeat([]byte(" "), 64<<10)} {
+	for name, junk := range map[string][]byte{"no frame at all": bytes.Repeat([]byte{0xff}, 64<<10),
+		"spaces": bytes.Repeat([]byte(" "), 64<<10)} {
 		for _, id := range []protocol.ID{replica.SyncProtocol, replica.PushProtocol} {
 			s := a.stream(id)
 			_ = s.SetWriteDeadline(time.Now().Add(30 * time.Second))

@@ -21,7 +21,7 @@ func (c *testClock) now() time.Time {
 	return testStart.Add(time.Duration(c.seconds.Load()) * time.Second)
 }
 
-func awaitAside(t *testing.T, told <-chan replica.Aside) (a replica.Aside) {
+func awaitQuarantine(t *testing.T, told <-chan replica.Aside) (a replica.Aside) {
 	t.Helper()
 	select {
 	case a = <-told:
@@ -31,7 +31,7 @@ func awaitAside(t *testing.T, told <-chan replica.Aside) (a replica.Aside) {
 	return a
 }
 
-// A node returns after the tombstone of its job was dropped: the job is set aside in a file.
+// A node returns after the tombstone of its job was dropped: the job is quarantined in a file.
 func TestSetAsideGoesToAFile(t *testing.T) {
 	var clock testClock
 	a := newNode(t, func(c *replica.Config) {
@@ -49,12 +49,12 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 	})
 	testkit.Must(t, b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")))
 	p2ptest.Connect(t, a.host, b.host)
-	aside := awaitAside(t, told)
-	if len(aside.Records) != 2 || aside.Peer != a.host.ID().String() {
-		t.Errorf("set aside %+v", aside)
+	quarantine := awaitQuarantine(t, told)
+	if len(quarantine.Records) != 2 || quarantine.Peer != a.host.ID().String() {
+		t.Errorf("set aside %+v", quarantine)
 	}
 	files, err := replica.ListAside(filepath.Join(filepath.Dir(b.path), "aside"))
-	if err != nil || len(files) != 1 || files[0].File != aside.File || !reflect.DeepEqual(files[0].Records, aside.Records) {
+	if err != nil || len(files) != 1 || files[0].File != quarantine.File || !reflect.DeepEqual(files[0].Records, quarantine.Records) {
 		t.Errorf("files %+v, %v", files, err)
 	}
 	if a.Len() != 0 || b.Len() != 0 {
@@ -97,7 +97,7 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 	}
 }
 
-// After a node has set records aside, it merges nothing from peers that may have been away as well
+// After a node has quarantined records, it merges nothing from peers that may have been away as well
 // until they have synced again.
 func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	var clock testClock
@@ -110,7 +110,8 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 		})
 	}
 	here := start(200 * time.Millisecond)
-	knows := gossip.Member{ID: here.host.ID().String(), Joined: testStart.UnixMilli()} // so that the order of the other syncs does not matter
+	// so that the order of the other syncs does not matter
+	knows := gossip.Member{ID: here.host.ID().String(), Joined: testStart.UnixMilli()}
 	b, c := start(0, knows), start(0, knows)
 	job := jobRecord("web", 7, 1, "a")
 	testkit.Must(t, b.Put(t.Context(), job))
@@ -127,14 +128,14 @@ func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	testkit.Await(t, "the tombstone to go", func() bool { return here.Len() == 0 && here.Meta().Floor > 0 })
 	c.host.RemoveStreamHandler(replica.SyncProtocol) // prevents another sync
 	p2ptest.Connect(t, here.host, b.host)
-	awaitAside(t, told)
+	awaitQuarantine(t, told)
 	if ok, err := b.Receive(t.Context(), id, jobRecord("web", 7, 3, "c")); ok || err != nil || b.Len() != 0 {
 		t.Errorf("after: taken %v, %v, and %d records are there; want it refused", ok, err, b.Len())
 	}
 	testkit.Await(t, "records of the node that was here are accepted", func() bool { return b.Synced(here.host.ID()) })
 }
 
-// A write waits for the first sync with a peer, and that sync sets the record aside. Then it must
+// A write waits for the first sync with a peer, and that sync quarantines the record. Then it must
 // not be pushed, because the peer no longer knows that the job was removed.
 func TestSetAsideIsNotPushed(t *testing.T) {
 	var clock testClock
@@ -171,7 +172,7 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	}()
 	testkit.Await(t, "the write", func() bool { r, ok := back.Get(job.Key); return ok && r.Stamp.Minor == 2 })
 	close(gate)
-	awaitAside(t, told)
+	awaitQuarantine(t, told)
 	if ack := <-acks; ack.Disks != 1 || here.Len() != 0 || back.Len() != 0 {
 		t.Errorf("it is on %d disks, and %d and %d records are left; want it set aside", ack.Disks, here.Len(), back.Len())
 	}

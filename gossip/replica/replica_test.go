@@ -43,7 +43,9 @@ var lastBoot atomic.Int64
 // apart, so that everything that arrives was pushed.
 func startNode(t testing.TB, h host.Host, path string, set func(*replica.Config)) *testNode {
 	t.Helper()
-	cfg := replica.Config{Host: h, Boot: fmt.Sprint("boot", lastBoot.Add(1)), Path: path, Rules: testRules, SyncEvery: time.Hour, Log: testLog(t)}
+	cfg := replica.Config{
+		Host: h, Boot: fmt.Sprint("boot", lastBoot.Add(1)), Path: path, Rules: testRules, SyncEvery: time.Hour, Log: testLog(t),
+	}
 	if set != nil {
 		set(&cfg)
 	}
@@ -107,7 +109,8 @@ func TestPutIsAllOrNothing(t *testing.T) {
 	testkit.Must(t, n.Put(t.Context(), there))
 	var stale *gossip.StaleError
 	err := n.Put(t.Context(), jobRecord("other", 7, 1, "a"), jobRecord("web", 7, 1, "a"))
-	if !errors.As(err, &stale) || !errors.Is(err, gossip.ErrStale) || len(stale.Current) != 1 || !reflect.DeepEqual(stale.Current[0], there) {
+	if !errors.As(err, &stale) || !errors.Is(err, gossip.ErrStale) || len(stale.Current) != 1 ||
+		!reflect.DeepEqual(stale.Current[0], there) {
 		t.Errorf("put of a lesser record: %v, want a StaleError with %v", err, there)
 	}
 	if err := n.Put(t.Context(), jobRecord("other", 7, 1, "a"), slotRecord("none", 7, 1, 1, "a")); !errors.Is(err, gossip.ErrNotKept) {
@@ -140,10 +143,11 @@ func TestRestartKeepsData(t *testing.T) {
 }
 
 // A node that was off gets what it missed with its first sync, and drops the children of a former
-// life.
+// incarnation.
 func TestReturningNodeCatchesUp(t *testing.T) {
 	nodes := startCluster(t, 2, nil)
-	if ack, err := nodes[0].Replicate(t.Context(), 2, jobRecord("web", 7, 1, "a"), slotRecord("web", 7, 1, 1, "a")); err != nil || ack.Disks != 2 {
+	if ack, err := nodes[0].Replicate(t.Context(), 2, jobRecord("web", 7, 1, "a"), slotRecord("web", 7, 1, 1, "a")); err != nil ||
+		ack.Disks != 2 {
 		t.Fatalf("ack %+v, %v", ack, err)
 	}
 	testkit.Must(t, nodes[1].stop())

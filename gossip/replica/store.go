@@ -92,7 +92,10 @@ type storeBatch struct {
 // to a separate bucket of the file and logs them: one damaged record must not keep a node from
 // starting. They stay there until the next start, or until their record is written again.
 func OpenStore(path string, log logrus.FieldLogger) (*Store, []gossip.Record, gossip.Meta, error) {
-	s := &Store{path: path, log: log, commitNow: make(chan struct{}, 1), hasPending: make(chan struct{}, 1), values: make(map[string][]byte)}
+	s := &Store{
+		path: path, log: log, commitNow: make(chan struct{}, 1), hasPending: make(chan struct{}, 1),
+		values: make(map[string][]byte),
+	}
 	var recs []gossip.Record
 	var meta gossip.Meta
 	err := s.recoverDamage(func() error {

@@ -34,7 +34,8 @@ func Salvage(file []byte) []gossip.Record {
 		}
 		var raw json.RawMessage
 		var r gossip.Record
-		if json.NewDecoder(bytes.NewReader(rest)).Decode(&raw) != nil || decodeDisk(file[at-sumSize:at+len(raw)], &r) != nil || r.Check() != nil {
+		if json.NewDecoder(bytes.NewReader(rest)).Decode(&raw) != nil || decodeDisk(file[at-sumSize:at+len(raw)], &r) != nil ||
+			r.Check() != nil {
 			continue
 		}
 		if old, ok := found[r.Key]; !ok || r.Stamp.Compare(old.Stamp) > 0 {

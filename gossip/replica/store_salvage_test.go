@@ -16,7 +16,9 @@ import (
 // A file without its head gives back all records in their last versions, but for one that is damaged itself.
 func TestSalvage(t *testing.T) {
 	version := func(key string, minor uint64, size int) gossip.Record {
-		return gossip.Record{Key: key, Value: bytes.Repeat([]byte("v"), size), Stamp: gossip.Stamp{Major: 1, Minor: minor, Writer: "w"}, Time: 1}
+		return gossip.Record{
+			Key: key, Value: bytes.Repeat([]byte("v"), size), Stamp: gossip.Stamp{Major: 1, Minor: minor, Writer: "w"}, Time: 1,
+		}
 	}
 	want := []gossip.Record{version("j/changed", 2, 10), version("j/large", 1, 20_000), version("j/small", 1, 10)}
 	first := []gossip.Record{version("j/changed", 1, 10), version("j/damaged", 1, 10), want[1], want[2]}

@@ -72,7 +72,10 @@ func TestStoreKeepsWhatWasCommitted(t *testing.T) {
 	a, b, c := jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n"), tombstoneOf(jobRecord("c", 1, 1, "n"), testStart, "n")
 	meta := gossip.Meta{Floor: 5, LastSync: 6, Heard: map[string]int64{"x": 7}}
 	s.Commit(replica.Batch{Put: []gossip.Record{a, b}})
-	wait := s.Commit(replica.Batch{Delete: []string{"j/a"}, Put: []gossip.Record{c}, Meta: &meta, Values: map[string][]byte{"book": []byte("1"), "gone": nil}})
+	wait := s.Commit(replica.Batch{
+		Delete: []string{"j/a"}, Put: []gossip.Record{c}, Meta: &meta,
+		Values: map[string][]byte{"book": []byte("1"), "gone": nil},
+	})
 	if err := wait(t.Context()); err != nil {
 		t.Fatalf("commit: %v", err)
 	}
@@ -242,7 +245,8 @@ func TestAsideFiles(t *testing.T) {
 		}
 	}
 
-	testkit.Must(t, errors.Join(got[1].Drop(func(r gossip.Record) bool { return r.Key == "j/a" }), os.WriteFile(got[0].File, []byte(`{"records": [`), 0o600)))
+	testkit.Must(t, errors.Join(got[1].Drop(func(r gossip.Record) bool { return r.Key == "j/a" }),
+		os.WriteFile(got[0].File, []byte(`{"records": [`), 0o600)))
 	got, err = replica.ListAside(dir)
 	if err != nil || len(got) != 2 {
 		t.Fatalf("list: %v, %v, want two files", got, err)

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 )
 
-// The benchmarks compare ways to carry the same traffic, in one process and over loopback. Only
+// The benchmarks compare ways to proxy the same traffic, in one process and over loopback. Only
 // their ratios say something.
 
 // openWays opens two nodes, and returns the addresses at which the task of the second is reached:

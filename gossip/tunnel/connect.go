@@ -90,7 +90,9 @@ func (t *Links) connect(ctx context.Context, node peer.ID) (network.Conn, error)
 
 // shareAttempt runs attempt once for all concurrent callers with the same node. It returns when ctx ends, while
 // the attempt goes on.
-func (t *Links) shareAttempt(ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error) error {
+func (t *Links) shareAttempt(
+	ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error,
+) error {
 	done := attempts.DoChan(string(node), func() (any, error) {
 		if !t.begin() {
 			return nil, errClosed
@@ -283,7 +285,8 @@ func (t *Links) closeIfDead(c network.Conn) {
 		defer cancel()
 		err := p2p.Request(noDial(ctx), t.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, t.hello, &helloResponse{})
 		if err != nil && t.ctx.Err() == nil && !c.IsClosed() {
-			t.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
+			t.cfg.Log.WithError(err).WithField("peer", c.RemotePeer()).
+				Warn("the data connection with a node does not answer: it is closed, and made again when it is needed")
 			_ = c.Close()
 		}
 		return nil, nil

@@ -37,7 +37,7 @@ type bufferStream struct {
 func (s bufferStream) Read(b []byte) (int, error)  { return s.buf.Read(b) }
 func (s bufferStream) Write(b []byte) (int, error) { return s.buf.Write(b) }
 
-// FuzzDatagrams checks that a flow passes on every whole datagram unchanged, and no part of one.
+// FuzzDatagrams checks that a session passes on every whole datagram unchanged, and no part of one.
 func FuzzDatagrams(f *testing.F) {
 	f.Add([]byte("\x00\x08hits:1|c\x00\x00\x00\x01x"))
 	f.Add([]byte("\x00\x01a\xff\xffcut off"))

@@ -70,15 +70,15 @@ func eachWay(t *testing.T, f func(t *testing.T, client, task *net.TCPConn, stop 
 // The client says that it has sent all, and then reads the answer, as many protocols do.
 func TestHalfClose(t *testing.T) {
 	eachWay(t, func(t *testing.T, client, task *net.TCPConn, _ context.CancelFunc, joined <-chan [2]int64) {
-		question := make([]byte, 3<<20+1)
-		rand.NewChaCha8([32]byte{1}).Read(question)
+		request := make([]byte, 3<<20+1)
+		rand.NewChaCha8([32]byte{1}).Read(request)
 		go func() {
-			client.Write(question)
+			client.Write(request)
 			client.CloseWrite()
 		}()
 		got, err := io.ReadAll(task)
-		if err != nil || !bytes.Equal(got, question) {
-			t.Fatalf("the task got %d bytes, %v, want the %d that were sent", len(got), err, len(question))
+		if err != nil || !bytes.Equal(got, request) {
+			t.Fatalf("the task got %d bytes, %v, want the %d that were sent", len(got), err, len(request))
 		}
 		sum := sha256.Sum256(got)
 		task.Write(sum[:])
@@ -86,7 +86,7 @@ func TestHalfClose(t *testing.T) {
 		if answer, err := io.ReadAll(client); err != nil || !bytes.Equal(answer, sum[:]) {
 			t.Errorf("the client got %x, %v, want %x", answer, err, sum)
 		}
-		if got, want := <-joined, [2]int64{int64(len(question)), int64(len(sum))}; got != want {
+		if got, want := <-joined, [2]int64{int64(len(request)), int64(len(sum))}; got != want {
 			t.Errorf("copied %d bytes, want %d", got, want)
 		}
 	})

@@ -37,7 +37,10 @@ func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *tunnel.Links) {
 	t.Helper()
 	h, err := nd.Host(nil)
 	testkit.Must(t, err)
-	l, err := tunnel.Open(tunnel.Config{Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20, Log: testkit.Quiet()})
+	l, err := tunnel.Open(tunnel.Config{
+		Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20,
+		Log: testkit.Quiet(),
+	})
 	testkit.Must(t, err)
 	return h, l
 }
@@ -51,7 +54,7 @@ func says(c tunnel.Conn) error {
 	return err
 }
 
-// A connection that is carried lives through a day without traffic and a short cut of the network.
+// A connection that is proxied lives through a day without traffic and a short cut of the network.
 // After a long cut it is reset, and the next one works at once.
 func TestCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

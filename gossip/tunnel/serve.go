@@ -45,7 +45,9 @@ func (t *Links) serveSession(ctx context.Context, s *p2p.Stream) error {
 
 // serve reads from s which task and port another node wants, connects to it within limit, and calls proxy, which
 // has to close the connection.
-func (t *Links) serve(ctx context.Context, s *p2p.Stream, network string, limit *fairlimit.Limit, proxy func(context.Context, net.Conn) error) error {
+func (t *Links) serve(
+	ctx context.Context, s *p2p.Stream, network string, limit *fairlimit.Limit, proxy func(context.Context, net.Conn) error,
+) error {
 	from, ok := t.nodeAt(s.Conn())
 	if !ok {
 		return errors.New("connections to tasks are only carried on data connections that belong to a node")

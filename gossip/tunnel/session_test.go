@@ -31,8 +31,8 @@ func (n *node) openPackets(t *testing.T, at string) {
 	}()
 }
 
-// openFlow opens a flow to the task of another node until the test ends.
-func (n *node) openFlow(t *testing.T, to *node) tunnel.Flow {
+// openSession opens a session to the task of another node until the test ends.
+func (n *node) openSession(t *testing.T, to *node) tunnel.Flow {
 	t.Helper()
 	f, err := n.DialFlow(t.Context(), to.main.ID(), "echo", 8125)
 	testkit.Must(t, err)
@@ -44,7 +44,7 @@ func (n *node) openFlow(t *testing.T, to *node) tunnel.Flow {
 func TestFlow(t *testing.T) {
 	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
-	f := a.openFlow(t, b)
+	f := a.openSession(t, b)
 	sent := [][]byte{[]byte("hits:1|c"), {}, bytes.Repeat([]byte{7}, 1500), bytes.Repeat([]byte{8}, 65507), []byte("last")}
 	for _, together := range []int{1, len(sent)} {
 		for i := 0; i < len(sent); i += together {
@@ -64,7 +64,7 @@ func TestFlowToLateTask(t *testing.T) {
 	at := fmt.Sprint("127.0.0.1:", testkit.FreePort(t)) // the kernel gives it to nobody else while it is closed
 	b.openPackets(t, at)
 	b.packets.Close()
-	f := a.openFlow(t, b)
+	f := a.openSession(t, b)
 	for range 10 {
 		testkit.Must(t, f.Send([]byte("early")))
 	}
@@ -86,7 +86,7 @@ func TestFlowRefusals(t *testing.T) {
 	if _, err := a.DialFlow(t.Context(), b.main.ID(), "gone", 8125); !errors.Is(err, tunnel.NoTask) {
 		t.Errorf("got %v, want %v", err, tunnel.NoTask)
 	}
-	second := openNode(t, false) // as the second release: it carries connections only
+	second := openNode(t, false) // as the second release: it proxies connections only
 	second.main.RemoveStreamHandler("/orch/links/flow/1")
 	p2ptest.Connect(t, a.main, second.main)
 	if _, err := a.DialFlow(t.Context(), second.main.ID(), "echo", 8125); err == nil || !strings.Contains(err.Error(), "not supported") {
@@ -97,11 +97,11 @@ func TestFlowRefusals(t *testing.T) {
 	}
 }
 
-// When the node of a task goes, so does the flow, and its user can choose another task.
+// When the node of a task goes, so does the session, and its user can choose another task.
 func TestFlowEndsWithItsNode(t *testing.T) {
 	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
-	f := a.openFlow(t, b)
+	f := a.openSession(t, b)
 	testkit.Must(t, b.Close())
 	if d, err := f.Receive(); err == nil {
 		t.Errorf("received %q, want an error", d)

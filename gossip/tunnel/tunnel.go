@@ -103,12 +103,16 @@ func Open(cfg Config) (*Links, error) {
 	sessions := p2p.NewStreamLimit(MaxFlows+maxRefused, MaxFlows+maxRefused)
 	for _, h := range []host.Host{t.main, t.data} {
 		s := p2p.NewServer(h, cfg.Log)
-		s.Handle(helloProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveHello})
+		s.Handle(helloProtocol, p2p.Handler{
+			Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveHello,
+		})
 		s.Handle(proxyProtocol, p2p.Handler{Streams: t.inbound, Answer: t.serveConnection})
 		s.Handle(sessionProtocol, p2p.Handler{Streams: sessions, Answer: t.serveSession})
 		t.servers = append(t.servers, s)
 	}
-	t.servers[0].Handle(callProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveCall})
+	t.servers[0].Handle(callProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveCall,
+	})
 	return t, nil
 }
 

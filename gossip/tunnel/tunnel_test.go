@@ -32,7 +32,7 @@ type node struct {
 	packets  net.PacketConn // where the task gets datagrams; see openPackets
 	accepted atomic.Int64   // connections to the task
 	memory   bool           // the task has no socket
-	most     int            // links.Config.MostAccepted; 0 for no other limit than that of links
+	most     int            // tunnel.Config.MaxAccepted; 0 for no other limit than that of the tunnel
 }
 
 func secret() []byte { return bytes.Repeat([]byte{7}, 32) }
@@ -57,7 +57,10 @@ func openPair(t testing.TB) (a, b *node) {
 
 func (n *node) open(t testing.TB) {
 	t.Helper()
-	l, err := tunnel.Open(tunnel.Config{Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept, MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet()})
+	l, err := tunnel.Open(tunnel.Config{
+		Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept,
+		MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet(),
+	})
 	testkit.Must(t, err)
 	n.Links = l
 	t.Cleanup(func() { l.Close() })
@@ -226,7 +229,8 @@ func TestStrangerIsRefused(t *testing.T) {
 	p2ptest.Connect(t, stranger, b.main)
 	hello := map[string]any{"node": a.main.ID().String(), "signature": []byte("of somebody else")}
 	var answer struct{ Error string }
-	testkit.Must(t, p2p.Request(t.Context(), stranger, b.main.ID(), "/orch/links/hello/1", wire.Limits{Bytes: 4096, Elements: 8}, hello, &answer))
+	testkit.Must(t, p2p.Request(t.Context(), stranger, b.main.ID(), "/orch/links/hello/1",
+		wire.Limits{Bytes: 4096, Elements: 8}, hello, &answer))
 	if answer.Error == "" {
 		t.Error("the hello of a stranger was accepted, want an error")
 	}
@@ -242,7 +246,7 @@ func TestStrangerIsRefused(t *testing.T) {
 	}
 }
 
-// Close ends the connections that are carried, on both nodes.
+// Close ends the connections that are proxied, on both nodes.
 func TestClose(t *testing.T) {
 	a, b := openPair(t)
 	for _, closing := range []*node{b, a} {

@@ -57,7 +57,8 @@ func TestReadFrameTakesMemoryAsItComes(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	const times = 64
 	for range times {
-		if _, err := wire.ReadFrame(bufio.NewReader(bytes.NewReader(in)), wire.Limits{Bytes: wire.MaxFrame, Elements: 1}); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := wire.ReadFrame(bufio.NewReader(bytes.NewReader(in)),
+			wire.Limits{Bytes: wire.MaxFrame, Elements: 1}); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Fatalf("got %v, want an unexpected end", err)
 		}
 	}

@@ -168,7 +168,11 @@ func (d *Dir) Forget() error {
 	if err := os.RemoveAll(d.File("tasks")); err != nil {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
-	for _, name := range append([]string{"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, Asides, Peers, settingsFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile}, d.DamagedTables()...) {
+	names := []string{
+		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, Asides,
+		Peers, settingsFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile,
+	}
+	for _, name := range append(names, d.DamagedTables()...) {
 		if err := atomicfile.Wipe(d.File(name)); err != nil {
 			return fmt.Errorf("forget the cluster: %w", err)
 		}

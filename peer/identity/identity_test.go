@@ -75,7 +75,8 @@ func TestTokenWithWrongEnd(t *testing.T) {
 
 func TestHostileTokens(t *testing.T) {
 	good := identity.NewSecret().Token()
-	for _, token := range []string{"", "x", "orch-join-1-", "orch-join-2-" + good[12:], "ORCH-JOIN-1-" + good[12:], good + "=", good + "A", good[12:], strings.Repeat("orch-join-1-", 2) + good[12:], "orch-join-1-" + strings.Repeat("A", 1<<16)} {
+	for _, token := range []string{"", "x", "orch-join-1-", "orch-join-2-" + good[12:], "ORCH-JOIN-1-" + good[12:],
+		good + "=", good + "A", good[12:], strings.Repeat("orch-join-1-", 2) + good[12:], "orch-join-1-" + strings.Repeat("A", 1<<16)} {
 		_, err := identity.ParseToken(token)
 		if err == nil {
 			t.Errorf("ParseToken(%.60q) succeeded, want an error", token)
@@ -89,7 +90,8 @@ func TestHostileTokens(t *testing.T) {
 // matter, since mail programs and terminals add them.
 func FuzzParseToken(f *testing.F) {
 	good := identity.Secret{Key: [32]byte{1, 2, 3}}.Token()
-	for _, token := range []string{good, good[:30] + "\r\n" + good[30:], good[:30] + "x" + good[31:], good + "=", good[:59], "orch-join-1-", "orch-join-2-" + good[12:]} {
+	for _, token := range []string{good, good[:30] + "\r\n" + good[30:], good[:30] + "x" + good[31:],
+		good + "=", good[:59], "orch-join-1-", "orch-join-2-" + good[12:]} {
 		f.Add(token)
 	}
 	f.Fuzz(func(t *testing.T, token string) {
@@ -113,7 +115,10 @@ func TestDerivedKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, other := drawSecret(t), drawSecret(t)
 		keys := func(s identity.Secret) map[string][]byte {
-			return map[string][]byte{"gossip key": s.GossipKey(), "network key": s.NetworkKey(), "api token": []byte(s.APIToken()), "cluster id": []byte(s.ClusterID())}
+			return map[string][]byte{
+				"gossip key": s.GossipKey(), "network key": s.NetworkKey(), "api token": []byte(s.APIToken()),
+				"cluster id": []byte(s.ClusterID()),
+			}
 		}
 		mine, theirs := keys(s), keys(other)
 		if len(mine["gossip key"]) != 32 || len(mine["network key"]) != 32 || bytes.Equal(mine["gossip key"], mine["network key"]) {
@@ -217,7 +222,8 @@ func TestBlankDir(t *testing.T) {
 // A node that has left its cluster keeps its key, and no job, not even half a file that a crash has left.
 func TestForget(t *testing.T) {
 	d := openDir(t, t.TempDir())
-	for _, name := range []string{"table.db", "secret", "mounts.json", "generations/web.json", "aside/aside-1.json", "aside/.new-1", "tasks/web.1.0.1/stdout.log"} {
+	for _, name := range []string{"table.db", "secret", "mounts.json", "generations/web.json",
+		"aside/aside-1.json", "aside/.new-1", "tasks/web.1.0.1/stdout.log"} {
 		path := filepath.Join(d.Path, name)
 		testkit.Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("hunter2"), 0o600)))
 	}
@@ -300,13 +306,15 @@ func TestCorruptKey(t *testing.T) {
 	good := t.TempDir()
 	testkit.Must(t, openDir(t, good).Close())
 	key := testkit.Read(t, filepath.Join(good, "key"))
-	for what, b := range map[string]string{"empty": "", "text": "not a key", "truncated": key[:len(key)/2], "zeros": strings.Repeat("\x00", len(key))} {
+	for what, b := range map[string]string{"empty": "", "text": "not a key", "truncated": key[:len(key)/2],
+		"zeros": strings.Repeat("\x00", len(key))} {
 		t.Run(what, func(t *testing.T) {
 			path := t.TempDir()
 			file := filepath.Join(path, "key")
 			testkit.Write(t, file, b)
 			_, err := identity.Open(path)
-			if err == nil || errors.Is(err, identity.ErrInUse) || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), "restore it") {
+			if err == nil || errors.Is(err, identity.ErrInUse) || !strings.Contains(err.Error(), file) ||
+				!strings.Contains(err.Error(), "restore it") {
 				t.Errorf("got %v, want an error that names the file and says what to do", err)
 			}
 			if left, err := os.ReadFile(file); err != nil || string(left) != b {

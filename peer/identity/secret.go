@@ -60,7 +60,8 @@ func ParseToken(token string) (Secret, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if !ok || err != nil || len(b) != size+4 {
-		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + rotatedPrefix + "; orch token prints it on a node of the cluster)")
+		return s, errors.New("this is no join token (they begin with " + JoinPrefix + " or " + rotatedPrefix +
+			"; orch token prints it on a node of the cluster)")
 	}
 	_, err = base64.RawURLEncoding.Strict().DecodeString(text) // the last character may have bits that the check sum does not cover
 	if sum := sha256.Sum256(b[:size]); err != nil || string(sum[:4]) != string(b[size:]) {

@@ -59,7 +59,8 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 		err = fmt.Errorf("port %d is out of range", p)
 	}
 	if err != nil {
-		log.WithError(err).WithField("file", d.File(settingsFile)).Warn("the name and the address that this node had before cannot be read: give --name and --advertise if they were not the defaults")
+		log.WithError(err).WithField("file", d.File(settingsFile)).
+			Warn("the name and the address that this node had before cannot be read: give --name and --advertise if they were not the defaults")
 		return none
 	}
 	if k.Cluster != cluster {

@@ -34,7 +34,8 @@ func TestKept(t *testing.T) {
 	}
 	path := filepath.Join(dir.Path, "node.json")
 	for name, content := range map[string]string{
-		"cut": `{"cluster":"ours","na`, "a bad name": `{"cluster":"ours","name":"a b"}`, "a bad port": `{"cluster":"ours","advertised":{"port":-1}}`,
+		"cut": `{"cluster":"ours","na`, "a bad name": `{"cluster":"ours","name":"a b"}`,
+		"a bad port":    `{"cluster":"ours","advertised":{"port":-1}}`,
 		"a bad address": `{"cluster":"ours","advertised":{"address":"nowhere"}}`,
 	} {
 		testkit.Write(t, path, content)

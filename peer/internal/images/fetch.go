@@ -76,7 +76,8 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 	case pullErr == nil, disk.IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong
 	case pinned: // it was there when the job was written, so what the registry says of a pushed image would mislead
-		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, spec.Image), pullErr)
+		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)",
+			name, Advice(job, spec.Image), pullErr)
 	default:
 		return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, spec.Image))
 	}

@@ -28,7 +28,8 @@ func packFiles(to io.WriterAt, name, arch string, files io.Reader) (id string, e
 		return "", err
 	}
 	if got != name {
-		return "", api.Errorf(api.Invalid, "these files are %s, and not %s", got, name).WithHint("if they have changed meanwhile, run orch deploy again")
+		return "", api.Errorf(api.Invalid, "these files are %s, and not %s", got, name).
+			WithHint("if they have changed meanwhile, run orch deploy again")
 	}
 	size, err := out.Seek(0, io.SeekCurrent)
 	if err != nil {
@@ -76,7 +77,10 @@ func copyFiles(to io.Writer, files io.Reader) (name string, err error) {
 		if size += tarBlock + int64(len(h.Name)+len(h.Linkname)) + min(h.Size, maxFiles); size > maxFiles {
 			return "", api.Errorf(api.TooLarge, "the files have more than %s", api.Bytes(maxFiles))
 		}
-		plain := tar.Header{Typeflag: h.Typeflag, Name: h.Name, Linkname: h.Linkname, Size: h.Size, Mode: h.Mode, Uid: h.Uid, Gid: h.Gid, ModTime: h.ModTime}
+		plain := tar.Header{
+			Typeflag: h.Typeflag, Name: h.Name, Linkname: h.Linkname, Size: h.Size, Mode: h.Mode, Uid: h.Uid, Gid: h.Gid,
+			ModTime: h.ModTime,
+		}
 		if err := out.WriteHeader(&plain); err != nil {
 			return "", unreadable(err)
 		}

@@ -63,7 +63,9 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 			h, err := network.Node(name).Host(key)
 			testkit.Must(t, err)
 			t.Cleanup(func() { _ = h.Close() })
-			l, err := tunnel.Open(tunnel.Config{Host: h, Data: p2p.Config{Transport: network.Node(name).HostTransport}, Log: testkit.NoPanics(t)})
+			l, err := tunnel.Open(tunnel.Config{
+				Host: h, Data: p2p.Config{Transport: network.Node(name).HostTransport}, Log: testkit.NoPanics(t),
+			})
 			testkit.Must(t, err)
 			t.Cleanup(func() { _ = l.Close() })
 			return p2ptest.Linked{Host: h, Links: l}
@@ -71,18 +73,20 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 		own, p := open("own"), pair{other: open("other"), root: t.TempDir()}
 		p2ptest.Connect(t, p.other.Host, own.Host)
 		p.node = &node{engine: newEngine(), host: own.Host, dir: filepath.Join(p.root, "data", "images")}
-		p.Images = images.Open(images.Config{Dir: p.dir, Arch: "amd64", Engine: p.engine, Links: own.Links, NameOf: peer.ID.String, Log: testkit.Quiet()})
+		p.Images = images.Open(images.Config{
+			Dir: p.dir, Arch: "amd64", Engine: p.engine, Links: own.Links, NameOf: peer.ID.String, Log: testkit.Quiet(),
+		})
 		test(t, p)
 	})
 }
 
-// ask sends a question to the node, and returns the frames of its answer.
-func (p pair) ask(t *testing.T, id protocol.ID, question []byte) (answer [][]byte) {
+// ask sends a request to the node, and returns the frames of its answer.
+func (p pair) ask(t *testing.T, id protocol.ID, request []byte) (answer [][]byte) {
 	t.Helper()
 	s, err := p.other.Links.Open(t.Context(), p.host.ID(), anyFrame, id)
 	testkit.Must(t, err)
 	defer s.Close()
-	_, _ = s.Write(frames(string(question))) // the node may reset the stream at any time
+	_, _ = s.Write(frames(string(request))) // the node may reset the stream at any time
 	for {
 		b, err := s.NextBytes()
 		if err != nil {
@@ -92,21 +96,22 @@ func (p pair) ask(t *testing.T, id protocol.ID, question []byte) (answer [][]byt
 	}
 }
 
-// answerWith makes the other node send the same bytes for any question, the first few times.
+// answerWith makes the other node send the same bytes for any request, the first few times.
 func (p pair) answerWith(id protocol.ID, answer []byte) {
 	left := make(chan struct{}, 3) // a node goes on asking as long as it gets data
-	p.other.Links.Handle(id, p2p.Handler{Streams: p2p.NewStreamLimit(8, 8), Limits: anyFrame, Answer: func(_ context.Context, s *p2p.Stream) error {
-		if _, err := s.NextBytes(); err != nil {
-			return err
-		}
-		select {
-		case left <- struct{}{}:
-			_, err := s.Write(answer)
-			return err
-		default:
-			return io.EOF
-		}
-	}})
+	p.other.Links.Handle(id,
+		p2p.Handler{Streams: p2p.NewStreamLimit(8, 8), Limits: anyFrame, Answer: func(_ context.Context, s *p2p.Stream) error {
+			if _, err := s.NextBytes(); err != nil {
+				return err
+			}
+			select {
+			case left <- struct{}{}:
+				_, err := s.Write(answer)
+				return err
+			default:
+				return io.EOF
+			}
+		}})
 }
 
 // FuzzFetchQuestion checks that a node sends a whole archive, or the rest of one whose start the other
@@ -119,19 +124,20 @@ func FuzzFetchQuestion(f *testing.F) {
 	f.Add(fmt.Appendf(nil, `{"id":%q,"have":-1,"sum":%q}`, id, strings.TrimPrefix(idOf(nil), "sha256:")))
 	f.Add(fmt.Appendf(nil, `{"id":%q,"have":9000}`, id))
 	f.Add([]byte(`{"id":"web","name":"web","arch":"amd64"}`))
-	f.Fuzz(func(t *testing.T, question []byte) {
+	f.Fuzz(func(t *testing.T, request []byte) {
 		withPair(t, func(t *testing.T, p pair) {
 			p.has[id], p.names["web"] = archive, id
-			if found := p.ask(t, findProtocol, question); len(found) > 0 && string(found[0]) != "{}" && !bytes.Contains(found[0], []byte(id)) {
+			if found := p.ask(t, findProtocol, request); len(found) > 0 && string(found[0]) != "{}" &&
+				!bytes.Contains(found[0], []byte(id)) {
 				t.Errorf("the node has found %s, want %s or nothing", found[0], id)
 			}
-			answer := p.ask(t, fetchProtocol, question)
+			answer := p.ask(t, fetchProtocol, request)
 			if len(answer) < 3 { // the head, data and the end
 				return
 			}
 			var asked struct{ Sum string }
 			var head struct{ From int }
-			testkit.Must(t, json.Unmarshal(question, &asked))
+			testkit.Must(t, json.Unmarshal(request, &asked))
 			testkit.Must(t, json.Unmarshal(answer[0], &head))
 			if head.From < 0 || head.From > len(archive) || head.From > 0 && idOf(archive[:head.From]) != "sha256:"+asked.Sum {
 				t.Fatalf("the node leaves out %d bytes, which the other does not have", head.From)
@@ -143,7 +149,7 @@ func FuzzFetchQuestion(f *testing.F) {
 	})
 }
 
-// FuzzTake tells a node to take an image, and answers its questions with anything. The node writes only
+// FuzzTake tells a node to take an image, and answers its requests with anything. The node writes only
 // in its directory, and names only an image that its engine has.
 func FuzzTake(f *testing.F) {
 	const archive = "the layers of an image"
@@ -158,7 +164,7 @@ func FuzzTake(f *testing.F) {
 	f.Add(take(id), frames(`{"busy":true}`))
 	f.Add(take(id), frames(`{"error":"no such image","done":true,"image":{}}`))
 	f.Add(take("../outside"), frames(`{}`, "a part"))
-	f.Fuzz(func(t *testing.T, question, answer []byte) {
+	f.Fuzz(func(t *testing.T, request, answer []byte) {
 		withPair(t, func(t *testing.T, p pair) {
 			for _, id := range []protocol.ID{findProtocol, fetchProtocol, takeProtocol} {
 				p.answerWith(id, answer)
@@ -171,7 +177,7 @@ func FuzzTake(f *testing.F) {
 				t.Errorf("Push fails with %d bytes, want a few words", len(err.Error()))
 			}
 
-			said := p.ask(t, takeProtocol, question)
+			said := p.ask(t, takeProtocol, request)
 			if done := len(said) > 0 && string(said[len(said)-1]) == `{"done":true}`; done != (len(p.names) == 1) {
 				t.Errorf("the node has said %q, and has the names %v", said, p.names)
 			}

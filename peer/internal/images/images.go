@@ -58,7 +58,9 @@ type Images struct {
 func Open(cfg Config) *Images {
 	i := &Images{cfg: cfg, transfers: map[string]*transfer{}}
 	i.removeStaleParts()
-	cfg.Links.Handle(findProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Answer: i.serveFind})
+	cfg.Links.Handle(findProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Answer: i.serveFind,
+	})
 	cfg.Links.Handle(fetchProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(maxSaves, maxSavesPerNode), Limits: frameLimits, Answer: i.serveFetch,
 		Refusal: fetchResponse{Busy: true}, RefusalStreams: p2p.NewStreamLimit(1024, 64),

@@ -129,7 +129,9 @@ func newNodes(t *testing.T, n int) []*node {
 	var nodes []*node
 	for _, on := range p2ptest.NewLinked(t, n) {
 		one := &node{engine: newEngine(), host: on.Host, dir: filepath.Join(t.TempDir(), "images")}
-		one.Images = images.Open(images.Config{Dir: one.dir, Arch: "amd64", Engine: one.engine, Links: on.Links, NameOf: peer.ID.String, Log: testkit.Quiet()})
+		one.Images = images.Open(images.Config{
+			Dir: one.dir, Arch: "amd64", Engine: one.engine, Links: on.Links, NameOf: peer.ID.String, Log: testkit.Quiet(),
+		})
 		nodes = append(nodes, one)
 	}
 	return nodes

@@ -54,7 +54,8 @@ type diskLimitWriter struct {
 
 func (s diskLimitWriter) WriteAt(b []byte, at int64) (int, error) {
 	if free, err := freeDisk(s.dir); err == nil && free < minFreeDisk {
-		return 0, api.Errorf(api.TooLarge, "the image does not fit on the node's disk: after %s of it, %s has only %s free", api.Bytes(at), s.dir, api.Bytes(free))
+		return 0, api.Errorf(api.TooLarge, "the image does not fit on the node's disk: after %s of it, %s has only %s free",
+			api.Bytes(at), s.dir, api.Bytes(free))
 	}
 	return s.file.WriteAt(b, at)
 }

@@ -41,7 +41,8 @@ func TestMissing(t *testing.T) {
 	linked, engines := p2ptest.NewLinked(t, 3), []*engine{newEngine(), newEngine()}
 	for i, e := range engines { // the third node does not answer
 		all = append(all, images.Open(images.Config{
-			Dir: t.TempDir(), Arch: "amd64", Engine: withRegistry{e}, Links: linked[i].Links, NameOf: peer.ID.String, Nodes: func(string) []peer.ID { return nil }, Log: testkit.Quiet(),
+			Dir: t.TempDir(), Arch: "amd64", Engine: withRegistry{e}, Links: linked[i].Links,
+			NameOf: peer.ID.String, Nodes: func(string) []peer.ID { return nil }, Log: testkit.Quiet(),
 		}))
 	}
 	engines[0].build("here:1", 10)

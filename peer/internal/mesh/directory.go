@@ -28,7 +28,10 @@ type directory struct {
 // first in the alphabet. The other is still reached by the name of its job. An alias counts only where
 // no service has that name.
 func newDirectory(services []api.NamedService) directory {
-	d := directory{make(map[string]*api.NamedService, len(services)), make(map[nameKey]*api.NamedService, 2*len(services)), map[string][]*api.NamedService{}}
+	d := directory{
+		make(map[string]*api.NamedService, len(services)), make(map[nameKey]*api.NamedService, 2*len(services)),
+		map[string][]*api.NamedService{},
+	}
 	services = slices.Clone(services)
 	slices.SortFunc(services, func(a, b api.NamedService) int { return cmp.Compare(a.Job, b.Job) })
 	for i := range services {

@@ -61,7 +61,8 @@ func (m *Names) respond(g *gateway, at endpoint, from netip.Addr, network string
 		ctx, end := m.queries.Begin(g.ctx, from.String())
 		defer end()
 		if ctx.Err() != nil && g.ctx.Err() == nil {
-			m.refuse(p.nameOf(p.endpoints[at]), p.endpoints[at], fmt.Errorf("too many queries wait for an answer, and %s has most of them", from))
+			m.refuse(p.nameOf(p.endpoints[at]), p.endpoints[at],
+				fmt.Errorf("too many queries wait for an answer, and %s has most of them", from))
 		}
 		msg := m.forward(ctx, g, q, network)
 		if msg.Rcode != dns.RcodeSuccess {

@@ -179,7 +179,9 @@ func TestNewServerOfTheMachine(t *testing.T) {
 	named := func(name string) string { // a server that says its name
 		return serveDNS(t, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 			m := new(dns.Msg).SetReply(q)
-			m.Answer = []dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeTXT, Class: dns.ClassINET}, Txt: []string{name}}}
+			m.Answer = []dns.RR{
+				&dns.TXT{Hdr: dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeTXT, Class: dns.ClassINET}, Txt: []string{name}},
+			}
 			_ = w.WriteMsg(m)
 		}))
 	}
@@ -204,7 +206,8 @@ func TestNewServerOfTheMachine(t *testing.T) {
 		for _, network := range []string{"udp", "tcp"} {
 			m, err := n.ask(network, shop, c.name, dns.TypeTXT, 0)
 			if err != nil || len(m.Answer) != 1 || m.Answer[0].(*dns.TXT).Txt[0] != c.want {
-				t.Errorf("%s over %s, while the machine has the servers %q: %v (%v), want an answer of %s", c.name, network, c.servers, m, err, c.want)
+				t.Errorf("%s over %s, while the machine has the servers %q: %v (%v), want an answer of %s",
+					c.name, network, c.servers, m, err, c.want)
 			}
 		}
 	}
@@ -262,7 +265,10 @@ func TestOwnName(t *testing.T) {
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), "")
 	app := service("wiki", "app", nil)
 	app.Networks = []string{"proxy"}
-	n.Set([]api.NamedService{service("edge", "master", nil, task("edge-master.0@1", "n1")), service("edge", "db", nil, task("edge-db.0@1", "n2")), app}, nil)
+	n.Set([]api.NamedService{
+		service("edge", "master", nil, task("edge-master.0@1", "n1")), service("edge", "db", nil, task("edge-db.0@1", "n2")),
+		app,
+	}, nil)
 	edge := n.prepare("edge")
 	db := n.address(edge, "db")
 	self := netip.MustParseAddr("127.0.0.1") // from which the test asks

@@ -21,10 +21,10 @@ func (m *Names) LimitDNS(most int) { m.queries, m.clients = fairlimit.New(most),
 // WaitForServers sets for how long a query waits for DNS servers outside the cluster.
 func (m *Names) WaitForServers(d time.Duration) { m.forwardTimeout = d }
 
-// LimitConnections sets how many connections to services the node carries at once.
+// LimitConnections sets how many connections to services the node proxies at once.
 func (m *Names) LimitConnections(most int) { m.connections = fairlimit.New(most) }
 
-// LimitFlows sets how many senders of datagrams may have a flow.
+// LimitFlows sets how many senders of datagrams may have a session.
 func (m *Names) LimitFlows(most int) { m.sessions = fairlimit.NewRolling(most) }
 
 // IdleTime is idleTime, for tests.

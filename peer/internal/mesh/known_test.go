@@ -14,7 +14,8 @@ func TestKnown(t *testing.T) {
 		{Job: "web", Project: "shop", Name: "web"},
 		{Job: "cache", Name: "cache", Networks: []string{"proxy"}},
 	}
-	if got, want := mesh.Known(services, "blog", "proxy"), []string{"cache", ".default", ".shop", "shop-db", "web"}; !slices.Equal(got, want) {
+	if got, want := mesh.Known(services, "blog", "proxy"),
+		[]string{"cache", ".default", ".shop", "shop-db", "web"}; !slices.Equal(got, want) {
 		t.Errorf("tasks on the network of cache know %q, want %q", got, want)
 	}
 	for project, want := range map[string][]string{

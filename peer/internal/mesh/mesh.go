@@ -101,7 +101,10 @@ type table struct {
 // Open reads the addresses that this node has handed out before. If the file cannot be read, Open logs
 // that and starts afresh: containers that run already may have to be restarted then.
 func Open(cfg Config) *Names {
-	m := &Names{cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{}, ready: map[servicePort]time.Time{}, listenErrors: map[endpoint]string{}}
+	m := &Names{
+		cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{},
+		ready: map[servicePort]time.Time{}, listenErrors: map[endpoint]string{},
+	}
 	m.traffic.services, m.connections = map[string]*Stats{}, fairlimit.New(MostConnections())
 	m.sessions, m.sockets = fairlimit.NewRolling(maxSessions(fileLimit())), make(chan struct{}, 16)
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
@@ -126,7 +129,8 @@ func Open(cfg Config) *Names {
 		err = kept.check()
 	}
 	if err != nil {
-		cfg.Log.WithError(err).WithField("file", cfg.File).Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
+		cfg.Log.WithError(err).WithField("file", cfg.File).
+			Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
 		return m
 	}
 	if kept.Tasks == nil {
@@ -167,7 +171,8 @@ func (m *Names) Local(project, service string) (netip.AddrPort, error) {
 			return at, nil
 		}
 	}
-	return netip.AddrPort{}, fmt.Errorf("%s needs a port on this node to reach %s, and none from %d to %d is free", need.project, service, firstLocal, lastLocal)
+	return netip.AddrPort{}, fmt.Errorf("%s needs a port on this node to reach %s, and none from %d to %d is free",
+		need.project, service, firstLocal, lastLocal)
 }
 
 // Run maintains the gateway, the DNS servers and the listeners until ctx ends, and then ends all proxied
@@ -295,7 +300,8 @@ func (m *Names) apply() {
 		without, assigned := m.book.assign(g.Addresses(), now)
 		changed = changed || assigned
 		if without > m.unassigned {
-			m.cfg.Log.WithField("without", without).Error("some services or their tasks have no address, since all are in use: tasks of this node cannot reach them")
+			m.cfg.Log.WithField("without", without).
+				Error("some services or their tasks have no address, since all are in use: tasks of this node cannot reach them")
 		}
 		m.unassigned = without
 	}

@@ -43,7 +43,8 @@ func start(t testing.TB, f *fleet, file, resolver string) *node {
 	n := &node{t: t, projects: map[netip.Addr]string{}}
 	n.resolvers.Store(&[]string{resolver})
 	n.Names = mesh.Open(mesh.Config{
-		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialFlow: f.DialFlow, Join: join, Log: testLog(t),
+		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialFlow: f.DialFlow,
+		Join: join, Log: testLog(t),
 		OpenGateway: func(context.Context) (runtime.Gateway, error) {
 			g := newGateway("10.7.8.0/24", resolver)
 			n.gateway.Store(g)
@@ -373,9 +374,10 @@ func TestGatewayThatCannotRun(t *testing.T) {
 // TestNoAddressLeft has three services, three projects and a network with two addresses. Services take none as long as
 // nobody asks for them.
 func TestNoAddressLeft(t *testing.T) {
-	n := mesh.Open(mesh.Config{File: filepath.Join(t.TempDir(), "addresses.json"), Log: testLog(t), OpenGateway: func(context.Context) (runtime.Gateway, error) {
-		return newGateway("10.7.8.0/30", ""), nil
-	}})
+	n := mesh.Open(mesh.Config{File: filepath.Join(t.TempDir(), "addresses.json"), Log: testLog(t),
+		OpenGateway: func(context.Context) (runtime.Gateway, error) {
+			return newGateway("10.7.8.0/30", ""), nil
+		}})
 	n.Set([]api.NamedService{service("shop", "a", nil), service("shop", "b", nil), service("shop", "c", nil)}, nil)
 	run(t, n)
 	for _, project := range []string{"shop", "blog"} {
@@ -450,7 +452,7 @@ func TestIngress(t *testing.T) {
 	})
 }
 
-// TestGreedyClient has a client with as many connections to an ingress port as the node carries. Another client still
+// TestGreedyClient has a client with as many connections to an ingress port as the node proxies. Another client still
 // reaches the service, and the greedy one is refused.
 func TestGreedyClient(t *testing.T) {
 	if goruntime.GOOS != "linux" {
@@ -509,7 +511,9 @@ func TestIngressOnAnAddress(t *testing.T) {
 		f.start(name+".0@1", 80)
 		s := service("", name, []int{80}, task(name+".0@1", "n1", 80))
 		s.Job = name
-		s.Ingress = []api.Port{{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress, HostIP: fmt.Sprintf("127.0.0.%d", i+2)}}
+		s.Ingress = []api.Port{
+			{Target: 80, Published: port, Protocol: "tcp", Mode: api.PortIngress, HostIP: fmt.Sprintf("127.0.0.%d", i+2)},
+		}
 		table = append(table, s)
 	}
 	n.Set(table, nil)
@@ -534,7 +538,9 @@ func TestProxyProtocol(t *testing.T) {
 	mail.Job = "mail"
 	port := testkit.FreePort(t)
 	for _, at := range []string{"127.0.0.1", "::1"} {
-		mail.Ingress = append(mail.Ingress, api.Port{Target: 25, Published: port, Protocol: "tcp", Mode: api.PortIngress, HostIP: at, ProxyProtocol: true})
+		mail.Ingress = append(mail.Ingress, api.Port{
+			Target: 25, Published: port, Protocol: "tcp", Mode: api.PortIngress, HostIP: at, ProxyProtocol: true,
+		})
 	}
 	n.Set([]api.NamedService{mail}, nil)
 	for at, family := range map[string]string{"127.0.0.1": "TCP4", "::1": "TCP6"} {

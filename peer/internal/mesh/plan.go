@@ -59,7 +59,10 @@ type plan struct {
 // tasks listens, so that clients of other ports are refused, as they would be by the task. Ports of
 // all nodes, and those for programs on the node, are open whether or not somebody serves them.
 func newPlan(services []api.NamedService, b *addressBook, publishOn netip.Addr, now time.Time) *plan {
-	p := &plan{newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{}, map[endpoint]target{}}
+	p := &plan{
+		newDirectory(services), newDirectory(hostsOf(services)), map[string]netip.Addr{}, map[string]netip.Addr{},
+		map[endpoint]target{},
+	}
 	for project, e := range b.Projects {
 		if e.Address.IsValid() && e.inUse(now) {
 			p.endpoints[dnsAt(e.Address)] = target{project: project}

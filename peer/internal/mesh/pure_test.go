@@ -25,7 +25,7 @@ func TestGap(t *testing.T) {
 	}
 }
 
-// An agent has to go on when it carries as many connections as it can.
+// An agent has to go on when it proxies as many connections as it can.
 func TestMostConnections(t *testing.T) {
 	for files, want := range map[uint64]int{4096: 512, 20000: 2500, 1 << 20: 16384, 1 << 63: 16384} {
 		if got := mesh.ConnectionsWith(files); got != want {
@@ -92,7 +92,10 @@ func TestNames(t *testing.T) {
 // Tasks on a network find services of other projects there.
 func TestNamesOnNetworks(t *testing.T) {
 	service := func(job, project, name string, age int, networks ...string) api.NamedService {
-		return api.NamedService{Job: job, Project: project, Name: name, Networks: networks, Aliases: []string{name + "-alias", "Www.Example.org"}, CreatedAt: time.Unix(1000-int64(age), 0)}
+		return api.NamedService{
+			Job: job, Project: project, Name: name, Networks: networks, Aliases: []string{name + "-alias", "Www.Example.org"},
+			CreatedAt: time.Unix(1000-int64(age), 0),
+		}
 	}
 	services := []api.NamedService{
 		service("wiki-app", "wiki", "app", 1, "proxy", "wiki_default"),
@@ -119,7 +122,8 @@ func TestNamesOnNetworks(t *testing.T) {
 		{"x", "proxy", "app.wiki", "wiki-app"},
 	} {
 		if got := mesh.Find(services, mesh.Task{Project: c.project, Networks: []string{"none", c.network}}, c.name); got != c.want {
-			t.Errorf("a task of the project %s on the network %s that asks for %s gets %q, want %q", c.project, c.network, c.name, got, c.want)
+			t.Errorf("a task of the project %s on the network %s that asks for %s gets %q, want %q",
+				c.project, c.network, c.name, got, c.want)
 		}
 	}
 }
@@ -215,7 +219,8 @@ func TestAddressesStay(t *testing.T) {
 				}
 			}
 			for owner := range addresses {
-				if kind, name := owner[:len(owner)-1], owner[len(owner)-1:]; kind == "job " && jobs[name] || kind == "project " && projects[name] {
+				if kind, name := owner[:len(owner)-1], owner[len(owner)-1:]; kind == "job " && jobs[name] ||
+					kind == "project " && projects[name] {
 					used[owner] = now
 				} else if before[owner].IsValid() && used[owner].IsZero() {
 					t.Fatalf("%s was never in use", owner)

@@ -17,8 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 )
 
-// flow goes to a task that answers each datagram with its name and what it got. The task "stuck" takes none.
-type flow struct {
+// session goes to a task that answers each datagram with its name and what it got. The task "stuck" takes none.
+type session struct {
 	task    string
 	answers chan []byte
 	closed  chan struct{}
@@ -29,10 +29,10 @@ func (f *fleet) DialFlow(_ context.Context, _ api.NodeID, task string, port uint
 	if port != 8125 {
 		return nil, errors.New("no task gets datagrams there")
 	}
-	return &flow{task: task, answers: make(chan []byte, 1000), closed: make(chan struct{})}, nil
+	return &session{task: task, answers: make(chan []byte, 1000), closed: make(chan struct{})}, nil
 }
 
-func (f *flow) Send(datagrams ...[]byte) error {
+func (f *session) Send(datagrams ...[]byte) error {
 	for _, d := range datagrams {
 		if f.task == "stuck" {
 			<-f.closed
@@ -43,7 +43,7 @@ func (f *flow) Send(datagrams ...[]byte) error {
 	return nil
 }
 
-func (f *flow) Receive() ([]byte, error) {
+func (f *session) Receive() ([]byte, error) {
 	select {
 	case d := <-f.answers:
 		return d, nil
@@ -52,7 +52,7 @@ func (f *flow) Receive() ([]byte, error) {
 	}
 }
 
-func (f *flow) Close() error {
+func (f *session) Close() error {
 	f.once.Do(func() { close(f.closed) })
 	return nil
 }
@@ -155,7 +155,7 @@ func TestFloodOfDatagrams(t *testing.T) {
 		if i%100 != 0 {
 			continue
 		}
-		testkit.Await(t, "an answer of the other service", func() bool { // a datagram is lost if its flow just makes room for another
+		testkit.Await(t, "an answer of the other service", func() bool { // a datagram is lost if its session just makes room for another
 			_, err := statsd.Write([]byte("hits:1|c"))
 			if err == nil {
 				err = statsd.SetReadDeadline(time.Now().Add(time.Second))
@@ -170,7 +170,7 @@ func TestFloodOfDatagrams(t *testing.T) {
 	}
 }
 
-// Flows end as those that the kernel tracks.
+// Sessions end as those that the kernel tracks.
 func TestIdleTime(t *testing.T) {
 	for _, tt := range []struct {
 		used     time.Duration

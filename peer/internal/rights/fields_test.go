@@ -35,16 +35,22 @@ var checked = map[string]func(*api.Job){
 
 // harmless has the fields that give a task nothing of its node or of others, with the reason.
 var harmless = map[string]string{
-	"the cluster sets it": `id generation etag template_hash created_at updated_at coordinator status rolled_back durability plan secrets.version`,
+	"the cluster sets it": `id generation etag template_hash created_at updated_at coordinator status
+		rolled_back durability plan secrets.version`,
 	"it acts inside the container": `image digest pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
-		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit new_privileges attended logging.driver logging.options
-		healthcheck.test healthcheck.http healthcheck.tcp healthcheck.interval healthcheck.timeout healthcheck.retries healthcheck.start_period
+		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit
+		new_privileges attended logging.driver logging.options
+		healthcheck.test healthcheck.http healthcheck.tcp healthcheck.interval healthcheck.timeout
+		healthcheck.retries healthcheck.start_period
 		healthcheck.disable secrets.path secrets.uid secrets.gid secrets.mode secrets.writable volumes.target`,
-	"it says when, where and how often tasks run": `type replicas resources limits restart stop_timeout start_timeout failover_after on_partition
-		max_parallel update pack constraints spread_over max_per_node schedule time_zone scratch copies copy_every max_pause volumes.data volumes.external`,
-	"it is a detail of something that is checked": `devices.target devices.permissions ports.target ports.protocol ports.host_ip ports.proxy_protocol needs`,
-	"GPUs need no allowance":                      `gpus.count gpus.driver gpus.capabilities gpus.options`,
-	"SECURITY.md says that orch does not look":    `container_labels`,
+	"it says when, where and how often tasks run": `type replicas resources limits restart
+		stop_timeout start_timeout failover_after on_partition
+		max_parallel update pack constraints spread_over max_per_node schedule time_zone scratch copies
+		copy_every max_pause volumes.data volumes.external`,
+	"it is a detail of something that is checked": `devices.target devices.permissions ports.target
+		ports.protocol ports.host_ip ports.proxy_protocol needs`,
+	"GPUs need no allowance":                   `gpus.count gpus.driver gpus.capabilities gpus.options`,
+	"SECURITY.md says that orch does not look": `container_labels`,
 }
 
 // TestEveryFieldOfAJobIsKnown fails for a new field until this package checks it, or it is found to be harmless.

@@ -43,7 +43,9 @@ func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 				rivals = nil
 			}
 			if whose := c.nameConflict(who, name, rivals); whose != "" {
-				return api.Errorf(api.Forbidden, "job %s would answer for %s on the shared network %s, and that name %s; token %s is for %s", next.Name, name, network, whose, who.Name, projects(who)).
+				return api.Errorf(api.Forbidden,
+					"job %s would answer for %s on the shared network %s, and that name %s; token %s is for %s",
+					next.Name, name, network, whose, who.Name, projects(who)).
 					WithHint("choose a name without a dot that no other project has, or have an admin run the job")
 			}
 		}
@@ -88,15 +90,18 @@ func aliases(j *api.Job) (names []string) {
 // with existing ingress ports are refused for everybody, and not checked here.
 func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 	for _, p := range next.Spec().Ports {
-		if was != nil && slices.ContainsFunc(was.Ports, func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }) {
+		if was != nil &&
+			slices.ContainsFunc(was.Ports, func(q api.Port) bool { return q.Collides(p) && q.Mode == p.Mode && q.HostIP == p.HostIP }) {
 			continue
 		}
 		if !p.Ingress() && slices.Contains(c.OwnPorts, p.Published) {
-			return api.Errorf(api.Forbidden, "port %d is one of orch itself, and token %s cannot publish it", p.Published, who.Name).WithHint("choose another port")
+			return api.Errorf(api.Forbidden, "port %d is one of orch itself, and token %s cannot publish it", p.Published, who.Name).
+				WithHint("choose another port")
 		}
 		for _, j := range c.Jobs {
 			if version := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*version) && slices.ContainsFunc(version.HostPorts(), p.Collides) {
-				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s", version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
+				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s",
+					version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
 			}
 		}
 	}

@@ -85,9 +85,11 @@ func (v Volume) Permit(who api.Token, name string) error {
 	const hint = "choose another name for the volume. Or an admin can run the job, or create a token with --allow " + api.AllowHostMounts
 	switch {
 	case slices.Contains(api.Access{Volumes: v.As}.Needs(), api.AllowHostMounts):
-		return api.Errorf(api.Forbidden, "volume %s shows files of its node, and token %s does not allow %s", name, who.Name, api.AllowHostMounts).WithHint(hint)
+		return api.Errorf(api.Forbidden, "volume %s shows files of its node, and token %s does not allow %s",
+			name, who.Name, api.AllowHostMounts).WithHint(hint)
 	case v.Foreign:
-		return api.Errorf(api.Forbidden, "a node has a volume %s that orch did not make, and token %s does not allow %s", name, who.Name, api.AllowHostMounts).WithHint(hint)
+		return api.Errorf(api.Forbidden, "a node has a volume %s that orch did not make, and token %s does not allow %s",
+			name, who.Name, api.AllowHostMounts).WithHint(hint)
 	}
 	return nil
 }

@@ -50,10 +50,15 @@ var cron = []func(*api.Job){hostMount, secret("shop_script"), readOnly("shop_scr
 
 // example returns a cluster whose jobs an admin has made.
 func example() *rights.Cluster {
-	c := &rights.Cluster{OwnPorts: []int{7070}, Projects: []string{"shop_us"}, Secrets: map[string]string{"shop_eu_key": "shop_eu", "shop_db_key": "shop"}}
+	c := &rights.Cluster{
+		OwnPorts: []int{7070}, Projects: []string{"shop_us"},
+		Secrets: map[string]string{"shop_eu_key": "shop_eu", "shop_db_key": "shop"},
+	}
 	c.Volumes = map[string]rights.Volume{
-		"shop_old": {Foreign: true}, "shop_adopted": {Foreign: true}, "shop_etc": {As: []api.Volume{{Type: "volume", Driver: "local", Options: bind}}},
-		"shop_eu_data": {Project: "shop_eu"}, "shop_db_data": {Project: "shop"}, "shop_part7": {Project: "other"}, "shop-eu_data": {}, "shop-web_tmp": {Project: "shop"},
+		"shop_old": {Foreign: true}, "shop_adopted": {Foreign: true},
+		"shop_etc":     {As: []api.Volume{{Type: "volume", Driver: "local", Options: bind}}},
+		"shop_eu_data": {Project: "shop_eu"}, "shop_db_data": {Project: "shop"}, "shop_part7": {Project: "other"},
+		"shop-eu_data": {}, "shop-web_tmp": {Project: "shop"},
 	}
 	for _, j := range []*api.Job{
 		job("shop", "cron", cron...),
@@ -87,9 +92,12 @@ func TestMayStore(t *testing.T) {
 		job  *api.Job
 		want string
 	}{
-		"an admin's job as it is":        {job("shop", "cron", cron...), ""},
-		"more tasks of it":               {job("shop", "cron", append(cron, func(j *api.Job) { j.Replicas = 3 })...), ""},
-		"it on another node":             {job("shop", "cron", append(cron, func(j *api.Job) { j.Constraints = []string{"node.hostname==n2"} })...), "cannot change job shop-cron"},
+		"an admin's job as it is": {job("shop", "cron", cron...), ""},
+		"more tasks of it":        {job("shop", "cron", append(cron, func(j *api.Job) { j.Replicas = 3 })...), ""},
+		"it on another node": {
+			job("shop", "cron", append(cron, func(j *api.Job) { j.Constraints = []string{"node.hostname==n2"} })...),
+			"cannot change job shop-cron",
+		},
 		"a harmless job in its place":    {job("shop", "cron"), "cannot change job shop-cron"},
 		"a job whose old task has more":  {job("shop", "tamed", newImage), "needs host-namespaces"},
 		"the network of a job with more": {job("shop", "new", lentBy("shop-vpn")), "shares its network with shop-vpn"},
@@ -97,22 +105,24 @@ func TestMayStore(t *testing.T) {
 		"that of an unknown task":        {job("shop", "new", lentBy("shop-vague")), "earlier form"},
 		"the lender of a job with more":  {job("shop", "lender", newImage), "shares its network with shop-guest"},
 
-		"write what a job with more reads": {job("shop", "new", volume("shop_scripts")), "writes to volume shop_scripts, which shop-cron mounts"},
-		"read it":                          {job("shop", "new", readOnly("shop_scripts"), secret("shop_script")), ""},
-		"write to its writer":              {job("shop", "new", volume("shop_inbox")), "job shop-writer writes to volume shop_scripts"},
-		"write to a task that ends":        {job("shop", "new", volume("shop_left")), "shop-ending"},
-		"a volume that orch did not make":  {job("shop", "new", volume("shop_old")), "orch did not make"},
-		"one that the project uses":        {job("shop", "new", volume("shop_adopted")), ""},
-		"one that shows the node":          {job("shop", "new", readOnly("shop_etc")), "shows files of its node"},
-		"read what the project reads":      {job("shop", "new", readOnly("ledger_data")), ""},
-		"write what the project reads":     {job("shop", "new", volume("ledger_data")), "job ledger-api uses volume ledger_data"},
-		"a volume that notes another":      {job("shop", "new", volume("shop_eu_data")), "belongs to project shop_eu"},
-		"a new one of a longer project":    {job("shop", "new", volume("shop_us_data")), "belongs to project shop_us"},
-		"one that notes the project":       {job("shop", "new", volume("shop_db_data"), secret("shop_db_key")), ""},
-		"a foreign one by its slot":        {job("shop", "new", volume("shop_part{{.Task.Slot}}")), "shop_part7 belongs to project other"},
-		"unnamed volumes":                  {job("shop", "web", volume("shop-web_tmp"), volume("shop-web_var_cache")), ""},
-		"one that only looks so":           {job("shop", "eu", volume("shop-eu_data")), "does not belong"},
-		"a secret that notes another":      {job("shop", "new", secret("shop_eu_key")), "belongs to project shop_eu"},
+		"write what a job with more reads": {
+			job("shop", "new", volume("shop_scripts")), "writes to volume shop_scripts, which shop-cron mounts",
+		},
+		"read it":                         {job("shop", "new", readOnly("shop_scripts"), secret("shop_script")), ""},
+		"write to its writer":             {job("shop", "new", volume("shop_inbox")), "job shop-writer writes to volume shop_scripts"},
+		"write to a task that ends":       {job("shop", "new", volume("shop_left")), "shop-ending"},
+		"a volume that orch did not make": {job("shop", "new", volume("shop_old")), "orch did not make"},
+		"one that the project uses":       {job("shop", "new", volume("shop_adopted")), ""},
+		"one that shows the node":         {job("shop", "new", readOnly("shop_etc")), "shows files of its node"},
+		"read what the project reads":     {job("shop", "new", readOnly("ledger_data")), ""},
+		"write what the project reads":    {job("shop", "new", volume("ledger_data")), "job ledger-api uses volume ledger_data"},
+		"a volume that notes another":     {job("shop", "new", volume("shop_eu_data")), "belongs to project shop_eu"},
+		"a new one of a longer project":   {job("shop", "new", volume("shop_us_data")), "belongs to project shop_us"},
+		"one that notes the project":      {job("shop", "new", volume("shop_db_data"), secret("shop_db_key")), ""},
+		"a foreign one by its slot":       {job("shop", "new", volume("shop_part{{.Task.Slot}}")), "shop_part7 belongs to project other"},
+		"unnamed volumes":                 {job("shop", "web", volume("shop-web_tmp"), volume("shop-web_var_cache")), ""},
+		"one that only looks so":          {job("shop", "eu", volume("shop-eu_data")), "does not belong"},
+		"a secret that notes another":     {job("shop", "new", secret("shop_eu_key")), "belongs to project shop_eu"},
 
 		"join a network":               {job("shop", "api", on("ledger_default", "shop-api-1", "api.shop", "storefront")), ""},
 		"any alias on its own":         {job("shop", "new", on("shop_back", "example.org", "api")), ""},
@@ -129,7 +139,8 @@ func TestMayStore(t *testing.T) {
 }
 
 func TestMaySetSecret(t *testing.T) {
-	for name, text := range map[string]string{"shop_new": "", "shop_db_key": "", "shop_script": "job shop-cron needs host-mounts", "shop_eu_key": "project shop_eu", "shop_us_key": "project shop_us"} {
+	for name, text := range map[string]string{"shop_new": "", "shop_db_key": "",
+		"shop_script": "job shop-cron needs host-mounts", "shop_eu_key": "project shop_eu", "shop_us_key": "project shop_us"} {
 		want(t, name, example().MaySetSecret(ci, name), text)
 	}
 }
