@@ -68,7 +68,7 @@ func (k *Sheets) Of(job string, incarnation int64, slot int) []api.Sheet {
 	return out
 }
 
-// SheetForSlot returns s with only what concerns one slot, so that it fits into a message.
+// SheetForSlot returns the auction record s with only what concerns one slot, so that it fits into a message.
 func SheetForSlot(s api.Sheet, slot int) api.Sheet {
 	s.Slots = []int{slot}
 	rows := []api.SheetRow{}

@@ -47,7 +47,7 @@ func packQuestion(key []byte, n nonce) ([]byte, error) {
 	return m.Pack()
 }
 
-// readQuestion returns the number of a question for the cluster with this key. Most packets on the
+// readQuestion returns the nonce of an mDNS query for the cluster with this key. Most packets on the
 // port of mDNS are something else, and ok is false.
 func readQuestion(key, packet []byte) (n nonce, ok bool) {
 	var m dns.Msg
@@ -64,7 +64,7 @@ func readQuestion(key, packet []byte) (n nonce, ok bool) {
 	return n, hmac.Equal([]byte(name), []byte(questionName(key, n)))
 }
 
-// packAnswer returns the answer of a node to question n.
+// packAnswer returns the mDNS response of a node to the query with the nonce n.
 func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 	plain, err := json.Marshal(node)
 	if err != nil {
@@ -86,7 +86,7 @@ func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 	return m.Pack()
 }
 
-// readAnswer returns the node that answers question n. If the packet is something else, ok is false.
+// readAnswer returns the node that responds to the query with the nonce n. If the packet is something else, ok is false.
 func readAnswer(key []byte, n nonce, packet []byte) (node Node, ok bool) {
 	var m dns.Msg
 	if err := m.Unpack(packet); err != nil || !m.Response || len(m.Answer) != 1 {

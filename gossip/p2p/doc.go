@@ -26,7 +26,7 @@
 //
 //   - host.go, listen.go, log.go: the libp2p host of a node
 //   - window.go: how much of a stream may be in flight
-//   - data.go: how a node's second host, which carries data between tasks, is told from a member
+//   - data.go: how a node's data host, which carries data between tasks, is told from a member
 //   - bulk_linux.go, sockets_linux.go: how that data lets other packets go first
 //   - stream.go, client.go: streams that carry frames
 //   - serve.go, streamlimit.go: handlers of streams, and how many are open at once

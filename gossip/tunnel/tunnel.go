@@ -38,7 +38,7 @@ const (
 // them.
 const MaxFlows = 4096
 
-// Config configures Links. All fields are needed.
+// Config configures a Tunnel. All fields are needed.
 type Config struct {
 	Host host.Host // the node's main host
 

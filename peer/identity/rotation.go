@@ -63,7 +63,7 @@ func (d *Dir) keepEarlier(next Secret) error {
 	return nil
 }
 
-// ForgetEarlier removes the earlier secrets.
+// ForgetEarlier wipes the secrets that the cluster had before a rotation.
 func (d *Dir) ForgetEarlier() error { return atomicfile.Wipe(d.File(earlierSecretsFile)) }
 
 // nextSecret is the stored form of the cluster's next secret during a rotation.
@@ -95,7 +95,7 @@ func (d *Dir) SetNext(s Secret, now time.Time) error {
 	return atomicfile.Save(d.File(nextSecretFile), b)
 }
 
-// ForgetNext removes what SetNext has stored.
+// ForgetNext wipes the stored secret to which the cluster was being rotated.
 func (d *Dir) ForgetNext() error { return atomicfile.Wipe(d.File(nextSecretFile)) }
 
 // HideTable moves the table away, so that the next run begins without one. No agent may be running here.

@@ -69,7 +69,7 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 	return k
 }
 
-// Keep stores k for the next run.
+// Keep stores the node's name and address for its next run.
 func (d *Dir) Keep(k Kept) error {
 	b, err := json.MarshalIndent(k, "", "  ")
 	if err == nil {

@@ -63,5 +63,5 @@
 // that do not fit into the queue of a port, 4 MiB, are dropped.
 //
 // At most 1024 DNS queries wait for servers outside the cluster, and as many DNS clients are connected.
-// The task that has most of them gives way to others.
+// The task that has most of them is refused or evicted first.
 package mesh

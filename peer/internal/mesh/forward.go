@@ -87,7 +87,7 @@ func askAll(ctx context.Context, servers []string, ask func(server string) *dns.
 	return other
 }
 
-// isTaskReverseQuery reports whether a question is for the name of an address in the network of the tasks.
+// isTaskReverseQuery reports whether q is a reverse DNS query for an address in the network of the tasks.
 func (g *gateway) isTaskReverseQuery(q dns.Question) bool {
 	reversed, is := strings.CutSuffix(strings.ToLower(q.Name), ".in-addr.arpa.")
 	if !is {

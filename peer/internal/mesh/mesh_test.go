@@ -27,7 +27,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// node runs a Names.
+// node runs a Mesh.
 type node struct {
 	*mesh.Names
 	t         testing.TB
@@ -37,7 +37,7 @@ type node struct {
 	stop      func()
 }
 
-// start runs a Names with a fake gateway until the test ends or stop is called.
+// start runs a Mesh with a fake gateway until the test ends or stop is called.
 func start(t testing.TB, f *fleet, file, resolver string) *node {
 	t.Helper()
 	n := &node{t: t, projects: map[netip.Addr]string{}}

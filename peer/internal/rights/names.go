@@ -21,8 +21,8 @@ func (c *Cluster) mayName(who api.Token, name string) error {
 }
 
 // mayResolveAs returns a Forbidden error if the job version next would be resolved under another project's name on
-// a network that it shares with other projects. Names that the current version was (nil for a new job) has on a
-// network already may stay.
+// a network that it shares with other projects. A name may stay if the current version (was, nil for a new job) has it on
+// that network already.
 func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 	for _, network := range next.Networks() {
 		var others []*api.Job
@@ -99,7 +99,8 @@ func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 				WithHint("choose another port")
 		}
 		for _, j := range c.Jobs {
-			if version := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*version) && slices.ContainsFunc(version.HostPorts(), p.Collides) {
+			if version := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*version) &&
+				slices.ContainsFunc(version.HostPorts(), p.Collides) {
 				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s",
 					version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")
 			}
