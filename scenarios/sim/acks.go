@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// What the oracle knows of the operator's writes: which were acknowledged, and where they are.
+// This file has what the oracle knows of the operator's writes: which were acknowledged, and which disks have them.
 
 // ack is a write that was acknowledged, with the hosts whose disks have it.
 type ack struct {
@@ -33,7 +33,7 @@ func (s *Sim) acknowledged(r gossip.Record, on map[*host]bool, promised int) {
 	s.ackedBy[version] = r.Stamp.Writer
 }
 
-// without takes a host off the list, unless its disk still has the write.
+// without counts the disk of h as destroyed for this write, unless d, which takes that disk's place, has the write too.
 func (k *ack) without(h *host, d disk) {
 	if cur, ok := d.records[k.rec.Key]; k.on[h] && (!ok || cur.Stamp.Compare(k.rec.Stamp) < 0) {
 		delete(k.on, h)
@@ -41,8 +41,8 @@ func (k *ack) without(h *host, d disk) {
 	}
 }
 
-// lostDisk takes a host off the lists of all writes, and of all attempts, that its new disk does not
-// have.
+// lostDisk tells the oracle that the disk of h was replaced by instead. The host no longer counts as holding the writes and attempts
+// that instead lacks.
 func (s *Sim) lostDisk(h *host, instead disk) {
 	delete(s.accepts, h)
 	s.destroyed++
@@ -57,7 +57,7 @@ func (s *Sim) lostDisk(h *host, instead disk) {
 	}
 }
 
-// dropped notes that a node has forgotten removals, and which members it knew then.
+// dropped notes that a node has expired the tombstones of keys, and which members it knew then.
 func (s *Sim) dropped(keys []string, members []gossip.Member) {
 	for _, k := range keys {
 		if s.counted[k] == nil {
@@ -69,13 +69,12 @@ func (s *Sim) dropped(keys []string, members []gossip.Member) {
 	}
 }
 
-// setAside notes that a node has set a job aside: its table had the job, but a removal may have
-// been forgotten while the node was away. That must not happen while no member was removed, since
-// removals are forgotten only when all members know of them. A node that fell silent before any
-// other knew of it is an exception.
-func (s *Sim) setAside(a *agent, r gossip.Record) {
+// quarantine notes that a node has quarantined a job: its table had the job, but a tombstone may have expired while the node was away.
+// That is a violation while no member was removed, since tombstones expire only when all members have them. A node that fell silent
+// before any other knew of it is an exception.
+func (s *Sim) quarantine(a *agent, r gossip.Record) {
 	s.note("aside", r.String())
-	s.aside[r.Key] = append(s.aside[r.Key], r.Stamp)
+	s.quarantined[r.Key] = append(s.quarantined[r.Key], r.Stamp)
 	if members, ok := s.counted[r.Key]; ok && !members[a.id] {
 		return
 	}
@@ -84,7 +83,7 @@ func (s *Sim) setAside(a *agent, r gossip.Record) {
 	}
 }
 
-// lost names an acknowledged write that is missing in a table although a disk still has it.
+// lost names an acknowledged write that t lacks although a disk still has it, or returns "".
 func (s *Sim) lost(t *gossip.Table) string {
 	for _, k := range s.acked {
 		cur, ok := t.Get(k.rec.Key)
@@ -94,7 +93,7 @@ func (s *Sim) lost(t *gossip.Table) string {
 			}
 			continue
 		}
-		if k.destroyed >= k.promised || len(k.on) > 0 && !s.someWhole(k.on) {
+		if k.destroyed >= k.promised || len(k.on) > 0 && !s.someHealed(k.on) {
 			continue
 		}
 		if ok && k.rec.Removed && !cur.Removed && cur.Stamp.Major == k.rec.Stamp.Major {
@@ -106,7 +105,8 @@ func (s *Sim) lost(t *gossip.Table) string {
 		if k.rec.Removed && !ok {
 			continue // the removal was forgotten
 		}
-		if s.supersededBy(k.rec) || slices.ContainsFunc(s.aside[k.rec.Key], func(st gossip.Stamp) bool { return st.Compare(k.rec.Stamp) >= 0 }) {
+		if s.supersededBy(k.rec) || slices.ContainsFunc(s.quarantined[k.rec.Key],
+			func(st gossip.Stamp) bool { return st.Compare(k.rec.Stamp) >= 0 }) {
 			continue
 		}
 		return k.rec.String() + ", which was acknowledged"
@@ -114,8 +114,8 @@ func (s *Sim) lost(t *gossip.Table) string {
 	return ""
 }
 
-// someWhole reports whether one of the hosts was healed.
-func (s *Sim) someWhole(on map[*host]bool) bool {
+// someHealed reports whether one of the hosts was healed when the chaos ended.
+func (s *Sim) someHealed(on map[*host]bool) bool {
 	for h := range on {
 		if !h.outside {
 			return true

@@ -23,42 +23,42 @@ import (
 // agent is one run of the program on a host. It decides with the code of real nodes. Events take
 // the place of connections, disk and engine.
 type agent struct {
-	sim      *Sim
-	host     *host
-	id       api.NodeID
-	boot     string
-	started  time.Time
-	skew     time.Duration // the error of the host's clock when the agent started
-	core     *core.Core
-	table    *gossip.Table
-	detector *members.Detector
-	doubts   members.LatenessGuard
-	seq      bidding.Sequence
-	auctions map[string]*auction
-	links    map[api.NodeID]*link
-	members  map[api.NodeID]*members.Member // what this agent knows from gossip, also about itself
-	sorted   []members.Member               // members in order; nil if out of date
-	wrong    map[api.NodeID]time.Duration   // until when it wrongly takes a node for dead
-	tags     map[string]string              // what gossip tells the others about this node
-	told     int                            // how often the tags have changed
-	ever     bool                           // whether a sync has ever completed
-	looking  bool                           // whether lookSoon waits
-	departs  bool                           // it takes the last steps of leaving, and no more turns
-	writing  time.Duration                  // when the last write will be on disk
-	held     []action.Container             // the last list of containers
+	sim         *Sim
+	host        *host
+	id          api.NodeID
+	boot        string
+	started     time.Time
+	skew        time.Duration // the error of the host's clock when the agent started
+	core        *core.Core
+	table       *gossip.Table
+	detector    *members.Detector
+	doubts      members.LatenessGuard
+	seq         bidding.Sequence
+	auctions    map[string]*auction
+	links       map[api.NodeID]*link
+	members     map[api.NodeID]*members.Member // what this agent knows from gossip, also about itself
+	sorted      []members.Member               // members in order; nil if out of date
+	wrong       map[api.NodeID]time.Duration   // until when this agent wrongly takes each node for dead
+	tags        map[string]string              // what gossip tells the others about this node
+	tagsVersion int                            // how often the tags have changed
+	everSynced  bool                           // whether a sync of tables has ever completed
+	tickPending bool                           // whether tickSoon has scheduled a tick
+	departs     bool                           // the agent takes the last steps of leaving the cluster, and ticks no more
+	writing     time.Duration                  // when the last write will be on disk
+	containers  []action.Container             // the engine's last list of this node's containers
 }
 
 // link is what an agent knows about its connection to another node.
 type link struct {
-	connected bool
-	boot      string // names the run of the agent on the other side
-	synced    bool
-	behind    bool
-	seen      time.Duration // when gossip last heard the node
-	told      int           // the node's agent.told when gossip last brought its tags
-	broken    time.Duration // since when nothing arrives on the connection; 0 while it works
-	syncing   int           // the number of the running sync; 0 for none
-	out       []gossip.Record
+	connected   bool
+	boot        string // the boot ID of the agent on the other side
+	synced      bool
+	behind      bool
+	seen        time.Duration // when gossip last heard the node
+	tagsVersion int           // the other agent's tagsVersion when gossip last brought its tags
+	broken      time.Duration // since when nothing arrives on the connection; 0 while it works
+	syncing     int           // the number of the running sync; 0 for none
+	out         []gossip.Record
 }
 
 // epoch is the time at which every run begins.
@@ -68,16 +68,19 @@ func newAgent(h *host, boot string) *agent {
 	a := &agent{
 		sim: h.sim, host: h, id: h.id, boot: boot, skew: h.skew,
 		detector: members.NewDetector(h.sim.rng.IntN),
-		auctions: map[string]*auction{}, links: map[api.NodeID]*link{}, members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{},
+		auctions: map[string]*auction{}, links: map[api.NodeID]*link{},
+		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{},
 	}
 	a.started, a.table = a.now(), gossip.NewTable(a.rules())
 	a.core = core.New(core.Config{
-		ID: h.id, Boot: boot, ClusterID: "sim", Name: h.name, Capacity: h.room, Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
+		ID: h.id, Boot: boot, ClusterID: "sim", Name: h.name, Capacity: h.room,
+		Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
 		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
-		Cluster: around{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID, Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
+		Cluster: clusterView{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID,
+		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
 	})
-	if h.sim.bug.Meddle != nil {
-		a.core.Plant(h.sim.bug.Meddle(a.core))
+	if h.sim.bug.Plant != nil {
+		a.core.Plant(h.sim.bug.Plant(a.core))
 	}
 	a.core.SetEngine(h.engine.id())
 	a.core.SetMounted(h.mounts)
@@ -96,14 +99,14 @@ func newAgent(h *host, boot string) *agent {
 	a.core.Apply(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
 	a.members[a.id] = a.member(members.Alive, a)
 	a.relist()
-	a.every(time.Second, a.look)
+	a.every(time.Second, a.tick)
 	a.every(2*time.Second, a.syncWithSomebody)
 	a.every(min(time.Minute, h.sim.retention/10), a.expire)
 	a.every(10*time.Second, a.reap)
 	return a
 }
 
-// rules returns the rules of the table.
+// rules returns the merge rules of the agent's table, as the planted bug changes them.
 func (a *agent) rules() gossip.Rules {
 	rules, bug := record.Rules(), a.sim.bug
 	keep := rules.Keep
@@ -111,10 +114,11 @@ func (a *agent) rules() gossip.Rules {
 		early := r.Time > a.now().Add(time.Minute).UnixMilli()
 		return !(bug.RefuseFuture && early) && (bug.KeepOrphans || keep(r, parent))
 	}
-	if created := rules.Created; bug.ForgetVolumes || bug.ForgetSecrets || bug.ForgetHomes {
+	if created := rules.Created; bug.ForgetVolumes || bug.ForgetSecrets || bug.ForgetPins {
 		rules.Created = func(r gossip.Record) (int64, bool) {
 			born, ok := created(r)
-			forgotten := bug.ForgetHomes && strings.HasPrefix(r.Key, "h/") || bug.ForgetVolumes && strings.HasPrefix(r.Key, record.VolumePrefix) || bug.ForgetSecrets && strings.HasPrefix(r.Key, record.SecretPrefix)
+			forgotten := bug.ForgetPins && strings.HasPrefix(r.Key, "h/") || bug.ForgetVolumes &&
+				strings.HasPrefix(r.Key, record.VolumePrefix) || bug.ForgetSecrets && strings.HasPrefix(r.Key, record.SecretPrefix)
 			return born, ok && !forgotten
 		}
 	}
@@ -128,7 +132,7 @@ func quiet() logrus.FieldLogger {
 }
 
 func (a *agent) now() time.Time { return epoch.Add(a.sim.now + a.skew) }
-func (a *agent) lives() bool    { return a.host.agent == a }
+func (a *agent) running() bool  { return a.host.agent == a }
 
 // after calls do after d, unless the agent has ended by then.
 func (a *agent) after(d time.Duration, do func()) { a.sim.after(d, func() { a.whenAwake(do) }) }
@@ -136,7 +140,7 @@ func (a *agent) after(d time.Duration, do func()) { a.sim.after(d, func() { a.wh
 // whenAwake calls do, or waits with it until the agent is no longer paused.
 func (a *agent) whenAwake(do func()) {
 	switch wait := a.host.stopped - a.sim.now; {
-	case !a.lives():
+	case !a.running():
 	case wait > 0:
 		a.after(wait, do)
 	default:
@@ -166,15 +170,16 @@ func (a *agent) link(id api.NodeID) *link {
 // member returns how gossip describes an agent.
 func (a *agent) member(status members.Status, of *agent) *members.Member {
 	return &members.Member{
-		ID: string(of.id), Boot: of.boot, Started: of.started.UnixMilli(), Addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(of.host.index + 1)}), GossipPort: 7071, PeerPort: 7072,
+		ID: string(of.id), Boot: of.boot, Started: of.started.UnixMilli(),
+		Addr: netip.AddrFrom4([4]byte{10, 0, 0, byte(of.host.index + 1)}), GossipPort: 7071, PeerPort: 7072,
 		Tags: of.tags, Status: status, Since: a.now(),
 	}
 }
 
-// around gives a core access to its agent.
-type around struct{ a *agent }
+// clusterView implements core.Cluster with what an agent knows.
+type clusterView struct{ a *agent }
 
-func (s around) Members() []members.Member {
+func (s clusterView) Members() []members.Member {
 	if s.a.sorted == nil {
 		for _, id := range sortedKeys(s.a.members) {
 			s.a.sorted = append(s.a.sorted, *s.a.members[id])
@@ -183,27 +188,27 @@ func (s around) Members() []members.Member {
 	return s.a.sorted
 }
 
-func (s around) Dead(id string) (bool, string, time.Time) { return s.a.detector.Dead(id) }
-func (s around) Get(key string) (gossip.Record, bool)     { return s.a.table.Get(key) }
-func (s around) Synced(id api.NodeID) bool                { return s.a.link(id).synced }
-func (s around) EverSynced() bool                         { return s.a.ever }
-func (s around) Apart() []members.VersionConflict         { return nil } // all run one release
-func (s around) Address() string                          { return s.a.host.name + ":7071" }
+func (s clusterView) Dead(id string) (bool, string, time.Time) { return s.a.detector.Dead(id) }
+func (s clusterView) Get(key string) (gossip.Record, bool)     { return s.a.table.Get(key) }
+func (s clusterView) Synced(id api.NodeID) bool                { return s.a.link(id).synced }
+func (s clusterView) EverSynced() bool                         { return s.a.everSynced }
+func (s clusterView) Apart() []members.VersionConflict         { return nil } // all run one release
+func (s clusterView) Address() string                          { return s.a.host.name + ":7071" }
 
-// lookSoon calls look after a short pause.
-func (a *agent) lookSoon() {
-	if a.looking {
+// tickSoon schedules a tick in 10 ms, unless one is scheduled.
+func (a *agent) tickSoon() {
+	if a.tickPending {
 		return
 	}
-	a.looking = true
+	a.tickPending = true
 	a.after(10*time.Millisecond, func() {
-		a.looking = false
-		a.look()
+		a.tickPending = false
+		a.tick()
 	})
 }
 
-// look is one turn of a node's main loop.
-func (a *agent) look() {
+// tick is one pass of a node's loop: it asks the core what to do, and begins to execute that.
+func (a *agent) tick() {
 	if a.departs {
 		return
 	}
@@ -229,23 +234,23 @@ func (a *agent) look() {
 			a.relist()
 		case action.Stop:
 			a.sim.unwanted[action.Container.ID] = action.Why.Is(reason.NotWanted)
-			a.carryOut(a.core.Flow(action))
+			a.execute(a.core.Flow(action))
 		default:
-			a.carryOut(a.core.Flow(action))
+			a.execute(a.core.Flow(action))
 		}
 	}
 	if tags := a.core.Tags(); !maps.Equal(tags, a.tags) {
-		a.tags, a.told = tags, a.told+1
+		a.tags, a.tagsVersion = tags, a.tagsVersion+1
 	}
 	if a.departs = a.core.HasLeft(); a.departs {
-		a.carryOut(a.core.Depart())
+		a.execute(a.core.Depart())
 	}
 }
 
 // flush puts the records that the core has written into the table.
 func (a *agent) flush() {
 	for _, r := range a.core.Outbox() {
-		if a.put(nil, r); r.Removed && isJob(r) { // a node has repeated what a person did
+		if a.put(nil, r); r.Removed && isJob(r) { // a node has written a user's removal again
 			a.sim.removals = append(a.sim.removals, r)
 		}
 	}
@@ -268,15 +273,15 @@ func (a *agent) put(done func(), recs ...gossip.Record) bool {
 		}
 	}
 	a.host.counts(&a.sim.writes, len(m.Changed))
-	a.took(m, "")
+	a.propagate(m, "")
 	if done != nil {
 		a.durable(done)
 	}
 	return len(m.Changed) == len(recs)
 }
 
-// took passes on what a merge has changed: to the core, the disk, and all other nodes except from.
-func (a *agent) took(m gossip.Merged, from api.NodeID) {
+// propagate passes on what a merge has changed: to the core, the disk, and all other nodes except from.
+func (a *agent) propagate(m gossip.Merged, from api.NodeID) {
 	if len(m.Changed) == 0 && len(m.Dropped) == 0 {
 		return
 	}
@@ -284,7 +289,7 @@ func (a *agent) took(m gossip.Merged, from api.NodeID) {
 	a.sim.heard(a, m.Changed)
 	a.commit(m.Changed, m.Dropped)
 	a.spread(m.Changed, from)
-	a.lookSoon()
+	a.tickSoon()
 }
 
 // commit writes changes to the disk a moment later, in order.
@@ -307,7 +312,7 @@ func (a *agent) durable(then func()) {
 	a.after(a.writing-a.sim.now, then)
 }
 
-// others returns the other members, which must know of a removal before it is forgotten.
+// others returns the other members, which must all have a tombstone before it expires.
 func (a *agent) others() []gossip.Member {
 	heard := a.table.Meta().Heard
 	if a.sim.bug.ForgetAbsences {
@@ -318,7 +323,7 @@ func (a *agent) others() []gossip.Member {
 	return slices.DeleteFunc(a.core.Members(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
 }
 
-// expire forgets old removals.
+// expire drops old tombstones from the table and the disk.
 func (a *agent) expire() {
 	members := a.others()
 	counted := members

@@ -6,18 +6,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Bug takes away one rule of the design. The zero value takes away none.
+// A Bug is a planted bug: it takes away one rule of the design, to show that the simulator notices. The zero value takes away none.
 type Bug struct {
 	Name string
 	Rule string // the rule, in plain words
-	// Script is the one whose runs fail without the rule. [Bugs] sets it.
+	// Script is the script whose runs fail without the rule. [Bugs] sets it.
 	Script Script
-	// Seed is where the search for such a run begins. It only saves time: a change of the core may move the run to a later seed.
+	// Seed is where the search for a failing run begins. It only saves time: a change of the core may move that run to a later seed.
 	Seed uint64
 
-	// Meddle returns what to change in a core. If nil, nothing changes.
-	Meddle func(*core.Core) core.Faults
-	// Written returns what a node writes instead of r, if its table has old. If nil, it writes r.
+	// Plant returns the faults to plant in the core of each agent that starts. It may be nil.
+	Plant func(*core.Core) core.Faults
+	// Written returns the record that a node writes in place of r, where its table has old under that key. If nil, it writes r.
 	Written func(r, old gossip.Record) gossip.Record
 	// Visited changes what a node knows when it looks for tasks that take connections. It may be nil.
 	Visited func(*world.World)
@@ -28,11 +28,11 @@ type Bug struct {
 	AckLiving           bool // only live members count when a write needs enough disks
 	AckVoid             bool // a disk that has a greater record counts for a write
 	AnswerEarly         bool // an accepted award is answered before it is on disk
-	NoExpiry            bool // removals are forgotten by age alone
+	NoExpiry            bool // tombstones expire by age alone
 	ForgetAbsences      bool // a member counts as absent only since this agent started
-	NoRelease           bool // owners are not asked to let slots go
-	NoDetour            bool // other nodes do not pass on such a request
-	NoAside             bool // jobs that a sync sets aside stay in the table
+	NoRelease           bool // owners are not asked to release slots
+	NoRelay             bool // other nodes do not relay a request to release a slot
+	NoQuarantine        bool // jobs that a sync quarantines stay in the table
 	ForgetUnanswered    bool // the epoch of an award without an answer is used again
 	AwardGone           bool // a job is awarded although it has left the table
 	RefuseFuture        bool // a record with a time in the future is refused
@@ -42,34 +42,34 @@ type Bug struct {
 	Unconfirmed         bool // a death needs no second node to confirm it
 	Unsettled           bool // a node acts before it has compared tables
 	NoReap              bool // after a wipe, the containers of the old node stay
-	ReapBelow           bool // after a wipe, old containers with a recent epoch stay
-	KeepOrphans         bool // the records of slots outlive the life of their job
+	ReapBelow           bool // after a wipe, old containers stay unless their slot has a later epoch
+	KeepOrphans         bool // the records of slots outlive the incarnation of their job
 	NoAntiEntropy       bool // nodes compare tables only when they connect
 	SyncWhenReady       bool // a node that is not ready does not compare tables
 	SilenceMoves        bool // an award without an answer always goes to the next node
-	StartUnmarked       bool // a task starts before a record on disk says so
-	AwardUnnoted        bool // an award is sent before enough disks have a note of it
-	NoHomes             bool // no node records where the data of a slot is
+	StartUnmarked       bool // an at-most-once task starts before a record on disk says so
+	AwardUnnoted        bool // an at-most-once award is sent before enough disks have a note of it
+	NoPins              bool // no node writes pins, which tie a slot to the node with its data
 	NoVolumeRecords     bool // no node records which named volumes it has
 	EmptyVolumes        bool // a task starts with an empty volume if its engine has lost it
-	Unkept              bool // nodes do not say which tasks have data in unnamed volumes
-	ForgetVolumes       bool // the volumes of a node that was away for long are never set aside
-	ForgetSecrets       bool // nor are its secrets
-	ForgetHomes         bool // nor what it knows of where data are
+	Unkept              bool // nodes do not say which tasks have data in anonymous volumes
+	ForgetVolumes       bool // the volumes of a node that was away for long are never quarantined
+	ForgetSecrets       bool // the secrets of a node that was away for long are never quarantined
+	ForgetPins          bool // the pins of a node that was away for long are never quarantined
 	Impatient           bool // an award that is not answered within a second goes to the next node
-	NoDoubts            bool // a node that was late itself believes gossip about who is dead
+	NoDoubts            bool // a node that stalled itself believes gossip about who is dead
 	SpreadByScore       bool // only the scores of bids decide how tasks are spread
-	ForgetLater         bool // what an earlier home has written last is not kept
-	NoLeases            bool // containers go on when their agents are gone
-	TakeOverAnyway      bool // nodes take over from one that says it takes care of the job
+	ForgetDiverged      bool // what an old primary wrote after its last snapshot is not kept
+	NoLeases            bool // containers go on running when their leases run out
+	StepInAnyway        bool // nodes step in for a coordinator that says it coordinates the job
 }
 
-// meddled returns a bug that changes every core in the same way.
-func meddled(name, rule string, m core.Faults) Bug {
-	return Bug{Name: name, Rule: rule, Meddle: func(*core.Core) core.Faults { return m }}
+// plant returns a bug that plants the same faults in every core.
+func plant(name, rule string, m core.Faults) Bug {
+	return Bug{Name: name, Rule: rule, Plant: func(*core.Core) core.Faults { return m }}
 }
 
-// from sets the seed of a bug.
+// from returns b with the seed at which the search for a failing run begins.
 func (b Bug) from(seed uint64) Bug {
 	b.Seed = seed
 	return b

@@ -16,16 +16,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// worker carries out the effects of one flow of an agent, as a real node does with its drivers.
+// worker executes the effects of one flow of an agent, as a real node does with its drivers.
 type worker struct {
 	*agent
 	flow      *flow.Flow
 	cancelled bool
-	early     func() // ends the effect under way before its time, if it is not too late; may be nil
+	early     func() // cancels the effect under way, if it is not too late; may be nil
 }
 
-// carryOut carries out a flow.
-func (a *agent) carryOut(f *flow.Flow) {
+// execute begins to execute the effects of a flow, one after the other.
+func (a *agent) execute(f *flow.Flow) {
 	w := &worker{agent: a, flow: f}
 	f.Cancel = func() {
 		if !w.cancelled && w.early != nil {
@@ -44,13 +44,13 @@ func (w *worker) resume(err error) {
 	}
 	w.flush()
 	if e == nil {
-		w.lookSoon()
+		w.tickSoon()
 		return
 	}
 	w.do(e, w.resume)
 }
 
-// do carries out one effect, and calls done at its end unless the agent has ended by then.
+// do executes one effect, and calls done at its end unless the agent has ended by then.
 func (w *worker) do(e effect.Effect, done func(error)) {
 	engine := &w.host.engine
 	if _, ok := e.(effect.List); !ok && w.cancelled {
@@ -109,23 +109,23 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 		e.Made = engine.makeVolume(e.Volume, e.Incarnation)
 		done(nil)
 	case *effect.AskCoordinates:
-		w.askCare(e, done)
+		w.askCoordinates(e, done)
 	case effect.AskRelease:
 		w.askRelease(e, done)
 	case *effect.DryAuction:
-		w.askTakers(e, done)
+		w.dryAuction(e, done)
 	case *effect.MigrateVolumes:
-		w.copyVolumes(e, done)
+		w.migrateVolumes(e, done)
 	case *effect.UpdateReplicas:
-		w.updateCopies(e, done)
+		w.updateReplicas(e, done)
 	case *effect.ReadSnapshotTime:
-		w.findMoment(e, done)
+		w.readSnapshotTime(e, done)
 	case *effect.RequestLeases:
-		w.askMembers(e, done)
+		w.requestLeases(e, done)
 	case action.Lease:
 		w.lease(e, done)
 	case *effect.AskReplicas:
-		w.findCopies(e, done)
+		w.askReplicas(e, done)
 	case *effect.DemoteVolumes:
 		w.demote(e, done)
 	case effect.VerifyReplicas:
@@ -134,7 +134,7 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))
 		done(nil)
 	case *effect.PromoteReplicas:
-		w.takeCopies(e, done)
+		w.promoteReplicas(e, done)
 	case effect.DeleteVolume:
 		w.whenUp(func() { done(engine.deleteVolume(e)) })
 	default:
@@ -186,7 +186,7 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 		case fails, len(engine.lostVolumes(volumesOf(e.Spec))) > 0:
 			w.sim.failed(action.Container{Container: runtime.Container{Labels: e.Spec.Labels}}.Key())
 			finish(errors.New("the engine cannot start it"))
-		case !w.lives() && w.sim.chance(0.5):
+		case !w.running() && w.sim.chance(0.5):
 		default:
 			before := engine.attempt(e.Spec.Labels)
 			if before != nil && before.State != runtime.Exited {
@@ -196,11 +196,11 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 			if before == nil {
 				before = engine.find(e.Spec.Again)
 			}
-			if !engine.hasLender(e.Spec) {
+			if !engine.hasNetworkOwner(e.Spec) {
 				finish(runtime.ErrNoLender)
 				return
 			}
-			if before != nil && engine.lenders[before.ID] != e.Spec.Network { // an engine cannot change that
+			if before != nil && engine.networkOwners[before.ID] != e.Spec.Network { // an engine cannot change that
 				if before.Labels.Task() == e.Spec.Labels.Task() {
 					engine.remove(before.ID)
 				}
@@ -213,11 +213,11 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 	})
 }
 
-// storeAll has records written to as many disks as make them safe, or waits for a while.
+// storeAll writes records, and calls done when each is on enough disks or has timed out.
 func (w *worker) storeAll(e *effect.Store, done func(error)) {
 	bug := w.sim.bug
 	recs := slices.DeleteFunc(slices.Clone(e.Records), func(r gossip.Record) bool {
-		return bug.NoHomes && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, record.VolumePrefix)
+		return bug.NoPins && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, record.VolumePrefix)
 	})
 	left := len(recs)
 	if left == 0 {

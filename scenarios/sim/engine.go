@@ -15,37 +15,37 @@ const driverName = "docker"
 
 // engine runs the containers of a host. They outlive the agent.
 type engine struct {
-	host       *host
-	containers []*runtime.Container // oldest first
-	made       int
-	ending     map[string]bool // containers that were told to end
-	slow       time.Duration   // added to a start, at most
-	failing    bool            // starts fail
-	hanging    bool            // starts do not end
-	down       bool            // the engine does not answer
-	barren     bool            // no image can be fetched
-	ailing     bool            // tasks run, but do not work
-	sick       map[string]bool // containers that do not work until they are started again
-	fetched    map[string]bool // images on the host, by the hash of the template
-	deaths     int             // how often the host died
-	volumes    map[string]volume
-	leases     map[string]time.Duration // until when containers may run without their agents
-	lenders    map[string]string        // the containers whose networks others use, by the ID of the other one
+	host          *host
+	containers    []*runtime.Container // oldest first
+	made          int
+	ending        map[string]bool // containers that were told to stop
+	slow          time.Duration   // the most that is added to the time of a start
+	failing       bool            // starts fail
+	hanging       bool            // starts do not end
+	down          bool            // the engine does not answer
+	noImages      bool            // no image can be fetched
+	ailing        bool            // tasks run, but fail their health checks
+	sick          map[string]bool // containers that do not work until they are started again
+	fetched       map[string]bool // images on the host, by the hash of the template
+	deaths        int             // how often the host died
+	volumes       map[string]volume
+	leases        map[string]time.Duration // until when each container may run, unless its agent extends the lease
+	networkOwners map[string]string        // the container ID of the network owner, by that of the sidecar
 }
 
 // list returns the containers of the node with that id.
-func (e *engine) list(id api.NodeID) (held []action.Container) {
+func (e *engine) list(id api.NodeID) (local []action.Container) {
 	for _, c := range e.containers {
 		if c.Labels.Node == id {
-			held = append(held, action.Container{Driver: driverName, Container: *c})
+			local = append(local, action.Container{Driver: driverName, Container: *c})
 		}
 	}
-	return held
+	return local
 }
 
 // fetch gets the image for a template, and reports whether the host has it.
 func (e *engine) fetch(template string) bool {
-	if !e.barren {
+	if !e.noImages {
 		e.fetched[template] = true
 	}
 	return e.fetched[template]
@@ -129,7 +129,7 @@ func (e *engine) exit(id string, code int) {
 	e.host.changed()
 }
 
-// unwritten is how new a container can be to be lost when its host dies.
+// unwritten is the age below which a container may vanish when its host dies, since the engine has not written it to disk.
 const unwritten = 100 * time.Millisecond
 
 // killAll does to the containers what the death of their host does. A task may exit with 0 then,

@@ -23,16 +23,16 @@ func (p *Plan) withGlobal() {
 	}
 }
 
-// checkOwn checks that a task of a global job starts on its own node.
+// checkOwn checks that a task of a global job starts on the node that its slot belongs to.
 func (s *Sim) checkOwn(h *host, l runtime.Labels) {
 	if l.Job == jobEach && l.Slot != api.NodeIndex(l.Node) {
 		s.violate("elsewhere", "%s starts %s, which is the task of another node", h.name, l.Task())
 	}
 }
 
-// unevenly compares what runs of a global job with what should run, and takes what it has compared out
-// of running. It says what is wrong, or returns "".
-func (s *Sim) unevenly(agents []*agent, j *record.Job, running map[string][]*runtime.Container) string {
+// misplacedGlobal compares the running containers of a global job with what should run, and deletes from running what it has compared.
+// It says what is wrong, or returns "".
+func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string][]*runtime.Container) string {
 	for _, a := range agents {
 		slot := fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id))
 		have, rec := running[slot], agents[0].core.Slot(j.Slot(api.NodeIndex(a.id)))
@@ -66,10 +66,10 @@ func (s *Sim) runsOld(j *record.Job, rec *record.Assignment, c *runtime.Containe
 	return c.Labels.TemplateHash != j.Hash && !again || !slices.Equal(s.commands[c.ID], j.Spec.Command)
 }
 
-// wantedAnyway makes a node keep its tasks of global jobs, whether it may run them or not.
+// wantedAnyway is a planted bug that makes a node keep its tasks of global jobs, whether it may run them or not.
 func wantedAnyway(l *reconcile.State) { l.Unwanted = nil }
 
-// deadWanted makes a coordinator want the tasks of global jobs that dead nodes had.
+// deadWanted is a planted bug that makes a coordinator want the tasks of global jobs that dead nodes had.
 func deadWanted(w *world.World) {
 	dead := map[api.NodeID]bool{}
 	for id, n := range w.Nodes {
@@ -87,7 +87,7 @@ func deadWanted(w *world.World) {
 	})
 }
 
-// noNewcomers makes a coordinator place tasks of global jobs only on nodes that were there before.
+// noNewcomers is a planted bug that makes a coordinator place tasks of global jobs only on nodes that were there before.
 func noNewcomers(w *world.World) {
 	nodesAs(w, func(n *world.Node) {
 		for _, j := range w.Jobs {

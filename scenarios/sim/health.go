@@ -9,17 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The checks of a task fail until it has loaded its data. On an ailing host they fail again soon after.
+// These are times since the start of a task. Its health checks begin at firstCheck and fail until it has loaded its data. On an ailing
+// host they fail again from collapsed on.
 const (
 	firstCheck = time.Second
 	loaded     = 4 * time.Second
 	collapsed  = 6 * time.Second
 )
 
-// jobStubborn is a job that stays in a form that fails.
+// jobStubborn is a job that pauses a failed update, and so does not roll back.
 const jobStubborn = "stubborn"
 
-// neverCure keeps a node from stopping an unhealthy copy that serves a slot beside a later attempt.
+// neverCure is a planted bug: a node does not stop an unhealthy old instance that serves a slot beside a later attempt.
 func neverCure(actions []action.Action, l *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
@@ -28,7 +29,7 @@ func neverCure(actions []action.Action, l *reconcile.State) []action.Action {
 	})
 }
 
-// checkHealth makes the health checks of all containers.
+// checkHealth updates the health of all containers, and tells the agents of changes.
 func (s *Sim) checkHealth() {
 	for _, h := range s.hosts {
 		news := false
@@ -51,26 +52,28 @@ func (s *Sim) checkHealth() {
 	}
 }
 
-// works reports whether a copy is healthy, and will stay so.
-func (s *Sim) works(copies []*runtime.Container) bool {
-	return slices.ContainsFunc(copies, func(c *runtime.Container) bool {
-		return c.Health == runtime.Healthy && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.engine.ailing && h.engine.find(c.ID) != nil })
+// works reports whether one of the instances is healthy, and will stay so.
+func (s *Sim) works(instances []*runtime.Container) bool {
+	return slices.ContainsFunc(instances, func(c *runtime.Container) bool {
+		return c.Health == runtime.Healthy && !slices.ContainsFunc(s.hosts, func(h *host) bool {
+			return h.engine.ailing && h.engine.find(c.ID) != nil
+		})
 	})
 }
 
-// allWork makes a node believe that all its tasks work.
+// allWork is a planted bug that makes a node believe that all its tasks work.
 func allWork(l *reconcile.State) {
-	held := make([]action.Container, len(l.Containers))
+	local := make([]action.Container, len(l.Containers))
 	for i, h := range l.Containers {
 		if h.Health == runtime.Unhealthy {
 			h.Health = runtime.Healthy
 		}
-		held[i] = h
+		local[i] = h
 	}
-	l.Containers = held
+	l.Containers = local
 }
 
-// healthyOnce makes a node believe that all its tasks have been healthy.
+// healthyOnce is a planted bug that makes a node believe that all its tasks have been healthy.
 func healthyOnce(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
@@ -79,7 +82,7 @@ func healthyOnce(l *reconcile.State) {
 	}
 }
 
-// forgetRestarts makes a node believe that it has not restarted any task.
+// forgetRestarts is a planted bug that makes a node believe that it has not restarted any task.
 func forgetRestarts(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a

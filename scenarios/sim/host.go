@@ -22,24 +22,24 @@ type host struct {
 	room     api.Resources
 	disk     disk
 	lags     time.Duration // until then, records from other nodes come late
-	old      *disk         // an earlier copy of the disk, or nil
+	old      *disk         // a backup of the disk, or nil
 	engine   engine
-	skew     time.Duration // of its clock
+	skew     time.Duration // the error of the host's clock
 	boots    int
 	agent    *agent        // nil while none runs
 	stopped  time.Duration // until then, the agent is paused, and messages to it wait
 	load     load
-	outside  bool   // it was not healed, so its actions do not count
+	outside  bool   // the host was not healed, so what it does is not counted
 	draining bool   // its node drains
-	zone     string // the value of its label
+	zone     string // the value of its node's label "zone"
 	leaving  bool   // its agent was told to leave
 	left     bool   // it has left for good, and is not started again
 
-	loss    *world.TableLoss // notes that its table is lost; nil if it is not
-	amnesic bool             // all tables are lost, and no person has given up this one
+	loss    *world.TableLoss // the note that its table is lost; nil if it is not
+	amnesic bool             // all tables are lost, and no user has given up this one
 
 	unmounted bool                    // the disk with the data of tasks is not mounted
-	mounts    map[string]core.Mounted // what its agent remembers of that
+	mounts    map[string]core.Mounted // the mounts that its agent has saved on disk
 }
 
 // disk is what remains when an agent ends.
@@ -49,7 +49,8 @@ type disk struct {
 }
 
 func (d disk) copy() disk {
-	return disk{records: maps.Clone(d.records), meta: gossip.Meta{Floor: d.meta.Floor, LastSync: d.meta.LastSync, Heard: maps.Clone(d.meta.Heard)}}
+	return disk{records: maps.Clone(d.records),
+		meta: gossip.Meta{Floor: d.meta.Floor, LastSync: d.meta.LastSync, Heard: maps.Clone(d.meta.Heard)}}
 }
 
 // clock returns the time by the host's own clock.
@@ -63,7 +64,7 @@ func (h *host) changed() {
 	}
 	a.after(h.sim.between(time.Millisecond, 30*time.Millisecond), func() {
 		a.relist()
-		a.lookSoon()
+		a.tickSoon()
 	})
 }
 
@@ -130,7 +131,7 @@ func (h *host) restore() {
 	}
 }
 
-// counts adds n to a counter, unless no healed node can reach the host.
+// counts adds n to a counter of the run, unless the host was not healed and no healed node can reach it.
 func (h *host) counts(figure *int, n int) {
 	if !h.outside || slices.Contains(h.sim.fringe(h.sim.healed()), h.agent) {
 		*figure += n

@@ -13,10 +13,11 @@ import (
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
-var jobNames = append(slices.Concat(mixedNames, tethered), jobTimed, jobShelf, jobLedger)
+var jobNames = append(slices.Concat(mixedNames, networkJobs), jobTimed, jobShelf, jobLedger)
 
-// mixedNames are those that can run without any other.
-var mixedNames = []string{"web", "api", "freeze", "batch", "roll", "once", "batchlong", "patient", "data", "vault", "annex", "keeper", jobLocal, jobSparse, jobThinned, jobEven, jobEach, jobStubborn, jobBrief, jobJar, jobSite, jobNAS}
+// mixedNames are the jobs that random mixes may use, since they run without any other job.
+var mixedNames = []string{"web", "api", "freeze", "batch", "roll", "once", "batchlong", "patient", "data", "vault",
+	"annex", "keeper", jobLocal, jobSparse, jobThinned, jobEven, jobEach, jobStubborn, jobBrief, jobJar, jobSite, jobNAS}
 
 // drawnNames are the jobs that random steps use.
 var drawnNames = jobNames[:6]
@@ -68,12 +69,12 @@ func specOf(name string, replicas, version int) api.Job {
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv/data", Target: "/data"}}
 	}
 	placedSpec(&j)
-	tetheredSpec(&j)
+	sidecarSpec(&j)
 	return j
 }
 
-// write has a node carry out a write, as its API does. The record goes to the node's own disk and
-// to other nodes. When it is on enough disks, the write is acknowledged.
+// write has the node on a host execute a user's change of a job, as its API does. The record goes to the node's own disk and to other
+// nodes. When it is on enough disks, the write is acknowledged. A node that is down or not ready drops the write.
 func (s *Sim) write(at *host, what string, change change.Change) {
 	a := at.agent
 	if a != nil && !at.awake() && at.load.until > 0 {
@@ -122,7 +123,8 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 		return
 	}
 	s.note("write", at.name, what)
-	if !strings.HasPrefix(what, action.RollBack{}.String()) && !strings.HasPrefix(what, action.FollowSecrets{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
+	if !strings.HasPrefix(what, action.RollBack{}.String()) && !strings.HasPrefix(what,
+		action.FollowSecrets{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
 		s.wrote[r.Key] = r.Stamp
 	}
 	if r.Removed {
@@ -157,7 +159,7 @@ func (a *agent) confirm(keys []string, done func()) {
 			if !dst.trusts(a, sent) {
 				return
 			}
-			dst.took(dst.table.Merge(dst.now(), recs...), a.id)
+			dst.propagate(dst.table.Merge(dst.now(), recs...), a.id)
 			for _, r := range recs {
 				if cur, _ := dst.table.Get(r.Key); cur.Stamp != r.Stamp {
 					return // it has a greater record
@@ -168,8 +170,8 @@ func (a *agent) confirm(keys []string, done func()) {
 	}
 }
 
-// replicate brings a write to another node's disk, after a sync if the two have not compared tables
-// yet. It does not send a record that has left the table by then.
+// replicate sends a record to another node, after a sync if the two have not compared tables yet. It calls durable when that node has
+// it on disk, or void if that node has a greater record. It does not send a record that has left the table by then.
 func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable func(*host), void func()) {
 	h, sent := a.sim.byID[id], a.synced(id)
 	if cur, ok := a.table.Get(r.Key); !ok || cur.Stamp.Compare(r.Stamp) != 0 {
@@ -187,11 +189,11 @@ func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable fu
 			return
 		}
 		m := dst.table.Merge(dst.now(), r)
-		dst.took(m, a.id)
+		dst.propagate(m, a.id)
 		if cur, ok := dst.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) != 0 && !a.sim.bug.AckVoid {
-			answer(func() { // its record is greater or has another life, so the write is void
+			answer(func() { // its record is greater or of another incarnation
 				void()
-				a.took(a.table.Merge(a.now(), cur), id)
+				a.propagate(a.table.Merge(a.now(), cur), id)
 			})
 			return
 		}

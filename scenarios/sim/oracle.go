@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Violation is a promise that was broken.
+// A Violation is a broken promise: an invariant of the cluster that did not hold in a run.
 type Violation struct {
 	Rule string // one word, such as "lost"
 	What string // what happened
@@ -28,8 +28,8 @@ type oracle struct {
 	wrote       map[string]gossip.Stamp            // the last write to each job, acknowledged or not
 	ackedBy     map[string]string                  // the writer of each acknowledged version of a job
 	removals    []gossip.Record                    // all removals of jobs, acknowledged or not
-	aside       map[string][]gossip.Stamp          // the jobs that a sync has set aside
-	counted     map[string]map[api.NodeID]bool     // for each forgotten removal, the members then
+	quarantined map[string][]gossip.Stamp          // the stamps of the jobs that a sync has quarantined
+	counted     map[string]map[api.NodeID]bool     // for each expired tombstone, the members at that time
 	last        map[string]uint64                  // the highest epoch of a slot that started on a node
 	completed   map[string]time.Duration           // when a batch slot's task exited with 0 by itself
 	worked      map[string]bool                    // batch slots whose task exited with 0 in any way
@@ -45,27 +45,52 @@ type oracle struct {
 	keeps       map[string]bool                    // containers that have no reason to stop
 	overdue     map[string]time.Duration           // since when something is wrong that may not last
 	knows       map[string]map[*host]bool          // the hosts that have heard of an attempt
-	newest      map[string]gossip.Stamp            // the last attempt at a slot of the job "freeze"
+	newest      map[string]gossip.Stamp            // the last attempt at each slot of the job "freeze"
 	unwanted    map[string]bool                    // containers that were stopped as unwanted
 	commands    map[string][]string                // the command of each container
-	homes       map[string]api.NodeID              // which node has the data of a slot
+	dataNodes   map[string]api.NodeID              // which node has the data of each slot
 	mounts      map[string][]string                // the volumes of each container
 	contents    map[string]int                     // the data that a task found in each volume
-	abandoned   map[string]abandoned               // by volume
-	madeVolumes int                                // how many volumes were made
+	abandoned   map[string]abandoned               // the data that a user has given up, by volume
+	madeVolumes int                                // counts up to give each content of a volume a number
 	pinned      map[string][]string                // the digests that the registry gave for each job
-	rewound     bool                               // whether an earlier copy of a disk was put back
+	rewound     bool                               // whether the backup of a disk was restored
 
-	later map[int]*host // what was written after the last copy of a volume, and where
+	diverged map[int]*host // the hosts with diverged data, by the number of those data
 
-	ruined bool // the data of jobRuin is lost
-	ruins  int  // how often its task has started
+	ruined bool // the data of jobRuin are lost
+	ruins  int  // how often the task of jobRuin has started
 }
 
 func newOracle() oracle {
-	return oracle{worked: map[string]bool{}, broke: map[string]time.Duration{}, ran: map[string]string{}, aside: map[string][]gossip.Stamp{}, counted: map[string]map[api.NodeID]bool{}, last: map[string]uint64{}, completed: map[string]time.Duration{}, removed: map[api.NodeID]bool{},
-		given: map[string]api.NodeID{}, accepts: map[*host][]gossip.Record{}, failures: map[record.SlotKey][]time.Duration{}, overdue: map[string]time.Duration{}, knows: map[string]map[*host]bool{}, newest: map[string]gossip.Stamp{}, unwanted: map[string]bool{}, keeps: map[string]bool{},
-		homes: map[string]api.NodeID{}, mounts: map[string][]string{}, contents: map[string]int{}, later: map[int]*host{}, abandoned: map[string]abandoned{}, pinned: map[string][]string{}, takes: map[string]string{}, commands: map[string][]string{}, wrote: map[string]gossip.Stamp{}, ackedBy: map[string]string{}}
+	return oracle{
+		worked:      map[string]bool{},
+		broke:       map[string]time.Duration{},
+		ran:         map[string]string{},
+		quarantined: map[string][]gossip.Stamp{},
+		counted:     map[string]map[api.NodeID]bool{},
+		last:        map[string]uint64{},
+		completed:   map[string]time.Duration{},
+		removed:     map[api.NodeID]bool{},
+		given:       map[string]api.NodeID{},
+		accepts:     map[*host][]gossip.Record{},
+		failures:    map[record.SlotKey][]time.Duration{},
+		overdue:     map[string]time.Duration{},
+		knows:       map[string]map[*host]bool{},
+		newest:      map[string]gossip.Stamp{},
+		unwanted:    map[string]bool{},
+		keeps:       map[string]bool{},
+		dataNodes:   map[string]api.NodeID{},
+		mounts:      map[string][]string{},
+		contents:    map[string]int{},
+		diverged:    map[int]*host{},
+		abandoned:   map[string]abandoned{},
+		pinned:      map[string][]string{},
+		takes:       map[string]string{},
+		commands:    map[string][]string{},
+		wrote:       map[string]gossip.Stamp{},
+		ackedBy:     map[string]string{},
+	}
 }
 
 func (s *Sim) violate(rule, format string, args ...any) {
@@ -75,13 +100,13 @@ func (s *Sim) violate(rule, format string, args ...any) {
 	}
 }
 
-// broken reports that a core refused a message of another core.
+// broken records the violation "protocol": nodes did not understand each other, or a core gave a wrong result.
 func (s *Sim) broken(what string) { s.violate("protocol", "%s", what) }
 
 func slotOf(l runtime.Labels) string { return fmt.Sprintf("%s/%d/%d", l.Job, l.Life, l.Slot) }
 
-// copies returns the running containers of a slot on all hosts.
-func (s *Sim) copies(slot string) (out []*runtime.Container) {
+// instances returns the running containers of a slot on all hosts.
+func (s *Sim) instances(slot string) (out []*runtime.Container) {
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
 			if c.State == runtime.Running && slotOf(c.Labels) == slot {
@@ -141,9 +166,9 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	if c.Labels.Job == jobNAS {
 		s.checkOneWriter(c)
 	}
-	copies := s.copies(slot)
-	if (s.plan.once && batch(c.Labels.Job) || s.plan.alone) && len(copies) > 1 {
-		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(copies))
+	instances := s.instances(slot)
+	if (s.plan.once && batch(c.Labels.Job) || s.plan.alone) && len(instances) > 1 {
+		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(instances))
 	}
 	if at, ok := s.completed[slot]; ok && s.plan.once && s.now-at > 5*time.Second {
 		s.violate("rerun", "%s starts %s, which had completed", h.name, c.Labels.Task())
@@ -153,14 +178,14 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 // checkData checks that a task with data starts where its data is, and alone.
 func (s *Sim) checkData(h *host, c *runtime.Container) {
 	slot := c.Labels.Task().Slot()
-	if at, ok := s.homes[slot]; ok && at != c.Labels.Node {
+	if at, ok := s.dataNodes[slot]; ok && at != c.Labels.Node {
 		s.violate("strayed", "%s starts %s, whose data is on another node", h.name, c.Labels.Task())
 	}
-	s.homes[slot] = c.Labels.Node
+	s.dataNodes[slot] = c.Labels.Node
 	s.checkAlone(c)
 }
 
-// checkAlone checks that no other copy of a task writes to its data.
+// checkAlone checks that no other instance of c's slot runs, since both would write to its data.
 func (s *Sim) checkAlone(c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
@@ -171,8 +196,8 @@ func (s *Sim) checkAlone(c *runtime.Container) {
 	}
 }
 
-// unreachable reports whether h cannot reach the node of a copy, although that node neither gives
-// up its tasks nor was removed from the cluster. So the copy may still serve its slot.
+// unreachable reports whether h cannot reach the node of the instance c, although that node neither gives up its tasks nor was removed
+// from the cluster. So the instance may still serve its slot.
 func (s *Sim) unreachable(h *host, c *runtime.Container) bool {
 	o := s.byID[c.Labels.Node]
 	leaving := o != nil && (o.left || o.leaving || o.draining) // its tasks have to move
@@ -207,16 +232,15 @@ func (s *Sim) heard(a *agent, news []gossip.Record) {
 	}
 }
 
-// checkFrozen checks what must hold when a host accepts a slot of the job "freeze": no copy of it
-// runs on a node that the host takes for dead. The host may not know of three kinds of copies: one
-// that only its own node has heard of; one whose attempt has a smaller stamp than a later one,
-// since the table keeps only one record; and one that was replaced a moment ago, as in an update.
+// checkFrozen checks what must hold when a host accepts a slot of the job "freeze": no instance of it runs on a node that the host
+// takes for dead. The host may not know of three kinds of instances: one that only its own node has heard of; one whose attempt has a
+// smaller stamp than a later one, since the table keeps only one record; and one that was replaced a moment ago, as in an update.
 func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 	slot := strings.TrimPrefix(r.Key, "a/")
 	if !strings.HasPrefix(slot, "freeze/") {
 		return
 	}
-	for _, o := range s.copies(slot) {
+	for _, o := range s.instances(slot) {
 		knows, of := s.knows[attempt(o.Labels)], gossip.Stamp{Major: o.Labels.Epoch, Mid: string(o.Labels.Node)}
 		if of.Compare(s.newest[slot]) < 0 || h.agent == nil || h.agent.holdsAlive(o.Labels.Node) {
 			continue
@@ -224,7 +248,7 @@ func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 		if s.unreachable(h, o) && slices.ContainsFunc(s.hosts, func(who *host) bool {
 			return knows[who] && who.id != o.Labels.Node && who.agent != nil && (who == h || s.reaches(h, who))
 		}) {
-			s.violate("twice", "%s accepts %s, which runs on a node that it cannot reach:%s", h.name, slot, places(s.copies(slot)))
+			s.violate("twice", "%s accepts %s, which runs on a node that it cannot reach:%s", h.name, slot, places(s.instances(slot)))
 		}
 	}
 	if of := (gossip.Stamp{Major: r.Stamp.Major, Mid: r.Stamp.Mid}); of.Compare(s.newest[slot]) > 0 {
@@ -232,9 +256,9 @@ func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 	}
 }
 
-func places(copies []*runtime.Container) string {
+func places(instances []*runtime.Container) string {
 	out := ""
-	for _, c := range copies {
+	for _, c := range instances {
 		out += fmt.Sprintf(" %s as %s", c.ID, c.Labels.Task())
 	}
 	return out
@@ -257,17 +281,17 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	if s.plan.fed && c.ExitCode == 143 && !s.unwanted[c.ID] {
 		s.checkFetched(c)
 	}
-	if s.plan.served && len(s.copies(slot)) == 0 && !s.unwanted[c.ID] {
+	if s.plan.served && len(s.instances(slot)) == 0 && !s.unwanted[c.ID] {
 		s.violate("gap", "%s ended with code %d, and no other copy serves its slot", c.Labels.Task(), c.ExitCode)
 	}
 	if c.ExitCode != 143 {
 		s.broke[slot] = s.now
 	}
-	if !s.plan.seamless || c.ExitCode != 143 || batch(c.Labels.Job) || len(s.copies(slot)) > 0 || s.unwanted[c.ID] {
+	if !s.plan.seamless || c.ExitCode != 143 || batch(c.Labels.Job) || len(s.instances(slot)) > 0 || s.unwanted[c.ID] {
 		return
 	}
 	if at, ok := s.broke[slot]; ok && s.now-at < time.Second {
-		return // the next copy had proved itself, and has crashed while this one was stopping
+		return // the next instance had proved itself, and has crashed while this one was stopping
 	}
 	wanted := false
 	for _, o := range s.hosts { // it is a violation if all nodes that know the job want the slot
@@ -291,7 +315,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	}
 }
 
-// checkFetched checks that some node has the image that follows a stopped copy.
+// checkFetched checks, when the instance c was stopped, that some node has the image of its job's current version.
 func (s *Sim) checkFetched(c *runtime.Container) {
 	for _, h := range s.hosts {
 		if h.agent == nil {
@@ -342,7 +366,8 @@ func (s *Sim) inMotion(j *record.Job) (n int) {
 				continue
 			}
 			a := h.agent.core.Slot(j.Slot(i))
-			if a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running && len(s.copies(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
+			if a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running &&
+				len(s.instances(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
 				n++
 			}
 		}
@@ -350,7 +375,7 @@ func (s *Sim) inMotion(j *record.Job) (n int) {
 	return n
 }
 
-// promised notes that a node has told an auctioneer which awards it accepts.
+// promised notes that a node has told a coordinator which awards it accepts.
 func (s *Sim) promised(a *agent, recs []gossip.Record) {
 	s.accepts[a.host] = append(s.accepts[a.host], recs...)
 }
@@ -359,7 +384,8 @@ func (s *Sim) promised(a *agent, recs []gossip.Record) {
 func (s *Sim) checkAccepted(a *agent) {
 	for _, r := range s.accepts[a.host] {
 		k := keyOf(r)
-		if j, rec := a.core.Job(k.Job), a.core.Slot(k); j != nil && j.Incarnation() == k.Incarnation && (rec == nil || rec.Epoch() < r.Stamp.Major) {
+		if j, rec := a.core.Job(k.Job), a.core.Slot(k); j != nil &&
+			j.Incarnation() == k.Incarnation && (rec == nil || rec.Epoch() < r.Stamp.Major) {
 			s.violate("forgotten", "%s starts again, and has lost %s, which it had accepted", a.host.name, r)
 		}
 	}
@@ -380,12 +406,12 @@ func (s *Sim) failed(k record.SlotKey) {
 	}
 }
 
-// stay notes where each slot runs that has one copy. From then on, it must not move.
+// stay notes where each slot runs that has one instance. From then on, it must not move.
 func (s *Sim) stay() {
 	s.stays = map[string]api.NodeID{}
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
-			if slot := slotOf(c.Labels); len(s.copies(slot)) == 1 && c.State == runtime.Running {
+			if slot := slotOf(c.Labels); len(s.instances(slot)) == 1 && c.State == runtime.Running {
 				s.stays[slot] = c.Labels.Node
 			}
 		}

@@ -15,11 +15,11 @@ import (
 const (
 	jobLocal   = "local"   // only nodes in zone eu
 	jobSparse  = "sparse"  // one task on a node
-	jobThinned = "thinned" // the same, after the step "thin"
+	jobThinned = "thinned" // one task on a node, from the step "thin" on
 	jobEven    = "even"    // the same number of tasks in each zone
 )
 
-// placedSpec adds to j what its name stands for.
+// placedSpec adds to j the placement rules that its name stands for.
 func placedSpec(j *api.Job) {
 	switch j.Name {
 	case jobLocal:
@@ -58,7 +58,7 @@ func (s *Sim) thin(at *host) {
 	s.write(at, "thin "+jobThinned, change.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
 }
 
-// on counts the running tasks of a job by what a function says of their hosts.
+// on counts the running tasks of a job, grouped by what of returns for their hosts.
 func (s *Sim) on(job string, of func(*host) string) map[string]int {
 	count := map[string]int{}
 	for _, h := range s.hosts {
@@ -71,7 +71,7 @@ func (s *Sim) on(job string, of func(*host) string) map[string]int {
 	return count
 }
 
-// tally checks that the tasks of the job "even" are spread evenly. Nothing has moved any by now.
+// tally checks that the tasks of the job "even" are spread evenly. It must run before any fault has moved one.
 func (s *Sim) tally() {
 	if n := s.on(jobEven, func(h *host) string { return h.zone }); max(n["eu"]-n["us"], n["us"]-n["eu"]) > 1 {
 		s.violate("uneven", "zone eu has %d tasks, zone us %d", n["eu"], n["us"])
@@ -110,10 +110,14 @@ func (s *Sim) astray() string {
 	return ""
 }
 
+// anywhere is a planted bug: a node bids although it does not meet a constraint.
 func anywhere(b *bidding.Bidder) { b.Misfit = nil }
 
+// anyNumber is a planted bug: a node bids although it has as many tasks of the job as it may.
 func anyNumber(b *bidding.Bidder) { b.MaxPerNode = 0 }
 
+// staysAnywhere is a planted bug: tasks stay on a node that no longer meets a constraint.
 func staysAnywhere(w *world.World) { jobsAs(w, func(j *api.Job) { j.Constraints = nil }) }
 
+// staysCrowded is a planted bug: tasks stay on a node that has too many of them.
 func staysCrowded(w *world.World) { jobsAs(w, func(j *api.Job) { j.MaxPerNode = 0 }) }

@@ -26,16 +26,16 @@ type Plan struct {
 type promises struct {
 	sturdy   bool          // services do not crash
 	once     bool          // no batch task runs on two nodes, or again once it is complete
-	alone    bool          // no slot runs twice
-	seamless bool          // no copy stops before the next one runs
-	orderly  bool          // of three nodes, one of two rival writes is acknowledged; updates keep to MaxParallel
+	alone    bool          // no slot has two instances at once
+	seamless bool          // no instance stops before the next one runs
+	orderly  bool          // among three nodes, only one of two rival writes is acknowledged; updates keep to MaxParallel
 	kept     bool          // a task with data stays on its first node, and runs once at a time
-	paced    bool          // no slot is without a copy while a task of another one is stopped
+	paced    bool          // no slot lacks an instance while a task of another one is stopped
 	placed   bool          // tasks run only where their job lets them
-	served   bool          // once a slot runs, some copy of it always does
-	loyal    bool          // no copy stops that runs in the form that its job wants
-	ruled    bool          // what a person wrote last wins over what coordinators write
-	fed      bool          // no copy stops before a node has fetched the next image
+	served   bool          // once a slot runs, some instance of it always does
+	loyal    bool          // no instance stops that runs the version that its job wants
+	ruled    bool          // what a user wrote last wins over what coordinators write
+	fed      bool          // no instance stops before a node has fetched the next image
 	last     bool          // the last write to a job wins
 	steady   bool          // one node accepts each slot, and starts it once
 	disks    bool          // a task with data starts only if their disk is mounted
@@ -44,11 +44,12 @@ type promises struct {
 	prompt   time.Duration // within which slots are served and drains end; 0 for no limit
 }
 
-// Random steps are drawn from these words. A word that is listed twice is drawn twice as often.
+// These are the kinds of steps that random mixes draw from. A word that is listed twice is drawn twice as often.
 var (
-	writes  = strings.Fields("submit submit submit put scale scale stop restart remove")
-	faults  = strings.Fields("crash kill kill boot boot boot wipe copy restore cut cut oneway reset isolate err slow fail hang down skew poweroff mute lag pause pause ambush")
-	gentles = strings.Fields("drain resume resume slow leave")
+	writes = strings.Fields("submit submit submit put scale scale stop restart remove")
+	faults = strings.Fields(
+		"crash kill kill boot boot boot wipe copy restore cut cut oneway reset isolate err slow fail hang down skew poweroff mute lag pause pause ambush")
+	gentleSteps = strings.Fields("drain resume resume slow leave")
 )
 
 const chaosEnds = 60 * time.Second
@@ -101,7 +102,7 @@ func (p *Plan) fault(rng *rand.Rand, at time.Duration, do string) Step {
 	case "isolate", "slow", "fail", "hang", "down", "mute", "pause":
 		st.For = time.Duration(rng.ExpFloat64() * float64(10*time.Second))
 	case "load":
-		st.N, st.For = drawLate(rng, longestPause), time.Duration(rng.ExpFloat64()*float64(15*time.Second))
+		st.N, st.For = drawLate(rng, longestStall), time.Duration(rng.ExpFloat64()*float64(15*time.Second))
 	case "lag":
 		st.For = time.Duration(rng.ExpFloat64() * float64(3*time.Second))
 	case "ambush":
@@ -118,8 +119,7 @@ func (p *Plan) add(at time.Duration, host int, do string, d time.Duration) {
 	p.Steps = append(p.Steps, Step{At: at, Do: do, Host: host, Peer: -1, For: d})
 }
 
-// addOf appends a step at the host that has the given part in a job when the step is due, such as
-// "owner" or "coordinator".
+// addOf appends a step at the host that has the given role in a job when the step is due, such as "owner" or "coordinator".
 func (p *Plan) addOf(at time.Duration, of, job, do string, d time.Duration) {
 	p.Steps = append(p.Steps, Step{At: at, Do: do, Of: of, Job: job, Peer: -1, N: 1, For: d})
 }

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	operatorTime = 25 * time.Second // after the chaos, for the operator's clean-up
-	lastingTime  = 75 * time.Second // more, until nodes treat what is still broken as lasting
+	operatorTime = 25 * time.Second // how long the operator's clean-up after the chaos may take
+	lastingTime  = 75 * time.Second // how much longer nodes need to treat what is still broken as lasting
 	settleTime   = 4 * time.Minute  // within which the cluster must settle after the chaos
-	quietTime    = 20 * time.Second // for which nothing may happen after that
-	pendingMost  = 15               // auctions in quietTime for slots that wait for room
+	quietTime    = 20 * time.Second // for which nothing may happen once it has settled
+	pendingMost  = 15               // the most auctions in quietTime for slots that wait for room
 )
 
 // Result is how a run ended.
@@ -35,8 +35,8 @@ type Result struct {
 	Trace     uint64        // a hash of all events
 }
 
-// Run carries out a plan, without the rule of the design that bug takes away. If tell is not nil,
-// it is called with a line for everything that happens.
+// Run executes a plan with a planted bug, or with the zero Bug. If tell is not nil, it is called with a line for everything that
+// happens.
 func Run(p Plan, bug Bug, tell func(line string)) Result {
 	s := newSim(p, bug)
 	s.tell = tell
@@ -58,9 +58,8 @@ func Run(p Plan, bug Bug, tell func(line string)) Result {
 
 func (s *Sim) fine() bool { return s.violation == nil }
 
-// heal ends the chaos. It mends everything, or only a core of hosts while the rest stays cut off.
-// It also mends everything if no host of the core has any records, since the core would wait for
-// the rest. The same is true if the core is a single host among half-broken ones.
+// heal ends the chaos. It mends all hosts, or only those in Plan.Core while the rest stays cut off. It also mends all if no host in
+// Plan.Core has any records, since those would wait for the rest, or if Plan.Core is a single host among half-broken ones.
 func (s *Sim) heal() {
 	core, left, know := s.plan.Core, 0, 0
 	for _, i := range core {
@@ -77,7 +76,8 @@ func (s *Sim) heal() {
 	in := func(i int) bool { return core == nil || slices.Contains(core, i) }
 	clear(s.cut)
 	for i, h := range s.hosts {
-		h.engine.slow, h.engine.failing, h.engine.hanging, h.engine.down, h.engine.barren, h.engine.ailing = 0, false, false, false, false, false
+		h.engine.slow, h.engine.failing, h.engine.hanging, h.engine.down, h.engine.noImages, h.engine.ailing = 0,
+			false, false, false, false, false
 		h.changed()
 		if h.outside = !in(i); h.outside {
 			for j := range s.hosts {
@@ -107,7 +107,8 @@ func (s *Sim) forget() {
 		}
 		left = true
 		for _, h := range s.hosts {
-			if h.outside || h.agent == nil || h.agent.core.Ready() != nil || h.agent.members[id] != nil && h.agent.members[id].Status == members.Alive {
+			if h.outside || h.agent == nil || h.agent.core.Ready() != nil ||
+				h.agent.members[id] != nil && h.agent.members[id].Status == members.Alive {
 				continue
 			}
 			if r, err := h.agent.core.Removal(id, h.agent.now()); err == nil && r != nil {
@@ -145,14 +146,15 @@ func (s *Sim) settle() time.Duration {
 	s.runUntil(s.now+5*time.Second, s.fine)
 	starts, auctions, writes := s.starts, s.auctions, s.writes
 	s.runUntil(s.now+quietTime, s.fine)
-	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.bound() {
+	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.hasGlobalJob() {
 		if n := s.auctions - auctions; n > pendingMost {
 			s.violate("unquiet", "%d auctions within %s, although no node can take a task", n, quietTime)
 		}
 		auctions = s.auctions // slots that wait for room, for lost data, or for the only node that may have them are tried again
 	}
 	if s.violation == nil && (s.starts != starts || s.auctions != auctions || s.writes != writes) {
-		s.violate("unquiet", "after it had settled: %d starts, %d auctions, %d writes in %s", s.starts-starts, s.auctions-auctions, s.writes-writes, quietTime)
+		s.violate("unquiet", "after it had settled: %d starts, %d auctions, %d writes in %s",
+			s.starts-starts, s.auctions-auctions, s.writes-writes, quietTime)
 	}
 	if why := s.unsettled(); s.violation == nil && why != "" {
 		s.violate("unquiet", "after it had settled: %s", why)
@@ -199,7 +201,8 @@ func (s *Sim) unsettled() string {
 	if r := orphaned(t); r != "" {
 		return r
 	}
-	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.unkeptTime(agents[0].core), s.scattered(agents), s.uncopied(agents), s.unexplained(agents), s.forgotten(), s.astray(), s.adrift(agents), s.overruled(t), outdated(agents))
+	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.unkeptTime(agents[0].core), s.scattered(agents),
+		s.unreplicated(agents), s.unexplained(agents), s.divergedLost(), s.astray(), s.adrift(agents), s.overruled(t), outdated(agents))
 }
 
 // split names a record that differs between two nodes although its stamp is the same.
@@ -215,7 +218,7 @@ func split(agents []*agent) (why string) {
 	return why
 }
 
-// orphaned names a slot's record whose job's life is not in the table.
+// orphaned names a slot record whose job is not in the table in that incarnation, or returns "".
 func orphaned(t *gossip.Table) (why string) {
 	t.Range("a/", func(r gossip.Record) bool {
 		k := keyOf(r)
@@ -236,7 +239,7 @@ func (s *Sim) known(agents []*agent, id api.NodeID) bool {
 	return false
 }
 
-// misplaced compares the running containers with what the table wants.
+// misplaced compares the running containers with what the table wants. It says what is wrong, or returns "".
 func (s *Sim) misplaced(agents []*agent) string {
 	running := map[string][]*runtime.Container{}
 	for _, a := range slices.Concat(agents, s.fringe(agents)) {
@@ -253,7 +256,7 @@ func (s *Sim) misplaced(agents []*agent) string {
 			continue
 		}
 		if name == jobEach {
-			if why := s.unevenly(agents, j, running); why != "" {
+			if why := s.misplacedGlobal(agents, j, running); why != "" {
 				return why
 			}
 			continue
@@ -273,10 +276,11 @@ func (s *Sim) misplaced(agents []*agent) string {
 				if !s.worked[slot] {
 					return "undone: " + k.String() + " is complete, but has not done its work"
 				}
-				if name != jobTimed && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run is in the new form
+				if name != jobTimed && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run has the new version
 					return "oldspec: " + k.String() + " is complete, but ran an old specification"
 				}
-			case rec != nil && len(have) == 0 && s.halfBroken(agents, rec.Owner()) && (rec.State == api.Running && rec.Hash == j.Hash || rec.State == api.Stopping && batch(name)):
+			case rec != nil && len(have) == 0 && s.halfBroken(agents, rec.Owner()) &&
+				(rec.State == api.Running && rec.Hash == j.Hash || rec.State == api.Stopping && batch(name)):
 				// Gossip says that its node is alive, and no other node can know better.
 			case name == "once" && s.spent(agents, rec, len(have)):
 				// Its one attempt is over, or may be.
@@ -287,7 +291,7 @@ func (s *Sim) misplaced(agents []*agent) string {
 			case j.Spec.Frozen() && s.inProgress(agents, rec):
 				return "unserved: " + k.String() + " " + stateOf(rec)
 			case j.Spec.Frozen() && rec != nil && s.away(agents, rec.Owner()) && !s.removed[rec.Owner()]:
-				// It waits for its owner, as the job asks. The copy before it goes on.
+				// It waits for its owner, as the job asks. The instance before it goes on.
 			case j.Spec.Frozen() && len(s.plan.Rest) > 0:
 				// If the coordinator cannot reach the owner, it does not know whether the slot may
 				// move.

@@ -20,9 +20,10 @@ var _ = register(Script{
 			p.addWrite(at, rng.IntN(p.Nodes), "submit", mixedNames[i], 1+rng.IntN(2))
 		}
 		words := strings.Fields("put put spoil spoil scale scale stop restart restart remove submit submit secret halt proceed proceed")
-		menu := slices.DeleteFunc(slices.Concat(gentles, faults, strings.Fields("drain drain zone zone upgrade")), func(do string) bool {
-			return slices.Contains([]string{"wipe", "copy", "restore", "ambush", "leave"}, do)
-		})
+		menu := slices.DeleteFunc(slices.Concat(gentleSteps, faults, strings.Fields("drain drain zone zone upgrade")),
+			func(do string) bool {
+				return slices.Contains([]string{"wipe", "copy", "restore", "ambush", "leave"}, do)
+			})
 		for at += 3 * time.Second; at < chaosEnds-3*time.Second; at += time.Duration(rng.ExpFloat64() * float64(2*time.Second)) {
 			if rng.IntN(2) == 0 {
 				do := menu[rng.IntN(len(menu))]
@@ -46,7 +47,7 @@ var _ = register(Script{
 			p.add(chaosEnds-1500*time.Millisecond, n, "zone eu", 0)
 		}
 		for i, job := range names {
-			for n := range p.Nodes { // some node can
+			for n := range p.Nodes { // at each node, since some may be down
 				p.addWrite(chaosEnds+14*time.Second+time.Duration(10*i+100*n)*time.Millisecond, n, "mend", job, 0)
 			}
 		}

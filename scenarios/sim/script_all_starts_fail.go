@@ -20,8 +20,9 @@ var _ = register(Script{
 		p.addWrite(at+time.Second, rng.IntN(p.Nodes), "submit", "batch", 1)
 	},
 	bugs: []Bug{
-		meddled("no-backoff", "the pause before a slot is tried again grows with its failures", core.Faults{World: noBackoff, Bidder: func(b *bidding.Bidder) { b.Excluded = nil }}),
-		meddled("stopped-serves", "an attempt that has stopped or failed does not serve its slot", core.Faults{World: endedServe}),
-		meddled("start-again", "an attempt that has ended is never started again", core.Faults{Local: restartFailed}),
+		plant("no-backoff", "the pause before a slot is tried again grows with its failures",
+			core.Faults{World: noBackoff, Bidder: func(b *bidding.Bidder) { b.Excluded = nil }}),
+		plant("stopped-serves", "an attempt that has stopped or failed does not serve its slot", core.Faults{World: endedServe}),
+		plant("start-again", "an attempt that has ended is never started again", core.Faults{Local: restartFailed}),
 	},
 })

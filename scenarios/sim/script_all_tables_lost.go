@@ -11,8 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This script damages the tables of all nodes, and starts their agents again. No container may end until a
-// person says that the tables will not come back.
+// This script damages the tables of all nodes, and starts their agents again. No container may end until a user says that the tables
+// will not come back.
 var _ = register(Script{
 	Name: "all-tables-lost",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -32,8 +32,9 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know", core.Faults{Bug: planted.TrustsLostTable}),
-		meddled("any-table", "a lost table comes back only from a node that has had one all along", core.Faults{Bug: planted.TrustsAnyTable}),
+		plant("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know",
+			core.Faults{Bug: planted.TrustsLostTable}),
+		plant("any-table", "a lost table comes back only from a node that has had one all along", core.Faults{Bug: planted.TrustsAnyTable}),
 	},
 })
 

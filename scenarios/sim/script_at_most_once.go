@@ -14,30 +14,32 @@ var _ = register(Script{
 	Name: "at-most-once",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{lost: 0.05, twice: 0.1, late: 0.2, delay: 500 * time.Millisecond}
-		taker := rng.IntN(p.Nodes)
+		awarder := rng.IntN(p.Nodes)
 		soon := func() time.Duration { return at + time.Duration(rng.Int64N(int64(400*time.Millisecond))) }
 		for range 1 + rng.IntN(2) {
 			switch rng.IntN(6) {
 			case 0:
 				p.add(at-time.Millisecond, 0, []string{"killacceptor", "cutacceptor", "crashstarter"}[rng.IntN(3)], 15*time.Second)
 			case 1:
-				p.add(soon(), taker, []string{"kill", "crash", "wipe"}[rng.IntN(3)], 0)
-				p.add(at+time.Duration(rng.Int64N(int64(20*time.Second))), taker, "boot", 0)
+				p.add(soon(), awarder, []string{"kill", "crash", "wipe"}[rng.IntN(3)], 0)
+				p.add(at+time.Duration(rng.Int64N(int64(20*time.Second))), awarder, "boot", 0)
 			case 2: // the node is cut off, and removed from the cluster
-				p.add(soon(), taker, "isolate", 30*time.Second)
-				p.Steps = append(p.Steps, Step{At: at + 15*time.Second, Do: "forget", Host: p.other(rng, taker), Peer: taker})
+				p.add(soon(), awarder, "isolate", 30*time.Second)
+				p.Steps = append(p.Steps, Step{At: at + 15*time.Second, Do: "forget", Host: p.other(rng, awarder), Peer: awarder})
 			case 3:
 				p.addOf(soon(), "owner", "once", []string{"kill", "crash", "isolate"}[rng.IntN(3)], 20*time.Second)
 			case 4:
 				p.split(soon(), 1+rng.IntN(p.Nodes-1), 25*time.Second)
 			case 5:
-				p.add(soon(), taker, "doubt", 10*time.Second)
+				p.add(soon(), awarder, "doubt", 10*time.Second)
 			}
 		}
-		p.addWrite(at, taker, "submit", "once", 1+rng.IntN(3))
+		p.addWrite(at, awarder, "submit", "once", 1+rng.IntN(3))
 	},
 	bugs: []Bug{
-		meddled("once-again", "a task that runs at most once does not run again if it may have run", core.Faults{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
-		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so", StartUnmarked: true, Seed: 101},
+		plant("once-again", "a task that runs at most once does not run again if it may have run",
+			core.Faults{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
+		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so",
+			StartUnmarked: true, Seed: 101},
 	},
 })

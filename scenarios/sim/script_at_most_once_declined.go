@@ -19,6 +19,7 @@ var _ = register(Script{
 		p.addWrite(at, order[1], "submit", "batch", 5*p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("note-accepted", "a node starts a task that runs at most once only after it has accepted the award", core.Faults{Local: notesAreAccepted}),
+		plant("note-accepted", "a node starts a task that runs at most once only after it has accepted the award",
+			core.Faults{Local: notesAreAccepted}),
 	},
 })

@@ -7,9 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script drains all nodes, so that tasks that run at most once have to wait, divides the cluster, and
-// resumes the nodes. Each side has enough disks to note an award. Only the node that took the job may award the
-// tasks.
+// This script drains all nodes, so that tasks that run at most once have to wait, divides the cluster, and resumes the nodes. Each side
+// has enough disks to note an award. Only the job's awarder, the node that took the submission, may award the tasks.
 var _ = register(Script{
 	Name: "at-most-once-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -22,7 +21,9 @@ var _ = register(Script{
 		p.split(at+4*time.Second, 3+rng.IntN(p.Nodes-5), 25*time.Second)
 	},
 	bugs: []Bug{
-		meddled("many-takers", "if the tasks of a job run at most once, only the node that took the job awards them", core.Faults{World: allTakers}),
-		meddled("usurped", "no other node awards tasks that run at most once while the node that took the job is a member", core.Faults{World: onlyLiving}),
+		plant("many-takers", "if the tasks of a job run at most once, only the node that took the job awards them",
+			core.Faults{World: allAwarders}),
+		plant("usurped", "no other node awards tasks that run at most once while the node that took the job is a member",
+			core.Faults{World: onlyLiving}),
 	},
 })

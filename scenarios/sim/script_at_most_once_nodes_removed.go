@@ -12,7 +12,7 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.Nodes = noise{}, max(p.Nodes, 4)
 		order := rng.Perm(p.Nodes)
-		taker, only, third := order[0], order[1], order[2]
+		awarder, only, third := order[0], order[1], order[2]
 		for i := range p.Nodes {
 			if i != only {
 				p.add(at, i, "drain", 0)
@@ -21,13 +21,14 @@ var _ = register(Script{
 			p.add(at+2*time.Second, i, "lag", 5*time.Second)
 		}
 		p.add(at+2*time.Second, 0, "cutacceptor", 50*time.Second)
-		p.addWrite(at+2*time.Second, taker, "submit", "once", 1)
-		p.add(at+2500*time.Millisecond, taker, "crash", 0)
-		for _, gone := range []int{taker, only} {
+		p.addWrite(at+2*time.Second, awarder, "submit", "once", 1)
+		p.add(at+2500*time.Millisecond, awarder, "crash", 0)
+		for _, gone := range []int{awarder, only} {
 			p.Steps = append(p.Steps, Step{At: at + 20*time.Second, Do: "forget", Host: third, Peer: gone})
 		}
 	},
 	bugs: []Bug{
-		{Name: "award-unnoted", Rule: "an award of a task that runs at most once is noted on enough disks before it is sent", AwardUnnoted: true},
+		{Name: "award-unnoted",
+			Rule: "an award of a task that runs at most once is noted on enough disks before it is sent", AwardUnnoted: true},
 	},
 })

@@ -26,7 +26,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("all-at-once", "no more slots move at once than the job allows", core.Faults{World: allParallel}),
+		plant("all-at-once", "no more slots move at once than the job allows", core.Faults{World: allParallel}),
 		{Name: "ack-void", Rule: "a disk that has a greater record does not count for a write", AckVoid: true},
 	},
 })

@@ -34,9 +34,11 @@ var _ = register(Script{
 		"misdirect": func(s *Sim, h *host, st Step) { s.spoil(h, st, misdirected) },
 	},
 	bugs: []Bug{
-		meddled("end-at-once", "a task ends only after other nodes have heard that it gets no more connections", core.Faults{Local: endAtOnce}),
-		meddled("deaf-successor", "an old copy goes on until the next one listens too", core.Faults{Local: forgetPorts}).from(6),
-		meddled("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes", core.Faults{Local: forgetPublished}).from(3),
+		plant("end-at-once", "a task ends only after other nodes have heard that it gets no more connections",
+			core.Faults{Local: endAtOnce}),
+		plant("deaf-successor", "an old copy goes on until the next one listens too", core.Faults{Local: forgetPorts}).from(6),
+		plant("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes",
+			core.Faults{Local: forgetPublished}).from(3),
 		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", Visited: onlyHealthy, Seed: 4},
 	},
 })

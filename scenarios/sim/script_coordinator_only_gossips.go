@@ -7,8 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script lets only gossip through to and from the coordinator of a job, and then submits the job. Other
-// nodes must take over.
+// This script lets only gossip through to and from the coordinator of a job, and then submits the job. Other nodes must step in.
 var _ = register(Script{
 	Name: "coordinator-only-gossips",
 	write: func(p *Plan, _ *rand.Rand, at time.Duration) {
@@ -18,6 +17,7 @@ var _ = register(Script{
 		p.addOf(at+7*time.Second, "other", "api", "submit", 0)
 	},
 	bugs: []Bug{
-		meddled("no-take-over", "other nodes take over from a coordinator that does not answer", core.Faults{Actions: dropAsks, World: neverTakeOver}),
+		plant("no-take-over", "other nodes take over from a coordinator that does not answer",
+			core.Faults{Actions: dropAsks, World: neverStepIn}),
 	},
 })

@@ -8,7 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script moves the ledger, and cuts its new host off at about the time when the task starts there. Then a person moves it back.
+// This script migrates the volume of jobLedger, and cuts its new primary off at about the time when the task starts there. Then a user
+// moves the task to a replica on the third host.
 var _ = register(Script{
 	Name: "cut-off-after-move",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -25,6 +26,7 @@ var _ = register(Script{
 		p.addWrite(at+10*time.Second, 2, "move", jobLedger, 2)
 	},
 	bugs: []Bug{
-		meddled("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start", core.Faults{Bug: planted.DropsQuorumOnMove}).from(6),
+		plant("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start",
+			core.Faults{Bug: planted.DropsQuorumOnMove}).from(6),
 	},
 })

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This script removes a job with data while a node is away that knows where the data are. When the others have
-// forgotten that, the node must not bring it back.
+// This script removes a job with data while a node is away that has its pin. When the others have expired the pin, the node must not
+// bring it back.
 var _ = register(Script{
 	Name: "data-location-expires",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -20,7 +20,7 @@ var _ = register(Script{
 		p.addWrite(chaosEnds-time.Second, by, "inventory", "data", 0)
 	},
 	bugs: []Bug{
-		{Name: "homes-for-ever", Rule: "the record of where a removed job had its data goes after a while", Written: homeStays},
-		{Name: "homes-revived", Rule: "a node that was away does not bring such a record back", ForgetHomes: true, Seed: 22},
+		{Name: "homes-for-ever", Rule: "the record of where a removed job had its data goes after a while", Written: pinStays},
+		{Name: "homes-revived", Rule: "a node that was away does not bring such a record back", ForgetPins: true, Seed: 22},
 	},
 })

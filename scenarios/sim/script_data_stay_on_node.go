@@ -7,16 +7,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script runs tasks that write to their node's disk. Again and again it drains, stops or cuts off the node,
-// and changes the job or submits it anew. The tasks must stay where their data is, and only one copy at a time
-// may write.
+// This script runs tasks that write to their node's disk. Again and again it drains, stops or cuts off the node, and changes the job or
+// submits it anew. The tasks must stay where their data is, and only one instance at a time may write.
 var _ = register(Script{
 	Name: "data-stay-on-node",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.disturb(rng, at, "data")
 	},
 	bugs: []Bug{
-		{Name: "homeless", Rule: "a node records that it has the data of a slot before the task writes any", NoHomes: true},
-		meddled("two-writers", "a task with data starts only when the copy before it has ended", core.Faults{Local: ignoreVolumes}).from(1),
+		{Name: "homeless", Rule: "a node records that it has the data of a slot before the task writes any", NoPins: true},
+		plant("two-writers", "a task with data starts only when the copy before it has ended", core.Faults{Local: ignoreVolumes}).from(1),
 	},
 })

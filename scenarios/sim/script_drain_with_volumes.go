@@ -16,6 +16,6 @@ var _ = register(Script{
 		p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
 	},
 	bugs: []Bug{
-		meddled("data-stay", "the volumes of a task go along when its node drains", core.Faults{Actions: leaveData}),
+		plant("data-stay", "the volumes of a task go along when its node drains", core.Faults{Actions: neverMigrate}),
 	},
 })

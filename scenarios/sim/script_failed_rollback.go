@@ -17,6 +17,7 @@ var _ = register(Script{
 		p.addWrite(at+5*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), rng.IntN(p.Nodes), "spoil", jobRuin, 0)
 	},
 	bugs: []Bug{
-		meddled("ruined-again", "a job whose update has failed is not tried again for ever if its earlier form fails too", core.Faults{World: forgetOver}),
+		plant("ruined-again", "a job whose update has failed is not tried again for ever if its earlier form fails too",
+			core.Faults{World: forgetOver}),
 	},
 })

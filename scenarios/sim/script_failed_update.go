@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script updates a job to a version whose tasks crash, and may change it once more before they have failed.
-// All the time, each slot must have a copy that runs, and the job must get its earlier version again.
+// This script updates a job to a version whose tasks crash, and may change it once more before they have failed. All the time, each
+// slot must have an instance that runs, and the job must get its earlier version again.
 var _ = register(Script{
 	Name: "failed-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -27,9 +27,11 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("unproven", "an old copy goes on until the next one has run for a while", core.Faults{Local: provenAtOnce, World: forgetTrials}),
-		meddled("no-way-back", "a job whose new version fails gets the earlier one again", core.Faults{Actions: neverBack}),
+		plant("unproven", "an old copy goes on until the next one has run for a while",
+			core.Faults{Local: provenAtOnce, World: forgetTrials}),
+		plant("no-way-back", "a job whose new version fails gets the earlier one again", core.Faults{Actions: neverRollBack}),
 		{Name: "just-before", Rule: "a job goes back to the version that worked last, whatever was changed since", Written: justBefore},
-		meddled("stopped-unproven", "a job also goes back if its tasks stop before the next ones start", core.Faults{World: forgetStopped}).from(5),
+		plant("stopped-unproven", "a job also goes back if its tasks stop before the next ones start",
+			core.Faults{World: forgetStopped}).from(5),
 	},
 })

@@ -9,17 +9,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script runs a database with copies, and then loses or cuts off its host, while others fail, leave, join
-// or are slow.
+// This script runs a database whose volume has replicas, and then loses or cuts off its primary, while others fail, leave, join or are
+// slow.
 var _ = register(Script{
 	Name: "failover",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true}, 3+rng.IntN(3)
-		copies, menu := 2, strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
+		replicas, menu := 2, strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
 		if rng.IntN(2) == 0 {
-			copies, menu = 1, append(menu, "leave")
+			replicas, menu = 1, append(menu, "leave")
 		}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, copies)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, replicas)
 		at += 8 * time.Second
 		for range 1 + rng.IntN(2) {
 			away := time.Duration(rng.Int64N(int64(min(40*time.Second, chaosEnds-time.Second-at))))
@@ -36,8 +36,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("writes-on", "a task on a volume with copies runs only while its node reaches enough members", core.Faults{Bug: planted.WritesWithoutLease}).from(44),
+		plant("writes-on", "a task on a volume with copies runs only while its node reaches enough members",
+			core.Faults{Bug: planted.WritesWithoutLease}).from(44),
 		{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true, Seed: 2},
-		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetLater: true, Seed: 15},
+		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetDiverged: true, Seed: 15},
 	},
 })

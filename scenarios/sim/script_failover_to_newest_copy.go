@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script cuts off one host for a while, so that its copy is old if it has one, and then loses the host of
-// the ledger. The newest copy has to take over.
+// This script cuts off one host for a while, so that its replica is stale if it has one, and then crashes the primary of jobLedger. The
+// newest replica has to be promoted.
 var _ = register(Script{
 	Name: "failover-to-newest-copy",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -19,6 +19,6 @@ var _ = register(Script{
 		p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)
 	},
 	bugs: []Bug{
-		meddled("any-copy", "the newest copy takes over", core.Faults{Bug: planted.PromotesAnyReplica}).from(1),
+		plant("any-copy", "the newest copy takes over", core.Faults{Bug: planted.PromotesAnyReplica}).from(1),
 	},
 })

@@ -8,9 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script has all others take the host of the ledger for dead, although it works, or divides the cluster
-// into two halves. Or it cuts the host off from one node for long, and then from the other one, which forgets at
-// that moment what it has promised. As long as the host still writes, nobody may take over.
+// This script has all others take the primary of jobLedger for dead, although it works, or divides the cluster into two halves. Or it
+// cuts the primary off from one voter for long, and then from the other one, which restarts at that moment and so forgets its grants.
+// As long as the primary still writes, no replica may be promoted.
 var _ = register(Script{
 	Name: "failover-while-alive",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -28,15 +28,17 @@ var _ = register(Script{
 			p.add(at, 0, "doubt", 32*time.Second)
 		default:
 			late := at + failover + time.Duration(rng.Int64N(int64(10*time.Second)))
-			p.Steps = append(p.Steps, Step{At: at, Do: "cut", Host: 0, Peer: 1, For: 40 * time.Second}, Step{At: at, Do: "err", Host: 1, Peer: 0, For: 40 * time.Second},
+			p.Steps = append(p.Steps, Step{At: at, Do: "cut", Host: 0, Peer: 1, For: 40 * time.Second},
+				Step{At: at, Do: "err", Host: 1, Peer: 0, For: 40 * time.Second},
 				Step{At: late, Do: "cut", Host: 0, Peer: 2, For: 12 * time.Second})
 			p.add(late, 2, "kill", 0)
 			p.add(late+300*time.Millisecond, 2, "boot", 0)
 		}
 	},
 	bugs: []Bug{
-		meddled("promised-twice", "a member promises a volume to one node at a time", core.Faults{Bug: planted.GrantsTwice}).from(11),
-		meddled("promised-anew", "a member that restarts promises nothing to a node that takes over", core.Faults{Bug: planted.GrantsAfterRestart}).from(24),
-		meddled("few-promises", "a node that takes over needs more than half", core.Faults{Bug: planted.PromotesWithHalf}),
+		plant("promised-twice", "a member promises a volume to one node at a time", core.Faults{Bug: planted.GrantsTwice}).from(11),
+		plant("promised-anew", "a member that restarts promises nothing to a node that takes over",
+			core.Faults{Bug: planted.GrantsAfterRestart}).from(24),
+		plant("few-promises", "a node that takes over needs more than half", core.Faults{Bug: planted.PromotesWithHalf}),
 	},
 })

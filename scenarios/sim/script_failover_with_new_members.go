@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script cuts off the host of the ledger with hosts that are new to the cluster. There are more of them
-// than others, but these take over, and do not know of the new ones.
+// This script cuts off the primary of jobLedger together with hosts that are new to the cluster. They are the majority of hosts, but
+// the others, which do not know of the new ones, promote a replica. There must never be two writers.
 var _ = register(Script{
 	Name: "failover-with-new-members",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -29,6 +29,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("new-voters", "until enough members know whose promises count, those of before count too", core.Faults{Bug: planted.SkipsJointQuorum}),
+		plant("new-voters", "until enough members know whose promises count, those of before count too",
+			core.Faults{Bug: planted.SkipsJointQuorum}),
 	},
 })

@@ -8,9 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script kills the agent of the ledger for good at a moment when its container might have no lease: the
-// task has just started again, or a third member has just joined, so that others can take over. The engine is
-// slow.
+// This script kills the agent of jobLedger's primary for good at a moment when its container might have no lease: the task has just
+// started again, or a third member has just joined, so that failover becomes possible. The engine is slow.
 var _ = register(Script{
 	Name: "failover-without-lease",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -29,7 +28,8 @@ var _ = register(Script{
 		p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobLedger, "kill", 0)
 	},
 	bugs: []Bug{
-		meddled("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(2),
-		meddled("lease-after-guard", "no node can take over before the tasks that run have their leases", core.Faults{Bug: planted.OpensFailoverEarly}),
+		plant("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(2),
+		plant("lease-after-guard", "no node can take over before the tasks that run have their leases",
+			core.Faults{Bug: planted.OpensFailoverEarly}),
 	},
 })

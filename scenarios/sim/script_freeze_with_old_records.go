@@ -20,6 +20,7 @@ var _ = register(Script{
 		p.addOf(at+15*time.Second, "owner", "freeze", "kill", 0)
 	},
 	bugs: []Bug{
-		meddled("freeze-hearsay", "with \"freeze\", a slot stays where it is until its owner, if it was just met, has sent its records", core.Faults{World: allSynced}).from(39),
+		plant("freeze-hearsay", "with \"freeze\", a slot stays where it is until its owner, if it was just met, has sent its records",
+			core.Faults{World: allSynced}).from(39),
 	},
 })

@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script fills the cluster with one job. Then it changes the job, so that old copies have to stop before
-// new ones start, or it submits another job, which must start soon after the first one shrinks.
+// This script fills the cluster with one job. Then it changes the job, so that old instances have to stop before new ones start, or it
+// submits another job, which must start soon after the first one shrinks.
 var _ = register(Script{
 	Name: "full-cluster",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -24,8 +24,10 @@ var _ = register(Script{
 		p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "scale", "web", p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("never-first", "if there is no room for both copies, the old one stops first", core.Faults{Bidder: func(b *bidding.Bidder) { b.OldCopies = nil }}).from(1),
-		meddled("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone", core.Faults{Local: neverStopFirst}).from(1),
-		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Meddle: deafToRoom},
+		plant("never-first", "if there is no room for both copies, the old one stops first",
+			core.Faults{Bidder: func(b *bidding.Bidder) { b.OldCopies = nil }}).from(1),
+		plant("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone",
+			core.Faults{Local: neverStopFirst}).from(1),
+		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Plant: deafToRoom},
 	},
 })

@@ -31,8 +31,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("wanted-anyway", "a node that drains, or does not meet a constraint, gives up its task of a global job", core.Faults{Local: wantedAnyway}),
-		meddled("dead-wanted", "a global job wants no task on a dead node", core.Faults{World: deadWanted}).from(1),
-		meddled("no-newcomers", "a node that joins gets a task of each global job", core.Faults{World: noNewcomers}).from(1),
+		plant("wanted-anyway", "a node that drains, or does not meet a constraint, gives up its task of a global job",
+			core.Faults{Local: wantedAnyway}),
+		plant("dead-wanted", "a global job wants no task on a dead node", core.Faults{World: deadWanted}).from(1),
+		plant("no-newcomers", "a node that joins gets a task of each global job", core.Faults{World: noNewcomers}).from(1),
 	},
 })

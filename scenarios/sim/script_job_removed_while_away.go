@@ -23,6 +23,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "expire-by-age", Rule: "a removal is forgotten only when all members know of it", NoExpiry: true, Seed: 1},
-		{Name: "no-aside", Rule: "a job that was removed while its node was away is set aside", NoAside: true, Seed: 4},
+		{Name: "no-aside", Rule: "a job that was removed while its node was away is set aside", NoQuarantine: true, Seed: 4},
 	},
 })

@@ -17,8 +17,9 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", "batchlong"}[rng.IntN(2)], 1+rng.IntN(p.Nodes))
 	},
 	bugs: []Bug{
-		meddled("all-coordinate", "one node alone auctions the slots of a job", core.Faults{World: allCoordinate}).from(3),
+		plant("all-coordinate", "one node alone auctions the slots of a job", core.Faults{World: allCoordinate}).from(3),
 		{Name: "no-anti-entropy", Rule: "nodes compare their tables again and again", NoAntiEntropy: true, Seed: 2},
-		{Name: "silence-moves", Rule: "the award of a slot that must not run twice goes to the same node until that answers", SilenceMoves: true},
+		{Name: "silence-moves",
+			Rule: "the award of a slot that must not run twice goes to the same node until that answers", SilenceMoves: true},
 	},
 })

@@ -23,7 +23,7 @@ var _ = register(Script{
 		"late-disk": func(s *Sim, h *host, st Step) { s.lateDisk(h, st.For) },
 	},
 	bugs: []Bug{
-		meddled("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Local: mountedAnyway}),
+		plant("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Local: mountedAnyway}),
 	},
 })
 
@@ -70,5 +70,5 @@ func (s *Sim) checkDisk(h *host, c *runtime.Container) {
 	}
 }
 
-// mountedAnyway makes a node take every disk for mounted.
+// mountedAnyway is a planted bug that makes a node take every disk for mounted.
 func mountedAnyway(l *reconcile.State) { l.MissingDisk = nil }

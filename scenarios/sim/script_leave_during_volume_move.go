@@ -20,11 +20,13 @@ var _ = register(Script{
 		at += 8*time.Second + time.Duration(rng.Int64N(int64(5*time.Second)))
 		p.add(at, to, "leave", 0)
 		if rng.IntN(2) == 0 { // the last difference comes when the host has nearly left
-			p.addOf(at-200*time.Millisecond, "owner", "vault", "down", 4500*time.Millisecond+time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
+			p.addOf(at-200*time.Millisecond, "owner", "vault", "down",
+				4500*time.Millisecond+time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(307),
-		meddled("left-early", "a node that leaves waits for volumes that are on their way to it", core.Faults{Bug: planted.LeavesEarly}).from(21),
+		plant("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(307),
+		plant("left-early", "a node that leaves waits for volumes that are on their way to it",
+			core.Faults{Bug: planted.LeavesEarly}).from(21),
 	},
 })

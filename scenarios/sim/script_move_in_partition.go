@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script cuts off the node of a task with data, and a person moves the task to another node. The first copy runs on. When the
-// partition heals, the task must stay where the person has put it.
+// This script cuts off the node of a task with data, and a user moves the task to another node. The old instance runs on. When the
+// partition heals, the task must stay where the user has put it.
 var _ = register(Script{
 	Name: "move-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -27,6 +27,7 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
 	bugs: []Bug{
-		meddled("move-undone", "a node does not take a slot again that a person or a failover has moved", core.Faults{Bug: planted.ReclaimsAnySlot}),
+		plant("move-undone", "a node does not take a slot again that a person or a failover has moved",
+			core.Faults{Bug: planted.ReclaimsAnySlot}),
 	},
 })

@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script cuts off the host of the ledger, and a person moves the task to a copy while it still runs there.
+// This script cuts off the primary of jobLedger, and a user moves the task to a replica while it still runs on the primary.
 var _ = register(Script{
 	Name: "move-to-copy-while-running",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -23,6 +23,7 @@ var _ = register(Script{
 		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
 	},
 	bugs: []Bug{
-		meddled("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it", core.Faults{Bug: planted.SkipsOldLease}),
+		plant("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it",
+			core.Faults{Bug: planted.SkipsOldLease}),
 	},
 })

@@ -8,9 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This script runs a database on a volume of the network. Again and again it stops, drains or cuts off the node
-// that runs it for a while, and meanwhile changes the job or submits it anew. Containers outlive their agents,
-// but only one copy at a time may write.
+// This script runs a database on a volume of the network. Again and again it stops, drains or cuts off the node that runs it for a
+// while, and meanwhile changes the job or submits it anew. Containers outlive their agents, but only one instance at a time may write.
 var _ = register(Script{
 	Name: "network-volume",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -32,24 +31,26 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		{Name: "unfenced", Rule: "with \"freeze\", a job that was removed and created again waits until nobody writes to its volumes any more", NoHomes: true},
+		{Name: "unfenced",
+			Rule:   "with \"freeze\", a job that was removed and created again waits until nobody writes to its volumes any more",
+			NoPins: true},
 	},
 })
 
-// jobNAS is a database on a volume of the network. It freezes in a partition, since two copies of it would
-// destroy the data.
+// jobNAS is a database on a volume of the network. It freezes in a partition, since two instances of it would destroy the data.
 const jobNAS = "nas"
 
 func nasVolume() api.Volume {
 	return api.Volume{Type: "volume", Source: "nas", Target: "/data", Options: map[string]string{"type": "nfs", "device": ":/db"}}
 }
 
-// checkOneWriter checks that no other copy of a task writes to its volume on the network, unless the node of
-// that copy was removed from the cluster.
+// checkOneWriter checks that no other instance of c's slot writes to its network volume, unless the node of that instance was removed
+// from the cluster.
 func (s *Sim) checkOneWriter(c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
-			if other != c && other.State == runtime.Running && other.Labels.Job == c.Labels.Job && other.Labels.Slot == c.Labels.Slot && !s.removed[other.Labels.Node] {
+			if other != c && other.State == runtime.Running && other.Labels.Job == c.Labels.Job &&
+				other.Labels.Slot == c.Labels.Slot && !s.removed[other.Labels.Node] {
 				s.violate("twice", "%s writes to the volume of %s, which still runs on %s", c.Labels.Task(), other.Labels.Task(), o.name)
 			}
 		}

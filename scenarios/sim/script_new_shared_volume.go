@@ -16,6 +16,6 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 2+rng.IntN(2))
 	},
 	bugs: []Bug{
-		meddled("volumes-made", "tasks that share a new volume wait until one node has made it", core.Faults{World: volumesMade}),
+		plant("volumes-made", "tasks that share a new volume wait until one node has made it", core.Faults{World: volumesMade}),
 	},
 })

@@ -18,10 +18,10 @@ var _ = register(Script{
 		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", "api", 1)
 	},
 	bugs: []Bug{
-		meddled("no-ledger", "a node only accepts tasks that it has room for", core.Faults{Bidder: func(b *bidding.Bidder) {
+		plant("no-ledger", "a node only accepts tasks that it has room for", core.Faults{Bidder: func(b *bidding.Bidder) {
 			b.Ledger = bidding.NewLedger(api.Resources{CPUs: 1 << 40, Memory: 1 << 60}, nil)
 		}}),
-		meddled("no-pause", "a slot that no node has room for is tried again less and less often", core.Faults{World: noPause}),
-		{Name: "take-over-anyway", Rule: "no node takes over from one that says it takes care of the job", TakeOverAnyway: true, Seed: 23},
+		plant("no-pause", "a slot that no node has room for is tried again less and less often", core.Faults{World: noPause}),
+		{Name: "take-over-anyway", Rule: "no node takes over from one that says it takes care of the job", StepInAnyway: true, Seed: 23},
 	},
 })

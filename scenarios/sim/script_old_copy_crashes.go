@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script changes a job that does not go back by itself while no node can start anything, so that the old
-// copy still serves, and then crashes a host. If the old copy ends with it, its node must say so.
+// This script updates a job that does not roll back while no node can start anything, so that the old instance still serves, and then
+// crashes a host. If the old instance ends with it, its node must record that.
 var _ = register(Script{
 	Name: "old-copy-crashes",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -24,6 +24,6 @@ var _ = register(Script{
 		p.add(at+14*time.Second, host, "boot", 0)
 	},
 	bugs: []Bug{
-		meddled("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Faults{Actions: neverEnds}),
+		plant("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Faults{Actions: neverEnds}),
 	},
 })

@@ -35,6 +35,7 @@ var _ = register(Script{
 		p.addWrite(at+22*time.Second, by, "move", "vault", -1)
 	},
 	bugs: []Bug{
-		meddled("old-copy", "a node takes no task of which it has only an old copy of the data", core.Faults{Standing: func(st *bidding.SlotView) { st.DataElsewhere = nil }}),
+		plant("old-copy", "a node takes no task of which it has only an old copy of the data",
+			core.Faults{Standing: func(st *bidding.SlotView) { st.DataElsewhere = nil }}),
 	},
 })

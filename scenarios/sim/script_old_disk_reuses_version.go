@@ -25,7 +25,8 @@ var _ = register(Script{
 		p.addWrite(at+30*time.Second, back, "scale", "web", 3)
 	},
 	bugs: []Bug{
-		meddled("lives-known", "an unknown life of a job counts as removed only after this node has compared tables with others", core.Faults{Local: allLivesKnown}),
+		plant("lives-known", "an unknown life of a job counts as removed only after this node has compared tables with others",
+			core.Faults{Local: allIncarnationsKnown}),
 		{Name: "one-writer", Rule: "a stamp names the run of the agent that wrote it, not only the node", Written: byNode},
 	},
 })

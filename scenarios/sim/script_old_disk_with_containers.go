@@ -21,6 +21,6 @@ var _ = register(Script{
 		p.add(at+21*time.Second, alone, "boot", 0)
 	},
 	bugs: []Bug{
-		meddled("no-adoption", "the labels of a container count as a record", core.Faults{Actions: neverAdopt}),
+		plant("no-adoption", "the labels of a container count as a record", core.Faults{Actions: neverAdopt}),
 	},
 })

@@ -27,12 +27,13 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
 	bugs: []Bug{
-		meddled("newer-stays", "when a partition heals, the task that ran all along stays", core.Faults{Local: func(l *reconcile.State) { l.Displaced = nil }}),
-		{Name: "retake-as-new", Rule: "a node that takes a slot again says since when it has had it", Written: retakeAsNew},
+		plant("newer-stays", "when a partition heals, the task that ran all along stays",
+			core.Faults{Local: func(l *reconcile.State) { l.Displaced = nil }}),
+		{Name: "retake-as-new", Rule: "a node that takes a slot again says since when it has had it", Written: reclaimAsNew},
 	},
 })
 
-// keepTasks promises that no node stops the tasks that run on h now.
+// keepTasks tells the oracle that no node may stop the tasks that run on h now.
 func keepTasks(s *Sim, h *host, _ Step) {
 	for _, c := range h.engine.containers {
 		if c.State == runtime.Running {
@@ -41,16 +42,16 @@ func keepTasks(s *Sim, h *host, _ Step) {
 	}
 }
 
-// checkKept checks that a container which has ended was not stopped against that promise. A batch task is not needed any more
-// once another copy has done its work.
+// checkKept checks that a container which has ended was not stopped although keepTasks had marked it. A batch task is not needed any
+// more once another instance has done its work.
 func (s *Sim) checkKept(h *host, c *runtime.Container) {
 	if _, done := s.completed[slotOf(c.Labels)]; s.keeps[c.ID] && h.engine.ending[c.ID] && !done {
 		s.violate("displaced", "%s has stopped %s, which was to stay", h.name, c.Labels.Task())
 	}
 }
 
-// retakeAsNew makes an attempt that runs in an earlier container look as new as its epoch.
-func retakeAsNew(r, _ gossip.Record) gossip.Record {
+// reclaimAsNew is a planted bug: a reclaimed slot, which runs in its earlier container, looks as new as its epoch.
+func reclaimAsNew(r, _ gossip.Record) gossip.Record {
 	a, err := record.DecodeAssignment(r)
 	if err != nil || a.ReusedContainer == "" {
 		return r

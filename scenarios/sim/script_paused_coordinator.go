@@ -21,6 +21,6 @@ var _ = register(Script{
 		p.add(wakes-time.Millisecond, 0, "stay", 0)
 	},
 	bugs: []Bug{
-		meddled("act-drowsy", "a node that was paused first leaves its jobs to the others for a moment", core.Faults{World: neverPaused}),
+		plant("act-drowsy", "a node that was paused first leaves its jobs to the others for a moment", core.Faults{World: neverPaused}),
 	},
 })

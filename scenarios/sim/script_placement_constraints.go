@@ -43,10 +43,10 @@ var _ = register(Script{
 		"tally": func(s *Sim, _ *host, _ Step) { s.tally() },
 	},
 	bugs: []Bug{
-		meddled("anywhere", "a node refuses tasks if it does not meet a constraint of their job", core.Faults{Bidder: anywhere}),
-		meddled("stays-anywhere", "tasks leave a node that does not meet a constraint any more", core.Faults{World: staysAnywhere}).from(4),
-		meddled("any-number", "a node refuses more tasks of a job than it may have", core.Faults{Bidder: anyNumber}),
-		meddled("stays-crowded", "tasks leave a node that has more of them than it may have", core.Faults{World: staysCrowded}),
+		plant("anywhere", "a node refuses tasks if it does not meet a constraint of their job", core.Faults{Bidder: anywhere}),
+		plant("stays-anywhere", "tasks leave a node that does not meet a constraint any more", core.Faults{World: staysAnywhere}).from(4),
+		plant("any-number", "a node refuses more tasks of a job than it may have", core.Faults{Bidder: anyNumber}),
+		plant("stays-crowded", "tasks leave a node that has more of them than it may have", core.Faults{World: staysCrowded}),
 		{Name: "lopsided", Rule: "slots go to the zone that has fewest copies, if the job says so", SpreadByScore: true},
 	},
 })

@@ -26,8 +26,8 @@ var _ = register(Script{
 		p.add(at+12*time.Second, 0, "poweroff", 0)
 	},
 	bugs: []Bug{
-		meddled("no-boot-grace", "an owner that was not seen since this node started is unknown, not dead", core.Faults{World: noGrace}),
-		meddled("no-truth", "an owner corrects a record about itself that is wrong", core.Faults{Actions: leaveRecords}),
+		plant("no-boot-grace", "an owner that was not seen since this node started is unknown, not dead", core.Faults{World: noGrace}),
+		plant("no-truth", "an owner corrects a record about itself that is wrong", core.Faults{Actions: leaveRecords}),
 		{Name: "by-clock", Rule: "no clock orders records", Written: byClock, Seed: 4},
 		{Name: "refuse-future", Rule: "no record is refused for its time", RefuseFuture: true},
 		{Name: "drop-after-absence", Rule: "no node drops its table because it was away", DropAfterAbsence: true, Seed: 11},

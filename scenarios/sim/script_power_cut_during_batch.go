@@ -17,6 +17,7 @@ var _ = register(Script{
 		p.add(at+time.Second+time.Duration(rng.Int64N(int64(10*time.Second))), 0, "poweroff", 0)
 	},
 	bugs: []Bug{
-		meddled("interrupted-done", "a batch task that ends because its machine restarts has not done its work", core.Faults{Local: neverInterrupted}),
+		plant("interrupted-done", "a batch task that ends because its machine restarts has not done its work",
+			core.Faults{Local: neverInterrupted}),
 	},
 })

@@ -8,17 +8,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script mixes random writes with nodes that drain and leave, and engines that are slow. Nothing else happens, so no
-// copy may stop before the next one runs, and no batch task may run twice.
+// This script mixes random writes with nodes that drain and leave, and engines that are slow. Nothing else happens, so no instance may
+// stop before the next one runs, and no batch task may run twice.
 var _ = register(Script{
 	Name:  "random-drains",
 	share: 32,
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.retention, p.promises = noise{}, gossip.DefaultRetention, promises{once: true, seamless: true}
-		p.mix(rng, at, gentles)
+		p.mix(rng, at, gentleSteps)
 		p.withGlobal()
 	},
 	bugs: []Bug{
-		meddled("break-before-make", "an old copy stops when the new one runs, and not before", core.Faults{Actions: stopSuperseded}).from(1),
+		plant("break-before-make", "an old copy stops when the new one runs, and not before", core.Faults{Actions: stopSuperseded}).from(1),
 	},
 })

@@ -15,12 +15,13 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Core = rng.Perm(p.Nodes)[:2+rng.IntN(p.Nodes-1)]
 		slices.Sort(p.Core)
-		p.mix(rng, at, slices.Concat(gentles, faults))
+		p.mix(rng, at, slices.Concat(gentleSteps, faults))
 		p.withGlobal()
 		p.leaveBroken(rng)
 	},
 	bugs: []Bug{
-		meddled("dead-serve", "a dead node does not serve the slots that it had", core.Faults{World: nobodyDies}).from(10),
-		meddled("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever", core.Faults{World: nobodyMute}).from(23),
+		plant("dead-serve", "a dead node does not serve the slots that it had", core.Faults{World: nobodyDies}).from(10),
+		plant("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever",
+			core.Faults{World: nobodyMute}).from(23),
 	},
 })

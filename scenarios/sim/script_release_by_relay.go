@@ -18,6 +18,6 @@ var _ = register(Script{
 		p.addOf(at+5*time.Second, "owner", "batchlong", "drain", 0)
 	},
 	bugs: []Bug{
-		{Name: "no-detour", Rule: "if the coordinator cannot reach the owner of a slot, other nodes pass on its request", NoDetour: true},
+		{Name: "no-detour", Rule: "if the coordinator cannot reach the owner of a slot, other nodes pass on its request", NoRelay: true},
 	},
 })

@@ -22,6 +22,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("stale-job", "a node refuses a slot that its own record of the job does not want", core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob, st.Wanted = true, true }}),
+		plant("stale-job", "a node refuses a slot that its own record of the job does not want",
+			core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob, st.Wanted = true, true }}),
 	},
 })

@@ -24,7 +24,8 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		{Name: "push-unsynced", Rule: "nodes accept records only from nodes that they have compared tables with", PushUnsynced: true, Seed: 3},
+		{Name: "push-unsynced", Rule: "nodes accept records only from nodes that they have compared tables with",
+			PushUnsynced: true, Seed: 3},
 		{Name: "award-gone", Rule: "a job that has left the table is not awarded", AwardGone: true, Seed: 69},
 	},
 })

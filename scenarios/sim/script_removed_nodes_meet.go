@@ -34,8 +34,8 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("lives-unknown", "containers of a removed life are stopped", core.Faults{Local: noLivesKnown}).from(1),
-		{Name: "no-lives", Rule: "a job that is created again has a later life", Written: sameLife},
+		plant("lives-unknown", "containers of a removed life are stopped", core.Faults{Local: noIncarnationsKnown}).from(1),
+		{Name: "no-lives", Rule: "a job that is created again has a later life", Written: sameIncarnation},
 		{Name: "own-syncs", Rule: "a node that was away is not up to date because it met another one that was away", OwnSyncs: true},
 		{Name: "keep-orphans", Rule: "the records of slots are deleted with the life of their job", KeepOrphans: true},
 	},

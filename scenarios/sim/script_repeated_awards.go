@@ -28,6 +28,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("seq-blind", "if an award is sent twice, only the later sending counts", core.Faults{Standing: func(st *bidding.SlotView) { st.LastSeq = 0 }}).from(4),
+		plant("seq-blind", "if an award is sent twice, only the later sending counts",
+			core.Faults{Standing: func(st *bidding.SlotView) { st.LastSeq = 0 }}).from(4),
 	},
 })

@@ -23,6 +23,7 @@ var _ = register(Script{
 		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("forget-starts", "a start that has begun counts as used room, even if another node has the slot by now", core.Faults{Bug: planted.ForgetsStarts}),
+		plant("forget-starts", "a start that has begun counts as used room, even if another node has the slot by now",
+			core.Faults{Bug: planted.ForgetsStarts}),
 	},
 })

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// This script crashes the host that runs a job, and separates the two nodes that can replace its tasks. So both do, and neither
-// has the older copies. Then it crashes the second one's host. When that is back, its old records say that it runs tasks which
-// it has lost. The first node must not stop its own copies because of them.
+// This script crashes the host that runs a job, and separates the two nodes that can replace its tasks. So both do, and neither has the
+// older instances. Then it crashes the second one's host. When that is back, its old records say that it runs tasks which it has lost.
+// The first node must not stop its own instances because of them.
 var _ = register(Script{
 	Name: "return-with-old-records",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -26,6 +26,6 @@ var _ = register(Script{
 		p.add(at+23*time.Second+time.Duration(rng.Int64N(int64(4*time.Second))), 1, "boot", 0)
 	},
 	bugs: []Bug{
-		{Name: "trust-newcomer", Rule: "a node that is just back may have lost the tasks that its records name", Meddle: trustNewcomers},
+		{Name: "trust-newcomer", Rule: "a node that is just back may have lost the tasks that its records name", Plant: trustNewcomers},
 	},
 })

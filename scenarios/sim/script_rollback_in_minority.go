@@ -19,6 +19,7 @@ var _ = register(Script{
 		p.addWrite(at+30*time.Second, rng.IntN(2), "spoil", "data", 0)
 	},
 	bugs: []Bug{
-		{Name: "back-by-most", Rule: "a job with data goes back if all of its data is on live nodes, however many members are away", Meddle: backByMost},
+		{Name: "back-by-most",
+			Rule: "a job with data goes back if all of its data is on live nodes, however many members are away", Plant: backByMost},
 	},
 })

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// This script cuts off a node and updates a job on both sides: on one to a version that crashes and is taken
-// back, and on the other twice, so that both sides have written equally often. What a person has written must
-// win.
+// This script cuts off a node and updates a job on both sides: on one to a version that crashes and is taken back, and on the other
+// twice, so that both sides have written equally often. What a user has written must win.
 var _ = register(Script{
 	Name: "rollback-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -20,6 +19,7 @@ var _ = register(Script{
 		p.addWrite(at+19*time.Second, alone, "put", "web", 2)
 	},
 	bugs: []Bug{
-		{Name: "machine-rules", Rule: "what a person writes wins over what a coordinator writes at the same time", Written: asPerson, Seed: 3},
+		{Name: "machine-rules", Rule: "what a person writes wins over what a coordinator writes at the same time",
+			Written: asUser, Seed: 3},
 	},
 })

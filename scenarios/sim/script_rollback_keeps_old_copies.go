@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This script updates a job to a version whose tasks crash. The copies before it still run, and must go on when
-// the job gets its earlier version again.
+// This script updates a job to a version whose tasks crash. The old instances still run, and must go on when the job gets its earlier
+// version again.
 var _ = register(Script{
 	Name: "rollback-keeps-old-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -15,6 +15,6 @@ var _ = register(Script{
 		p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
 	},
 	bugs: []Bug{
-		{Name: "good-moved", Rule: "after a failed update, a copy that still runs keeps its slot", Written: formForgotten, Seed: 1},
+		{Name: "good-moved", Rule: "after a failed update, a copy that still runs keeps its slot", Written: versionForgotten, Seed: 1},
 	},
 })

@@ -51,7 +51,7 @@ func (s *Sim) checkRun(h *host, c *runtime.Container) {
 	}
 }
 
-// unkeptTime says that jobTimed has not run, or is not as a person has written it last, or returns "".
+// unkeptTime says that jobTimed has not run, or is not as a user has written it last, or returns "".
 func (s *Sim) unkeptTime(view *core.Core) string {
 	j := view.Job(jobTimed)
 	switch last := s.wrote[record.JobKey(jobTimed)]; {
@@ -76,7 +76,7 @@ func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
 	return r
 }
 
-// runByClock numbers a run by when it was made.
+// runByClock is a planted bug: it numbers a scheduled run by when it was made, not by when it was due.
 func runByClock(r, old gossip.Record) gossip.Record {
 	if r.Key == record.JobKey(jobTimed) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
 		r.Stamp.Major = uint64(r.Time)
@@ -84,7 +84,7 @@ func runByClock(r, old gossip.Record) gossip.Record {
 	return r
 }
 
-// followNobody makes a run forget which write of a person it follows.
+// followNobody is a planted bug: a scheduled run forgets which write of a user it follows.
 func followNobody(r, _ gossip.Record) gossip.Record {
 	return timed(r, func(j *record.Job) { j.Timer.Follows = gossip.Stamp{} })
 }

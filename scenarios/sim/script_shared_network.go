@@ -13,23 +13,24 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This script runs tasks in the networks of others, which are changed, drained away, restarted and killed. In
-// the end each must be in the network that the other one has then.
+// This script runs sidecars in the networks of tasks that are changed, drained away, restarted and killed. In the end each sidecar must
+// be in the network that its network owner has then.
 var _ = register(Script{
 	Name: "shared-network",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{sturdy: true}
-		guest, tunnels := tethered[1+rng.IntN(2)], 1+rng.IntN(2)
+		sidecar, tunnels := networkJobs[1+rng.IntN(2)], 1+rng.IntN(2)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTunnel, tunnels)
-		p.addWrite(at+time.Duration(rng.Int64N(int64(3*time.Second))), rng.IntN(p.Nodes), "submit", guest, 1+rng.IntN(3))
+		p.addWrite(at+time.Duration(rng.Int64N(int64(3*time.Second))), rng.IntN(p.Nodes), "submit", sidecar, 1+rng.IntN(3))
 		for at += 8 * time.Second; at < chaosEnds-5*time.Second; at += time.Duration(rng.Int64N(int64(10 * time.Second))) {
 			switch host := rng.IntN(p.Nodes); rng.IntN(6) {
 			case 0:
-				if guest == jobGuest { // data could keep the others from the tasks whose networks they are to use then
+				if sidecar == jobSidecar { // data could pin the sidecars away from their network owners
 					tunnels = 1 + rng.IntN(2)
 				}
 				p.addWrite(at, host, []string{"put", "restart"}[rng.IntN(2)], jobTunnel, tunnels)
-				p.addWrite(at+time.Duration(rng.Int64N(int64(time.Second))), host, []string{"put", "scale"}[rng.IntN(2)], guest, 1+rng.IntN(3))
+				p.addWrite(at+time.Duration(rng.Int64N(int64(time.Second))), host,
+					[]string{"put", "scale"}[rng.IntN(2)], sidecar, 1+rng.IntN(3))
 			case 1:
 				p.addOf(at, "owner", jobTunnel, "drain", 0)
 				p.add(at+7*time.Second, host, "resume", 0)
@@ -49,20 +50,22 @@ var _ = register(Script{
 		"snap": func(_ *Sim, h *host, _ Step) { h.engine.snap() },
 	},
 	bugs: []Bug{
-		meddled("left-behind", "a task follows the one whose network it uses to another node", core.Faults{World: func(w *world.World) { w.Job = nil }}).from(11),
-		meddled("adrift", "a task starts again when the one whose network it uses does", core.Faults{Local: oneNetwork}),
+		plant("left-behind", "a task follows the one whose network it uses to another node",
+			core.Faults{World: func(w *world.World) { w.Job = nil }}).from(11),
+		plant("adrift", "a task starts again when the one whose network it uses does", core.Faults{Local: oneNetwork}),
 	},
 })
 
-// Tasks of jobGuest and jobLodger use the network of jobTunnel. Those of jobLodger also have data on their node.
+// The tasks of jobTunnel are network owners, and those of jobSidecar and jobDataSidecar their sidecars. The latter also have data on
+// their node.
 const (
-	jobTunnel = "tunnel"
-	jobGuest  = "guest"
-	jobLodger = "lodger"
+	jobTunnel      = "tunnel"
+	jobSidecar     = "guest"
+	jobDataSidecar = "lodger"
 )
 
-// tethered are the jobs of this script.
-var tethered = []string{jobTunnel, jobGuest, jobLodger}
+// networkJobs are the jobs that share networks. The network owner comes first.
+var networkJobs = []string{jobTunnel, jobSidecar, jobDataSidecar}
 
 // snap ends the tasks of jobTunnel on a host.
 func (e *engine) snap() {
@@ -73,22 +76,22 @@ func (e *engine) snap() {
 	}
 }
 
-// hasLender reports whether the container runs whose network a task is to use, as an engine wants it.
-func (e *engine) hasLender(spec runtime.Spec) bool {
-	lender := e.find(spec.Network)
-	return spec.Options.NetworkOf() == "" || lender != nil && lender.State == runtime.Running
+// hasNetworkOwner reports whether a task needs no network owner, or the container of that owner runs. An engine starts it only then.
+func (e *engine) hasNetworkOwner(spec runtime.Spec) bool {
+	owner := e.find(spec.Network)
+	return spec.Options.NetworkOf() == "" || owner != nil && owner.State == runtime.Running
 }
 
 // networkOf names the network of a container that starts.
 func (e *engine) networkOf(c *runtime.Container, spec runtime.Spec) string {
-	if lender := e.find(spec.Network); lender != nil {
-		e.lenders[c.ID] = spec.Network
-		return lender.Network
+	if owner := e.find(spec.Network); owner != nil {
+		e.networkOwners[c.ID] = spec.Network
+		return owner.Network
 	}
 	return fmt.Sprint(c.ID, " since ", c.StartedAt.UnixNano())
 }
 
-// adrift names a task that does not use the network that another one has now, or returns "".
+// adrift names a running sidecar that is not in the current network of a network owner, or returns "".
 func (s *Sim) adrift(agents []*agent) string {
 	for _, a := range agents {
 		networks := map[string]bool{}
@@ -96,7 +99,7 @@ func (s *Sim) adrift(agents []*agent) string {
 			networks[c.Network] = networks[c.Network] || c.State == runtime.Running && c.Labels.Job == jobTunnel
 		}
 		for _, c := range a.host.engine.containers {
-			if slices.Contains(tethered[1:], c.Labels.Job) && c.State == runtime.Running && !networks[c.Network] {
+			if slices.Contains(networkJobs[1:], c.Labels.Job) && c.State == runtime.Running && !networks[c.Network] {
 				return fmt.Sprintf("adrift: %s runs on %s in a network that is gone", c.Labels.Task(), a.host.name)
 			}
 		}
@@ -104,17 +107,17 @@ func (s *Sim) adrift(agents []*agent) string {
 	return ""
 }
 
-// tetheredSpec sets whose network the tasks of a job use.
-func tetheredSpec(j *api.Job) {
-	if slices.Contains(tethered[1:], j.Name) {
+// sidecarSpec gives j its network owner and its volume, if its name is that of a sidecar job.
+func sidecarSpec(j *api.Job) {
+	if slices.Contains(networkJobs[1:], j.Name) {
 		j.NetworkMode = "job:" + jobTunnel
 	}
-	if j.Name == jobLodger {
+	if j.Name == jobDataSidecar {
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv/lodger", Target: "/data"}}
 	}
 }
 
-// oneNetwork makes a node believe that all of its containers have the same network.
+// oneNetwork is a planted bug that makes a node believe that all of its containers have the same network.
 func oneNetwork(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {

@@ -26,8 +26,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("freeze-replaced", "with \"freeze\", a slot waits for its owner", core.Faults{World: noFreeze, Standing: func(st *bidding.SlotView) { st.OwnerUnreachable = false }}).from(1),
-		meddled("no-failover-after", "an absent owner is waited for as long as its job says", core.Faults{World: noFailoverAfter}).from(2),
-		meddled("no-bye", "a node that says that it will be back is waited for", core.Faults{World: noGrace}),
+		plant("freeze-replaced", "with \"freeze\", a slot waits for its owner",
+			core.Faults{World: noFreeze, Standing: func(st *bidding.SlotView) { st.OwnerUnreachable = false }}).from(1),
+		plant("no-failover-after", "an absent owner is waited for as long as its job says", core.Faults{World: noFailoverAfter}).from(2),
+		plant("no-bye", "a node that says that it will be back is waited for", core.Faults{World: noGrace}),
 	},
 })

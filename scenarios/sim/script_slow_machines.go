@@ -17,13 +17,13 @@ var _ = register(Script{
 		if rng.IntN(4) == 0 {
 			p.prompt = 12 * time.Second
 			p.addOf(at-time.Second, "coordinator", "web", "load", span())
-			p.Steps[0].N = int((detection - longestTurn).Milliseconds())
+			p.Steps[0].N = int((detection - longestRun).Milliseconds())
 			p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))
 			return
 		}
-		slow, most := p.Nodes, longestPause
+		slow, most := p.Nodes, longestStall
 		if rng.IntN(2) == 0 { // after longer pauses, nodes that are not slow would take them for dead
-			slow, most = 1+rng.IntN(p.Nodes-1), detection-longestTurn
+			slow, most = 1+rng.IntN(p.Nodes-1), detection-longestRun
 		}
 		late := drawLate(rng, most)
 		for _, i := range rng.Perm(p.Nodes)[:slow] {
@@ -34,7 +34,9 @@ var _ = register(Script{
 	bugs: []Bug{
 		{Name: "impatient", Rule: "a node that has bid is given time to answer an award", Impatient: true},
 		{Name: "no-doubts", Rule: "a node that was late itself pings others before it takes them for dead", NoDoubts: true, Seed: 1},
-		{Name: "drowsy-when-late", Rule: "a node that was late leaves its jobs to the others only if they may have acted", Meddle: pauseWhenLate, Seed: 42},
-		meddled("hasty-heirs", "others ask a connected coordinator several times before they take over", core.Faults{World: takeOverAtOnce}).from(85),
+		{Name: "drowsy-when-late", Rule: "a node that was late leaves its jobs to the others only if they may have acted",
+			Plant: pauseWhenLate, Seed: 42},
+		plant("hasty-heirs", "others ask a connected coordinator several times before they take over",
+			core.Faults{World: stepInAtOnce}).from(85),
 	},
 })

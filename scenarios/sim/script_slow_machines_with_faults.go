@@ -17,6 +17,6 @@ var _ = register(Script{
 				p.Steps[len(p.Steps)-1].Host = i
 			}
 		}
-		p.mix(rng, at, slices.Concat(gentles, faults, []string{"load", "load", "load"}))
+		p.mix(rng, at, slices.Concat(gentleSteps, faults, []string{"load", "load", "load"}))
 	},
 })

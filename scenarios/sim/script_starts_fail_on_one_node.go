@@ -21,6 +21,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("no-exclusion", "a node where a task failed skips the next auctions of the job, and is less preferred in later ones", core.Faults{Bidder: func(b *bidding.Bidder) { b.Excluded, b.RecentFailures = nil, 0 }}),
+		plant("no-exclusion", "a node where a task failed skips the next auctions of the job, and is less preferred in later ones",
+			core.Faults{Bidder: func(b *bidding.Bidder) { b.Excluded, b.RecentFailures = nil, 0 }}),
 	},
 })

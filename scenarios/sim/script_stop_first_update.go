@@ -22,6 +22,6 @@ var _ = register(Script{
 		p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobBrief, n)
 	},
 	bugs: []Bug{
-		meddled("forget-asked", "a task that a node was asked to stop counts as being replaced", core.Faults{World: forgetAsked}),
+		plant("forget-asked", "a task that a node was asked to stop counts as being replaced", core.Faults{World: forgetAsked}),
 	},
 })

@@ -21,7 +21,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("ended-again", "a service whose program has ended well does not start again", core.Faults{World: forgetOver}),
-		meddled("always-again", "nor does its node start it again", core.Faults{Local: alwaysAgain}),
+		plant("ended-again", "a service whose program has ended well does not start again", core.Faults{World: forgetOver}),
+		plant("always-again", "nor does its node start it again", core.Faults{Local: alwaysAgain}),
 	},
 })

@@ -22,7 +22,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("no-rivals", "if two nodes award a slot that must not run twice, only one succeeds", core.Faults{Standing: func(st *bidding.SlotView) { st.Rival = "" }}).from(2),
-		meddled("taken-untold", "a bid says if the node already has a slot that must not run twice", core.Faults{Bidder: func(b *bidding.Bidder) { b.Taken = nil }}).from(2),
+		plant("no-rivals", "if two nodes award a slot that must not run twice, only one succeeds",
+			core.Faults{Standing: func(st *bidding.SlotView) { st.Rival = "" }}).from(2),
+		plant("taken-untold", "a bid says if the node already has a slot that must not run twice",
+			core.Faults{Bidder: func(b *bidding.Bidder) { b.Taken = nil }}).from(2),
 	},
 })

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script updates a job to a version that crashes, so that the old copies go on, and makes these ill. Each
-// must soon work again.
+// This script updates a job to a version that crashes, so that the old instances go on, and makes these unhealthy. Each must soon work
+// again.
 var _ = register(Script{
 	Name: "unhealthy-after-failed-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -28,6 +28,7 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted", core.Faults{Actions: neverCure}),
+		plant("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted",
+			core.Faults{Actions: neverCure}),
 	},
 })

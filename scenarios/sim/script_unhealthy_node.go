@@ -17,8 +17,9 @@ var _ = register(Script{
 		p.addOf(at+5*time.Second, "owner", "web", "ail", time.Minute)
 	},
 	bugs: []Bug{
-		meddled("unhealthy-early", "a task whose checks fail goes on if it has not been healthy yet", core.Faults{Local: healthyOnce}),
-		meddled("unhealthy-stay", "a task that is not healthy any more is restarted", core.Faults{Local: allWork}),
-		meddled("unhealthy-in-place", "a task that is unhealthy after each restart is placed on another node", core.Faults{Local: forgetRestarts}),
+		plant("unhealthy-early", "a task whose checks fail goes on if it has not been healthy yet", core.Faults{Local: healthyOnce}),
+		plant("unhealthy-stay", "a task that is not healthy any more is restarted", core.Faults{Local: allWork}),
+		plant("unhealthy-in-place", "a task that is unhealthy after each restart is placed on another node",
+			core.Faults{Local: forgetRestarts}),
 	},
 })

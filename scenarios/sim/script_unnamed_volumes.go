@@ -28,14 +28,15 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", Unkept: true},
-		meddled("kept-beside", "a task takes over unnamed volumes only when the one before it has ended", core.Faults{Local: startsBeside, Standing: besideAnyway}),
+		plant("kept-beside", "a task takes over unnamed volumes only when the one before it has ended",
+			core.Faults{Local: startsBeside, Standing: besideAnyway}),
 	},
 })
 
-// jobJar is a job whose image has data in a volume without a name.
+// jobJar is a job whose image has data in an anonymous volume.
 const jobJar = "jar"
 
-// kept returns the paths at which a task has unnamed volumes.
+// kept returns the paths at which a task has anonymous volumes.
 func (s *Sim) kept(spec runtime.Spec) []string {
 	if spec.Labels.Job != jobJar || !spec.Keep || s.bug.Unkept {
 		return nil
@@ -43,7 +44,7 @@ func (s *Sim) kept(spec runtime.Spec) []string {
 	return []string{"/jar"}
 }
 
-// startsBeside makes a node start a task beside the one whose unnamed volumes it takes over.
+// startsBeside is a planted bug: a node starts a task beside the old instance whose anonymous volumes it inherits.
 func startsBeside(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {
@@ -52,7 +53,7 @@ func startsBeside(l *reconcile.State) {
 	neverStopFirst(l)
 }
 
-// besideAnyway makes a node accept that.
+// besideAnyway is a planted bug: a node accepts a task that would run beside the old instance whose anonymous volumes it inherits.
 func besideAnyway(st *bidding.SlotView) {
 	if st.Job.Name == jobJar {
 		st.Job.Update.Order = api.StartFirst

@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script fills the cluster with a job, and changes the job while no node can fetch images. No old copy may
-// stop before the new image is there.
+// This script fills the cluster with a job, and changes the job while no node can fetch images. No old instance may stop before the new
+// image is there.
 var _ = register(Script{
 	Name: "update-without-images",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -22,6 +22,7 @@ var _ = register(Script{
 		p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "put", "web", 5*p.Nodes)
 	},
 	bugs: []Bug{
-		meddled("unfetched", "a copy is stopped only when the image of the next one was fetched", core.Faults{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
+		plant("unfetched", "a copy is stopped only when the image of the next one was fetched",
+			core.Faults{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
 	},
 })

@@ -8,15 +8,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants
-// more or fewer copies. In the end, the volume may be removed. Then no copy may be left.
+// This script runs a task whose volume has replicas, while nodes fail, drain or are cut off, and the job wants more or fewer replicas.
+// In the end, the volume may be removed. Then no replica may be left.
 var _ = register(Script{
 	Name: "volume-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
 		if rng.IntN(4) == 0 {
-			fewerCopies(p, rng, at)
+			fewerReplicas(p, rng, at)
 			return
 		}
 		for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
@@ -39,10 +39,12 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one", core.Faults{Bug: planted.AcceptsAnyReplica}).from(8),
-		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost", Written: copiesAsVolumes},
-		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: copiesStay},
-		meddled("copies-dropped", "a copy is deleted only if a person asks for that", core.Faults{Bug: planted.DropsReplicas}).from(7),
-		{Name: "copied-once", Rule: "copies are brought up to date again and again", Meddle: copiedOnce},
+		plant("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one",
+			core.Faults{Bug: planted.AcceptsAnyReplica}).from(8),
+		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost",
+			Written: replicasAsPrimaries},
+		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: replicasStay},
+		plant("copies-dropped", "a copy is deleted only if a person asks for that", core.Faults{Bug: planted.DropsReplicas}).from(7),
+		{Name: "copied-once", Rule: "copies are brought up to date again and again", Plant: stopsReplicating},
 	},
 })

@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 )
 
-// This script cuts off a node, or not, and then submits two jobs on two nodes that share a volume which nobody
-// has made yet. In the end, all tasks of both must be where the same copy is.
+// This script cuts off a node, or not, and then submits two jobs on two nodes that share a volume which nobody has made yet. In the
+// end, all tasks of both must use the volume on the same engine.
 var _ = register(Script{
 	Name: "volume-made-twice",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -23,6 +23,7 @@ var _ = register(Script{
 		p.addWrite(at+later, p.other(rng, one), "submit", "annex", 1+rng.IntN(3))
 	},
 	bugs: []Bug{
-		meddled("many-copies", "if there are several copies of a named volume, all tasks use the oldest", core.Faults{World: leaveCopies}).from(4),
+		plant("many-copies", "if there are several copies of a named volume, all tasks use the oldest",
+			core.Faults{World: leaveSplitVolumes}).from(4),
 	},
 })

@@ -45,7 +45,9 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("carried-running", "a task stops before the last difference of its volumes is copied to another node", core.Faults{Bug: planted.MigratesRunning}),
-		meddled("carried-half", "another node uses the volumes of a task only when it has all of their data", core.Faults{Bug: planted.MigratesHalf}).from(6),
+		plant("carried-running", "a task stops before the last difference of its volumes is copied to another node",
+			core.Faults{Bug: planted.MigratesRunning}),
+		plant("carried-half", "another node uses the volumes of a task only when it has all of their data",
+			core.Faults{Bug: planted.MigratesHalf}).from(6),
 	},
 })

@@ -38,6 +38,6 @@ var _ = register(Script{
 	bugs: []Bug{
 		{Name: "volumes-revived", Rule: "a node that was away does not bring removed volumes back", ForgetVolumes: true, Seed: 1},
 		{Name: "secrets-revived", Rule: "a node that was away does not bring removed secrets back", ForgetSecrets: true, Seed: 1},
-		meddled("old-secret", "a job gets the new value of its secret", core.Faults{Actions: neverFollow}),
+		plant("old-secret", "a job gets the new value of its secret", core.Faults{Actions: neverFollow}),
 	},
 })

@@ -26,8 +26,10 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		meddled("freeze-for-ever", "with \"freeze\", a slot is free once its node was removed from the cluster", core.Faults{World: nobodyLeaves}),
+		plant("freeze-for-ever", "with \"freeze\", a slot is free once its node was removed from the cluster",
+			core.Faults{World: nobodyLeaves}),
 		{Name: "no-reaping", Rule: "after a wipe, the containers of the old node are ended", NoReap: true},
-		{Name: "reap-below", Rule: "after a wipe, an old container ends if another node has its slot, whatever the epochs are", ReapBelow: true, Seed: 1},
+		{Name: "reap-below", Rule: "after a wipe, an old container ends if another node has its slot, whatever the epochs are",
+			ReapBelow: true, Seed: 1},
 	},
 })

@@ -26,7 +26,8 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		{Name: "by-generation", Rule: "a task is up to date if it was made from the same template, whatever the generation", Written: hashOfGeneration},
+		{Name: "by-generation", Rule: "a task is up to date if it was made from the same template, whatever the generation",
+			Written: hashOfGeneration},
 		{Name: "remove-loses", Rule: "a removal wins over a write made at the same time", Written: plainRemoval, Seed: 1},
 	},
 })

@@ -56,9 +56,11 @@ var _ = register(Script{
 		},
 	},
 	bugs: []Bug{
-		meddled("own-clock", "a node begins no run while a majority finds its clock wrong", core.Faults{World: overlookClock(world.ClockWrong)}),
-		meddled("no-stand-in", "the next rank begins a run that the coordinator does not", core.Faults{World: overlookClock(world.ClockRight)}),
-		meddled("future-counts", "a last run in the future does not count", core.Faults{Actions: noReset}),
+		plant("own-clock", "a node begins no run while a majority finds its clock wrong",
+			core.Faults{World: overlookClock(world.ClockWrong)}),
+		plant("no-stand-in", "the next rank begins a run that the coordinator does not",
+			core.Faults{World: overlookClock(world.ClockRight)}),
+		plant("future-counts", "a last run in the future does not count", core.Faults{Actions: noReset}),
 	},
 })
 
@@ -76,14 +78,14 @@ func (a *agent) compareClocks() {
 	}
 	var others []time.Duration
 	for _, id := range a.core.Alive() {
-		if o := a.sim.byID[api.NodeID(id)]; o != nil && o.awake() && a.sim.talks(a.host, o) {
+		if o := a.sim.byID[api.NodeID(id)]; o != nil && o.awake() && a.sim.linked(a.host, o) {
 			others = append(others, o.agent.skew-a.skew)
 		}
 	}
 	a.core.SetClocks(others, a.now())
 }
 
-// overlookClock makes a node overlook that its clock is in that state.
+// overlookClock is a planted bug that makes a node overlook that its clock is in that state.
 func overlookClock(overlooked world.ClockState) func(*world.World) {
 	return func(w *world.World) {
 		if w.Clock == overlooked {
@@ -92,7 +94,7 @@ func overlookClock(overlooked world.ClockState) func(*world.World) {
 	}
 }
 
-// noReset makes a node leave every timer as it is.
+// noReset is a planted bug: a node leaves the timers of scheduled jobs as they are when its clock is set right.
 func noReset(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, is := a.(action.ResetTimer); return is })
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// Script is a kind of plan. Most cause a few faults in an order that a random mix seldom has. The seed
-// decides on the details.
+// A Script is a kind of plan. Most cause a few faults in an order that a random mix seldom has. The seed decides on the details.
 //
 // A new script is a new file with one call of register. It changes no run of another script.
 type Script struct {
@@ -20,8 +19,8 @@ type Script struct {
 	// the number of nodes, the noise and the retention.
 	write func(p *Plan, rng *rand.Rand, at time.Duration)
 	steps map[string]func(*Sim, *host, Step) // kinds of steps that only this script has, by Step.Do
-	bugs  []Bug                              // the rules without which some of its runs break a promise
-	share int                                // its runs in each round of a sweep; 0 is 1
+	bugs  []Bug                              // the planted bugs that some of its runs catch
+	share int                                // how many runs it has in each round of a sweep; 0 means 1
 }
 
 var scripts = map[string]Script{}
@@ -53,7 +52,8 @@ func Lookup(name string) (s Script, ok bool) {
 func (s Script) Plan(seed uint64) Plan {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	p := Plan{Script: s, Seed: seed, Nodes: 3 + rng.IntN(7), retention: gossip.DefaultRetention}
-	p.noise = noise{lost: []float64{0, 0.02, 0.1}[rng.IntN(3)], twice: []float64{0, 0.05}[rng.IntN(2)], late: 0.1, delay: []time.Duration{0, 300 * time.Millisecond, 2 * time.Second}[rng.IntN(3)]}
+	p.noise = noise{lost: []float64{0, 0.02, 0.1}[rng.IntN(3)], twice: []float64{0, 0.05}[rng.IntN(2)],
+		late: 0.1, delay: []time.Duration{0, 300 * time.Millisecond, 2 * time.Second}[rng.IntN(3)]}
 	if rng.IntN(3) == 0 {
 		p.retention = 20 * time.Second
 	}

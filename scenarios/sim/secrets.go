@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// The job "keeper" uses the secret "pin".
+// This file has the steps and checks for secrets. The job "keeper" uses the secret "pin".
 
 // setSecret gives a secret its n-th value, or removes it if n is 0.
 func (s *Sim) setSecret(at *host, what, name string, n int) {
@@ -44,10 +44,10 @@ func outdated(agents []*agent) string {
 	return ""
 }
 
-// neverFollow makes a coordinator leave a job with an earlier value of a secret.
+// neverFollow is a planted bug that makes a coordinator leave a job with an earlier value of a secret.
 func neverFollow(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.FollowSecrets); return ok })
 }
 
-// pinFile is the file of the job "keeper".
+// pinFile returns the secret files of the job "keeper".
 func pinFile() []api.SecretFile { return []api.SecretFile{{Secret: "pin"}} }

@@ -95,15 +95,15 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 	if err != nil || h == nil || h.agent == nil {
 		return false
 	}
-	held := h.agent.core.RunningContainer(id)
-	if held == nil {
+	local := h.agent.core.RunningContainer(id)
+	if local == nil {
 		return false
 	}
-	c := h.engine.find(held.ID)
+	c := h.engine.find(local.ID)
 	return c != nil && c.State == runtime.Running && slices.Contains(c.Listens, 80) && !h.engine.ending[c.ID]
 }
 
-// forgetPublished makes a node forget on which published ports earlier copies answer.
+// forgetPublished is a planted bug: a node forgets on which published ports old instances answer.
 func forgetPublished(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
@@ -112,15 +112,15 @@ func forgetPublished(l *reconcile.State) {
 	}
 }
 
-// endAtOnce makes a node end tasks before others have heard of it.
+// endAtOnce is a planted bug: a node stops tasks before other nodes have heard that they take no more connections.
 func endAtOnce(l *reconcile.State) { l.HeadStart = 0 }
 
-// onlyHealthy makes a node believe that all its tasks have been healthy before.
+// onlyHealthy is a planted bug that makes a node believe that all its tasks have been healthy before.
 func onlyHealthy(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.HealthyAt = epoch })
 }
 
-// forgetPorts makes a node forget where its earlier copies of tasks listen.
+// forgetPorts is a planted bug: a node forgets on which ports the old instances of its slots listen.
 func forgetPorts(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Earlier != nil {

@@ -19,7 +19,7 @@ import (
 // detection is how long gossip alone needs to find a node dead.
 const detection = 5 * time.Second
 
-// Sim is one run.
+// Sim is the state of one run: virtual time, hosts, network and oracle.
 type Sim struct {
 	queue
 	rng       *rand.Rand
@@ -32,14 +32,14 @@ type Sim struct {
 	traps     []Step             // ambushes that wait for their event
 	plan      Plan
 	noise     noise
-	retention time.Duration // how long removals are kept
+	retention time.Duration // how long tombstones are kept
 	ids       int
 	syncs     int
 	trace     uint64            // a hash of all events, to compare runs
 	tell      func(line string) // gets each line of the trace; may be nil
 	oracle
 
-	auctions, writes, starts int // how many there were
+	auctions, writes, starts int // how many auctions, writes of records and starts of containers there were
 }
 
 // cutting says how a link is broken.
@@ -65,8 +65,12 @@ func newSim(p Plan, bug Bug) *Sim {
 		noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
 	}
 	for i := range p.Nodes {
-		h := &host{sim: s, index: i, name: fmt.Sprintf("n%d", i), room: api.Resources{CPUs: 4000, Memory: 4 << 30}, disk: disk{records: map[string]gossip.Record{}}}
-		h.engine.host, h.engine.sick, h.engine.ending, h.engine.fetched, h.engine.volumes, h.engine.lenders, h.engine.leases = h, map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]volume{}, map[string]string{}, map[string]time.Duration{}
+		h := &host{sim: s, index: i, name: fmt.Sprintf("n%d", i),
+			room: api.Resources{CPUs: 4000, Memory: 4 << 30}, disk: disk{records: map[string]gossip.Record{}}}
+		h.engine = engine{
+			host: h, sick: map[string]bool{}, ending: map[string]bool{}, fetched: map[string]bool{},
+			volumes: map[string]volume{}, networkOwners: map[string]string{}, leases: map[string]time.Duration{},
+		}
 		s.hosts = append(s.hosts, h)
 		s.identify(h)
 	}
@@ -154,8 +158,8 @@ func (s *Sim) hears(from, to *host) bool {
 	return s.passes(from, to) || s.cut[[2]int{from.index, to.index}] == deaf
 }
 
-// talks reports whether messages get through between two hosts in both directions.
-func (s *Sim) talks(a, b *host) bool { return s.passes(a, b) && s.passes(b, a) }
+// linked reports whether messages get through between two hosts in both directions.
+func (s *Sim) linked(a, b *host) bool { return s.passes(a, b) && s.passes(b, a) }
 
 func (s *Sim) appeared(h *host) { s.note("boot", h.name, h.agent.boot) }
 
@@ -164,7 +168,7 @@ func (s *Sim) vanished(h *host, a *agent) {
 	s.note("end", h.name, a.boot)
 	for _, o := range s.hosts {
 		b := o.agent
-		if b == nil || o == h || !s.talks(o, h) {
+		if b == nil || o == h || !s.linked(o, h) {
 			continue
 		}
 		b.after(s.upTo(10*time.Millisecond), func() { b.disconnected(a.id, a.boot) })

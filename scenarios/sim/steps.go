@@ -16,10 +16,10 @@ type Step struct {
 	At   time.Duration // since the run began
 	Do   string        // what is done; see doAt and Script.steps
 	Host int
-	Of   string        // if not "", the step is done to the hosts with this part in Job, as "owner"
+	Of   string        // if not "", the step is done to the hosts with this role in Job, as "owner"
 	Peer int           // the other host of a link, or -1
-	Job  string        // that a write is about
-	N    int           // replicas; of a load, the longest pause of the agent in ms
+	Job  string        // the job that a write is about, or the name of a secret
+	N    int           // replicas; a host's index for a move; the longest stall in ms for "load"
 	For  time.Duration // how long a fault lasts
 }
 
@@ -45,7 +45,7 @@ func (st Step) String() string {
 	return at + fmt.Sprintf("n%d: %s", st.Host, st.Do)
 }
 
-// do carries a step out.
+// do executes a step at each host that it applies to.
 func (s *Sim) do(st Step) {
 	s.note("step", st.String())
 	for _, h := range s.subjects(st) {
@@ -54,7 +54,7 @@ func (s *Sim) do(st Step) {
 	}
 }
 
-// doAt carries a step out at a host.
+// doAt executes a step at one host.
 func (s *Sim) doAt(h *host, st Step) {
 	e := &h.engine
 	back := func(undo func()) { s.after(st.For, func() { s.endFault(undo) }) }
@@ -76,7 +76,7 @@ func (s *Sim) doAt(h *host, st Step) {
 	case "remove":
 		s.write(h, st.String(), change.Remove(st.Job, api.WriteOptions{}))
 	case "carry":
-		s.carryTo(h, st)
+		s.migrateTo(h, st)
 	case "move":
 		s.move(h, st)
 	case "removevolumes":
@@ -126,7 +126,7 @@ func (s *Sim) doAt(h *host, st Step) {
 	case "pause":
 		h.stopped = max(h.stopped, s.now+st.For)
 	case "load":
-		h.burden(time.Duration(st.N)*time.Millisecond, st.For)
+		h.slowDown(time.Duration(st.N)*time.Millisecond, st.For)
 	case "lag":
 		h.lags = s.now + st.For
 	case "zone eu", "zone us":
@@ -155,8 +155,8 @@ func (s *Sim) doAt(h *host, st Step) {
 		e.ailing = true
 		back(func() { e.ailing = false })
 	case "barren":
-		e.barren = true
-		back(func() { e.barren = false })
+		e.noImages = true
+		back(func() { e.noImages = false })
 	case "hang":
 		e.hanging = true
 		back(func() { e.hanging = false })
@@ -166,7 +166,7 @@ func (s *Sim) doAt(h *host, st Step) {
 		back(func() { e.down = false; h.changed() })
 	case "skew":
 		h.skew = s.between(-2*time.Hour, 2*time.Hour)
-		if s.retention < h.skew.Abs() { // clocks must not differ by more than removals are kept
+		if s.retention < h.skew.Abs() { // clocks must not differ by more than tombstones are kept
 			h.skew = 0
 		}
 	default:

@@ -10,17 +10,17 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// What an agent does with the containers on its host, instead of a real node's drivers.
+// This file has what an agent does with the containers on its host, in place of a real node's drivers.
 
 // relist asks the engine for the containers. If it does not answer, the old list remains.
 func (a *agent) relist() {
 	if a.host.engine.down {
-		a.core.SetContainers(a.held, map[string]bool{driverName: true}, a.now())
+		a.core.SetContainers(a.containers, map[string]bool{driverName: true}, a.now())
 		a.core.SetFault(driverName, "the engine does not answer")
 		return
 	}
-	a.held = a.host.engine.list(a.id)
-	a.core.SetContainers(a.held, nil, a.now())
+	a.containers = a.host.engine.list(a.id)
+	a.core.SetContainers(a.containers, nil, a.now())
 	a.core.SetFault(driverName, "")
 }
 
@@ -41,7 +41,7 @@ func (a *agent) prepare(aw bidding.Award, job gossip.Record, then func()) {
 		then()
 		return
 	}
-	a.carryOut(f)
+	a.execute(f)
 	a.after(300*time.Millisecond, then)
 }
 

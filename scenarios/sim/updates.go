@@ -56,14 +56,14 @@ func (s *Sim) halt(h *host, st Step) {
 	}
 }
 
-// checkPace checks that no task of a job was stopped while another one is missing.
+// checkPace checks, when the instance c was stopped, that at most one slot is without an instance.
 func (s *Sim) checkPace(c *runtime.Container) {
 	if !s.plan.paced || c.ExitCode != 143 {
 		return
 	}
 	var missing []string
 	for _, slot := range sortedKeys(s.ran) {
-		if len(s.copies(slot)) == 0 {
+		if len(s.instances(slot)) == 0 {
 			missing = append(missing, slot)
 		}
 	}
@@ -72,14 +72,14 @@ func (s *Sim) checkPace(c *runtime.Container) {
 	}
 }
 
-// forgetAsked makes a coordinator forget which tasks it has asked nodes to stop.
+// forgetAsked is a planted bug that makes a coordinator forget which tasks it has asked nodes to stop.
 func forgetAsked(w *world.World) {
 	for _, m := range w.Memory {
 		m.Release = world.ReleaseRequest{}
 	}
 }
 
-// backByMost makes a coordinator that sees fewer than half of the members leave all jobs in a form that fails.
+// backByMost is a planted bug: a coordinator that sees fewer than half of the members rolls no job back.
 func backByMost(*core.Core) core.Faults {
 	few := false
 	return core.Faults{
@@ -96,15 +96,14 @@ func backByMost(*core.Core) core.Faults {
 		},
 		Actions: func(actions []action.Action, l *reconcile.State) []action.Action {
 			if few {
-				return neverBack(actions, l)
+				return neverRollBack(actions, l)
 			}
 			return actions
 		},
 	}
 }
 
-// overruled names a job that is not as a person has written it last, or that still has a version
-// that crashes.
+// overruled names a job that is not as a user has written it last, or that still has a version that crashes.
 func (s *Sim) overruled(t *gossip.Table) string {
 	for _, key := range sortedKeys(s.wrote) {
 		r, ok := t.Get(key)
@@ -114,19 +113,20 @@ func (s *Sim) overruled(t *gossip.Table) string {
 		if s.plan.ruled && r.Stamp != s.wrote[key] {
 			return "overruled: " + r.String() + " is not what a person wrote last"
 		}
-		if j, err := record.DecodeJob(r, time.LoadLocation); err == nil && (slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
+		if j, err := record.DecodeJob(r, time.LoadLocation); err == nil &&
+			(slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
 			return "spoiled: " + r.String() + " still has a version that does not work"
 		}
 	}
 	return ""
 }
 
-// neverBack makes a coordinator leave a job in a form that fails.
-func neverBack(actions []action.Action, _ *reconcile.State) []action.Action {
+// neverRollBack is a planted bug: a coordinator leaves a job in a version that fails.
+func neverRollBack(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.RollBack); return ok })
 }
 
-// justBefore makes a node keep only the version of a job before the present one, whether it worked or not.
+// justBefore is a planted bug that makes a node keep only the version of a job before the present one, whether it worked or not.
 func justBefore(r, old gossip.Record) gossip.Record {
 	if !isJob(r) || r.Removed || old.Removed || old.Stamp.Major != r.Stamp.Major {
 		return r
@@ -143,7 +143,7 @@ func justBefore(r, old gossip.Record) gossip.Record {
 	return r
 }
 
-// forgetStopped makes a coordinator forget which tasks worked before they stopped for the next ones.
+// forgetStopped is a planted bug that makes a coordinator forget which tasks worked before they stopped for the next ones.
 func forgetStopped(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == jobBrief {
@@ -152,7 +152,7 @@ func forgetStopped(w *world.World) {
 	})
 }
 
-// checkLoyal checks that a copy that was stopped does not run in the form that its job wants.
+// checkLoyal checks that an instance which was stopped did not run the version that its job wants.
 func (s *Sim) checkLoyal(c *runtime.Container) {
 	if !s.plan.loyal || c.ExitCode != 143 || s.unwanted[c.ID] {
 		return
@@ -165,8 +165,8 @@ func (s *Sim) checkLoyal(c *runtime.Container) {
 	s.violate("needless", "%s was stopped, although it ran as its job wants it", c.Labels.Task())
 }
 
-// formForgotten makes a node forget in which form an earlier copy runs that still serves a slot.
-func formForgotten(r, _ gossip.Record) gossip.Record {
+// versionForgotten is a planted bug: a node forgets which version an old instance runs that still serves a slot.
+func versionForgotten(r, _ gossip.Record) gossip.Record {
 	a, err := record.DecodeAssignment(r)
 	if err != nil || a.Earlier == nil {
 		return r
@@ -178,8 +178,8 @@ func formForgotten(r, _ gossip.Record) gossip.Record {
 	return r
 }
 
-// asPerson gives what a coordinator writes the stamp of a person's write.
-func asPerson(r, _ gossip.Record) gossip.Record {
+// asUser is a planted bug: what a coordinator writes gets the stamp of a user's write.
+func asUser(r, _ gossip.Record) gossip.Record {
 	r.Stamp.Writer = strings.TrimPrefix(r.Stamp.Writer, "-")
 	return r
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The job "vault" has named volumes: one that all its tasks share, and one for each task.
+// This file has named volumes and their checks. The job "vault" has one volume that all its tasks share, and one for each task.
 
 // vaultVolumes are the volumes of the job "vault".
 func vaultVolumes() []api.Volume {
@@ -25,12 +25,12 @@ func vaultVolumes() []api.Volume {
 // volume is a named volume on the engine of a host. Each task that starts with it changes the data. So two have the same data
 // only if one was copied from the other.
 type volume struct {
-	made int64
-	data int
-	left bool // no task has changed it since it was copied from another host, or to one
+	incarnation int64
+	data        int
+	left        bool // no task has changed it since it was copied from another host, or to one
 
-	copied bool          // it is a copy that its home keeps up to date, and no task may use it
-	moment time.Duration // that the copy shows
+	replica      bool          // it is a replica that its primary keeps current, and no task may use it
+	snapshotTime time.Duration // the snapshot time of the replica
 }
 
 // id returns the id of the engine.
@@ -41,9 +41,9 @@ func (e *engine) makeVolume(v api.Volume, made int64) runtime.Volume {
 	name := v.Source
 	if _, ok := e.volumes[name]; !ok {
 		e.host.sim.madeVolumes++
-		e.volumes[name] = volume{made: made, data: e.host.sim.madeVolumes}
+		e.volumes[name] = volume{incarnation: made, data: e.host.sim.madeVolumes}
 	}
-	return runtime.Volume{Made: e.volumes[name].made, Shared: v.Anywhere(), Options: v.Options}
+	return runtime.Volume{Made: e.volumes[name].incarnation, Shared: v.Anywhere(), Options: v.Options}
 }
 
 // lostVolumes returns those of the names that the engine has no volume of.
@@ -60,7 +60,7 @@ func (a *agent) lostVolumes(aw bidding.Award, job gossip.Record) []string {
 	return a.host.engine.lostVolumes(a.core.VolumesHere(strings.TrimPrefix(job.Key, record.JobPrefix), slots))
 }
 
-// hasVolumes counts the volumes that the engine has and no record is about.
+// hasVolumes counts those volumes of a call for bids that the engine has although the table has no record of them.
 func (a *agent) hasVolumes(call bidding.Call) int {
 	names := a.core.NewVolumes(call)
 	return len(names) - len(a.host.engine.lostVolumes(slices.Clone(names)))
@@ -76,14 +76,14 @@ func volumesOf(spec runtime.Spec) (names []string) {
 	return names
 }
 
-// deleteVolume deletes a volume of that life, unless a container has it.
+// deleteVolume deletes a volume if it has the incarnation in d. It fails if a container has the volume.
 func (e *engine) deleteVolume(d effect.DeleteVolume) error {
 	if e.inUse(d.Name) {
 		return errors.New("volume " + d.Name + " is in use")
 	}
-	if e.volumes[d.Name].made == d.Incarnation {
-		if e.volumes[d.Name].copied {
-			e.host.sim.checkNamed(e.host, d.Name)
+	if e.volumes[d.Name].incarnation == d.Incarnation {
+		if e.volumes[d.Name].replica {
+			e.host.sim.checkReplicaDeletion(e.host, d.Name)
 		}
 		delete(e.volumes, d.Name)
 	}
@@ -95,7 +95,7 @@ func (e *engine) inUse(volume string) bool {
 	return slices.ContainsFunc(e.containers, func(c *runtime.Container) bool { return slices.Contains(e.host.sim.mounts[c.ID], volume) })
 }
 
-// removeVolumes removes the volumes of the job "vault", as a user does.
+// removeVolumes removes the volumes of the jobs "vault" and jobShelf, as a user does.
 func (s *Sim) removeVolumes(at *host, what string) {
 	if !at.awake() || at.agent.core.Ready() != nil {
 		return
@@ -128,7 +128,7 @@ func (s *Sim) isMounted(name string) bool {
 func (s *Sim) checkVolumes(h *host, c *runtime.Container, names []string) {
 	for _, name := range names {
 		data := h.engine.volumes[name].data
-		if h.engine.volumes[name].copied {
+		if h.engine.volumes[name].replica {
 			s.violate("copy", "%s starts %s on a copy of %s", h.name, c.Labels.Task(), name)
 		}
 		if old := s.abandoned[name]; data <= old.made && data != old.last {
@@ -139,7 +139,7 @@ func (s *Sim) checkVolumes(h *host, c *runtime.Container, names []string) {
 		}
 		s.madeVolumes++
 		s.contents[name] = s.madeVolumes
-		h.engine.volumes[name] = volume{made: h.engine.volumes[name].made, data: s.madeVolumes}
+		h.engine.volumes[name] = volume{incarnation: h.engine.volumes[name].incarnation, data: s.madeVolumes}
 	}
 }
 
@@ -151,9 +151,8 @@ func (s *Sim) lostData(j *record.Job, slot int) bool {
 // lostAny reports whether the data of some volume are on no host any more.
 func (s *Sim) lostAny() bool { return slices.ContainsFunc(sortedKeys(s.contents), s.lostVolume) }
 
-// bound reports whether there is a global job. Its tasks can wait for room on their own nodes, or fail there
-// again and again.
-func (s *Sim) bound() bool {
+// hasGlobalJob reports whether there is a global job. Its tasks can wait for room on their own nodes, or fail there again and again.
+func (s *Sim) hasGlobalJob() bool {
 	return slices.ContainsFunc(s.hosts, func(h *host) bool { return h.agent != nil && h.agent.core.Job("each") != nil })
 }
 
@@ -162,7 +161,7 @@ func (s *Sim) lostVolume(name string) bool {
 	return ok && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.engine.volumes[name].data == data })
 }
 
-// volumesMade makes a coordinator believe that volumes are there as soon as a node is to make them.
+// volumesMade is a planted bug that makes a coordinator believe that volumes are there as soon as a node is to make them.
 func volumesMade(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.Key.Job == "vault" && a.State == api.Accepted {
@@ -171,7 +170,7 @@ func volumesMade(w *world.World) {
 	})
 }
 
-// scattered names tasks that run with different copies of the volume that they share, or returns "".
+// scattered names tasks that share a volume by name but run on different engines, or returns "".
 func (s *Sim) scattered(agents []*agent) string {
 	var first *runtime.Container
 	var at *host
@@ -189,12 +188,12 @@ func (s *Sim) scattered(agents []*agent) string {
 	return ""
 }
 
-// leaveCopies makes a node leave tasks where they are if a volume has several copies.
-func leaveCopies(w *world.World) {
+// leaveSplitVolumes is a planted bug: a node leaves tasks where they are if their volume has records on several engines.
+func leaveSplitVolumes(w *world.World) {
 	all := w.Volumes
 	w.Volumes = func(name string) []*record.Volume {
-		if copies := all(name); len(copies) == 1 {
-			return copies
+		if records := all(name); len(records) == 1 {
+			return records
 		}
 		return nil
 	}

@@ -16,13 +16,13 @@ import (
 // then, except the last ones, which their own node may still go on with.
 type abandoned struct{ made, last int }
 
-// asUsed makes a node record its data as if a task had used them already.
+// asUsed is a planted bug that makes a node record its data as if a task had used them already.
 func asUsed(r, _ gossip.Record) gossip.Record {
 	r.Value = bytes.Replace(r.Value, []byte(`"unused":true`), []byte(`"unused":false`), 1)
 	return r
 }
 
-// asNeedless makes a node remove volumes as if it knew that no task needs them.
+// asNeedless is a planted bug that makes a node remove volumes as if it knew that no task needs them.
 func asNeedless(r, _ gossip.Record) gossip.Record {
 	if r.Removed && strings.HasPrefix(r.Key, record.VolumePrefix) {
 		r.Value = append([]byte(`{"unused":true,`), r.Value[1:]...)
@@ -30,8 +30,8 @@ func asNeedless(r, _ gossip.Record) gossip.Record {
 	return r
 }
 
-// move has a node move the first task of a job to the host with the number st.N, or to any if that is -1. If
-// another host has an old copy of the data, the operator names one that has none.
+// move has a node move the first task of a job to the host with the index st.N, or to any if that is -1. If another host has an old
+// copy of the data, the operator names one that has none.
 func (s *Sim) move(at *host, st Step) {
 	a := at.agent
 	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
@@ -43,13 +43,13 @@ func (s *Sim) move(at *host, st Step) {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
 		if c := a.core.World(a.now()).ReplicasOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
 			if c.Primary != "" {
-				s.carryTo(at, st)
+				s.migrateTo(at, st)
 				return
 			}
 			for _, name := range c.Volumes {
-				taken.SnapshotTimes[name] = s.hosts[st.N].engine.moment(c.Volumes)
+				taken.SnapshotTimes[name] = s.hosts[st.N].engine.snapshotTime(c.Volumes)
 			}
-			s.useCopies(s.hosts[st.N], c.Volumes)
+			s.promote(s.hosts[st.N], c.Volumes)
 		}
 	}
 	recs, err := a.core.Volumes().MoveToReplica(k, to, taken, a.now())

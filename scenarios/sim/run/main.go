@@ -21,8 +21,8 @@ import (
 // memory is how much the runs may allocate before garbage is collected.
 const memory = 1 << 30
 
-// order says what to run.
-type order struct {
+// options says what to run. The flags fill it in.
+type options struct {
 	runs    int
 	seed    uint64
 	bug     sim.Bug
@@ -31,7 +31,7 @@ type order struct {
 }
 
 func main() {
-	var o order
+	var o options
 	pflag.IntVar(&o.runs, "runs", 1000, "how many simulations to run")
 	pflag.Uint64Var(&o.seed, "seed", 0, "seed of the first simulation of each script; the next ones count up")
 	pflag.BoolVar(&o.trace, "trace", false, "print everything that happens in each run")
@@ -79,7 +79,7 @@ func ruleNames() string {
 	return strings.Join(out, ", ")
 }
 
-func (o *order) take(name string) bool {
+func (o *options) take(name string) bool {
 	for _, b := range sim.Bugs() {
 		if b.Name == name {
 			o.bug, o.scripts = b, []sim.Script{b.Script}
@@ -90,7 +90,7 @@ func (o *order) take(name string) bool {
 }
 
 // sweep runs all plans, in parallel unless the runs are traced.
-func (o *order) sweep() []sim.Result {
+func (o *options) sweep() []sim.Result {
 	plans := sim.Sweep(o.scripts, o.runs, o.seed)
 	results := make([]sim.Result, len(plans))
 	workers := runtime.NumCPU()
@@ -112,7 +112,7 @@ func (o *order) sweep() []sim.Result {
 }
 
 // report prints a summary, and all steps of the first run that broke a promise.
-func (o *order) report(results []sim.Result) bool {
+func (o *options) report(results []sim.Result) bool {
 	var events, starts, auctions, acked int
 	var settled time.Duration
 	steps, broken := map[string]int{}, []sim.Result{}

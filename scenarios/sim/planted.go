@@ -16,9 +16,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// What the bugs change in what a node knows and in what it decides.
+// This file has planted bugs that change what a core knows (a world.World or a reconcile.State) or what it decides (its actions).
+// Scripts put them into core.Faults, beside the rule that each one breaks.
 
-// slotsAs changes how a plan sees the records of slots.
+// slotsAs makes w return each slot record as change alters a copy of it.
 func slotsAs(w *world.World, change func(a *record.Assignment)) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
@@ -32,7 +33,7 @@ func slotsAs(w *world.World, change func(a *record.Assignment)) {
 	}
 }
 
-// jobsAs changes how a plan sees the jobs.
+// jobsAs replaces each job in w by a copy whose specification change has altered.
 func jobsAs(w *world.World, change func(j *api.Job)) {
 	for i, j := range w.Jobs {
 		c := *j
@@ -41,7 +42,7 @@ func jobsAs(w *world.World, change func(j *api.Job)) {
 	}
 }
 
-// nodesAs changes how a plan sees the nodes, including those that it has not seen.
+// nodesAs replaces each node in w by a copy that change has altered, and also alters what w assumes of nodes that it has not seen.
 func nodesAs(w *world.World, change func(n *world.Node)) {
 	nodes := make(map[api.NodeID]*world.Node, len(w.Nodes)) // Reconcile needs w.Nodes unchanged
 	for id, n := range w.Nodes {
@@ -53,6 +54,7 @@ func nodesAs(w *world.World, change func(n *world.Node)) {
 	change(&w.Unseen)
 }
 
+// stopSuperseded is a planted bug: a node stops an old instance as soon as another node has the slot, before the new one runs.
 func stopSuperseded(actions []action.Action, l *reconcile.State) []action.Action {
 	for _, h := range l.Containers {
 		k := h.Key()
@@ -63,6 +65,7 @@ func stopSuperseded(actions []action.Action, l *reconcile.State) []action.Action
 	return actions
 }
 
+// neverStopSuperseded is a planted bug: a node does not stop an old instance when the new one runs.
 func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
@@ -70,21 +73,25 @@ func neverStopSuperseded(actions []action.Action, _ *reconcile.State) []action.A
 	})
 }
 
+// trustNewcomers is a planted bug: a node trusts the records of any live node, even of one that has just come back.
 func trustNewcomers(c *core.Core) core.Faults {
 	return core.Faults{Local: func(l *reconcile.State) {
 		l.Trusted = func(id api.NodeID) bool { return id == l.Self || slices.Contains(c.Alive(), string(id)) }
 	}}
 }
 
+// neverPaused is a planted bug: a node that has just started or stalled coordinates its jobs at once.
 func neverPaused(w *world.World) {
 	nodesAs(w, func(n *world.Node) { n.New = n.New && n.ID != w.Self })
 }
 
+// dropAsks is a planted bug: a node never asks higher ranks whether they coordinate a job.
 func dropAsks(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.AskHigher); return ok })
 }
 
-func neverTakeOver(w *world.World) {
+// neverStepIn is a planted bug: no node steps in for a silent coordinator.
+func neverStepIn(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil {
 			m.Vacancy.StepIn = false
@@ -92,6 +99,7 @@ func neverTakeOver(w *world.World) {
 	}
 }
 
+// nobodyDies is a planted bug: a dead node counts as unknown for ever.
 func nobodyDies(w *world.World) {
 	nodesAs(w, func(n *world.Node) {
 		if !n.Alive && !n.Left {
@@ -100,16 +108,21 @@ func nobodyDies(w *world.World) {
 	})
 }
 
+// noGrace is a planted bug: a node that is not known to be alive counts as dead at once.
 func noGrace(w *world.World) { nodesAs(w, func(n *world.Node) { n.UnknownUntil = time.Time{} }) }
 
+// noFreeze is a planted bug: jobs that freeze in a partition are replaced like any other.
 func noFreeze(w *world.World) { jobsAs(w, func(j *api.Job) { j.OnPartition = "replace" }) }
 
+// nobodyLeaves is a planted bug: nodes that have left count as members.
 func nobodyLeaves(w *world.World) {
 	nodesAs(w, func(n *world.Node) { n.Left, n.Member = false, true })
 }
 
+// allSynced is a planted bug: a node believes that it has compared tables with all others.
 func allSynced(w *world.World) { nodesAs(w, func(n *world.Node) { n.Unsynced = false }) }
 
+// ignoreTemplate is a planted bug: every task counts as running the current version of its job.
 func ignoreTemplate(w *world.World) {
 	hashes := map[string]string{}
 	for _, j := range w.Jobs {
@@ -118,16 +131,20 @@ func ignoreTemplate(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Hash = hashes[a.Key.Job] })
 }
 
+// neverAdopt is a planted bug: a node does not adopt containers of which it has no record.
 func neverAdopt(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Adopt); return ok })
 }
 
+// noStartTimeout is a planted bug: the scheduler waits for ever for a task to start.
 func noStartTimeout(w *world.World) { w.Changed = func(record.SlotKey) time.Time { return w.Now } }
 
+// noStartTimeoutLocal is a planted bug: a node waits for ever for its own tasks to start.
 func noStartTimeoutLocal(l *reconcile.State) {
 	l.Changed = func(record.SlotKey) time.Time { return l.Now }
 }
 
+// noBackoff is a planted bug: a failed slot is tried again at once.
 func noBackoff(w *world.World) {
 	changed := w.Changed
 	w.Changed = func(k record.SlotKey) time.Time {
@@ -138,6 +155,7 @@ func noBackoff(w *world.World) {
 	}
 }
 
+// noPause is a planted bug: a slot that no node took is auctioned again at once.
 func noPause(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil {
@@ -146,6 +164,7 @@ func noPause(w *world.World) {
 	}
 }
 
+// keepUnwanted is a planted bug: a node does not stop tasks that their job no longer wants.
 func keepUnwanted(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
@@ -153,6 +172,7 @@ func keepUnwanted(actions []action.Action, _ *reconcile.State) []action.Action {
 	})
 }
 
+// forgetComplete is a planted bug: the scheduler does not see that tasks are complete.
 func forgetComplete(w *world.World) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
@@ -163,6 +183,7 @@ func forgetComplete(w *world.World) {
 	}
 }
 
+// endedServe is a planted bug: stopped and failed attempts count as running.
 func endedServe(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
 		if a.State == api.Stopped || a.State == api.Failed {
@@ -171,6 +192,7 @@ func endedServe(w *world.World) {
 	})
 }
 
+// restartFailed is a planted bug: a node starts its failed attempts again in the same epoch.
 func restartFailed(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Owner() == l.Self && a.State == api.Failed {
@@ -181,6 +203,7 @@ func restartFailed(l *reconcile.State) {
 	}
 }
 
+// reportStoppedEarly is a planted bug: a node records a task as stopped when it begins to stop it.
 func reportStoppedEarly(actions []action.Action, l *reconcile.State) []action.Action {
 	for _, a := range actions {
 		s, ok := a.(action.Stop)
@@ -195,6 +218,7 @@ func reportStoppedEarly(actions []action.Action, l *reconcile.State) []action.Ac
 	return actions
 }
 
+// completeIsServed is a planted bug: a complete task counts as running, and so is moved like one.
 func completeIsServed(*core.Core) core.Faults {
 	return core.Faults{
 		World: func(w *world.World) {
@@ -208,7 +232,7 @@ func completeIsServed(*core.Core) core.Faults {
 	}
 }
 
-// leaveRecords keeps a node from correcting records that another run of its agent wrote.
+// leaveRecords is a planted bug: a node does not correct records that another boot of its agent wrote.
 func leaveRecords(actions []action.Action, l *reconcile.State) []action.Action {
 	foreign := func(k record.SlotKey) bool {
 		a := l.Slots[k]
@@ -225,14 +249,19 @@ func leaveRecords(actions []action.Action, l *reconcile.State) []action.Action {
 	})
 }
 
-func allLivesKnown(l *reconcile.State) { l.IncarnationsKnown = true }
+// allIncarnationsKnown is a planted bug: a job incarnation that the table lacks always counts as removed.
+func allIncarnationsKnown(l *reconcile.State) { l.IncarnationsKnown = true }
 
-func noLivesKnown(l *reconcile.State) { l.IncarnationsKnown = false }
+// noIncarnationsKnown is a planted bug: a job incarnation that the table lacks never counts as removed.
+func noIncarnationsKnown(l *reconcile.State) { l.IncarnationsKnown = false }
 
+// noFailoverAfter is a planted bug: no job waits for an absent node.
 func noFailoverAfter(w *world.World) { jobsAs(w, func(j *api.Job) { j.FailoverAfter = 0 }) }
 
+// allParallel is a planted bug: an update moves all slots at once.
 func allParallel(w *world.World) { jobsAs(w, func(j *api.Job) { j.MaxParallel = j.Replicas }) }
 
+// allCoordinate is a planted bug: each node believes that it coordinates all jobs.
 func allCoordinate(w *world.World) {
 	nodesAs(w, func(n *world.Node) {
 		if n.ID != w.Self && n.State == world.StateReady {
@@ -241,6 +270,7 @@ func allCoordinate(w *world.World) {
 	})
 }
 
+// nobodyDrains is a planted bug: draining nodes count as ready.
 func nobodyDrains(w *world.World) {
 	nodesAs(w, func(n *world.Node) {
 		if n.State == world.StateDraining {
@@ -249,6 +279,7 @@ func nobodyDrains(w *world.World) {
 	})
 }
 
+// neverStopFirst is a planted bug: a new instance never waits for the old one to stop.
 func neverStopFirst(l *reconcile.State) {
 	for k, a := range l.Slots {
 		c := *a
@@ -257,7 +288,7 @@ func neverStopFirst(l *reconcile.State) {
 	}
 }
 
-// deafToRoom makes a core wait until the end of each pause that it has begun.
+// deafToRoom is a planted bug: a core waits out the backoff of a pending slot even if room has become free.
 func deafToRoom(*core.Core) core.Faults {
 	until := map[record.SlotKey]time.Time{}
 	return core.Faults{World: func(w *world.World) {
@@ -273,7 +304,7 @@ func deafToRoom(*core.Core) core.Faults {
 	}}
 }
 
-// provenAtOnce makes a node take each attempt for good as soon as it runs.
+// provenAtOnce is a planted bug: a node takes a new instance for proven as soon as it runs, without a trial period.
 func provenAtOnce(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if a.Replaces != "" {
@@ -284,7 +315,7 @@ func provenAtOnce(l *reconcile.State) {
 	}
 }
 
-// forgetTrials is provenAtOnce for the plan.
+// forgetTrials is a planted bug: the scheduler takes a new instance for proven as soon as it runs, without a trial period.
 func forgetTrials(w *world.World) {
 	slots := w.Slots
 	w.Slots = func(k record.SlotKey) *record.Assignment {
@@ -298,7 +329,7 @@ func forgetTrials(w *world.World) {
 	}
 }
 
-// ignoreVolumes makes a node treat its tasks as if they had no volumes.
+// ignoreVolumes is a planted bug that makes a node treat its tasks as if they had no volumes.
 func ignoreVolumes(l *reconcile.State) {
 	jobs := map[string]*record.Job{}
 	for name, j := range l.Jobs {

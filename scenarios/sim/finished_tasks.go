@@ -9,18 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobErrand is a service whose tasks do their work and end. The data of jobRuin is ruined by a version that
-// crashes: after it, no version works.
+// jobErrand is a service whose tasks do their work and end. jobRuin is a job whose data are ruined by a version that crashes: after it,
+// no version works.
 const (
 	jobErrand = "errand"
 	jobRuin   = "ruin"
 )
 
-// mostRuined is how often the task of jobRuin may start: once to begin with, and four times in each form. A task can
-// also be placed twice.
+// mostRuined is how often the task of jobRuin may start: once to begin with, and four times in each version. A task can also be placed
+// twice.
 const mostRuined = 14
 
-// checkOver checks that a container may start although its task has ended before.
+// checkOver checks that a task of jobErrand does not run again after it has done its work, and that jobRuin is not tried for ever.
 func (s *Sim) checkOver(h *host, c *runtime.Container) {
 	slot := slotOf(c.Labels)
 	switch c.Labels.Job {
@@ -50,12 +50,12 @@ func (s *Sim) undone(view *core.Core) string {
 	return ""
 }
 
-// forgetOver makes a coordinator forget that tasks have ended by themselves.
+// forgetOver is a planted bug that makes a coordinator forget that tasks have ended by themselves.
 func forgetOver(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Over = false })
 }
 
-// alwaysAgain makes a node restart tasks that have ended well.
+// alwaysAgain is a planted bug that makes a node restart tasks that have ended well.
 func alwaysAgain(l *reconcile.State) {
 	for name, j := range l.Jobs {
 		if j.Spec.Restart.Policy == "on-failure" {

@@ -10,11 +10,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// reportTime is how long a node may take to write that an earlier copy has ended.
+// reportTime is how long a node may take to record that an old instance of a slot has ended.
 const reportTime = 15 * time.Second
 
-// checkEarlier checks what a node writes about the earlier copies that serve slots whose last
-// attempt has ended.
+// checkEarlier checks that no record says for longer than reportTime that an old instance on this node still serves a slot, when its
+// container has exited. It looks at slots whose last attempt has ended.
 func (a *agent) checkEarlier() {
 	if a.core.Ready() != nil || a.host.engine.down {
 		return
@@ -37,7 +37,8 @@ func (a *agent) checkEarlier() {
 	}
 }
 
-// revives reports whether the host starts again the earlier copy that serves a slot.
+// revives reports whether a container with the labels l is the old instance that, by the table, still serves its slot on this host.
+// Such a container may start again although its epoch is old.
 func (h *host) revives(l runtime.Labels) bool {
 	if h.agent == nil {
 		return true // it may have been about to
@@ -46,7 +47,7 @@ func (h *host) revives(l runtime.Labels) bool {
 	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == h.id && rec.Earlier.Epoch == l.Epoch
 }
 
-// neverEnds keeps a node from writing that an earlier copy has ended.
+// neverEnds is a planted bug: a node does not record that an old instance has ended.
 func neverEnds(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { s, ok := a.(action.Serve); return ok && s.Container == nil })
 }

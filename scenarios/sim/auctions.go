@@ -21,10 +21,10 @@ type auction struct {
 	of action.Auction
 	id string
 
-	over func(bidding.Result) // of one that awards nothing: gets the result
+	over func(bidding.Result) // gets the result of a dry auction, which awards nothing; else nil
 }
 
-// beginAuction begins an auction.
+// beginAuction begins the auction that the core has asked for, unless the core no longer wants it.
 func (a *agent) beginAuction(of action.Auction) {
 	lot, ok := a.core.BeginAuction(of, a.now())
 	if !ok {
@@ -39,11 +39,11 @@ func (a *agent) beginAuction(of action.Auction) {
 	au := &auction{Auction: bidding.NewAuction(lot, &a.seq), of: of, id: lot.ID}
 	a.auctions[lot.ID] = au
 	a.apply(au, au.Start(a.now()))
-	a.tick(au)
+	a.tickAuction(au)
 }
 
-// tick tells an auction regularly what time it is, until it is over.
-func (a *agent) tick(au *auction) {
+// tickAuction tells an auction regularly what time it is, until it is over.
+func (a *agent) tickAuction(au *auction) {
 	if a.auctions[au.id] == nil {
 		return
 	}
@@ -54,7 +54,7 @@ func (a *agent) tick(au *auction) {
 			}
 		}
 		a.apply(au, au.Tick(a.now()))
-		a.tick(au)
+		a.tickAuction(au)
 	})
 }
 
@@ -80,17 +80,17 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 		result.Unanswered = nil
 	}
 	if f := a.core.EndAuction(au.of, au.id, result, a.now()); f != nil && !a.sim.bug.NoRelease {
-		a.carryOut(f)
+		a.execute(f)
 	}
-	a.lookSoon()
+	a.tickSoon()
 }
 
-// askRelease asks the owner of a slot to let it go, or another node to pass that on.
+// askRelease asks the owner of a slot to release it, or another node to relay that request.
 func (a *agent) askRelease(e effect.AskRelease, done func(error)) {
 	switch {
 	case e.Node == e.Owner:
 		a.sendRelease(e.Release, func() { done(nil) }, done)
-	case a.sim.bug.NoDetour:
+	case a.sim.bug.NoRelay:
 		done(nil)
 	default:
 		a.ask(e.Node, func(dst *agent, answer func(func())) {
@@ -99,12 +99,12 @@ func (a *agent) askRelease(e effect.AskRelease, done func(error)) {
 	}
 }
 
-// sendRelease sends the owner of a slot the request to let it go.
+// sendRelease sends the owner of a slot the request to release it.
 func (a *agent) sendRelease(r action.Release, heard func(), fail func(error)) {
 	a.ask(r.Owner, func(dst *agent, answer func(func())) {
 		dst.core.Release(r, dst.now())
 		dst.flush()
-		dst.lookSoon()
+		dst.tickSoon()
 		answer(heard)
 	}, fail)
 }
@@ -150,7 +150,7 @@ func (a *agent) sendAward(au *auction, to api.NodeID, aw bidding.Award) {
 			answered := dst.synced(a.id)
 			answer(func() {
 				if recs := core.AnswerRecords(ans); to != a.id && a.trusts(dst, answered) {
-					a.took(a.table.Merge(a.now(), recs...), to)
+					a.propagate(a.table.Merge(a.now(), recs...), to)
 				}
 				a.apply(au, au.Settled(to, aw.Seq, a.core.Outcomes(to, aw, ans, a.now()), a.now()))
 			})
@@ -172,7 +172,7 @@ func (a *agent) receiveAward(from *agent, sent bool, aw bidding.Award, answer fu
 		return
 	}
 	if from != a && !a.sim.bug.AwardWithoutRecords {
-		a.took(a.table.Merge(a.now(), recs...), from.id)
+		a.propagate(a.table.Merge(a.now(), recs...), from.id)
 	}
 	decide := func() { a.decide(from, aw, job, refusal, answer) }
 	if refusal == nil {
@@ -194,14 +194,14 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 			refusals[i] = refusal
 		}
 	}
-	a.sim.accepted(a, from, a.taken(accepted))
+	a.sim.accepted(a, from, a.acceptances(accepted))
 	reply := func() { answer(a.core.Answer(aw, job, refusals)) }
 	if len(accepted) == 0 {
 		reply()
 		return
 	}
 	promise := func() {
-		a.sim.promised(a, a.taken(accepted))
+		a.sim.promised(a, a.acceptances(accepted))
 		reply()
 		a.sim.hurtAcceptor(a)
 	}
@@ -211,23 +211,23 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 	} else {
 		a.put(promise, accepted...)
 	}
-	a.lookSoon()
+	a.tickSoon()
 }
 
-// taken returns those of the records that accept an award.
-func (a *agent) taken(recs []gossip.Record) []gossip.Record {
+// acceptances returns those of the slot records that accept an award and do not decline it.
+func (a *agent) acceptances(recs []gossip.Record) []gossip.Record {
 	return slices.DeleteFunc(slices.Clone(recs), func(r gossip.Record) bool {
 		slot := a.core.Slot(keyOf(r)) // nil if the job has gone since
 		return slot != nil && slot.Declined
 	})
 }
 
-// askCare asks a node that ranks higher for a job whether it takes care of that.
-func (a *agent) askCare(e *effect.AskCoordinates, done func(error)) {
-	a.askFor(careWait, e.Node, func(dst *agent, answer func(func())) {
+// askCoordinates asks a node that ranks higher for a job whether it coordinates the job.
+func (a *agent) askCoordinates(e *effect.AskCoordinates, done func(error)) {
+	a.askFor(coordinatesWait, e.Node, func(dst *agent, answer func(func())) {
 		on := dst.core.Coordinates(e.Job, e.Incarnation, dst.now())
 		answer(func() {
-			e.Coordinates = on && !a.sim.bug.TakeOverAnyway
+			e.Coordinates = on && !a.sim.bug.StepInAnyway
 			done(nil)
 		})
 	}, done)

@@ -13,20 +13,21 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobLedger is a database whose volume has copies on other hosts. One of them takes over if the host is lost.
+// jobLedger is a database whose volume has replicas on other hosts. One of them is promoted if the primary is lost.
 const jobLedger = "ledger"
 
-// failover is how long the others wait for the host of the ledger.
+// failover is how long the others wait for the primary of jobLedger before they promote a replica.
 const failover = 20 * time.Second
 
-// ledgerSpec makes j the job of that name, with one task and as many copies as replicas were asked for.
+// ledgerSpec gives j the volume and the failover of jobLedger. The job gets one task, and j.Replicas becomes its number of volume
+// replicas.
 func ledgerSpec(j *api.Job) {
 	j.Volumes = []api.Volume{{Type: "volume", Source: jobLedger, Target: "/data"}}
 	j.Copies, j.Replicas, j.CopyEvery, j.FailoverAfter = j.Replicas, 1, api.Duration(4*time.Second), api.Duration(failover)
 }
 
-// askMembers asks other nodes to promise volumes to this one.
-func (w *worker) askMembers(e *effect.RequestLeases, done func(error)) {
+// requestLeases asks the voters to grant this node the leases of volumes.
+func (w *worker) requestLeases(e *effect.RequestLeases, done func(error)) {
 	e.Granted = map[api.NodeID][]string{}
 	w.askEach(e.To, func(id api.NodeID, dst *agent, answer func(func())) {
 		names := dst.core.Volumes().Grant(w.id, e.Requests, dst.now())
@@ -34,11 +35,12 @@ func (w *worker) askMembers(e *effect.RequestLeases, done func(error)) {
 	}, done)
 }
 
-// findCopies asks which moment copies show, here and at other nodes.
-func (w *worker) findCopies(e *effect.AskReplicas, done func(error)) {
+// askReplicas asks nodes, which may include this one, for the snapshot times of their replicas.
+func (w *worker) askReplicas(e *effect.AskReplicas, done func(error)) {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := effect.ReplicaState{Moment: dst.host.engine.moment(e.Volumes), Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Promoting(e.Volumes, dst.now())}
+		found := effect.ReplicaState{Moment: dst.host.engine.snapshotTime(e.Volumes),
+			Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Promoting(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }
@@ -67,54 +69,56 @@ func (w *worker) askEach(ids []api.NodeID, serve func(api.NodeID, *agent, func(f
 	}
 }
 
-// moment returns the moment that the copies of volumes show, or the zero time if one of them is not whole.
-func (e *engine) moment(names []string) (at time.Time) {
+// snapshotTime returns the snapshot time of the replicas of volumes. It returns the zero time if one of them is no complete replica, or
+// if the engine is down.
+func (e *engine) snapshotTime(names []string) (at time.Time) {
 	for _, name := range names {
 		v := e.volumes[name]
-		if !v.copied && !(v.left && v.moment > 0) || e.down { // until a task has written, a copy that was taken is as good as before
+		if !v.replica && !(v.left && v.snapshotTime > 0) || e.down { // a promoted replica counts until a task has written to it
 			return time.Time{}
 		}
-		at = epoch.Add(v.moment)
+		at = epoch.Add(v.snapshotTime)
 	}
 	return at
 }
 
-// takeCopies makes copies plain volumes.
-func (w *worker) takeCopies(e *effect.PromoteReplicas, done func(error)) {
+// promoteReplicas promotes the replicas on this host to primaries, which takes up to two seconds.
+func (w *worker) promoteReplicas(e *effect.PromoteReplicas, done func(error)) {
 	engine := &w.host.engine
 	w.after(w.sim.between(50*time.Millisecond, 2*time.Second), func() {
-		if e.SnapshotTime = engine.moment(e.Volumes); e.SnapshotTime.IsZero() {
+		if e.SnapshotTime = engine.snapshotTime(e.Volumes); e.SnapshotTime.IsZero() {
 			done(errors.New("there is no copy"))
 			return
 		}
 		for _, name := range e.Volumes {
 			w.sim.checkNewest(w.host, name)
 		}
-		w.sim.useCopies(w.host, e.Volumes)
+		w.sim.promote(w.host, e.Volumes)
 		done(nil)
 	})
 }
 
-// useCopies makes the copies on a host plain volumes.
-func (s *Sim) useCopies(h *host, names []string) {
+// promote turns the replicas on a host into volumes that tasks may use.
+func (s *Sim) promote(h *host, names []string) {
 	for _, name := range names {
-		s.noteLater(name)
+		s.noteDiverged(name)
 		v := h.engine.volumes[name]
-		v.copied, v.left = false, true
+		v.replica, v.left = false, true
 		h.engine.volumes[name] = v
 		s.note("take", h.name, name)
 	}
 }
 
-// checkNewest checks that no host has a newer copy of a volume that more than half of the cluster reach, as they reach h.
+// checkNewest checks, when h promotes its replica, that no other host has a newer one while a majority of hosts reaches both.
 func (s *Sim) checkNewest(h *host, name string) {
 	for _, o := range s.hosts {
-		if v := o.engine.volumes[name]; o == h || !o.awake() || o.engine.down || !v.copied || v.moment <= h.engine.volumes[name].moment {
+		if v := o.engine.volumes[name]; o == h || !o.awake() || o.engine.down ||
+			!v.replica || v.snapshotTime <= h.engine.volumes[name].snapshotTime {
 			continue
 		}
 		between := 0
 		for _, m := range s.hosts {
-			if m.awake() && (m == h || s.talks(m, h)) && (m == o || s.talks(m, o)) {
+			if m.awake() && (m == h || s.linked(m, h)) && (m == o || s.linked(m, o)) {
 				between++
 			}
 		}
@@ -124,20 +128,20 @@ func (s *Sim) checkNewest(h *host, name string) {
 	}
 }
 
-// noteLater notes what the earlier home of a volume has written after its last copy. That must not be lost.
-func (s *Sim) noteLater(name string) {
+// noteDiverged notes what the old primary of a volume has written after its last snapshot. Those diverged data must not be lost.
+func (s *Sim) noteDiverged(name string) {
 	for _, h := range s.hosts {
-		if v, ok := h.engine.volumes[name]; ok && !v.copied && !v.left && s.later[v.data] == nil {
+		if v, ok := h.engine.volumes[name]; ok && !v.replica && !v.left && s.diverged[v.data] == nil {
 			s.madeVolumes++
 			v.data = s.madeVolumes
-			h.engine.volumes[name], s.later[v.data] = v, h
+			h.engine.volumes[name], s.diverged[v.data] = v, h
 		}
 	}
 }
 
-// forgotten says what an earlier home has written that is nowhere any more, or returns "".
-func (s *Sim) forgotten() string {
-	for data, h := range s.later {
+// divergedLost names a host that has lost the diverged data which it had as an old primary, or returns "".
+func (s *Sim) divergedLost() string {
+	for data, h := range s.diverged {
 		if !slices.ContainsFunc(slices.Collect(maps.Values(h.engine.volumes)), func(v volume) bool { return v.data == data }) {
 			return "forgotten: what " + h.name + " has written before another one took over"
 		}
@@ -145,7 +149,7 @@ func (s *Sim) forgotten() string {
 	return ""
 }
 
-// demote makes copies of the volumes of an earlier home. Their later data go to other volumes.
+// demote turns the volumes of an old primary into replicas. Their diverged data go to volumes with other names.
 func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 	w.whenUp(func() {
 		volumes := w.host.engine.volumes
@@ -154,20 +158,20 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 			if !ok {
 				continue
 			}
-			if !v.left && !v.copied {
-				if !w.sim.bug.ForgetLater {
+			if !v.left && !v.replica {
+				if !w.sim.bug.ForgetDiverged {
 					volumes[fmt.Sprint(name, ".", v.data)] = v
 				}
 				v.data = 0
 			}
-			v.copied, v.left, v.moment = true, false, time.Millisecond // no other copy is older
+			v.replica, v.left, v.snapshotTime = true, false, time.Millisecond // no other replica is older
 			volumes[name], e.Demoted = v, append(e.Demoted, name)
 		}
 		done(nil)
 	})
 }
 
-// checkLedger checks that no other task writes to a volume with copies, and that what it finds is a copy or its own data.
+// checkLedger checks, when a task of jobLedger starts, that no other one runs and that its volume is no replica.
 func (s *Sim) checkLedger(h *host, c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
@@ -177,14 +181,14 @@ func (s *Sim) checkLedger(h *host, c *runtime.Container) {
 		}
 	}
 	v := h.engine.volumes[jobLedger]
-	if v.copied {
+	if v.replica {
 		s.violate("copy", "%s starts %s on a copy", h.name, c.Labels.Task())
 	}
 	v.left = false
 	h.engine.volumes[jobLedger] = v
 }
 
-// lease gives containers a lease, which takes a moment.
+// lease sets the leases of containers, which takes a moment.
 func (w *worker) lease(e action.Lease, done func(error)) {
 	takes := time.Duration(0)
 	if !e.Until.IsZero() {
@@ -198,7 +202,8 @@ func (w *worker) lease(e action.Lease, done func(error)) {
 	})
 }
 
-// leaseUntil has the engine end a container at a time, unless its agent puts that off. The zero time is never.
+// leaseUntil has the engine kill a container at a time, as the fence does, unless the lease is extended before. The zero time ends the
+// need for a lease.
 func (a *agent) leaseUntil(id string, at time.Time) {
 	e := &a.host.engine
 	if at.IsZero() {

@@ -23,8 +23,8 @@ func (a *agent) view() {
 	}
 	changed = a.misses() || changed
 	a.connections()
-	if own := a.link(a.id); own.told != a.told {
-		a.members[a.id].Tags, own.told, changed = a.tags, a.told, true
+	if own := a.link(a.id); own.tagsVersion != a.tagsVersion {
+		a.members[a.id].Tags, own.tagsVersion, changed = a.tags, a.tagsVersion, true
 	}
 	if changed {
 		a.viewChanged()
@@ -32,7 +32,7 @@ func (a *agent) view() {
 	a.act(a.detector.Tick(a.now()))
 }
 
-// misses marks members that have left, or that were silent for too long.
+// misses marks members that have left, or that were silent for too long, and reports whether it has marked any.
 func (a *agent) misses() (changed bool) {
 	s := a.sim
 	for _, id := range sortedKeys(a.members) {
@@ -51,19 +51,19 @@ func (a *agent) misses() (changed bool) {
 	return changed
 }
 
-// sees notes that b is alive, and its tags.
+// sees notes that gossip has heard b, with its tags, and reports whether that is news.
 func (a *agent) sees(b *agent) (changed bool) {
 	l, m := a.link(b.id), a.members[b.id]
 	l.seen = b.host.heard()
 	a.doubts.Forget(b.boot)
 	if m == nil || m.Boot != b.boot || m.Status != members.Alive {
-		a.members[b.id], l.told = a.member(members.Alive, b), b.told
+		a.members[b.id], l.tagsVersion = a.member(members.Alive, b), b.tagsVersion
 		return true
 	}
-	if l.told == b.told {
+	if l.tagsVersion == b.tagsVersion {
 		return false
 	}
-	m.Tags, l.told = b.tags, b.told
+	m.Tags, l.tagsVersion = b.tags, b.tagsVersion
 	return true
 }
 
@@ -83,7 +83,7 @@ func (a *agent) viewChanged() {
 		}
 	}
 	a.act(a.detector.Members(alive, detection))
-	a.lookSoon()
+	a.tickSoon()
 }
 
 // connections opens missing connections, and closes those on which nothing has arrived for long.
@@ -94,7 +94,7 @@ func (a *agent) connections() {
 		}
 		b := h.agent
 		l := a.link(b.id)
-		switch talks := a.sim.talks(a.host, h); {
+		switch talks := a.sim.linked(a.host, h); {
 		case talks && !l.connected && !h.awake():
 		case talks && !l.connected:
 			a.connected(b)
@@ -128,7 +128,7 @@ func (a *agent) disconnected(id api.NodeID, boot string) {
 	if !a.sim.bug.SlowDeath {
 		a.act(a.detector.Disconnected(string(id)))
 	}
-	a.lookSoon()
+	a.tickSoon()
 }
 
 // hangUp closes the connection to a node that gossip calls dead.
@@ -189,13 +189,12 @@ func (a *agent) pingPort(id api.NodeID, patience time.Duration, then func(answer
 	a.after(takes, func() { then(answers) })
 }
 
-// decided passes a result to the detector. If the detector changes its mind, the node looks again
-// soon.
+// decided calls step, which passes a result to the failure detector. If the detector changes its mind, the node ticks soon.
 func (a *agent) decided(step func()) {
 	before := a.detector.Version()
 	step()
 	if a.detector.Version() != before {
-		a.lookSoon()
+		a.tickSoon()
 	}
 	if next := a.detector.Next(); !next.IsZero() {
 		a.after(max(time.Millisecond, next.Sub(a.now())), func() { a.act(a.detector.Tick(a.now())) })

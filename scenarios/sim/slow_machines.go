@@ -10,24 +10,23 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Slow machines. They are busy with other work, and let their agents run only for short moments.
+// A slow machine is busy with other work, and lets its agent run only for short moments between stalls.
 
 const (
-	longestPause = 6 * time.Second        // the longest pause of an agent on a slow machine
-	longestTurn  = 200 * time.Millisecond // the longest time that it runs between two pauses
-	lateFrom     = 125 * time.Millisecond // after a longer pause, the agent doubts gossip
+	longestStall = 6 * time.Second        // the longest stall of an agent on a slow machine
+	longestRun   = 200 * time.Millisecond // the longest time that the agent runs between two stalls
+	lateFrom     = 125 * time.Millisecond // after a longer stall, the agent doubts gossip
 )
 
 // load says how slow a machine is.
 type load struct {
 	until time.Duration // when the load ends; 0 if there is none
-	worst time.Duration // the longest pause of the agent
+	worst time.Duration // the longest stall of the agent
 	ran   time.Duration // when the agent last ran
 }
 
-// burden slows a host down. Everything that its agent does or hears, and its timers, come late by
-// up to worst.
-func (h *host) burden(worst, d time.Duration) {
+// slowDown makes a host slow for the time d. Everything that its agent does or hears, and its timers, come late by up to worst.
+func (h *host) slowDown(worst, d time.Duration) {
 	s, begun := h.sim, h.load.until > 0
 	h.load.until, h.load.worst = max(h.load.until, s.now+d), worst
 	if begun {
@@ -46,14 +45,14 @@ func (h *host) burden(worst, d time.Duration) {
 			if h.awake() {
 				h.agent.comesLate(took)
 			}
-			s.after(s.between(longestTurn/10, longestTurn), still)
+			s.after(s.between(longestRun/10, longestRun), still)
 		})
 	}
 	still()
 }
 
-// comesLate does to the gossip of an agent what a pause does: its timers run out before it reads
-// the messages that arrived in the meantime.
+// comesLate does to the gossip of an agent what a stall does: its timers run out before it reads the messages that arrived in the
+// meantime.
 func (a *agent) comesLate(by time.Duration) {
 	a.doubts.RecordLateness(a.now(), by)
 	if a.misses() {
@@ -63,8 +62,7 @@ func (a *agent) comesLate(by time.Duration) {
 	}
 }
 
-// spares reports whether a member that gossip calls dead still counts as alive, because this agent
-// was late itself.
+// spares reports whether a member that gossip calls dead still counts as alive, because this agent has stalled itself.
 func (a *agent) spares(m *members.Member) bool {
 	if a.sim.bug.NoDoubts {
 		return false
@@ -106,21 +104,20 @@ func drawLate(rng *rand.Rand, most time.Duration) int {
 	return 100 + rng.IntN(int(most.Milliseconds())-100)
 }
 
-// pauseWhenLate makes a node that was late leave its jobs to the others for two seconds, as if it
-// had just started.
+// pauseWhenLate is a planted bug: after any stall, a node leaves its jobs to the others for two seconds, as if it had just started.
 func pauseWhenLate(*core.Core) core.Faults {
-	var looked, woke time.Time
+	var ticked, woke time.Time
 	return core.Faults{World: func(w *world.World) {
-		if w.Now.Sub(looked) > 1500*time.Millisecond && w.Now.Sub(woke) > 4*time.Second {
+		if w.Now.Sub(ticked) > 1500*time.Millisecond && w.Now.Sub(woke) > 4*time.Second {
 			woke = w.Now
 		}
-		looked = w.Now
+		ticked = w.Now
 		nodesAs(w, func(n *world.Node) { n.New = n.New || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second })
 	}}
 }
 
-// takeOverAtOnce makes a node take over from a coordinator that has failed to answer once.
-func takeOverAtOnce(w *world.World) {
+// stepInAtOnce is a planted bug: a node steps in for a coordinator that has failed to answer once.
+func stepInAtOnce(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil && m.Vacancy.StepIn {
 			m.Vacancy.Silent = w.Now.Add(-time.Hour)

@@ -19,20 +19,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// jobShelf has a volume of which other hosts have copies.
+// jobShelf is a job whose volume has replicas on other hosts, without failover.
 const jobShelf = "shelf"
 
-// shelfSpec makes j the job of that name. Some versions want no copies.
+// shelfSpec gives j the volume and replicas of jobShelf. The number of replicas, 0 to 2, depends on version, which is a time.
 func shelfSpec(j *api.Job, version int) {
 	j.Volumes = []api.Volume{{Type: "volume", Source: jobShelf, Target: "/data"}}
 	j.Copies, j.CopyEvery = (1+version/int(time.Millisecond))%3, api.Duration(10*time.Second)
 }
 
-// updateCopies has copies on other hosts show what the volumes have now.
-func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
+// updateReplicas brings the replicas on other hosts up to what the volumes have now.
+func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 	from, left := &w.host.engine, len(e.To)
 	e.SnapshotTime, e.Failed, e.Refused, e.Incarnations = w.now(), map[api.NodeID]string{}, nil, map[api.NodeID]map[string]int64{}
-	moment, data := w.sim.now, map[string]int{}
+	snapshotTime, data := w.sim.now, map[string]int{}
 	for _, name := range e.Volumes {
 		data[name] = from.volumes[name].data
 	}
@@ -44,12 +44,12 @@ func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
 	for _, id := range e.To {
 		w.after(w.sim.between(50*time.Millisecond, 3*time.Second), func() {
 			w.ask(id, func(dst *agent, answer func(func())) {
-				to, lives := &dst.host.engine, []int64{}
+				to, incarnations := &dst.host.engine, []int64{}
 				for _, name := range e.Volumes {
 					v, ok := to.volumes[name]
-					foreign := ok && !v.left && !v.copied
-					if life, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
-						lives = append(lives, life)
+					foreign := ok && !v.left && !v.replica
+					if incarnation, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
+						incarnations = append(incarnations, incarnation)
 						continue
 					}
 					answer(func() {
@@ -63,9 +63,9 @@ func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
 				made := map[string]int64{}
 				for i, name := range e.Volumes {
 					v := to.volumes[name]
-					v.made = cmp.Or(v.made, lives[i])
-					made[name] = v.made
-					v.data, v.copied, v.left, v.moment = data[name], true, false, moment
+					v.incarnation = cmp.Or(v.incarnation, incarnations[i])
+					made[name] = v.incarnation
+					v.data, v.replica, v.left, v.snapshotTime = data[name], true, false, snapshotTime
 					to.volumes[name] = v
 				}
 				answer(func() {
@@ -80,38 +80,41 @@ func (w *worker) updateCopies(e *effect.UpdateReplicas, done func(error)) {
 	}
 }
 
-// uncopied says what is wrong with the copies of the shelf, or returns "".
-func (s *Sim) uncopied(agents []*agent) string {
-	j, copies, used := agents[0].core.Job(jobShelf), 0, false
+// unreplicated says what is wrong with the replicas of jobShelf's volume once the cluster has settled, or returns "".
+func (s *Sim) unreplicated(agents []*agent) string {
+	j, replicas, used := agents[0].core.Job(jobShelf), 0, false
 	for _, a := range agents {
 		v, ok := a.host.engine.volumes[jobShelf]
 		switch {
 		case !ok:
-		case !v.copied:
+		case !v.replica:
 			used = used || !v.left
 		case a.host.engine.inUse(jobShelf):
 			return "" // its engine cannot delete the volume before it removes an old container
-		case s.now-v.moment > 30*time.Second && j != nil && !j.Removed && j.Spec.Copies > 0:
+		case s.now-v.snapshotTime > 30*time.Second && j != nil && !j.Removed && j.Spec.Copies > 0:
 			return "uncopied: the copy of " + a.host.name + " is old"
 		default:
-			copies++
+			replicas++
 		}
 	}
 	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobShelf)
 	status.Remark(agents[0].core.World(agents[0].now()), known)
-	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool { return !strings.Contains(v.Reason, "orch volume rm") }))
+	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool {
+		return !strings.Contains(v.Reason, "orch volume rm")
+	}))
 	switch wanted := j != nil && !j.Removed; {
 	case spare > 0 && !s.planned("remove") && !s.planned("boot"):
 		return "leftover: a copy that a person does not want any more"
-	case wanted && used && copies-spare != min(j.Spec.Copies, len(agents)-1):
-		return fmt.Sprintf("uncopied: there are %d copies, of which %d are said to be spare, and the job wants %d", copies, spare, j.Spec.Copies)
-	case copies > 0 && len(known) == 0:
+	case wanted && used && replicas-spare != min(j.Spec.Copies, len(agents)-1):
+		return fmt.Sprintf("uncopied: there are %d copies, of which %d are said to be spare, and the job wants %d",
+			replicas, spare, j.Spec.Copies)
+	case replicas > 0 && len(known) == 0:
 		return "leftover: a copy of a volume that was removed"
 	}
 	return ""
 }
 
-// unexplained names a task with fewer copies than its job wants, of which nobody says why, or returns "".
+// unexplained names a task that has fewer current replicas than its job wants and whose record gives no reason, or returns "".
 func (s *Sim) unexplained(agents []*agent) string {
 	for _, name := range []string{jobShelf, jobLedger} {
 		j, fresh := agents[0].core.Job(name), 0
@@ -119,19 +122,21 @@ func (s *Sim) unexplained(agents []*agent) string {
 			continue
 		}
 		for _, a := range agents {
-			if v := a.host.engine.volumes[name]; v.copied && s.now-v.moment < 30*time.Second {
+			if v := a.host.engine.volumes[name]; v.replica && s.now-v.snapshotTime < 30*time.Second {
 				fresh++
 			}
 		}
-		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies && rec != nil && rec.State == api.Running && rec.ReplicationError == "" {
+		if rec := agents[0].core.Slot(j.Slot(0)); fresh < j.Spec.Copies &&
+			rec != nil && rec.State == api.Running && rec.ReplicationError == "" {
 			return fmt.Sprintf("unexplained: %s has %d of %d copies", name, fresh, j.Spec.Copies)
 		}
 	}
 	return ""
 }
 
-// fewerCopies has the shelf get two copies and then want one, without any fault: a person changes the job, or makes it anew.
-func fewerCopies(p *Plan, rng *rand.Rand, at time.Duration) {
+// fewerReplicas adds steps by which jobShelf gets two replicas and then wants one, without any fault: a user changes the job, or
+// creates it anew.
+func fewerReplicas(p *Plan, rng *rand.Rand, at time.Duration) {
 	at = at.Truncate(3 * time.Millisecond) // see shelfSpec
 	p.addWrite(at+3*time.Second+time.Millisecond, rng.IntN(p.Nodes), "put", jobShelf, 1)
 	if rng.IntN(2) == 0 {
@@ -142,56 +147,56 @@ func fewerCopies(p *Plan, rng *rand.Rand, at time.Duration) {
 	p.addWrite(at+33*time.Second, rng.IntN(p.Nodes), "submit", jobShelf, 1)
 }
 
-// planned reports whether the plan has such a step.
+// planned reports whether the plan has a step of the kind do.
 func (s *Sim) planned(do string) bool {
 	return slices.ContainsFunc(s.plan.Steps, func(st Step) bool { return st.Do == do })
 }
 
-// checkNamed checks that a person may have asked for the deletion of a copy. With faults, that may have been long ago.
-func (s *Sim) checkNamed(h *host, name string) {
+// checkReplicaDeletion checks that a user may have asked for the deletion of a replica. With faults, that may have been long ago.
+func (s *Sim) checkReplicaDeletion(h *host, name string) {
 	if s.planned("remove") && !s.planned("removevolumes") && !s.planned("boot") {
 		s.violate("unnamed", "%s deletes its copy of %s, and nobody has asked for that", h.name, name)
 	}
 }
 
-// findMoment finds out which moment the copies of volumes here show.
-func (w *worker) findMoment(e *effect.ReadSnapshotTime, done func(error)) {
-	e.SnapshotTime = w.host.engine.moment(e.Volumes)
+// readSnapshotTime finds the snapshot time of the replicas of volumes on this host.
+func (w *worker) readSnapshotTime(e *effect.ReadSnapshotTime, done func(error)) {
+	e.SnapshotTime = w.host.engine.snapshotTime(e.Volumes)
 	done(nil)
 }
 
-// isCopy reports whether a record is about a copy that is kept for the case that its volume is lost.
-func isCopy(r gossip.Record) bool {
+// isReplica reports whether r is the volume record of a replica.
+func isReplica(r gossip.Record) bool {
 	return strings.HasPrefix(r.Key, record.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
 }
 
-// copiesAsVolumes makes a node record copies as if a user wanted tasks to use them.
-func copiesAsVolumes(r, _ gossip.Record) gossip.Record {
-	if isCopy(r) && !r.Removed {
+// replicasAsPrimaries is a planted bug: a node records replicas as volumes that tasks are to use.
+func replicasAsPrimaries(r, _ gossip.Record) gossip.Record {
+	if isReplica(r) && !r.Removed {
 		r.Value = bytes.Replace(r.Value, []byte(`"chosen":-1`), []byte(`"chosen":1`), 1)
 		r.Value = bytes.Replace(r.Value, []byte(`"copy":true`), []byte(`"copy":false`), 1)
 	}
 	return r
 }
 
-// copiesStay makes a node remove no copies.
-func copiesStay(r, old gossip.Record) gossip.Record {
-	if isCopy(r) && r.Removed {
+// replicasStay is a planted bug: a node removes no records of replicas.
+func replicasStay(r, old gossip.Record) gossip.Record {
+	if isReplica(r) && r.Removed {
 		return old
 	}
 	return r
 }
 
-// copiedOnce makes a node bring copies up to date only twice.
-func copiedOnce(*core.Core) core.Faults {
+// stopsReplicating is a planted bug: a node updates replicas only twice.
+func stopsReplicating(*core.Core) core.Faults {
 	times := 0
 	return core.Faults{Actions: func(actions []action.Action, _ *reconcile.State) []action.Action {
 		return slices.DeleteFunc(actions, func(a action.Action) bool {
-			_, copies := a.(action.Replicate)
-			if copies {
+			_, replicas := a.(action.Replicate)
+			if replicas {
 				times++
 			}
-			return copies && times > 2
+			return replicas && times > 2
 		})
 	}}
 }

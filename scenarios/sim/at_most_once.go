@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// split cuts the first n hosts off from the others.
+// split adds steps that cut the first n hosts off from the others for the time d.
 func (p *Plan) split(at time.Duration, n int, d time.Duration) {
 	for i := range n {
 		for j := n; j < p.Nodes; j++ {
@@ -19,7 +19,7 @@ func (p *Plan) split(at time.Duration, n int, d time.Duration) {
 	}
 }
 
-// onceAsAny makes a node treat tasks that run at most once like those of any other batch job.
+// onceAsAny is a planted bug that makes a node treat tasks that run at most once like those of any other batch job.
 func onceAsAny(w *world.World) {
 	for i, j := range w.Jobs {
 		if j.Awarder != nil {
@@ -30,8 +30,8 @@ func onceAsAny(w *world.World) {
 	}
 }
 
-// allTakers makes each node believe that it is the one that took all jobs.
-func allTakers(w *world.World) {
+// allAwarders is a planted bug: each node believes that it is the awarder of all jobs that run at most once.
+func allAwarders(w *world.World) {
 	for i, j := range w.Jobs {
 		if j.Awarder != nil {
 			c := *j
@@ -41,10 +41,10 @@ func allTakers(w *world.World) {
 	}
 }
 
-// onlyLiving makes a node believe that only live nodes are members.
+// onlyLiving is a planted bug that makes a node believe that only live nodes are members.
 func onlyLiving(w *world.World) { nodesAs(w, func(n *world.Node) { n.Member = n.Alive }) }
 
-// notesAreAccepted makes a node believe that it has accepted every award that was noted for it.
+// notesAreAccepted is a planted bug that makes a node believe that it has accepted every award that was noted for it.
 func notesAreAccepted(l *reconcile.State) {
 	for k, a := range l.Slots {
 		if c := *a; a.State == "awarded" {
@@ -54,7 +54,7 @@ func notesAreAccepted(l *reconcile.State) {
 	}
 }
 
-// neverInterrupted makes a node believe that every task which exits with 0 has done its work.
+// neverInterrupted is a planted bug that makes a node believe that every task which exits with 0 has done its work.
 func neverInterrupted(l *reconcile.State) {
 	l.Containers = slices.Clone(l.Containers)
 	for i := range l.Containers {

@@ -10,11 +10,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// How long to wait for an answer.
+// These say how long an agent waits for a response.
 const (
-	wait      = 3 * time.Second
-	careWait  = 2 * time.Second                       // after asking who takes care of a job
-	awardWait = bidding.AwardPatience + 5*time.Second // for an answer that is late, but not lost
+	wait            = 3 * time.Second
+	coordinatesWait = 2 * time.Second                       // after asking whether a node coordinates a job
+	awardWait       = bidding.AwardPatience + 5*time.Second // for an answer that is late, but not lost
 )
 
 // slowest is how much later a message arrives over a slow link, at most.
@@ -37,11 +37,11 @@ func (a *agent) deliver(to api.NodeID, do func(dst *agent), lost func()) {
 		return
 	}
 	dst := h.agent
-	copies := 1
+	deliveries := 1
 	if s.busy() && s.chance(s.noise.twice) {
-		copies = 2
+		deliveries = 2
 	}
-	for range copies {
+	for range deliveries {
 		if s.busy() && s.chance(s.noise.lost) {
 			lost()
 			continue
@@ -51,7 +51,7 @@ func (a *agent) deliver(to api.NodeID, do func(dst *agent), lost func()) {
 			late = s.upTo(slowest)
 		}
 		s.after(late+s.delay(), func() {
-			if !s.passes(a.host, dst.host) || !dst.lives() {
+			if !s.passes(a.host, dst.host) || !dst.running() {
 				lost()
 				return
 			}
@@ -60,8 +60,8 @@ func (a *agent) deliver(to api.NodeID, do func(dst *agent), lost func()) {
 	}
 }
 
-// ask sends a request to another node, where serve handles it. When serve calls answer, the
-// function that it passes runs here. If no answer comes in time, fail is called.
+// ask sends a request to another node, where serve handles it. When serve calls answer, the function that it passes runs on the
+// requesting agent. If no response comes in time, fail is called.
 func (a *agent) ask(to api.NodeID, serve func(dst *agent, answer func(func())), fail func(error)) {
 	a.askFor(wait, to, serve, fail)
 }
@@ -153,13 +153,13 @@ func (a *agent) push(id api.NodeID, recs []gossip.Record, done func()) {
 			dst.sync(a.id)
 			return
 		}
-		dst.took(dst.table.Merge(dst.now(), recs...), a.id)
+		dst.propagate(dst.table.Merge(dst.now(), recs...), a.id)
 		dst.durable(func() { answer(done) })
 	}, func(error) {})
 }
 
-// conversation is one sync. Its messages arrive in order, or the sync breaks off.
-type conversation struct {
+// syncExchange is one sync of two agents' tables. Its messages arrive in order, or the sync breaks off.
+type syncExchange struct {
 	n        int
 	sides    [2]*agent
 	sessions [2]*gossip.Session
@@ -174,7 +174,7 @@ func (a *agent) sync(id api.NodeID) {
 		return
 	}
 	a.sim.syncs++
-	c := &conversation{n: a.sim.syncs}
+	c := &syncExchange{n: a.sim.syncs}
 	l.syncing = c.n
 	a.after(5*time.Second, func() {
 		if l.syncing == c.n {
@@ -206,14 +206,14 @@ func (a *agent) syncArgs(id api.NodeID) gossip.SyncArgs {
 }
 
 // send brings messages of one side to the other.
-func (c *conversation) send(from int, msgs []gossip.SyncMessage, last bool) {
+func (c *syncExchange) send(from int, msgs []gossip.SyncMessage, last bool) {
 	a, to := c.sides[from], c.sides[1-from]
 	if last && len(msgs) == 0 {
 		return
 	}
 	sent := false
 	a.send(to.id, func(dst *agent) {
-		if dst != to || c.over || sent || !a.lives() {
+		if dst != to || c.over || sent || !a.running() {
 			return
 		}
 		sent = true // a stream delivers nothing twice
@@ -229,10 +229,10 @@ func (c *conversation) send(from int, msgs []gossip.SyncMessage, last bool) {
 }
 
 // step handles one message on one side, and reports whether more may come.
-func (c *conversation) step(side int, m gossip.SyncMessage) bool {
+func (c *syncExchange) step(side int, m gossip.SyncMessage) bool {
 	a, other := c.sides[side], c.sides[1-side]
 	out, err := c.sessions[side].Step(a.now(), m)
-	a.took(out.Merged, other.id)
+	a.propagate(out.Merged, other.id)
 	if err != nil {
 		if c.over = true; !errors.Is(err, gossip.ErrProtocol) {
 			return false // it broke off, and another sync will start
@@ -240,13 +240,13 @@ func (c *conversation) step(side int, m gossip.SyncMessage) bool {
 		a.sim.broken("sync of " + a.host.name + " with " + other.host.name + ": " + err.Error())
 		return false
 	}
-	if len(out.Aside) > 0 && a.sim.bug.NoAside {
-		a.took(a.table.Load(a.now(), out.Aside...), "")
+	if len(out.Aside) > 0 && a.sim.bug.NoQuarantine {
+		a.propagate(a.table.Load(a.now(), out.Aside...), "")
 	} else if len(out.Aside) > 0 {
 		keys := make([]string, len(out.Aside))
 		for i, r := range out.Aside {
 			keys[i] = r.Key
-			a.sim.setAside(a, r)
+			a.sim.quarantine(a, r)
 		}
 		a.core.Apply(a.now(), nil, keys)
 		a.commit(nil, keys)
@@ -268,17 +268,17 @@ func (c *conversation) step(side int, m gossip.SyncMessage) bool {
 }
 
 // completed marks a sync as complete on one side.
-func (a *agent) completed(c *conversation, side int) {
+func (a *agent) completed(c *syncExchange, side int) {
 	l := a.link(c.sides[1-side].id)
 	if l.connected && l.boot == c.boots[1-side] {
 		l.synced, l.behind = true, false
 	}
-	a.ever = true
+	a.everSynced = true
 	if l.syncing == c.n {
 		l.syncing = 0
 	}
 	a.commit(nil, nil)
-	a.lookSoon()
+	a.tickSoon()
 }
 
 // syncWithSomebody compares tables with a random node, and with one that may lack records.

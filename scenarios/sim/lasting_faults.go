@@ -11,20 +11,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// It is easy for a cluster if all nodes take a broken one for dead. It is harder if gossip takes
-// the broken node for alive, or if only some nodes reach it.
+// This file has faults that last beyond the chaos, while the hosts in Plan.Core are healed. That is easy for a cluster if all nodes
+// take a broken one for dead. It is harder if gossip takes the broken node for alive, or if only some nodes reach it.
 
-// ills are the ways in which a host outside the core stays broken. A word that is listed twice is
-// drawn twice as often. The words whole, oneway, reset, deaf and late are about its links to some
-// hosts of the core.
-var ills = strings.Fields("silent whole whole oneway oneway reset reset deaf late hang down")
+// lastingFaults are the ways in which a host outside Plan.Core stays broken. A word that is listed twice is drawn twice as often. The
+// words whole, oneway, reset, deaf and late are about its links to some of the healed hosts.
+var lastingFaults = strings.Fields("silent whole whole oneway oneway reset reset deaf late hang down")
 
-// leaveBroken draws how each host outside the core stays broken: cut off, or with links to some of
-// the core, or in one direction only, or with an engine that does not answer.
+// leaveBroken draws how each host outside Plan.Core stays broken: cut off, or with links to only some of the healed hosts, or in one
+// direction only, or with an engine that does not answer.
 func (p *Plan) leaveBroken(rng *rand.Rand) {
 	hangs := false
 	for i := range p.Nodes {
-		ill := ills[rng.IntN(len(ills))]
+		ill := lastingFaults[rng.IntN(len(lastingFaults))]
 		// Several hanging engines would delay tasks for too long, so at most one hangs.
 		if ill == "silent" || slices.Contains(p.Core, i) || ill == "hang" && hangs {
 			continue
@@ -65,7 +64,7 @@ func (p *Plan) leaveBroken(rng *rand.Rand) {
 	}
 }
 
-// stayBroken breaks the hosts outside the core for good.
+// stayBroken applies the lasting faults in rest, and schedules the steps in it that come later.
 func (s *Sim) stayBroken(rest []Step) {
 	for _, st := range rest {
 		if st.At > s.now {
@@ -91,8 +90,8 @@ func (s *Sim) halfBroken(agents []*agent, id api.NodeID) bool {
 	return h != nil && h.outside && len(agents) > 0 && agents[0].holdsAlive(id)
 }
 
-// inProgress reports whether a slot will soon be tried again, or whether a node that the core can
-// reach still has to report on an attempt.
+// inProgress reports whether a slot will soon be tried again, or whether a node that the healed nodes can reach still has to report on
+// an attempt.
 func (s *Sim) inProgress(agents []*agent, rec *record.Assignment) bool {
 	switch {
 	case rec == nil || rec.State == api.Running:
@@ -104,8 +103,8 @@ func (s *Sim) inProgress(agents []*agent, rec *record.Assignment) bool {
 	return h != nil && h.agent != nil && slices.ContainsFunc(agents, func(a *agent) bool { return a.synced(h.id) && h.agent.synced(a.id) })
 }
 
-// fringe returns the agents of half-broken nodes that work and that the core can reach. They get
-// all records, so their tasks are checked against the table as well.
+// fringe returns the agents of half-broken nodes that work and that the healed nodes can reach. They get all records, so their tasks
+// are checked against the table as well.
 func (s *Sim) fringe(agents []*agent) (out []*agent) {
 	for _, h := range s.hosts {
 		if h.agent == nil || h.agent.core.Ready() != nil || !s.halfBroken(agents, h.id) || h.engine.hanging || h.engine.down {
@@ -118,6 +117,5 @@ func (s *Sim) fringe(agents []*agent) (out []*agent) {
 	return out
 }
 
-// nobodyMute leaves the moves of a job's slots to its coordinator for ever, even if only gossip
-// reaches it.
+// nobodyMute is a planted bug: nodes leave the moves of a job's slots to its coordinator for ever, even if only gossip reaches it.
 func nobodyMute(w *world.World) { nodesAs(w, func(n *world.Node) { n.GossipOnly = false }) }

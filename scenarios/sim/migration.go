@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// askTakers holds an auction that awards nothing.
-func (w *worker) askTakers(e *effect.DryAuction, done func(error)) {
+// dryAuction holds an auction that collects bids and awards nothing.
+func (w *worker) dryAuction(e *effect.DryAuction, done func(error)) {
 	e.Lot.Boot = w.boot
 	au := &auction{Auction: bidding.NewAuction(e.Lot, &w.seq), id: e.Lot.ID, over: func(r bidding.Result) {
 		e.Result = r
@@ -21,11 +21,11 @@ func (w *worker) askTakers(e *effect.DryAuction, done func(error)) {
 	}}
 	w.auctions[e.Lot.ID] = au
 	w.apply(au, au.Start(w.now()))
-	w.tick(au)
+	w.tickAuction(au)
 }
 
-// copyVolumes copies volumes to another host. What is copied while a task writes is of no use there.
-func (w *worker) copyVolumes(e *effect.MigrateVolumes, done func(error)) {
+// migrateVolumes copies volumes to another host. Data arrive only in the last pass, and are useless if a task writes to them meanwhile.
+func (w *worker) migrateVolumes(e *effect.MigrateVolumes, done func(error)) {
 	e.Incarnations, e.Existing = map[string]int64{}, nil
 	takes, from := w.sim.between(500*time.Millisecond, 5*time.Second), &w.host.engine
 	if e.Last {
@@ -37,20 +37,20 @@ func (w *worker) copyVolumes(e *effect.MigrateVolumes, done func(error)) {
 			for _, name := range sortedKeys(e.Volumes) {
 				to := &dst.host.engine
 				v, ok := to.volumes[name]
-				if ok && !v.left && !v.copied {
+				if ok && !v.left && !v.replica {
 					there = append(there, name)
 					continue
 				}
 				if !ok {
-					v = volume{made: e.Volumes[name], left: true} // empty
-					if life, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
-						v.made = life
+					v = volume{incarnation: e.Volumes[name], left: true} // empty
+					if incarnation, takes := dst.core.Volumes().AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
+						v.incarnation = incarnation
 					}
 				}
 				if e.Last {
-					v.data, v.copied = from.copied(name), false
+					v.data, v.replica = from.dataToSend(name), false
 				}
-				to.volumes[name], made[name] = v, v.made
+				to.volumes[name], made[name] = v, v.incarnation
 			}
 			answer(func() {
 				e.Incarnations, e.Existing, e.SnapshotTime = made, there, w.now()
@@ -66,8 +66,8 @@ func (w *worker) copyVolumes(e *effect.MigrateVolumes, done func(error)) {
 	})
 }
 
-// copied returns what another host gets of a volume: its data, or useless ones if a task writes to it meanwhile.
-func (e *engine) copied(name string) int {
+// dataToSend returns what another host gets of a volume: its data, or garbage if a running task has it mounted.
+func (e *engine) dataToSend(name string) int {
 	if slices.ContainsFunc(e.containers, func(c *runtime.Container) bool {
 		return c.State == runtime.Running && slices.Contains(e.host.sim.mounts[c.ID], name)
 	}) {
@@ -77,8 +77,8 @@ func (e *engine) copied(name string) int {
 	return e.volumes[name].data
 }
 
-// carryTo has a node move the first task of a job with its volumes to the host with the number st.N.
-func (s *Sim) carryTo(at *host, st Step) {
+// migrateTo has the node on at migrate the first task of st.Job with its volumes to the host with the index st.N.
+func (s *Sim) migrateTo(at *host, st Step) {
 	a := at.agent
 	if !at.awake() || a.core.Ready() != nil || a.core.Job(st.Job) == nil {
 		return
@@ -96,7 +96,7 @@ func (s *Sim) carryTo(at *host, st Step) {
 	}
 }
 
-// leaveData makes a node keep its volumes, whoever wants them elsewhere.
-func leaveData(actions []action.Action, _ *reconcile.State) []action.Action {
+// neverMigrate is a planted bug: a node migrates no volumes, whoever wants them elsewhere.
+func neverMigrate(actions []action.Action, _ *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Migrate); return ok })
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// subjects returns the hosts that a step is done to: the host that it names, or those that have the
-// given part in its job now.
+// subjects returns the hosts that a step is done to: the host that it names, or those that have the role st.Of in its job now.
 func (s *Sim) subjects(st Step) (out []*host) {
 	if st.Of == "" {
 		return []*host{s.hosts[st.Host]}
@@ -104,7 +103,8 @@ func (s *Sim) hurtHolders(on map[*host]bool, promised int) {
 	}
 }
 
-// watch looks once a second for tasks and drains that take too long.
+// watch runs once a second. It makes the health checks, and finds slots that are unserved and drains that last for longer than the plan
+// allows.
 func (s *Sim) watch() {
 	if s.plan.working {
 		s.checkHealth()
@@ -120,7 +120,7 @@ func (s *Sim) watch() {
 		}
 		for i := range j.Spec.Replicas {
 			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
-			if copies := s.copies(slot); j.Wants(i) && (len(copies) == 0 || s.plan.working && !s.works(copies)) {
+			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.working && !s.works(instances)) {
 				overdue["late: "+slot+" is not served"] = true
 			}
 		}
