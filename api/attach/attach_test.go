@@ -60,7 +60,8 @@ func run(t *testing.T, stdin io.Reader, control <-chan api.ExecControl, do comma
 	served := make(chan error, 1)
 	go func() { served <- attach.Serve(t.Context(), server, do) }()
 	var out, errs bytes.Buffer
-	end, err = attach.Run(t.Context(), client, api.Exec{Stdin: true}, api.ExecClient{Stdin: stdin, Stdout: &out, Stderr: &errs, Control: control})
+	end, err = attach.Run(t.Context(), client, api.Exec{Stdin: true},
+		api.ExecClient{Stdin: stdin, Stdout: &out, Stderr: &errs, Control: control})
 	cut()
 	if failed := <-served; failed != nil {
 		t.Errorf("Serve: got %v, want no error", failed)

@@ -22,7 +22,7 @@ var ErrBroken = errors.New("the connection to the command broke")
 type client struct {
 	conn    Conn
 	writing sync.Mutex          // held while a message is written
-	room    *semaphore.Weighted // how many more bytes of stdin the node takes
+	room    *semaphore.Weighted // how many more bytes of stdin the client may send
 }
 
 // Run connects c with the command that a node runs at the other end of conn, and returns how the
@@ -65,7 +65,7 @@ func Run(ctx context.Context, conn Conn, e api.Exec, c api.ExecClient) (api.Exec
 	}
 }
 
-// readNote reads what the node says. The error is that of the command, if it has one.
+// readNote decodes a Note from the node. If the note has an error, it returns that.
 func readNote(message []byte) (n Note, err error) {
 	if err := json.Unmarshal(message, &n); err != nil || n.Stdin < 0 || n.Stdin > Window {
 		return n, fmt.Errorf("%w: the node sent %.80q, which is no message", ErrBroken, message)

@@ -21,10 +21,10 @@ const (
 	MaxMessage = 64 << 10
 
 	maxData  = 32 << 10         // bytes of a stream in one message
-	pulse    = 15 * time.Second // between messages that only show that the connection works
-	controls = 16               // that wait until the command takes them
+	pulse    = 15 * time.Second // the time between keep-alive messages
+	controls = 16               // how many control messages can wait for the command
 
-	closeWait = 5 * time.Second // for the client to close the connection after the last message
+	closeWait = 5 * time.Second // how long the client has to close the connection after the last message
 )
 
 // The streams of a command.
@@ -48,7 +48,7 @@ type Note struct {
 	Error *api.Error   `json:"error,omitempty"` // why it did not run, or why nobody knows how it ended
 }
 
-// errFlood is the error if a client ignores Window.
+// errFlood ends the connection of a client that sends more input than Window allows.
 var errFlood = errors.New("the client has sent more input than the node takes")
 
 // server is a node's end of a connection.
@@ -118,13 +118,13 @@ func (s *server) receive() error {
 			}
 			select {
 			case s.control <- c:
-			default: // nobody sends so many at once by hand
+			default: // the queue is full, which no user causes by hand
 			}
 		}
 	}
 }
 
-// pulse shows the client that the connection works, and finds out whether it does.
+// pulse sends keep-alive messages, which show both ends whether the connection works.
 func (s *server) pulse() {
 	tick := time.NewTicker(pulse)
 	defer tick.Stop()
@@ -170,26 +170,26 @@ func (o output) Write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// input is what the client has sent for a command that has not read it yet.
+// input buffers the stdin that the client has sent and the command has not read yet.
 type input struct {
 	done  <-chan struct{} // closed when nothing more will come
 	news  chan struct{}   // of capacity 1; full if there may be something new
 	taken func(int) error // tells the client how much more it may send
 
-	mu    sync.Mutex // guards what follows
-	kept  bytes.Buffer
-	ended bool
-	owed  int // bytes that were read since the last call of taken
+	mu       sync.Mutex // guards what follows
+	buffered bytes.Buffer
+	ended    bool
+	owed     int // bytes that were read since the last call of taken
 }
 
 // add appends b, or ends the input if b is empty. It returns false if that is more than Window.
 func (in *input) add(b []byte) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.kept.Len()+in.owed+len(b) > Window {
+	if in.buffered.Len()+in.owed+len(b) > Window {
 		return false
 	}
-	in.kept.Write(b)
+	in.buffered.Write(b)
 	in.ended = in.ended || len(b) == 0
 	select {
 	case in.news <- struct{}{}:
@@ -202,7 +202,7 @@ func (in *input) add(b []byte) bool {
 func (in *input) Read(b []byte) (int, error) {
 	for {
 		in.mu.Lock()
-		n, _ := in.kept.Read(b) // it is io.EOF if there is nothing now
+		n, _ := in.buffered.Read(b) // it is io.EOF if there is nothing now
 		ended, owed := in.ended, 0
 		if in.owed += n; in.owed >= Window/2 {
 			owed, in.owed = in.owed, 0

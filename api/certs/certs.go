@@ -26,14 +26,14 @@ import (
 const (
 	validFor   = 300 * 24 * time.Hour
 	validSince = 7 * 24 * time.Hour
-	renewAt    = 30 * 24 * time.Hour // before the end
+	renewAt    = 30 * 24 * time.Hour // how long before its end a certificate is replaced
 )
 
 // maxNames is how many certificates an Issuer keeps. Each name that clients use for the node has one.
 const maxNames = 256
 
-// ClusterProtocol is what orch itself offers in the handshake (ALPN). It then gets a certificate of the cluster, whose
-// fingerprint it knows, also from a node that has one of its owner.
+// ClusterProtocol is the protocol that orch's own client offers in the TLS handshake (ALPN). That client then gets a certificate of the
+// cluster, whose fingerprint it knows, even from a node whose operator has given it another certificate.
 const ClusterProtocol = "orch"
 
 // Issuer makes the certificates of one cluster. It is safe for concurrent use.
@@ -91,7 +91,7 @@ func (i *Issuer) Root() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: i.root.Raw})
 }
 
-// Fingerprint returns that of the key.
+// Fingerprint returns the fingerprint of the cluster's key, which clients have in their tokens.
 func (i *Issuer) Fingerprint() string { return Fingerprint(i.root) }
 
 // Fingerprint identifies the key of a certificate: 32 hexadecimal digits.
@@ -100,8 +100,8 @@ func Fingerprint(c *x509.Certificate) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// Certificate returns a certificate for the name with which a client connects or, if it gives none, for the address to
-// which it does. Any name will do: who has a certificate of this key is a node of the cluster, wherever it is.
+// Certificate returns a certificate for the name with which a client connects or, if it gives none, for the address to which it does.
+// Any name will do, since whoever has a certificate of this key is a node of the cluster, wherever it is.
 func (i *Issuer) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := hello.ServerName
 	if name == "" && hello.Conn != nil {
@@ -110,7 +110,8 @@ func (i *Issuer) Certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 	now := time.Now()
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if c := i.made[name]; c != nil && now.After(c.Leaf.NotBefore) && now.Before(c.Leaf.NotAfter.Add(-renewAt)) { // the clock may have been set back
+	if c := i.made[name]; c != nil && now.After(c.Leaf.NotBefore) && now.Before(c.Leaf.NotAfter.Add(-renewAt)) {
+		// the clock may have been set back
 		return c, nil
 	}
 	c, err := i.issue(name, now)
@@ -148,7 +149,8 @@ func (i *Issuer) issue(name string, now time.Time) (*tls.Certificate, error) {
 	return c, err
 }
 
-// Server returns the configuration of a server. Own returns the certificate of the owner; if it is nil, there is none.
+// Server returns the TLS configuration of a server. Clients that offer ClusterProtocol get a certificate from cluster. Others get one
+// from own, which has the operator's certificate, or from cluster if own is nil.
 func Server(cluster, own func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},

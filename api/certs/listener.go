@@ -30,7 +30,7 @@ type Conn struct {
 	net.Conn
 	cfg *tls.Config
 
-	known bool // only Read uses it
+	known bool // whether the first byte has been read; only Read uses it
 	tls   atomic.Pointer[tls.Conn]
 }
 
@@ -93,7 +93,7 @@ func (c *Conn) State() *tls.ConnectionState {
 	return &state
 }
 
-// rest is a connection whose first byte has been read already.
+// rest is a TLS connection whose first byte has been read already. Read returns that byte again.
 type rest struct {
 	net.Conn
 	first bool

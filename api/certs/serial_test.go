@@ -39,8 +39,10 @@ func TestRootOfEarlierReleasesWorks(t *testing.T) {
 	for _, root := range []*x509.Certificate{earlier, rootOf(t, i)} {
 		roots := x509.NewCertPool()
 		roots.AddCert(root)
-		if _, err := node.Leaf.Verify(x509.VerifyOptions{DNSName: "n1", Roots: roots}); err != nil || certs.Fingerprint(root) != i.Fingerprint() {
-			t.Errorf("the root with the serial number %s: %v, fingerprint %s, want %s", root.SerialNumber, err, certs.Fingerprint(root), i.Fingerprint())
+		if _, err := node.Leaf.Verify(x509.VerifyOptions{DNSName: "n1", Roots: roots}); err != nil ||
+			certs.Fingerprint(root) != i.Fingerprint() {
+			t.Errorf("the root with the serial number %s: %v, fingerprint %s, want %s",
+				root.SerialNumber, err, certs.Fingerprint(root), i.Fingerprint())
 		}
 	}
 }

@@ -64,10 +64,10 @@ func (c column) Memory() amount {
 	return amount{gibibytes(used), gibibytes(c.Capacity.Memory) + " GiB", percent(int64(used), int64(c.Capacity.Memory))}
 }
 
-// Away reports whether nothing is known of what the node has free.
+// Away reports whether the node has failed or left, so that its free resources are not known.
 func (c column) Away() bool { return c.Status == api.NodeFailed || c.Status == api.NodeLeft }
 
-// Class sums up the status of the node, as stateOf does for tasks.
+// Class returns the CSS class for the status of the node: "ok", "wait" or "bad".
 func (c column) Class() string {
 	switch {
 	case c.Away():
@@ -78,7 +78,7 @@ func (c column) Class() string {
 	return "ok"
 }
 
-// Word is the status of the node.
+// Word returns the status of the node as the dashboard words it.
 func (c column) Word() string {
 	switch {
 	case c.Status == api.NodeFailed:
@@ -89,7 +89,7 @@ func (c column) Word() string {
 	return string(c.Status)
 }
 
-// An amount is a part of a whole.
+// An amount is how much of a resource is used or reserved, ready to be shown.
 type amount struct {
 	Used, All string
 	Percent   float64
@@ -101,14 +101,14 @@ type project struct {
 	Jobs []jobRow
 }
 
-// A jobRow is a job with what its tasks say.
+// A jobRow is a job with the health of its tasks.
 type jobRow struct {
 	api.Job
 	Health string // of its running tasks; empty if they have no checks
 	Sick   bool
 }
 
-// Class sums up the state of the job, as stateOf does for tasks.
+// Class returns the CSS class for the state of the job: "ok", "busy", "wait", "bad" or "off".
 func (j jobRow) Class() string {
 	switch {
 	case j.Status == nil:
@@ -125,7 +125,7 @@ func (j jobRow) Class() string {
 	return "ok"
 }
 
-// cluster is the first view.
+// cluster makes the dashboard's first view, with all nodes, tasks and jobs.
 func (p *Page) cluster(ctx context.Context, _ url.Values) (view, error) {
 	nodes, err := p.service.Nodes(ctx)
 	if err != nil {
@@ -218,7 +218,7 @@ func health(job string, tasks []api.Task) (text string, sick bool) {
 	return "healthy", false
 }
 
-// headline says in one sentence how the cluster is.
+// headline says in one sentence whether all tasks run and all nodes answer.
 func headline(nodes []api.Node, tasks []api.Task) (text string, trouble bool) {
 	var away []string
 	for _, n := range nodes {

@@ -1,11 +1,11 @@
-// Package dashboard makes the page that shows the whole cluster in a browser.
+// Package dashboard shows the whole cluster in a browser.
 //
-// The page owns nothing: it shows what an [api.Service] answers, and its script changes things only
-// with requests to the HTTP API. All views are at one path and differ in the query, and all links are
-// relative, so that the page also works behind a proxy that adds a path.
+// The dashboard has no state of its own: it shows what an [api.Service] returns, and its script changes things only with requests to
+// the HTTP API. All views are at one path and differ in the query, and all links are relative, so that it also works behind a proxy
+// that adds a path.
 //
-// The server makes the HTML. The script asks for it again when something has happened, and puts what
-// differs into the page. Without the script, the same links and tables work.
+// The server makes the HTML. The script asks for it again when something has happened, and puts what differs into the document. Without
+// the script, the same links and tables work.
 package dashboard
 
 import (
@@ -28,12 +28,11 @@ import (
 //go:embed *.html *.css *.js
 var files embed.FS
 
-// HeaderPart is the header of requests for the part of the page that changes. The answer is without the
-// style and the script.
+// HeaderPart is the header of requests for only the part of the dashboard that changes. The response has no style and no script.
 const HeaderPart = "Orch-Part"
 
 var (
-	// Style is the style sheet of the page.
+	// Style is the style sheet of the dashboard.
 	Style  = read("style.css")
 	script = read("page.js") + read("change.js") + read("logs.js")
 
@@ -50,35 +49,35 @@ func read(name string) string {
 	return string(b)
 }
 
-// hashOf allows a script or a style in a Content-Security-Policy.
+// hashOf returns the hash by which a Content-Security-Policy allows an inline script or style.
 func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// patience is how long the service can take to answer. Some answers come from other nodes.
+// patience is how long the service may take for one view. Some of its data come from other nodes.
 const patience = 10 * time.Second
 
-// Page answers requests of browsers. It is safe for concurrent use.
+// Page serves the dashboard to browsers. It is safe for concurrent use.
 type Page struct {
 	service  api.Service
 	revision func(context.Context) string
 	parts    parts
 }
 
-// New returns the page for what s answers. The revision changes whenever a job, a task or a node does. If it
-// is nil, the page is made anew for each request.
+// New returns the dashboard of s. The result of revision must change whenever a job, a task or a node does; views are cached until
+// then. If revision is nil, each request renders its view anew.
 func New(s api.Service, revision func(context.Context) string) *Page {
 	return &Page{service: s, revision: revision}
 }
 
-// A view is one of the things that the page can show.
+// A view is one screen of the dashboard, such as a job or the timeline, with the data for its template.
 type view struct {
 	Title string
 	Tab   string // the entry of the navigation that it belongs to
-	Name  string // of its template
+	Name  string // the name of its template
 	Data  any
-	Fault *api.Error // is shown instead
+	Fault *api.Error // if not nil, it is shown in place of Data
 	View  api.Cluster
 }
 
@@ -109,7 +108,7 @@ func (p *Page) Serve(w http.ResponseWriter, r *http.Request) {
 	send(w, r, made.status, made.html, made.zipped)
 }
 
-// now returns the revision of everything.
+// now returns the current revision of all jobs, tasks and nodes, or "" if there are no revisions.
 func (p *Page) now(ctx context.Context) string {
 	if p.revision == nil {
 		return ""
@@ -117,7 +116,7 @@ func (p *Page) now(ctx context.Context) string {
 	return p.revision(ctx)
 }
 
-// render makes the part of the page that changes.
+// render makes the HTML of the view that q asks for, without style and script.
 func (p *Page) render(ctx context.Context, q url.Values) part {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience) // others may wait for the same part
 	defer cancel()
@@ -151,8 +150,8 @@ func failed(err error) view {
 	return view{Title: title, Fault: e}
 }
 
-// Shell answers a request without a token with the page alone. It has nothing of the cluster in it: its
-// script signs in, and then asks for the rest.
+// Shell answers a request without a token with the dashboard's empty frame. That has nothing of the cluster in it: its script signs in,
+// and then asks for the rest.
 func Shell(w http.ResponseWriter, r *http.Request) {
 	write(w, r, http.StatusOK, "orch", execute("shell.html", nil))
 }
@@ -163,7 +162,7 @@ func Refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
 	write(w, r, status, made.title, template.HTML(made.html)) // it comes from a template
 }
 
-// write sends a whole page.
+// write sends a whole HTML document: body with the style and the script.
 func write(w http.ResponseWriter, r *http.Request, status int, title string, body template.HTML) {
 	page := execute("page.html", map[string]any{
 		"Title": title, "Body": body, "Style": template.CSS(Style), "Script": template.JS(script), // both are ours

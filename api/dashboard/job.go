@@ -29,7 +29,8 @@ func (p *Page) job(ctx context.Context, q url.Values) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	j := jobView{jobRow: jobRow{Job: story.Job}, Tasks: story.Tasks, Omitted: story.Omitted, Refusals: story.Refusals, Service: story.Service}
+	j := jobView{jobRow: jobRow{Job: story.Job}, Tasks: story.Tasks,
+		Omitted: story.Omitted, Refusals: story.Refusals, Service: story.Service}
 	var tasks []api.Task
 	for _, t := range story.Tasks {
 		tasks = append(tasks, t.Task)
@@ -57,5 +58,6 @@ func (p *Page) node(ctx context.Context, q url.Values) (view, error) {
 		return view{}, err
 	}
 	usage, err := p.service.Usage(ctx)
-	return view{Title: node.Name, Tab: "cluster", Name: "node.html", Data: nodeView{column: columns([]api.Node{node}, tasks, usage)[0]}}, err
+	return view{Title: node.Name, Tab: "cluster", Name: "node.html",
+		Data: nodeView{column: columns([]api.Node{node}, tasks, usage)[0]}}, err
 }

@@ -25,14 +25,14 @@ type logsView struct {
 	Empty   bool   // there is no job
 }
 
-// Unlisted reports whether something is chosen that is not among the choices, such as several jobs.
+// Unlisted reports whether the logs that are shown are not among the choices, as when several jobs are named.
 func (l logsView) Unlisted() bool {
 	return l.Shown != "" && !slices.ContainsFunc(l.Choices, func(c choices) bool {
 		return slices.ContainsFunc(c.All, func(one choice) bool { return one.Value == l.Shown })
 	})
 }
 
-// Query is Of as a part of a link.
+// Query returns l.Of for use as the query of a link.
 func (l logsView) Query() template.URL { return template.URL(l.Of) } // it is encoded
 
 // Limit is how many jobs are shown at once.
@@ -74,7 +74,7 @@ func (p *Page) logs(ctx context.Context, q url.Values) (view, error) {
 	return view{Title: "Logs", Tab: "logs", Name: "logs.html", Data: l}, nil
 }
 
-// choose finds out what to ask the API for, among all jobs.
+// choose sets l.Of, l.Tail and l.Omitted from what is chosen and the list of all jobs.
 func (l *logsView) choose(jobs []choice) {
 	of := url.Values{}
 	if project, ok := strings.CutPrefix(l.Shown, projectPrefix); ok {

@@ -26,7 +26,8 @@ func (large) Nodes(context.Context) (all []api.Node, err error) {
 	for i := range 30 {
 		n := api.Node{
 			ID: nodeID(i), Name: fmt.Sprintf("n%d", i+1), Status: api.NodeReady,
-			Capacity: api.Resources{CPUs: 8 * api.Core, Memory: 32 << 30}, Free: api.Resources{CPUs: api.CPUs(i%8) * api.Core, Memory: api.Bytes(i) << 30},
+			Capacity: api.Resources{CPUs: 8 * api.Core, Memory: 32 << 30},
+			Free:     api.Resources{CPUs: api.CPUs(i%8) * api.Core, Memory: api.Bytes(i) << 30},
 		}
 		if i == 6 {
 			n.Status = api.NodeFailed
@@ -37,7 +38,8 @@ func (large) Nodes(context.Context) (all []api.Node, err error) {
 }
 
 func (large) Usage(context.Context) (all []api.Usage, err error) {
-	return []api.Usage{{Node: nodeID(2), Used: api.Resources{CPUs: 1230, Memory: 5 << 30}, Has: api.Resources{CPUs: 16 * api.Core, Memory: 64 << 30}}}, nil
+	return []api.Usage{{Node: nodeID(2), Used: api.Resources{CPUs: 1230, Memory: 5 << 30},
+		Has: api.Resources{CPUs: 16 * api.Core, Memory: 64 << 30}}}, nil
 }
 
 func (large) Explain(context.Context, string) (api.Explanation, error) { return api.Explanation{}, nil }
@@ -53,7 +55,8 @@ func (large) Jobs(context.Context) (all []api.Job, err error) {
 
 func (large) Tasks(context.Context, api.TaskFilter) (all []api.Task, err error) {
 	for i := range 400 {
-		t := api.Task{ID: fmt.Sprintf("service-%d.%d", i%20, i/20), Job: fmt.Sprintf("service-%d", i%20), Index: i / 20, State: api.Running, Node: nodeID(i % 30)}
+		t := api.Task{ID: fmt.Sprintf("service-%d.%d", i%20, i/20),
+			Job: fmt.Sprintf("service-%d", i%20), Index: i / 20, State: api.Running, Node: nodeID(i % 30)}
 		switch {
 		case i == 0:
 			t.State, t.Node, t.Reason = api.Pending, "", "needs <b>64GiB</b>"
@@ -92,7 +95,8 @@ func get(t testing.TB, url string) string {
 
 func TestCluster(t *testing.T) {
 	page := get(t, "/")
-	for _, want := range []string{"1 of 400 tasks needs attention. n7 does not answer.", "needs &lt;b&gt;64GiB&lt;/b&gt;", "29 of 30 nodes", "4 of 8<", "1.2 of 16<", "5 of 64 GiB"} {
+	for _, want := range []string{"1 of 400 tasks needs attention. n7 does not answer.",
+		"needs &lt;b&gt;64GiB&lt;/b&gt;", "29 of 30 nodes", "4 of 8<", "1.2 of 16<", "5 of 64 GiB"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not have %q", want)
 		}
@@ -108,7 +112,8 @@ func TestCluster(t *testing.T) {
 func TestTimeline(t *testing.T) {
 	hourAgo := fmt.Sprint(time.Now().Add(-time.Hour).Unix())
 	for query, want := range map[string][2]bool{ // whether the earlier and the later event are listed
-		"": {false, true}, "&span=6h0m0s": {true, true}, "&span=6h0m0s&only=trouble": {true, false}, "&span=6h0m0s&until=" + hourAgo: {true, false}, "&until=x": {false, true},
+		"": {false, true}, "&span=6h0m0s": {true, true}, "&span=6h0m0s&only=trouble": {true,
+			false}, "&span=6h0m0s&until=" + hourAgo: {true, false}, "&until=x": {false, true},
 		"&until=1": {true, false}, // the oldest event is in it
 	} {
 		page := get(t, "/?events"+query)

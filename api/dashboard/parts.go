@@ -12,14 +12,14 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// How long a part of the page is good. Amounts that nodes have free, and events, change without a new
-// revision.
+// A cached part is rendered again after partAge, since free resources and events change without a new revision. The cache has at most
+// maxParts.
 const (
 	partAge  = 5 * time.Second
 	maxParts = 200
 )
 
-// A part is what a view looks like at one revision.
+// A part is the HTML of a view at one revision, without style and script.
 type part struct {
 	title        string
 	status       int
@@ -55,14 +55,14 @@ func zip(b []byte) []byte {
 	return out.Bytes()
 }
 
-// parts keeps each part for all viewers until it is out of date.
+// parts caches the rendered part of each query for all viewers.
 type parts struct {
 	mu  sync.Mutex
-	all map[string]*kept
+	all map[string]*cachedPart
 }
 
-// kept is a part that was made, or is being made.
-type kept struct {
+// cachedPart is a part that was made, or is being made.
+type cachedPart struct {
 	mu       sync.Mutex // is held while it is being made
 	part     part
 	revision string
@@ -77,22 +77,22 @@ func (p *parts) get(query, revision string, render func() part) part {
 	defer k.mu.Unlock()
 	if k.made.IsZero() || revision == "" || revision != k.revision || time.Since(k.made) > partAge {
 		k.part, k.revision, k.made = render(), revision, time.Now()
-		if k.part.status != http.StatusOK { // the next one may find it mended
+		if k.part.status != http.StatusOK { // do not cache an error
 			k.made = time.Time{}
 		}
 	}
 	return k.part
 }
 
-// of returns the place for the part of a query. If there are too many, it forgets all of them.
-func (p *parts) of(query string) *kept {
+// of returns the cache entry for a query. If the cache is full, it first drops all entries.
+func (p *parts) of(query string) *cachedPart {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.all == nil || len(p.all) >= maxParts && p.all[query] == nil {
-		p.all = map[string]*kept{}
+		p.all = map[string]*cachedPart{}
 	}
 	if p.all[query] == nil {
-		p.all[query] = &kept{}
+		p.all[query] = &cachedPart{}
 	}
 	return p.all[query]
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A saved page is one file without a script: all jobs, why some tasks do not run, and the last hour.
+// saved is the data of a report to download: one HTML file without a script, with all jobs, why some tasks do not run, and the events
+// of the last hour.
 type saved struct {
 	Style    template.CSS
 	Now      time.Time

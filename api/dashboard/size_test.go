@@ -32,6 +32,7 @@ func TestSize(t *testing.T) {
 	testkit.Must(t, err)
 	testkit.Must(t, z.Close())
 	if len(all) > maxBytes || zipped.Len() > maxZipped {
-		t.Errorf("templates, styles and scripts have %d bytes, %d with gzip; want at most %d and %d", len(all), zipped.Len(), maxBytes, maxZipped)
+		t.Errorf("templates, styles and scripts have %d bytes, %d with gzip; want at most %d and %d",
+			len(all), zipped.Len(), maxBytes, maxZipped)
 	}
 }

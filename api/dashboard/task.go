@@ -17,7 +17,7 @@ type taskView struct {
 	Expired string // why there is no auction to show
 }
 
-// An auction is a sheet as it went for one task.
+// An auction is the record of an auction, prepared to show how it went for one task.
 type auction struct {
 	api.Sheet
 	Back  int // how many auctions for the task came after it

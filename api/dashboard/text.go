@@ -16,12 +16,15 @@ import (
 
 // functions are what templates can call.
 var functions = template.FuncMap{
-	"at": at, "ago": ago, "count": count, "state": stateOf, "bar": bar, "program": program, "ports": ports, "short": short, "sentence": sentence, "chip": chip, "since": since,
-	"hundred": func(f float64) float64 { return 100 * f }, "span": span, "trouble": trouble, "ms": func(f float64) string { return fmt.Sprintf("%.1f ms", f) },
+	"at": at, "ago": ago, "count": count, "state": stateOf, "bar": bar, "program": program,
+	"ports": ports, "short": short, "sentence": sentence, "chip": chip, "since": since,
+	"hundred": func(f float64) float64 { return 100 * f }, "span": span, "trouble": trouble, "ms": func(f float64) string {
+		return fmt.Sprintf("%.1f ms", f)
+	},
 }
 
-// stamp is how times look until the script shows them in the time zone of the reader.
-const stamp = "2006-01-02 15:04:05 UTC"
+// timeLayout is how times look until the script shows them in the time zone of the reader.
+const timeLayout = "2006-01-02 15:04:05 UTC"
 
 // at shows a time.
 func at(t time.Time) template.HTML { return timeElement(t, "") }
@@ -34,7 +37,9 @@ func timeElement(t time.Time, attribute string) template.HTML {
 		return "–"
 	}
 	t = t.UTC()
-	return template.HTML(`<time datetime="` + t.Format("2006-01-02T15:04:05.000Z") + `"` + attribute + `>` + t.Format(stamp) + `</time>`) // it has no text of users
+	// it has no text of users
+	return template.HTML(`<time datetime="` + t.Format("2006-01-02T15:04:05.000Z") +
+		`"` + attribute + `>` + t.Format(timeLayout) + `</time>`)
 }
 
 // since is when a task got into its state.
@@ -65,7 +70,7 @@ func gibibytes(b api.Bytes) string {
 	return strings.TrimSuffix(strconv.FormatFloat(float64(b)/(1<<30), 'f', 1, 64), ".0")
 }
 
-// percent is how much of a whole is taken, from 0 to 100.
+// percent returns part as a share of whole, from 0 to 100.
 func percent(part, whole int64) float64 {
 	if whole <= 0 {
 		return 0
@@ -73,15 +78,17 @@ func percent(part, whole int64) float64 {
 	return min(100, max(0, 100*float64(part)/float64(whole)))
 }
 
-// bar draws an amount from 0 to 100. The number beside it says the same, so readers of the screen skip it.
+// bar draws an amount from 0 to 100. The number beside it says the same, so screen readers skip it.
 func bar(value float64) template.HTML {
-	return template.HTML(fmt.Sprintf(`<svg class="bar" aria-hidden="true" viewBox="0 0 100 4" preserveAspectRatio="none"><rect width="%.1f" height="4"/></svg>`, value)) // it has only a number in it
+	// it has only a number in it
+	return template.HTML(fmt.Sprintf(
+		`<svg class="bar" aria-hidden="true" viewBox="0 0 100 4" preserveAspectRatio="none"><rect width="%.1f" height="4"/></svg>`, value))
 }
 
-// short is a node by name, or by id if its name is not known.
+// short returns the name of a node, or its short ID if the name is not known.
 func short(name string, id api.NodeID) string { return cmp.Or(name, id.Short(), "–") }
 
-// sentence makes a sentence of what the API says in its errors.
+// sentence capitalizes the text of an API error and ends it with a period.
 func sentence(s string) string {
 	if s == "" {
 		return s
@@ -99,7 +106,7 @@ func chip(t api.Task) string {
 	return t.ID
 }
 
-// program is the image or, for a process, the name of its program.
+// program returns the image of a job or, for a process, the name of its program.
 func program(j api.Job) string {
 	if j.Image == "" && len(j.Command) > 0 {
 		return path.Base(j.Command[0])

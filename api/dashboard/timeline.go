@@ -13,11 +13,11 @@ import (
 
 const (
 	day       = 24 * time.Hour
-	buckets   = 120 // of the strip with everything that is remembered
-	maxEvents = 500 // in the list
+	buckets   = 120 // how many bars the strip of all remembered events has
+	maxEvents = 500 // how many events the list shows at most
 )
 
-// spans are the lengths of the window on the events.
+// spans are the lengths of time that the timeline can show.
 var spans = []time.Duration{15 * time.Minute, time.Hour, 6 * time.Hour, day}
 
 // timelineView shows what happened in a window of time, below a strip with all that the node remembers.
@@ -39,15 +39,15 @@ func (t timelineView) Words() string {
 	return map[time.Duration]string{spans[0]: "15 minutes", spans[1]: "hour", spans[2]: "6 hours", spans[3]: "day"}[t.Span]
 }
 
-// A bucket is a part of the strip.
+// A bucket is one bar of the timeline's strip. It shows how many events a short time had.
 type bucket struct {
 	X, Trouble, Other float64 // from 0 to 100; the latter two are heights
 }
 
-// Top and TroubleTop are where the bars begin: trouble stands on the rest.
+// Top returns the y coordinate, from 0 to 100, of the upper end of the bar for events that are no trouble.
 func (b bucket) Top() float64 { return 100 - b.Other }
 
-// TroubleTop is the upper end of both.
+// TroubleTop returns the y coordinate of the upper end of the bar for trouble, which stands on the other bar.
 func (b bucket) TroubleTop() float64 { return max(0, 100-b.Other-b.Trouble) }
 
 // A summary says how often something happened in the window.
@@ -57,29 +57,31 @@ type summary struct {
 	Trouble bool
 }
 
-// told are the types of events that the summary counts.
-var told = []struct {
+// summarized are the types of events that the summary counts.
+var summarized = []struct {
 	is   api.EventType
 	what string
 }{
 	{api.EventNodeFailed, "node failure"}, {api.EventTaskLost, "lost task"}, {api.EventTaskFailed, "failed task"},
-	{api.EventTaskUnhealthy, "failed health check"}, {api.EventTaskExited, "restart"}, {api.EventTaskPlaced, "placement"}, {api.EventJobUpdated, "change"},
+	{api.EventTaskUnhealthy, "failed health check"}, {api.EventTaskExited, "restart"},
+	{api.EventTaskPlaced, "placement"}, {api.EventJobUpdated, "change"},
 }
 
 // trouble reports whether an event needs somebody's attention.
 func trouble(t api.EventType) bool {
 	switch t {
 	case api.EventTaskPending, api.EventTaskUnhealthy, api.EventTaskExited, api.EventTaskFailed, api.EventTaskLost,
-		api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict, api.EventVolumeSetAside, api.EventVolumeHistory, api.EventVolumeDamaged:
+		api.EventNodeFailed, api.EventNodeIsolated, api.EventJobConflict,
+		api.EventVolumeSetAside, api.EventVolumeHistory, api.EventVolumeDamaged:
 		return true
 	}
 	return strings.HasPrefix(string(t), "alarm.") && t != api.EventAlarmCleared
 }
 
-// X and Width are the place of the window on the strip, from 0 to 100.
+// X returns where the shown window of time begins on the strip, from 0 to 100.
 func (t timelineView) X() float64 { return t.place(t.From) }
 
-// Width is how much of the strip the window covers.
+// Width returns how much of the strip the shown window of time covers, from 0.5 to 100.
 func (t timelineView) Width() float64 { return max(0.5, t.place(t.Until)-t.X()) }
 
 func (t timelineView) place(at time.Time) float64 {
@@ -151,10 +153,11 @@ func (t *timelineView) fill(all []api.Event) {
 	}
 	for i, h := range heights {
 		if h[0]+h[1] > 0 {
-			t.Strip = append(t.Strip, bucket{float64(i) * 100 / buckets, max(percent(int64(h[0]), int64(most)), 8*float64(min(1, h[0]))), max(percent(int64(h[1]), int64(most)), 4*float64(min(1, h[1])))})
+			t.Strip = append(t.Strip, bucket{float64(i) * 100 / buckets, max(percent(int64(h[0]), int64(most)), 8*float64(min(1, h[0]))),
+				max(percent(int64(h[1]), int64(most)), 4*float64(min(1, h[1])))})
 		}
 	}
-	for _, one := range told {
+	for _, one := range summarized {
 		if n := counts[one.is]; n > 0 {
 			t.Summary = append(t.Summary, summary{n, count(n, one.what)[len(strconv.Itoa(n))+1:], trouble(one.is)})
 		}

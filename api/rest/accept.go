@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkAccept refuses a request whose header Accept allows none of the media types that the answer
+// checkAccept refuses a request whose header Accept allows none of the media types that the response
 // can have. Errors are always sent as problems, even if Accept does not allow that.
 func checkAccept(r *http.Request, types []string) error {
 	accept := strings.Join(r.Header.Values("Accept"), ",")

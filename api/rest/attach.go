@@ -28,7 +28,7 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer done()
-	conn, err := websocket.Accept(w, r, nil) // guard has checked the origin, and this checks it again
+	conn, err := websocket.Accept(w, r, nil) // authenticate has checked the origin, and this checks it again
 	if err != nil {
 		return nil // it has answered
 	}
@@ -72,7 +72,7 @@ func (s webSocket) Write(ctx context.Context, message []byte) error {
 	return s.Conn.Write(ctx, kind, message)
 }
 
-// roundTrip is an http.RoundTripper.
+// roundTrip makes an http.RoundTripper of a function.
 type roundTrip func(*http.Request) (*http.Response, error)
 
 // RoundTrip implements http.RoundTripper.
@@ -90,7 +90,8 @@ func (c *Client) Exec(ctx context.Context, name string, e api.Exec, x api.ExecCl
 		refused = err
 		return res, err
 	}
-	conn, _, err := websocket.Dial(ctx, "ws://node", &websocket.DialOptions{HTTPClient: &http.Client{Transport: roundTrip(handshake)}}) //nolint:bodyclose // the body is the connection
+	//nolint:bodyclose // the body is the connection
+	conn, _, err := websocket.Dial(ctx, "ws://node", &websocket.DialOptions{HTTPClient: &http.Client{Transport: roundTrip(handshake)}})
 	switch {
 	case refused != nil:
 		return api.ExecEnd{}, refused

@@ -35,15 +35,15 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 }
 
 // drain reads the rest of the body of a refused request, up to a limit. If the server closed the
-// connection while the client still sends, the client would not see the answer. A client that sends
-// Expect waits for the answer before it sends the body.
+// connection while the client still sends, the client would not see the response. A client that sends
+// Expect waits for the response before it sends the body.
 func drain(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Expect") != "" {
 		return
 	}
 	rc := http.NewResponseController(w)
 	_ = rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
-	_, _ = io.CopyN(io.Discard, r.Body, maxDrain)       // an error makes no difference to the answer
+	_, _ = io.CopyN(io.Discard, r.Body, maxDrain)       // an error makes no difference to the response
 	_ = rc.SetReadDeadline(time.Time{})
 }
 

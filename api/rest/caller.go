@@ -11,15 +11,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkEvery is how often the server looks whether the token of an open stream still works.
+// checkEvery is how often the server checks whether the token of an open stream still works.
 const checkEvery = time.Second
 
 // A caller is who sent a request. Its role is "" if the request has no token that works, and the server needs one.
 type caller struct {
 	api.Token
-	known bool   // the request has a token, a session or a code
-	value string // of the token, if it is one of Config.Tokens
-	// until is when the session ends with which the request came, or that which has made its code. It is zero without one.
+	known bool   // the request has a token, a session or a sign-in code that works
+	value string // the token's value, if it is one of Config.Tokens
+	// until is when the caller's session ends: the one that came with the request, or the one that made its sign-in code. It is zero
+	// without a session.
 	until time.Time
 }
 
@@ -71,8 +72,8 @@ func sameToken(a, b string) bool {
 
 type callerKey struct{}
 
-// whileValid returns a context for the calls of who. It ends soon after the token of who is removed or has expired, or
-// the session has ended. The caller must call end.
+// whileValid returns a context for the service calls of a request from who. It is cancelled soon after the token of who is removed or
+// expires, or the session ends. The caller must call end.
 func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context, end context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.WithValue(api.WithCaller(r.Context(), who.Token), callerKey{}, who))
 	end = func() { cancel(nil) }

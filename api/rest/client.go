@@ -28,8 +28,8 @@ var ErrUnreachable = errors.New("no orch API can be reached")
 // was sent. The write may or may not have happened.
 var ErrOutcomeUnknown = errors.New("the connection broke after the request was sent, so it may or may not have happened")
 
-// maxAnswer is how many bytes the client reads of an answer that is not a stream.
-const maxAnswer = 256 << 20
+// maxResponse is how many bytes the client reads of a response that is not a stream.
+const maxResponse = 256 << 20
 
 // Client is an api.Service that sends each call to a node over HTTP. Its errors are the *api.Error
 // that the node returned.
@@ -47,7 +47,7 @@ type Client struct {
 	at   int        // index of the endpoint that answered last
 	view api.View
 	seen bool // view is set
-	// plain is the warning of that endpoint about plain HTTP, or "".
+	// plain is the warning about plain HTTP from the endpoint that answered last, or "".
 	plain string
 }
 
@@ -83,7 +83,7 @@ func NewClient(endpoints []string, token string) (*Client, error) {
 func (c *Client) Close() {
 	for _, e := range c.endpoints {
 		e.open.reads.CloseIdleConnections()
-		e.guarded.reads.CloseIdleConnections()
+		e.verified.reads.CloseIdleConnections()
 	}
 }
 
@@ -95,7 +95,7 @@ func (c *Client) View() (api.View, bool) {
 	return c.view, c.seen
 }
 
-// Address returns the address that answered last, as it was given to NewClient. Before the first answer, it
+// Address returns the address that answered last, as it was given to NewClient. Before the first response, it
 // is the first one.
 func (c *Client) Address() string {
 	c.mu.Lock()
@@ -103,7 +103,7 @@ func (c *Client) Address() string {
 	return c.endpoints[c.at].name
 }
 
-// Raw sends a GET request and returns the body of the answer as it is. The path begins with "/" and
+// Raw sends a GET request and returns the body of the response as it is. The path begins with "/" and
 // includes the query.
 func (c *Client) Raw(ctx context.Context, path string) ([]byte, error) {
 	if !strings.HasPrefix(path, "/") {
@@ -114,7 +114,7 @@ func (c *Client) Raw(ctx context.Context, path string) ([]byte, error) {
 		return nil, err
 	}
 	defer res.Body.Close()
-	return readAnswer(res)
+	return readResponse(res)
 }
 
 // A request is one request to the API. A route fills in its method and path.
@@ -132,7 +132,7 @@ type request struct {
 }
 
 // do sends q to one endpoint after the other until one answers. It does not send a write without
-// a key again once it may have arrived. The caller must close the body of the answer, which is
+// a key again once it may have arrived. The caller must close the body of the response, which is
 // always a success.
 func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	var tried []string
@@ -172,7 +172,7 @@ func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
 	return nil, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(tried, "; "))
 }
 
-// answered remembers that endpoint n has answered, and turns the answer into an error unless it is
+// answered remembers that endpoint n has answered, and turns the response into an error unless it is
 // a success.
 func (c *Client) answered(n int, res *http.Response) (*http.Response, error) {
 	view, ok := getView(res.Header)
@@ -234,7 +234,7 @@ func (e *endpoint) send(req *http.Request, secret bool) (res *http.Response, sen
 	if req.Header.Get("Authorization") == "" && !secret {
 		return e.open.do(req)
 	}
-	res, sent, withheld := e.guarded.do(req)
+	res, sent, withheld := e.verified.do(req)
 	if secret || !errors.Is(withheld, ErrWithheld) {
 		return res, sent, withheld
 	}
@@ -268,22 +268,22 @@ func (n connector) do(req *http.Request) (res *http.Response, sent bool, err err
 	return res, connected.Load(), err
 }
 
-// readAnswer reads the whole body of an answer.
-func readAnswer(res *http.Response) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
+// readResponse reads the whole body of a response.
+func readResponse(res *http.Response) ([]byte, error) {
+	b, err := io.ReadAll(io.LimitReader(res.Body, maxResponse+1))
 	if err != nil {
 		return nil, fmt.Errorf("the answer broke off: %w", err)
 	}
-	if len(b) > maxAnswer {
-		return nil, fmt.Errorf("the answer is larger than %d bytes", maxAnswer)
+	if len(b) > maxResponse {
+		return nil, fmt.Errorf("the answer is larger than %d bytes", maxResponse)
 	}
 	return b, nil
 }
 
-// decodeAnswer decodes the JSON body of an answer into v. It ignores unknown fields, since newer
+// decodeResponse decodes the JSON body of a response into v. It ignores unknown fields, since newer
 // nodes may send more.
-func decodeAnswer(res *http.Response, v any) error {
-	b, err := readAnswer(res)
+func decodeResponse(res *http.Response, v any) error {
+	b, err := readResponse(res)
 	if err != nil {
 		return err
 	}

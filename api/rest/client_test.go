@@ -144,7 +144,8 @@ func TestAWriteToAJobIsRepeatedUnderItsKey(t *testing.T) {
 		if key := f.opts.Key; key == "" || key != first.Load() {
 			t.Errorf("%s: repeated with the key %q, first sent with %q", what, key, first.Load())
 		}
-		equal(t, what+" with the caller's key", write(dial(t, "", healthy), api.WriteOptions{Key: "mine"}) != nil, what == "submit" || what == "remove")
+		equal(t, what+" with the caller's key",
+			write(dial(t, "", healthy), api.WriteOptions{Key: "mine"}) != nil, what == "submit" || what == "remove")
 
 		err := write(dial(t, "", broken.URL, testkit.Nobody(t)), api.WriteOptions{})
 		if !errors.Is(err, rest.ErrOutcomeUnknown) {
@@ -261,9 +262,12 @@ func TestOtherPrograms(t *testing.T) {
 
 func TestNewClientChecksAddresses(t *testing.T) {
 	for address, ok := range map[string]bool{
-		"localhost:7070": true, "127.0.0.1:7070": true, "[::1]:7070": true, "http://n1:7070": true, "http://n1:7070/": true, "unix:///run/orch.sock": true,
-		"": false, "localhost": false, "http://": false, ":7070": false, "n1:": false, "https://n1:7070": true, "https://orch.example.org": true, "https://": false, "ssh://n1": false, "unix://run.sock": false,
-		"http://n1:7070/v1": false, "http://me@n1:7070": false, "n1:70 70": false, "n1:7070?x": false, "::1:7070": false, "n1:99999": false, "n1:0": false,
+		"localhost:7070": true, "127.0.0.1:7070": true, "[::1]:7070": true,
+		"http://n1:7070": true, "http://n1:7070/": true, "unix:///run/orch.sock": true,
+		"": false, "localhost": false, "http://": false, ":7070": false, "n1:": false, "https://n1:7070": true,
+		"https://orch.example.org": true, "https://": false, "ssh://n1": false, "unix://run.sock": false,
+		"http://n1:7070/v1": false, "http://me@n1:7070": false, "n1:70 70": false,
+		"n1:7070?x": false, "::1:7070": false, "n1:99999": false, "n1:0": false,
 	} {
 		_, err := rest.NewClient([]string{address}, "")
 		if (err == nil) != ok {

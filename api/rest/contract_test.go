@@ -107,12 +107,15 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{`tasks {"Job":"web","Node":"n 1\u0026","State":"running","All":true}`, []api.Task{oneTask()}, func() (any, error) {
 			return svc.Tasks(ctx, api.TaskFilter{Job: "web", Node: "n 1&", State: api.Running, All: true})
 		}},
-		{`tasks {"Job":"","Node":"","State":"","All":false}`, []api.Task{oneTask()}, func() (any, error) { return svc.Tasks(ctx, api.TaskFilter{}) }},
+		{`tasks {"Job":"","Node":"","State":"","All":false}`, []api.Task{oneTask()},
+			func() (any, error) { return svc.Tasks(ctx, api.TaskFilter{}) }},
 		{"task web.0", oneTask(), func() (any, error) { return svc.Task(ctx, "web.0") }},
 		{"task web.0@2", oneTask(), func() (any, error) { return svc.Task(ctx, "web.0@2") }},
 		{"restarttask web.0@2", oneTask(), func() (any, error) { return svc.RestartTask(ctx, "web.0@2") }},
 		{`movetask web.0 {"node":"n2"}`, oneTask(), func() (any, error) { return svc.MoveTask(ctx, "web.0", api.Moving{Node: "n2"}) }},
-		{`movetask web.0 {"node":"","without_data":true}`, oneTask(), func() (any, error) { return svc.MoveTask(ctx, "web.0", api.Moving{WithoutData: true}) }},
+		{`movetask web.0 {"node":"","without_data":true}`, oneTask(), func() (any, error) {
+			return svc.MoveTask(ctx, "web.0", api.Moving{WithoutData: true})
+		}},
 		{"explain web", oneExplanation(), func() (any, error) { return svc.Explain(ctx, "web") }},
 		{"explain web.0", oneExplanation(), func() (any, error) { return svc.Explain(ctx, "web.0") }},
 		{"auction web.0 0", oneSheet(), func() (any, error) { return svc.Auction(ctx, "web.0", 0) }},
@@ -130,17 +133,25 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"node n1", oneNode(), func() (any, error) { return svc.Node(ctx, "n1") }},
 		{"removenode n2", oneNode(), func() (any, error) { return svc.RemoveNode(ctx, "n2") }},
 		{"drainnode n1 {}", oneNode(), func() (any, error) { return svc.DrainNode(ctx, "n1", api.Draining{}) }},
-		{`drainnode n1 {"timeout":"1h0m0s"}`, oneNode(), func() (any, error) { return svc.DrainNode(ctx, "n1", api.Draining{Timeout: &hour}) }},
+		{`drainnode n1 {"timeout":"1h0m0s"}`, oneNode(), func() (any, error) {
+			return svc.DrainNode(ctx, "n1", api.Draining{Timeout: &hour})
+		}},
 		{"cordonnode n1", oneNode(), func() (any, error) { return svc.CordonNode(ctx, "n1") }},
-		{`labelnode n 1 {"disk":"ssd","zone":null}`, oneNode(), func() (any, error) { return svc.LabelNode(ctx, "n 1", api.LabelChange{"disk": &ssd, "zone": nil}) }},
+		{`labelnode n 1 {"disk":"ssd","zone":null}`, oneNode(), func() (any, error) {
+			return svc.LabelNode(ctx, "n 1", api.LabelChange{"disk": &ssd, "zone": nil})
+		}},
 		{"resumenode n1", oneNode(), func() (any, error) { return svc.ResumeNode(ctx, "n1") }},
 		{"leave true", nil, func() (any, error) { return nil, svc.Leave(ctx, true) }},
 		{"cluster", oneCluster(), func() (any, error) { return svc.Cluster(ctx) }},
-		{`join {"token":"orch-join-1-x","peers":["a","b:7071"],"timeout":"1m0s"}`, api.Joined{Already: true, Cluster: oneCluster()}, func() (any, error) {
-			return svc.JoinCluster(ctx, api.Joining{Token: "orch-join-1-x", Peers: []string{"a", "b:7071"}, Timeout: api.Duration(time.Minute)})
-		}},
+		{`join {"token":"orch-join-1-x","peers":["a","b:7071"],"timeout":"1m0s"}`,
+			api.Joined{Already: true, Cluster: oneCluster()}, func() (any, error) {
+				return svc.JoinCluster(ctx,
+					api.Joining{Token: "orch-join-1-x", Peers: []string{"a", "b:7071"}, Timeout: api.Duration(time.Minute)})
+			}},
 		{"usage", []api.Usage{oneUsage()}, func() (any, error) { return svc.Usage(ctx) }},
-		{`rotate {"without":["n 2"]}`, oneRotated(), func() (any, error) { return svc.Rotate(ctx, api.Rotation{Without: []string{"n 2"}}) }},
+		{`rotate {"without":["n 2"]}`, oneRotated(), func() (any, error) {
+			return svc.Rotate(ctx, api.Rotation{Without: []string{"n 2"}})
+		}},
 		{`rotate {"revoke":["ci"],"keep":[]}`, oneRotated(), func() (any, error) {
 			return svc.Rotate(ctx, api.Rotation{Revoke: []string{"ci"}, Keep: []string{}})
 		}},
@@ -151,13 +162,18 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"nodeasides n 2", []api.Aside{oneAside()}, func() (any, error) { return svc.NodeAsides(ctx, "n 2") }},
 		{"secrets", []api.Secret{oneSecret()}, func() (any, error) { return svc.Secrets(ctx) }},
 		{"secret login@127.0.0.1:5000", oneSecret(), func() (any, error) { return svc.Secret(ctx, "login@127.0.0.1:5000") }},
-		{"setsecret db-password 512000", nil, func() (any, error) { return nil, svc.SetSecret(ctx, "db-password", make([]byte, api.MaxSecretSize)) }},
-		{"setsecret login@127.0.0.1:5000 2", nil, func() (any, error) { return nil, svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255}) }},
+		{"setsecret db-password 512000", nil, func() (any, error) {
+			return nil, svc.SetSecret(ctx, "db-password", make([]byte, api.MaxSecretSize))
+		}},
+		{"setsecret login@127.0.0.1:5000 2", nil, func() (any, error) {
+			return nil, svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255})
+		}},
 		{"removesecret db-password", oneSecret(), func() (any, error) { return svc.RemoveSecret(ctx, "db-password") }},
 		{"tokens", []api.Token{oneToken()}, func() (any, error) { return svc.Tokens(ctx) }},
-		{`createtoken {"name":"ci","role":"deploy","projects":["shop"]}`, api.NewToken{Token: oneToken(), Value: api.TokenPrefix + "X"}, func() (any, error) {
-			return svc.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}})
-		}},
+		{`createtoken {"name":"ci","role":"deploy","projects":["shop"]}`,
+			api.NewToken{Token: oneToken(), Value: api.TokenPrefix + "X"}, func() (any, error) {
+				return svc.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}})
+			}},
 		{"removetoken ci", oneToken(), func() (any, error) { return svc.RemoveToken(ctx, "ci") }},
 		{"ready", nil, func() (any, error) { return nil, svc.Ready(ctx) }},
 		{"version", oneVersion(), func() (any, error) { return svc.Version(ctx) }},
@@ -207,7 +223,8 @@ func TestContractLogs(t *testing.T) {
 			got = append(got, l)
 			return nil
 		}
-		for _, o := range []api.LogOptions{{Tail: -1}, {Tail: 0}, {Tail: 7, Since: noon, Streams: []string{"stderr", "stdout"}, Follow: true}, {Until: noon}} {
+		for _, o := range []api.LogOptions{{Tail: -1}, {Tail: 0},
+			{Tail: 7, Since: noon, Streams: []string{"stderr", "stdout"}, Follow: true}, {Until: noon}} {
 			got = nil
 			equal(t, "error", svc.Logs(t.Context(), []string{"web.0@2"}, o, collect), nil)
 			equal(t, "lines", got, f.lines)

@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxFaults is how many faults an error about a body has at most.
+// maxFaults is how many field errors the error about a request body lists at most.
 const maxFaults = 50
 
 // decode decodes the JSON object in body into v, a pointer to a struct. Fields that the body does
@@ -256,7 +256,8 @@ func jsonType(t reflect.Type) string {
 // so that a job can be read, edited and sent back.
 func readOnly(name string) bool {
 	switch name {
-	case "id", "generation", "etag", "template_hash", "created_at", "updated_at", "coordinator", "status", "durability", "plan", "rolled_back":
+	case "id", "generation", "etag", "template_hash", "created_at",
+		"updated_at", "coordinator", "status", "durability", "plan", "rolled_back":
 		return true
 	}
 	return false

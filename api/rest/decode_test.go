@@ -91,7 +91,8 @@ func TestAnyValidJobArrivesAsItWasSent(t *testing.T) {
 }
 
 func TestFaultsAreBounded(t *testing.T) {
-	_, rec := post(`{"name":"web","image":"x","command":[` + strings.Repeat("1,", 1000) + `1],"` + strings.Repeat("k", 10_000) + `":0,"limits":{"cpus":"` + strings.Repeat("9", 10_000) + `"}}`)
+	_, rec := post(`{"name":"web","image":"x","command":[` + strings.Repeat("1,",
+		1000) + `1],"` + strings.Repeat("k", 10_000) + `":0,"limits":{"cpus":"` + strings.Repeat("9", 10_000) + `"}}`)
 	equal(t, "status", rec.Code, 400)
 	if rec.Body.Len() > 20_000 {
 		t.Errorf("the answer has %d bytes", rec.Body.Len())
@@ -104,7 +105,8 @@ func TestFaultsAreBounded(t *testing.T) {
 }
 
 func FuzzSubmit(f *testing.F) {
-	for _, body := range []string{`{"name":"web","image":"nginx"}`, `{"name":"w","driver":"process","command":["a"],"env":{"A":"1"},"ports":[{"published":1}]}`,
+	for _, body := range []string{`{"name":"web","image":"nginx"}`,
+		`{"name":"w","driver":"process","command":["a"],"env":{"A":"1"},"ports":[{"published":1}]}`,
 		`{"resources":{"cpus":"0.5","memory":"64MiB"},"stop_timeout":"10s","id":5}`, `null`, `[`, `{"a":{"b":[null]}}`, `{"name":null}`} {
 		f.Add(body)
 	}

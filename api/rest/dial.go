@@ -21,8 +21,8 @@ type endpoint struct {
 	base string // the URL without the path
 	// secure says that the connection has TLS.
 	secure bool
-	// open connects to any server, and guarded only to a server that can have secrets.
-	open, guarded connector
+	// open connects to any server, and verified only to a server that is trusted with secrets.
+	open, verified connector
 }
 
 // A connector has the connections to an endpoint.
@@ -36,9 +36,8 @@ type connector struct {
 // dialFunc is the type of DialContext in an http.Transport.
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// newEndpoint returns the endpoint at "host:port", "http://host:port", "https://host:port" or "unix:///path". It sends
-// something over a new guarded connection only if t trusts the server, and over one with TLS too. If not, the request
-// fails.
+// newEndpoint returns the endpoint at "host:port", "http://host:port", "https://host:port" or "unix:///path". A new connection of its
+// verified connector, and any with TLS, is used only if t trusts the server. If not, the request fails.
 func newEndpoint(s string, t *trusted) (*endpoint, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	dial := dialer.DialContext
@@ -63,12 +62,12 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 		e.base = "http://" + host
 		if secure {
 			e.open = newConnector(t.overTLS(dial)) // the URL stays one of HTTP, for which the connection is all the same
-			e.guarded, e.secure = e.open, true
+			e.verified, e.secure = e.open, true
 			return e, nil
 		}
 	}
 	e.open = newConnector(dial)
-	e.guarded = newConnector(func(ctx context.Context, network, address string) (net.Conn, error) {
+	e.verified = newConnector(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
@@ -91,7 +90,8 @@ func newConnector(dial dialFunc) connector {
 	fresh := transport.Clone()
 	fresh.DisableKeepAlives = true
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return connector{reads: &http.Client{Transport: transport, CheckRedirect: noRedirect}, writes: &http.Client{Transport: fresh, CheckRedirect: noRedirect}}
+	return connector{reads: &http.Client{Transport: transport, CheckRedirect: noRedirect},
+		writes: &http.Client{Transport: fresh, CheckRedirect: noRedirect}}
 }
 
 // checkHostPort returns an error unless s is a host and a port.

@@ -3,7 +3,7 @@
 // and one table of error codes and statuses (problem.go).
 //
 // The JSON is that of package api. An error is an RFC 9457 problem with a code, and its status is
-// never 2xx. Every answer names the node that gave it, unless the client has not sent the token
+// never 2xx. Every response names the node that gave it, unless the client has not sent the token
 // that the node wants.
 //
 // The server decodes bodies strictly and reports all faults at once: if it ignored a misspelt

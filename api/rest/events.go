@@ -108,7 +108,8 @@ func eventParameters(f api.EventFilter) url.Values {
 	for _, t := range f.Types {
 		types = append(types, string(t))
 	}
-	q := parameters("after", f.After, "job", f.Job, "task", f.Task, "node", f.Node, "since", timeOrEmpty(f.Since), "until", timeOrEmpty(f.Until), "type", strings.Join(types, ","))
+	q := parameters("after", f.After, "job", f.Job, "task", f.Task, "node", f.Node, "since",
+		timeOrEmpty(f.Since), "until", timeOrEmpty(f.Until), "type", strings.Join(types, ","))
 	if !f.Follow {
 		q.Set("follow", "false")
 	}

@@ -56,7 +56,8 @@ func TestEventsAsSSE(t *testing.T) {
 	f.happens = make(chan api.Event)
 	f.events = []api.Event{{ID: "boot.6", Type: api.EventMark}}
 	srv := serve(t, f, nil)
-	res, lines := stream(t, srv.URL+"/v1/events?type=task,node.failed,alarm.*&job=web&task=web.0@2&node=n1&after=boot.5", "Last-Event-ID", "boot.6")
+	res, lines := stream(t, srv.URL+"/v1/events?type=task,node.failed,alarm.*&job=web&task=web.0@2&node=n1&after=boot.5",
+		"Last-Event-ID", "boot.6")
 	equal(t, "status", res.StatusCode, 200)
 	equal(t, "type", res.Header.Get("Content-Type"), "text/event-stream")
 	equal(t, "how soon to be back", frame(t, lines), []string{"retry: 2000"})
@@ -82,10 +83,12 @@ func TestEventsAsLines(t *testing.T) {
 	f := newFake()
 	f.events = []api.Event{oneEvent()}
 	srv := serve(t, f, nil)
-	res, body := ask(t, request(t, "GET", srv.URL+"/v1/events?follow=false&since=2026-01-02T12:00:00Z", "", "Accept", "text/html, application/x-ndjson"))
+	res, body := ask(t,
+		request(t, "GET", srv.URL+"/v1/events?follow=false&since=2026-01-02T12:00:00Z", "", "Accept", "text/html, application/x-ndjson"))
 	equal(t, "type", res.Header.Get("Content-Type"), "application/x-ndjson")
-	equal(t, "body", body, `{"id":"boot.7","type":"task.running","time":"2026-01-02T12:00:00.123456789Z","seen":"2026-01-02T12:00:00.124456789Z",`+
-		`"mono_ns":12,"uid":"9f3ac1d2","message":"web.0@2 on n1  after 3s","job":"web","life":1,"task":"web.0","epoch":2,"node":"12D3KooWAAAAaaaa0001","node_name":"n1"}`+"\n")
+	equal(t, "body", body,
+		`{"id":"boot.7","type":"task.running","time":"2026-01-02T12:00:00.123456789Z","seen":"2026-01-02T12:00:00.124456789Z",`+
+			`"mono_ns":12,"uid":"9f3ac1d2","message":"web.0@2 on n1  after 3s","job":"web","life":1,"task":"web.0","epoch":2,"node":"12D3KooWAAAAaaaa0001","node_name":"n1"}`+"\n")
 	equal(t, "filter", f.wanted[0], api.EventFilter{Since: noon.Truncate(time.Minute)})
 	_, _ = ask(t, request(t, "GET", srv.URL+"/v1/events?limit=9&after=a.1&until=2026-01-02T12:00:00Z", ""))
 	equal(t, "filter of a page", f.wanted[1], api.EventFilter{After: "a.1", Limit: 9, Until: noon.Truncate(time.Minute)})
@@ -108,10 +111,12 @@ func TestEventsRefused(t *testing.T) {
 		res, body := ask(t, request(t, "GET", srv.URL+"/v1/events?"+query, ""))
 		var p rest.Problem
 		equal(t, "error", json.Unmarshal([]byte(body), &p), nil)
-		equal(t, query, []any{res.StatusCode, p.Code, strings.ReplaceAll(p.Detail, `"`, "")}, []any{400, api.BadQuery, strings.ReplaceAll(want, `"`, "")})
+		equal(t, query, []any{res.StatusCode, p.Code, strings.ReplaceAll(p.Detail, `"`, "")},
+			[]any{400, api.BadQuery, strings.ReplaceAll(want, `"`, "")})
 	}
 	for accept, want := range map[string]int{
-		"text/html": 406, "application/json": 406, "text/event-stream;q=0": 406, "text/*": 200, "*/*": 200, "application/json, */*;q=0.1": 200,
+		"text/html": 406, "application/json": 406, "text/event-stream;q=0": 406,
+		"text/*": 200, "*/*": 200, "application/json, */*;q=0.1": 200,
 	} {
 		res, _ := ask(t, request(t, "GET", srv.URL+"/v1/events?follow=false", "", "Accept", accept))
 		equal(t, "status for "+accept, res.StatusCode, want)
@@ -167,7 +172,8 @@ func followBeyond(t *testing.T, c *rest.Client, a *httptest.Server, f api.EventF
 func TestClientGoesOnAtTheNextNode(t *testing.T) {
 	first, second := newFake(), newFake()
 	first.events, first.happens = []api.Event{numbered("a", 1), numbered("a", 2)}, make(chan api.Event)
-	second.events, second.happens = []api.Event{{ID: "b.40", Type: api.EventReset}, numbered("b", 2), numbered("b", 41)}, make(chan api.Event)
+	second.events, second.happens = []api.Event{{ID: "b.40", Type: api.EventReset},
+		numbered("b", 2), numbered("b", 41)}, make(chan api.Event)
 	a, b := serve(t, first, nil), serve(t, second, nil)
 	c := dial(t, "", a.URL, b.URL)
 	got := followBeyond(t, c, a, api.EventFilter{Follow: true, Since: noon, Job: "web"}, "a.2")
@@ -190,7 +196,8 @@ func TestTheLatestEventComesLast(t *testing.T) {
 	first.events, first.happens = []api.Event{numbered("a", 1)}, make(chan api.Event)
 	pending, other := numbered("b", 7), numbered("b", 1)
 	pending.Type, other.ID, other.Task = api.EventTaskPending, "b.other", "web.5"
-	second.events, second.happens = []api.Event{{ID: "b.40", Type: api.EventReset}, other, pending, numbered("b", 1), numbered("b", 41)}, make(chan api.Event)
+	second.events, second.happens = []api.Event{{ID: "b.40", Type: api.EventReset},
+		other, pending, numbered("b", 1), numbered("b", 41)}, make(chan api.Event)
 	a, b := serve(t, first, nil), serve(t, second, nil)
 	got := followBeyond(t, dial(t, "", a.URL, b.URL), a, api.EventFilter{Follow: true}, "a.1")
 	equal(t, "events", got, []string{"a.1", "b.40", "b.7", "b.1", "b.41"})
@@ -203,7 +210,8 @@ func TestContractEvents(t *testing.T) {
 		e.ExitCode, e.Generation = &code, 4
 		f.events = []api.Event{e, numbered("boot", 8)}
 		var got []api.Event
-		want := api.EventFilter{Since: noon, After: "x.1", Types: []api.EventType{"task", api.EventNodeLeft}, Job: "web", Task: "web.0", Node: "n 1"}
+		want := api.EventFilter{Since: noon, After: "x.1",
+			Types: []api.EventType{"task", api.EventNodeLeft}, Job: "web", Task: "web.0", Node: "n 1"}
 		equal(t, "error", svc.Events(t.Context(), want, func(e api.Event) error {
 			got = append(got, e)
 			return nil
@@ -273,7 +281,8 @@ func TestWaitAsAsked(t *testing.T) {
 	}
 	equal(t, "error", json.Unmarshal([]byte(body), &got), nil)
 	equal(t, "answer", []any{res.StatusCode, got.Name, *got.Reached}, []any{200, "web", false})
-	for query, want := range map[string]int{"for=ever": 400, "timeout=soon": 400, "timeout=-1s": 400, "wait=1s": 400, "for=gone&timeout=0": 200} {
+	for query, want := range map[string]int{"for=ever": 400, "timeout=soon": 400,
+		"timeout=-1s": 400, "wait=1s": 400, "for=gone&timeout=0": 200} {
 		res, _ := ask(t, request(t, "GET", srv.URL+"/v1/jobs/web/wait?"+query, ""))
 		equal(t, query, res.StatusCode, want)
 	}

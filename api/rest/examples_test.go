@@ -11,7 +11,8 @@ import (
 func oneTask() api.Task {
 	code := 3
 	return api.Task{ID: "web.0", Attempt: "web.0@2", Job: "web", Life: 1, Epoch: 2, TemplateHash: "0123", State: api.Running,
-		Desired: "running", Node: nodeA, NodeName: "n1", Driver: "docker", Image: "nginx", Resources: api.Resources{CPUs: 250, Memory: 64 << 20},
+		Desired: "running", Node: nodeA, NodeName: "n1", Driver: "docker",
+		Image: "nginx", Resources: api.Resources{CPUs: 250, Memory: 64 << 20},
 		Ports: []api.Port{{Target: 80, Published: 8080, Protocol: "tcp", Mode: "host"}}, ExitCode: &code, CreatedAt: noon, StartedAt: &noon}
 }
 
@@ -19,9 +20,11 @@ func oneExplanation() api.Explanation {
 	end := noon.Add(time.Hour)
 	return api.Explanation{
 		Job: webJob().Spec(), Omitted: 1,
-		Tasks: []api.TaskStory{{Task: oneTask(), Because: "n1 failed (connection refused)", Award: &api.SheetRow{Node: nodeB, NodeName: "n2", Score: 0.875, Outcome: "accepted"},
+		Tasks: []api.TaskStory{{Task: oneTask(), Because: "n1 failed (connection refused)",
+			Award:   &api.SheetRow{Node: nodeB, NodeName: "n2", Score: 0.875, Outcome: "accepted"},
 			History: []api.Attempt{{Attempt: "web.0@1", Epoch: 1, Node: nodeA, NodeName: "n1", From: noon, Until: &end, Ended: "lost"}}}},
-		Refusals: []api.RefusalGroup{{Slots: []int{1}, Asked: true, Code: "no_room", Reason: "needs 64GiB; 28GiB free of 31.2GiB", Retry: "capacity", Nodes: []string{"n1"}}},
+		Refusals: []api.RefusalGroup{{Slots: []int{1}, Asked: true, Code: "no_room",
+			Reason: "needs 64GiB; 28GiB free of 31.2GiB", Retry: "capacity", Nodes: []string{"n1"}}},
 	}
 }
 
@@ -34,29 +37,35 @@ func oneSheet() api.Sheet {
 
 func generations() []api.Generation {
 	return []api.Generation{
-		{Generation: 4, ETag: "4-9f3ac1d2", ID: "web-1", State: "current", Writer: nodeA, WriterName: "n1", Time: noon, Image: "nginx:2", Replicas: 3, Changed: []string{"image"}},
+		{Generation: 4, ETag: "4-9f3ac1d2", ID: "web-1", State: "current", Writer: nodeA,
+			WriterName: "n1", Time: noon, Image: "nginx:2", Replicas: 3, Changed: []string{"image"}},
 		{Generation: 3, ETag: "3-abcd", ID: "web-1", State: "replaced", Time: noon, Image: "nginx:1", Replicas: 3, Changed: []string{}},
 	}
 }
 
 func oneService() api.NamedService {
-	return api.NamedService{Name: "db", Project: "shop", Job: "shop-db", Ports: []int{5432}, Ingress: []api.Port{}, Tasks: []api.ServiceTask{{Task: "shop-db.0@2", Node: nodeA, NodeName: "n1", Ports: []int{5432}, Ready: true}}}
+	return api.NamedService{Name: "db", Project: "shop", Job: "shop-db", Ports: []int{5432}, Ingress: []api.Port{},
+		Tasks: []api.ServiceTask{{Task: "shop-db.0@2", Node: nodeA, NodeName: "n1", Ports: []int{5432}, Ready: true}}}
 }
 
 func oneVolume() api.VolumeCopy {
-	return api.VolumeCopy{Name: "pgdata", Node: nodeA, NodeName: "n1", Engine: "Q5ZJH2NC7KX4", CreatedAt: noon, Used: true, Jobs: []string{"db"}}
+	return api.VolumeCopy{Name: "pgdata", Node: nodeA, NodeName: "n1",
+		Engine: "Q5ZJH2NC7KX4", CreatedAt: noon, Used: true, Jobs: []string{"db"}}
 }
 
 // pushed is how an image comes to two nodes, of which one has no room.
 func pushed() []api.ImageCopy {
 	return []api.ImageCopy{
-		{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"}, {Node: nodeA, NodeName: "n3", Error: "the disk is full"}, {Node: nodeB, NodeName: "n2", Done: true},
+		{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"}, {Node: nodeA,
+			NodeName: "n3", Error: "the disk is full"}, {Node: nodeB, NodeName: "n2", Done: true},
 	}
 }
 
 func oneNode() api.Node {
-	return api.Node{ID: nodeA, ShortID: nodeA.Short(), Name: "n1", Status: api.NodeReady, Self: true, Labels: map[string]string{"zone": "eu"},
-		Drivers: []string{"docker"}, Allow: []string{"privileged"}, Capacity: api.Resources{CPUs: 4000, Memory: 8 << 30}, SeenAt: noon, Restarting: api.Duration(time.Minute)}
+	return api.Node{ID: nodeA, ShortID: nodeA.Short(), Name: "n1",
+		Status: api.NodeReady, Self: true, Labels: map[string]string{"zone": "eu"},
+		Drivers: []string{"docker"}, Allow: []string{"privileged"}, Capacity: api.Resources{CPUs: 4000,
+			Memory: 8 << 30}, SeenAt: noon, Restarting: api.Duration(time.Minute)}
 }
 
 func oneCluster() api.Cluster {
@@ -76,7 +85,8 @@ func oneComposeContainer() api.ComposeContainer {
 
 func oneAside() api.Aside {
 	spec := webJob().Spec()
-	return api.Aside{Job: "web", Life: 7, Node: nodeB, NodeName: "n2", Time: noon, Reason: "node n1 did not know it", Spec: &spec, Complete: 1,
+	return api.Aside{Job: "web", Life: 7, Node: nodeB, NodeName: "n2",
+		Time: noon, Reason: "node n1 did not know it", Spec: &spec, Complete: 1,
 		File: "aside-1767355200000.json", Path: "/var/lib/orch/aside/aside-1767355200000.json"}
 }
 

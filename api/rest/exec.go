@@ -13,7 +13,7 @@ import (
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.
 const headerExitCode = "Orch-Exit-Code"
 
-// A command can be run in two ways. A POST is for curl and simple programs: the answer is the
+// A command can be run in two ways. A POST is for curl and simple programs: the response is the
 // output, and the command has no input. A WebSocket has everything: input, a terminal and signals.
 // Unlike a protocol of our own, it works in browsers and through proxies.
 
@@ -36,7 +36,8 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer done()
-	end, err := s.cfg.Service.Exec(ctx, pathName(r), e, api.ExecClient{Name: clientName(r), Stdout: execStream{out, "stdout"}, Stderr: execStream{out, "stderr"}})
+	end, err := s.cfg.Service.Exec(ctx, pathName(r), e,
+		api.ExecClient{Name: clientName(r), Stdout: execStream{out, "stdout"}, Stderr: execStream{out, "stderr"}})
 	if err != nil && (!out.begun || !out.json) {
 		return err
 	}
@@ -105,7 +106,7 @@ func (o *execWriter) write(b []byte) error {
 	return o.rc.Flush()
 }
 
-// end tells how the command ended.
+// end sends how the command ended: as a trailer after text, or as the last JSON line.
 func (o *execWriter) end(end api.ExecEnd, failed error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -26,7 +26,8 @@ func TestExec(t *testing.T) {
 
 		control := make(chan api.ExecControl, 1)
 		control <- api.ExecControl{Rows: 24, Cols: 80}
-		end, err = svc.Exec(t.Context(), "web", api.Exec{Command: []string{"signal"}, TTY: true}, api.ExecClient{Stdout: &out, Stderr: &errs, Control: control})
+		end, err = svc.Exec(t.Context(), "web", api.Exec{Command: []string{"signal"}, TTY: true},
+			api.ExecClient{Stdout: &out, Stderr: &errs, Control: control})
 		equal(t, "control", end.Reason, "{24 80 }")
 		equal(t, "error", err, nil)
 		_, err = svc.Exec(t.Context(), "web", api.Exec{Command: []string{"fail"}}, api.ExecClient{Stdout: &out, Stderr: &errs})
@@ -41,7 +42,8 @@ func TestExecClientGone(t *testing.T) {
 	client := dial(t, "", serve(t, f, nil).URL)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := client.Exec(ctx, "web.0", api.Exec{Command: []string{"signal"}}, api.ExecClient{Stdout: cancelling(cancel), Stderr: &bytes.Buffer{}})
+	_, err := client.Exec(ctx, "web.0", api.Exec{Command: []string{"signal"}},
+		api.ExecClient{Stdout: cancelling(cancel), Stderr: &bytes.Buffer{}})
 	equal(t, "the client's error", errors.Is(err, context.Canceled), true)
 	equal(t, "the command's error", <-f.logEnded, context.Canceled)
 }
@@ -61,12 +63,15 @@ func TestExecPost(t *testing.T) {
 	equal(t, "text", body, "web.0echo a")
 	equal(t, "exit code", res.Trailer.Get("Orch-Exit-Code"), "2")
 	_, body = ask(t, request(t, "POST", url, `{"command":["echo","a"]}`, "Accept", "application/x-ndjson"))
-	equal(t, "lines", body, `{"stream":"stderr","data":"web.0"}`+"\n"+`{"stream":"stdout","data":"echo a"}`+"\n"+`{"end":{"exit_code":2}}`+"\n")
+	equal(t, "lines", body,
+		`{"stream":"stderr","data":"web.0"}`+"\n"+`{"stream":"stdout","data":"echo a"}`+"\n"+`{"end":{"exit_code":2}}`+"\n")
 	_, body = ask(t, request(t, "POST", url, `{"command":["fail"]}`, "Accept", "application/x-ndjson"))
 	equal(t, "the last line", strings.HasSuffix(body, `{"error":"the task has ended","code":"not_running"}`+"\n"), true)
 	for _, c := range []struct{ body, code string }{
-		{`{}`, "invalid"}, {`{"command":[""]}`, "invalid"}, {`{"command":["sh"],"tty":true}`, "invalid"}, {`{"command":["a\u0000"]}`, "invalid"},
-		{`{"command":["ls"],"workdir":"a"}`, "invalid"}, {`{"command":["ls"],"env":{"A=":""}}`, "invalid"}, {`{"cmd":["ls"]}`, "unknown_field"},
+		{`{}`, "invalid"}, {`{"command":[""]}`, "invalid"}, {`{"command":["sh"],"tty":true}`,
+			"invalid"}, {`{"command":["a\u0000"]}`, "invalid"},
+		{`{"command":["ls"],"workdir":"a"}`, "invalid"}, {`{"command":["ls"],"env":{"A=":""}}`,
+			"invalid"}, {`{"cmd":["ls"]}`, "unknown_field"},
 		{`{"command":["` + strings.Repeat("x", api.MaxExec) + `"]}`, "invalid"},
 	} {
 		res, body := ask(t, request(t, "POST", url, c.body))
@@ -78,7 +83,8 @@ func TestExecPost(t *testing.T) {
 func TestExecFromWebPages(t *testing.T) {
 	f := newFake()
 	url := serve(t, f, nil).URL
-	upgrade := []string{"Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ=="}
+	upgrade := []string{"Connection", "Upgrade", "Upgrade", "websocket",
+		"Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ=="}
 	for _, c := range []struct {
 		headers []string
 		status  int

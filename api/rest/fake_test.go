@@ -178,7 +178,8 @@ func (f *fake) Plan(_ context.Context, job api.Job, create bool, o api.WriteOpti
 		job.ETag = there.ETag
 	}
 	job.Plan = &api.Plan{Action: "create", Slots: []api.PlanSlot{
-		{Task: "web.0", Action: "create", Node: nodeA, NodeName: "n1", Score: 0.5}, {Task: "web.1", Action: "create", Reason: "n2: no room"}}}
+		{Task: "web.0", Action: "create", Node: nodeA, NodeName: "n1", Score: 0.5},
+		{Task: "web.1", Action: "create", Reason: "n2: no room"}}}
 	return job, nil
 }
 

@@ -21,9 +21,11 @@ func TestJobFilters(t *testing.T) {
 	srv := serve(t, f, nil)
 	for query, want := range map[string]string{
 		"": "abcde", "type=service": "ace", "type=batch": "bd", "type=": "abcde", "status=pending": "abcde", "status=running": "",
-		"label=team": "abcde", "label=team=blue": "ace", "label=team=": "bd", "label=team=blue&label=tier=c": "c", "label=tier&label=nothing": "",
+		"label=team": "abcde", "label=team=blue": "ace", "label=team=": "bd",
+		"label=team=blue&label=tier=c": "c", "label=tier&label=nothing": "",
 		"project=shop": "bd", "project=other": "", "after=b": "cde", "after=bb": "cde", "after=e": "",
-		"limit=2": "ab>", "limit=2&after=b": "cd>", "limit=2&after=d": "e", "limit=5": "abcde", "limit=1&type=batch": "b>", "limit=99999": "abcde",
+		"limit=2": "ab>", "limit=2&after=b": "cd>", "limit=2&after=d": "e",
+		"limit=5": "abcde", "limit=1&type=batch": "b>", "limit=99999": "abcde",
 	} {
 		res, body := ask(t, request(t, "GET", srv.URL+"/v1/jobs?"+query, ""))
 		var jobs []api.Job
@@ -51,7 +53,8 @@ func TestJobFilters(t *testing.T) {
 
 func TestNodeFilters(t *testing.T) {
 	srv := serve(t, newFake(), nil)
-	for query, want := range map[string]bool{"": true, "status=ready": true, "status=failed": false, "label=zone": true, "label=zone=eu": true,
+	for query, want := range map[string]bool{"": true, "status=ready": true,
+		"status=failed": false, "label=zone": true, "label=zone=eu": true,
 		"label=zone=us": false, "label=zone=eu&label=rack": false} {
 		_, body := ask(t, request(t, "GET", srv.URL+"/v1/nodes?"+query, ""))
 		equal(t, query, body != "[]\n", want)

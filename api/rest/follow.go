@@ -16,11 +16,11 @@ import (
 
 // Limits of a client that follows events or waits for a job.
 const (
-	streamTimeout = 3 * keepAliveEvery     // a stream of events that sends nothing for this long is dead
-	answerMargin  = 200 * time.Millisecond // how long before its deadline a client wants the answer to a wait
-	maxUIDs       = 200                    // how many of the latest events a client recognizes when it gets them again
-	retryPause    = 250 * time.Millisecond // between two tries
-	retryGiveUp   = 30 * time.Second       // how long to try while no node answers
+	streamTimeout  = 3 * keepAliveEvery     // a stream of events that sends nothing for this long is dead
+	responseMargin = 200 * time.Millisecond // how long before its deadline a client wants the response to a wait
+	maxUIDs        = 200                    // how many of the latest events a client recognizes when it gets them again
+	retryPause     = 250 * time.Millisecond // between two tries
+	retryGiveUp    = 30 * time.Second       // how long to try while no node answers
 )
 
 // Events implements api.Service.
@@ -116,12 +116,12 @@ func (c *Client) readEvents(ctx context.Context, f api.EventFilter, each func(ap
 // once.
 func (c *Client) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
 	job.Name = name
-	answered := false  // a node has answered; the first request asks for an answer at once
+	answered := false  // a node has answered; the first request asks for a response at once
 	var lost time.Time // since when no node answers
 	for ctx.Err() == nil {
 		timeout := defaultWait
-		if end, ok := ctx.Deadline(); ok { // leave some time for the answer
-			timeout = min(timeout, max(0, time.Until(end)-answerMargin))
+		if end, ok := ctx.Deadline(); ok { // leave some time for the response
+			timeout = min(timeout, max(0, time.Until(end)-responseMargin))
 		}
 		last := timeout == 0
 		if !answered {

@@ -45,7 +45,8 @@ func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err e
 
 // store reads a job from the body and stores it with do. With ?dry_run=true, it answers with a plan
 // instead.
-func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Service, context.Context, api.Job, api.WriteOptions) (api.Written, error)) error {
+func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Service,
+	context.Context, api.Job, api.WriteOptions) (api.Written, error)) error {
 	job, o, err := s.readJob(w, r)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // mediaTar is the media type of an archive in a request.
 const mediaTar = "application/x-tar"
 
-// pushImage streams how far the nodes are, as JSON lines.
+// pushImage transfers an image to other nodes, and streams their progress as JSON lines.
 func (s *Server) pushImage(w http.ResponseWriter, r *http.Request) error {
 	push, err := readValid[api.ImagePush](s, w, r)
 	if err != nil {

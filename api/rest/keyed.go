@@ -12,10 +12,11 @@ import (
 )
 
 // The hash of a template and the ETag of a job are made of the values of its variables, and of little else that a reader
-// does not know. With them, a weak password could be guessed offline. So answers have keyed hashes in their place, which are
+// does not know. With them, a weak password could be guessed offline. So responses have keyed hashes in their place, which are
 // as good to compare, and are the same on all nodes.
 
-// A keyer replaces the hashes in answers to the holder of a token. Admins get them as they are stored.
+// A keyer replaces the hashes of jobs, in responses to the holder of a token, by keyed ones that cannot be used to guess the values of
+// variables. Admins get them as they are stored.
 type keyer struct {
 	who api.Token
 	key string
@@ -69,8 +70,8 @@ func (k keyer) task(t api.Task) api.Task {
 	return t
 }
 
-// answer returns v with keyed hashes. It shares nothing that it changes with v.
-func (k keyer) answer(v any) any {
+// apply returns the response body v with keyed hashes. It does not change v.
+func (k keyer) apply(v any) any {
 	switch v := v.(type) {
 	case api.Job:
 		return k.job(v)
@@ -147,5 +148,6 @@ func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
 			return s.cfg.Service.Generation(ctx, name, g.ETag)
 		}
 	}
-	return api.Job{}, api.Errorf(api.JobNotFound, "this node knows no version of job %s with the ETag %.40q", name, which).WithHint("orch history %s lists them", name)
+	return api.Job{}, api.Errorf(api.JobNotFound, "this node knows no version of job %s with the ETag %.40q",
+		name, which).WithHint("orch history %s lists them", name)
 }

@@ -27,7 +27,7 @@ const (
 	maxNames = 100
 )
 
-// headerBuffering has the value "no" if nginx must pass on each part of an answer at once.
+// headerBuffering has the value "no" if nginx must pass on each part of a response at once.
 const headerBuffering = "X-Accel-Buffering"
 
 // headerLogFaults is the trailer of text logs that says which tasks could not be read. A line in
@@ -46,20 +46,22 @@ func (s *Server) logsOfSeveral(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	if q.Get("project") != "" {
 		if q.Get("name") != "" {
-			return api.Errorf(api.BadQuery, "the parameters name and project do not go together: name the jobs, or leave out name to get all jobs of the project")
+			return api.Errorf(api.BadQuery,
+				"the parameters name and project do not go together: name the jobs, or leave out name to get all jobs of the project")
 		}
 		return s.logs(w, r, nil)
 	}
 	names := strings.Split(q.Get("name"), ",")
 	if names[0] == "" || len(names) > maxNames {
-		return api.Errorf(api.BadQuery, "the parameter name must have 1 to %d jobs and tasks, such as web,db.0, unless there is a project", maxNames)
+		return api.Errorf(api.BadQuery,
+			"the parameter name must have 1 to %d jobs and tasks, such as web,db.0, unless there is a project", maxNames)
 	}
 	return s.logs(w, r, names)
 }
 
 // logs streams the logs of jobs and tasks. It sends the status with the first line, so an error
 // before that is answered like any other. After that, a stream of JSON lines ends with the error.
-// Text has no place for it, so the connection is closed before the end of the answer.
+// Text has no place for it, so the connection is closed before the end of the response.
 func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string) error {
 	q := r.URL.Query()
 	opts, err := logOptions(q, time.Now())
@@ -197,7 +199,7 @@ func (o *lineWriter) keepAlive() (stop func()) {
 	}
 }
 
-// end sends what is still in buffers.
+// end flushes what the response still has in its buffers.
 func (o *lineWriter) end() error {
 	if !o.begun {
 		return nil
@@ -262,7 +264,7 @@ func (o *lineWriter) write(b []byte) error {
 	return err
 }
 
-// trailer sends the faults of a text.
+// trailer lists, after text logs, the tasks whose logs could not be read.
 func (o *lineWriter) trailer() {
 	if len(o.faults) > 0 {
 		o.w.Header().Set(headerLogFaults, strings.Join(o.faults, "; "))

@@ -69,7 +69,8 @@ func TestLogsOfAJobAsText(t *testing.T) {
 	_, _ = ask(t, request(t, "GET", srv.URL+"/v1/logs?project=shop&grep=GET+/&tail=all", ""))
 	equal(t, "options of a search in a project", f.logOpts, api.LogOptions{Tail: -1, Grep: "GET /", Project: "shop"})
 	_, body = ask(t, request(t, "GET", srv.URL+"/v1/jobs/web/logs", "", "Accept", "application/x-ndjson"))
-	equal(t, "bytes that are no text", body, `{"time":"2026-01-02T12:00:00.123456789Z","task":"web.1","stream":"stdout","line_b64":"/29uZQ=="}`+"\n")
+	equal(t, "bytes that are no text", body,
+		`{"time":"2026-01-02T12:00:00.123456789Z","task":"web.1","stream":"stdout","line_b64":"/29uZQ=="}`+"\n")
 }
 
 func TestAnErrorAfterLinesIsNoCleanEnd(t *testing.T) {
@@ -79,8 +80,9 @@ func TestAnErrorAfterLinesIsNoCleanEnd(t *testing.T) {
 	srv := serve(t, f, nil)
 
 	_, body := ask(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs", "", "Accept", "application/x-ndjson"))
-	equal(t, "ndjson", body, `{"time":"2026-01-02T12:00:00.123456789Z","task":"web.0","epoch":2,"node":"n1","stream":"stdout","line":"one"}`+"\n"+
-		`{"error":"n2 is gone","code":"node_unreachable"}`+"\n")
+	equal(t, "ndjson", body,
+		`{"time":"2026-01-02T12:00:00.123456789Z","task":"web.0","epoch":2,"node":"n1","stream":"stdout","line":"one"}`+"\n"+
+			`{"error":"n2 is gone","code":"node_unreachable"}`+"\n")
 
 	res := open(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs", ""))
 	text, err := io.ReadAll(res.Body)

@@ -8,7 +8,8 @@ import (
 )
 
 var listMissingImages = jsonRoute((*Server).missingImages, route{id: "listMissingImages", method: "GET", path: "/v1/images/missing",
-	fails: []api.Code{api.NotReady, api.NotSupported}, about: "list the images that jobs need, that no live node has, and that no registry gives"})
+	fails: []api.Code{api.NotReady, api.NotSupported},
+	about: "list the images that jobs need, that no live node has, and that no registry gives"})
 
 func (s *Server) missingImages(_ http.ResponseWriter, r *http.Request) ([]api.MissingImage, error) {
 	checker, ok := s.cfg.Service.(api.ImageChecker)

@@ -16,7 +16,7 @@ const pathDebug = "/debug/pprof/"
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 
 // observe calls Config.Observe. It passes on no text that comes from the client.
-func (s *Server) observe(w *answer, r *http.Request, took time.Duration) {
+func (s *Server) observe(w *response, r *http.Request, took time.Duration) {
 	if s.cfg.Observe == nil {
 		return
 	}

@@ -145,7 +145,8 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 	doc := document(t)
 	source := readSource(t, "..")
 	for name, v := range map[string]any{
-		"Job": &api.Job{}, "Task": &api.Task{}, "Node": &api.Node{}, "Sheet": &api.Sheet{}, "Explanation": &api.Explanation{}, "Version": &api.Version{}, "Problem": &rest.Problem{},
+		"Job": &api.Job{}, "Task": &api.Task{}, "Node": &api.Node{}, "Sheet": &api.Sheet{},
+		"Explanation": &api.Explanation{}, "Version": &api.Version{}, "Problem": &rest.Problem{},
 	} {
 		fillAll(t, source, reflect.ValueOf(v).Elem())
 		answer := []byte(text(v))

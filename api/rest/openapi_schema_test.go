@@ -34,9 +34,11 @@ func (s schemas) of(t reflect.Type, sent bool) object {
 	case reflect.TypeFor[api.Duration]():
 		return object{"type": "string", "description": s.source.types["Duration"], "example": "1m30s"}
 	case reflect.TypeFor[api.CPUs]():
-		return object{"type": "number", "format": "double", "description": "a number of cores with at most three decimal places; a request can also have it as a string", "example": 0.25}
+		return object{"type": "number", "format": "double",
+			"description": "a number of cores with at most three decimal places; a request can also have it as a string", "example": 0.25}
 	case reflect.TypeFor[api.Bytes]():
-		return object{"type": "integer", "format": "int64", "description": "bytes; a request can also have a string such as \"64MiB\"", "example": 64 << 20}
+		return object{"type": "integer", "format": "int64",
+			"description": "bytes; a request can also have a string such as \"64MiB\"", "example": 64 << 20}
 	case reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
 	}

@@ -22,30 +22,40 @@ var parameters = map[string]struct {
 	schema object
 	about  string
 }{
-	"after":   {object{"type": "string"}, "for jobs: only those whose names sort after this one; for events: only those after the event with this id, like the header Last-Event-ID"},
-	"label":   {object{"type": "array", "items": object{"type": "string"}}, "KEY or KEY=VALUE; if given several times, all must match"},
-	"limit":   {object{"type": "integer", "minimum": 1}, "how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"},
-	"project": {object{"type": "string"}, "only jobs with this value of the label orch.project, or only services of this project; for logs: those of all its jobs, with follow also of jobs that are added"},
-	"status":  {object{"type": "string"}, "the state of a job, or the status of a node"},
-	"type":    {object{"type": "string"}, "for jobs: service, batch or global; for events: types (task.running) and families (task), separated by commas"},
-	"all":     {object{"type": "boolean"}, "also list tasks that have ended and are no longer needed"},
-	"follow":  {object{"type": "boolean"}, "keep the stream open for new lines or events"},
-	"for":     {object{"type": "string", "enum": api.Goals()}, "the state to wait for"},
-	"id":      {object{"type": "string"}, "for tasks: a task (web.3) or one attempt at it (web.3@2); for nodes: an id, a unique prefix of it, a short id or a unique name"},
-	"job":     {object{"type": "string"}, "the name of a job"},
-	"name":    {object{"type": "string"}, "the name of a job, a service, a volume, a secret or a token; for logs: the names of jobs and tasks, separated by commas"},
-	"node":    {object{"type": "string"}, "the id, short id or name of a node"},
-	"since":   {object{"type": "string"}, "a duration before now (10m), a time in RFC 3339, or seconds since 1970"},
-	"state":   {object{"type": "string", "enum": []string{"pending", "accepted", "pulling", "starting", "running", "stopping", "stopped", "failed", "complete", "lost"}}, "the state of a task"},
-	"stream":  {object{"type": "string"}, "stdout, stderr, or both separated by a comma"},
-	"grep":    {object{"type": "string", "maxLength": api.MaxGrep}, "only lines that have this text, which tail then counts; if the text has no capitals, they do not matter in the lines either; it is no regular expression"},
+	"after": {object{"type": "string"},
+		"for jobs: only those whose names sort after this one; for events: only those after the event with this id, like the header Last-Event-ID"},
+	"label": {object{"type": "array", "items": object{"type": "string"}}, "KEY or KEY=VALUE; if given several times, all must match"},
+	"limit": {object{"type": "integer", "minimum": 1},
+		"how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"},
+	"project": {object{"type": "string"},
+		"only jobs with this value of the label orch.project, or only services of this project; for logs: those of all its jobs, with follow also of jobs that are added"},
+	"status": {object{"type": "string"}, "the state of a job, or the status of a node"},
+	"type": {object{"type": "string"},
+		"for jobs: service, batch or global; for events: types (task.running) and families (task), separated by commas"},
+	"all":    {object{"type": "boolean"}, "also list tasks that have ended and are no longer needed"},
+	"follow": {object{"type": "boolean"}, "keep the stream open for new lines or events"},
+	"for":    {object{"type": "string", "enum": api.Goals()}, "the state to wait for"},
+	"id": {object{"type": "string"},
+		"for tasks: a task (web.3) or one attempt at it (web.3@2); for nodes: an id, a unique prefix of it, a short id or a unique name"},
+	"job": {object{"type": "string"}, "the name of a job"},
+	"name": {object{"type": "string"},
+		"the name of a job, a service, a volume, a secret or a token; for logs: the names of jobs and tasks, separated by commas"},
+	"node":  {object{"type": "string"}, "the id, short id or name of a node"},
+	"since": {object{"type": "string"}, "a duration before now (10m), a time in RFC 3339, or seconds since 1970"},
+	"state": {object{"type": "string", "enum": []string{"pending", "accepted", "pulling", "starting",
+		"running", "stopping", "stopped", "failed", "complete", "lost"}}, "the state of a task"},
+	"stream": {object{"type": "string"}, "stdout, stderr, or both separated by a comma"},
+	"grep": {object{"type": "string", "maxLength": api.MaxGrep},
+		"only lines that have this text, which tail then counts; if the text has no capitals, they do not matter in the lines either; it is no regular expression"},
 	"tail":    {object{"type": "string"}, "how many of the last lines of each task, or all; 100 if it is missing"},
 	"task":    {object{"type": "string"}, "a task (web.3) or one attempt at it (web.3@2)"},
 	"timeout": {object{"type": "string"}, "how long to wait: 60s, 2m or a number of seconds; at most 5m"},
-	"wait":    {object{"type": "string"}, "how long to wait until the answer differs from the one in If-None-Match, such as 30s; at most 5m"},
-	"until":   {object{"type": "string"}, "in the same form as since; a followed stream ends then"},
+	"wait": {object{"type": "string"},
+		"how long to wait until the answer differs from the one in If-None-Match, such as 30s; at most 5m"},
+	"until": {object{"type": "string"}, "in the same form as since; a followed stream ends then"},
 
-	"image":    {object{"type": "string"}, "the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"},
+	"image": {object{"type": "string"},
+		"the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"},
 	"image_id": {object{"type": "string"}, "the ID of the image in the archive, sha256:…; none for files"},
 
 	"n":          {object{"type": "integer", "minimum": 0}, "0 for the latest auction, 1 for the one before it, and so on"},
@@ -54,34 +64,39 @@ var parameters = map[string]struct {
 	"dry_run":    {object{"type": "boolean"}, "store nothing, and answer with the job as it would be, and with its plan"},
 	"generation": {object{"type": "string"}, "an earlier version of the job, by generation or ETag"},
 	// For writes to jobs.
-	"force":           {object{"type": "boolean"}, "kill the tasks without asking them to end first"},
-	"If-Match":        {object{"type": "string"}, "ETags, or * for any; if the job has none of them, the answer is 412 and nothing changes"},
-	"If-None-Match":   {object{"type": "string"}, "with *, the answer is 412 if there is a job of that name"},
-	"Orch-Format":     {object{"type": "integer", "minimum": 1}, "the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same"},
-	"Orch-Digest":     {object{"type": "string", "enum": []string{"keep"}}, "with keep, a digest that is missing or empty stays so, and no registry is asked"},
-	"Idempotency-Key": {object{"type": "string", "maxLength": 255}, "identifies the request; a request that is sent again with the same key, to any node, is carried out only once"},
+	"force": {object{"type": "boolean"}, "kill the tasks without asking them to end first"},
+	"If-Match": {object{"type": "string"},
+		"ETags, or * for any; if the job has none of them, the answer is 412 and nothing changes"},
+	"If-None-Match": {object{"type": "string"}, "with *, the answer is 412 if there is a job of that name"},
+	"Orch-Format": {object{"type": "integer", "minimum": 1},
+		"the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same"},
+	"Orch-Digest": {object{"type": "string", "enum": []string{"keep"}},
+		"with keep, a digest that is missing or empty stays so, and no registry is asked"},
+	"Idempotency-Key": {object{"type": "string", "maxLength": 255},
+		"identifies the request; a request that is sent again with the same key, to any node, is carried out only once"},
 }
 
 // examples has a value of each type in a request or an answer, by the name of its schema.
 var examples = map[string]any{
-	"MovingSpec":         object{"node": "n2"},
-	"Aside":              oneAside(),
-	"Cluster":            oneCluster(),
-	"Container":          oneContainer(),
-	"ComposeContainer":   oneComposeContainer(),
-	"DrainingSpec":       object{"timeout": "1h"},
-	"Digest":             oneDigest(),
-	"Explanation":        exampleExplanation(),
-	"ExecSpec":           object{"command": []string{"ls", "-l", "/data"}},
-	"ExecEntry":          api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
-	"ImagePushSpec":      object{"image": "app:1", "nodes": []string{"n2"}},
-	"ImageLoad":          api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
-	"ImageCopy":          api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
-	"Joined":             api.Joined{Cluster: oneCluster()},
-	"JoiningSpec":        api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
-	"Generation":         generations()[0],
-	"Job":                exampleJob(),
-	"JobSpec":            object{"name": "web", "image": "nginx:1.27", "replicas": 3, "resources": object{"cpus": 0.25}, "ports": []any{object{"target": 80, "published": 8080}}},
+	"MovingSpec":       object{"node": "n2"},
+	"Aside":            oneAside(),
+	"Cluster":          oneCluster(),
+	"Container":        oneContainer(),
+	"ComposeContainer": oneComposeContainer(),
+	"DrainingSpec":     object{"timeout": "1h"},
+	"Digest":           oneDigest(),
+	"Explanation":      exampleExplanation(),
+	"ExecSpec":         object{"command": []string{"ls", "-l", "/data"}},
+	"ExecEntry":        api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
+	"ImagePushSpec":    object{"image": "app:1", "nodes": []string{"n2"}},
+	"ImageLoad":        api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
+	"ImageCopy":        api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
+	"Joined":           api.Joined{Cluster: oneCluster()},
+	"JoiningSpec":      api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
+	"Generation":       generations()[0],
+	"Job":              exampleJob(),
+	"JobSpec": object{"name": "web", "image": "nginx:1.27", "replicas": 3,
+		"resources": object{"cpus": 0.25}, "ports": []any{object{"target": 80, "published": 8080}}},
 	"Leaving":            object{"force": false},
 	"LogEntry":           api.LogLine{Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout", Line: "listening on 80"},
 	"Node":               oneNode(),
@@ -114,15 +129,18 @@ var examples = map[string]any{
 func exampleJob() api.Job {
 	job := webJob().Spec()
 	job.Command, job.Env = []string{}, map[string]string{"LANG": "C.UTF-8"}
-	job.ID, job.Generation, job.ETag, job.CreatedAt, job.UpdatedAt, job.Coordinator = "web-1767355200000", 4, "4-9f3ac1d2", noon, noon, nodeA
+	job.ID, job.Generation, job.ETag, job.CreatedAt, job.UpdatedAt, job.Coordinator = "web-1767355200000",
+		4, "4-9f3ac1d2", noon, noon, nodeA
 	job.Template = "63fa53092e2f"
 	job.Status = &api.Status{State: api.JobDegraded, Wanted: 3, Running: 2, Pending: 1, Reason: "web.2: no room"}
 	return job
 }
 
 func exampleProblem() rest.Problem {
-	return rest.Problem{Type: rest.ProblemType + "invalid", Title: "a value is not allowed", Status: 422, Detail: "the job is not valid", Instance: "/v1/jobs",
-		Code: api.Invalid, Errors: []api.FieldError{{Pointer: "#/resources/cpus", Detail: "must be from 0 to 1000000"}}, Hint: "orch help exit-codes"}
+	return rest.Problem{Type: rest.ProblemType + "invalid", Title: "a value is not allowed",
+		Status: 422, Detail: "the job is not valid", Instance: "/v1/jobs",
+		Code: api.Invalid, Errors: []api.FieldError{{Pointer: "#/resources/cpus", Detail: "must be from 0 to 1000000"}},
+		Hint: "orch help exit-codes"}
 }
 
 func exampleExplanation() api.Explanation {
@@ -195,7 +213,8 @@ func describe(t *testing.T) object {
 		"paths":    paths,
 		"components": object{
 			"schemas": s.named, "responses": problems, "headers": headers(),
-			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer", "description": "orch token --api prints it on a node; not needed on loopback"}},
+			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer",
+				"description": "orch token --api prints it on a node; not needed on loopback"}},
 		},
 	}
 }
@@ -206,10 +225,12 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 	codes := slices.Concat(always, rt.Fails)
 	o := object{"operationId": rt.ID, "summary": rt.About, "parameters": parametersOf(t, rt)}
 	if rt.In != nil {
-		o["requestBody"] = object{"required": !rt.Optional, "content": object{"application/json": object{"schema": s.of(reflect.TypeOf(rt.In), true)}}}
+		o["requestBody"] = object{"required": !rt.Optional,
+			"content": object{"application/json": object{"schema": s.of(reflect.TypeOf(rt.In), true)}}}
 		codes = append(codes, api.BadRequest, api.UnknownField, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
 	} else if rt.Archive {
-		o["requestBody"] = object{"required": true, "content": object{"application/x-tar": object{"schema": object{"type": "string", "format": "binary"}}}}
+		o["requestBody"] = object{"required": true,
+			"content": object{"application/x-tar": object{"schema": object{"type": "string", "format": "binary"}}}}
 		codes = append(codes, api.BadRequest, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
 	} else if rt.Method != http.MethodGet {
 		codes = append(codes, api.BadRequest, api.NotSupported, api.TooLarge)

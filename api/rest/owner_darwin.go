@@ -19,7 +19,9 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 		return 0, err
 	}
 	var cred *unix.Xucred
-	if failed := raw.Control(func(fd uintptr) { cred, err = unix.GetsockoptXucred(int(fd), unix.SOL_LOCAL, unix.LOCAL_PEERCRED) }); failed != nil {
+	if failed := raw.Control(func(fd uintptr) {
+		cred, err = unix.GetsockoptXucred(int(fd), unix.SOL_LOCAL, unix.LOCAL_PEERCRED)
+	}); failed != nil {
 		return 0, failed
 	}
 	if err != nil {
@@ -31,7 +33,8 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 // tcpOwner returns the uid of the user who runs the server. It runs lsof, which is part of macOS.
 // For users other than root, lsof finds only their own programs.
 func tcpOwner(ctx context.Context, server, _ netip.AddrPort) (int, error) {
-	out, err := exec.CommandContext(ctx, "/usr/sbin/lsof", "-a", "-nP", "-iTCP:"+strconv.Itoa(int(server.Port())), "-sTCP:LISTEN", "-Fun").Output()
+	out, err := exec.CommandContext(ctx, "/usr/sbin/lsof", "-a", "-nP",
+		"-iTCP:"+strconv.Itoa(int(server.Port())), "-sTCP:LISTEN", "-Fun").Output()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) { // lsof exits with 1 if it finds nothing
 		return 0, fmt.Errorf("find out who listens there: %w", err)
 	}

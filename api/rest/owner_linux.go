@@ -18,7 +18,9 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 		return 0, err
 	}
 	var cred *unix.Ucred
-	if failed := raw.Control(func(fd uintptr) { cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }); failed != nil {
+	if failed := raw.Control(func(fd uintptr) {
+		cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
+	}); failed != nil {
 		return 0, failed
 	}
 	if err != nil {
@@ -43,7 +45,7 @@ func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	table6, err := kernel.NetTCP6()                    //nolint:staticcheck // likewise
+	table6, err := kernel.NetTCP6()                    //nolint:staticcheck // as for NetTCP above
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the kernel may have no IPv6
 		return 0, err
 	}
@@ -53,7 +55,8 @@ func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	}
 	var sockets []socket
 	for _, row := range append(table, table6...) {
-		sockets = append(sockets, socket{local: at(row.LocalAddr, row.LocalPort), remote: at(row.RemAddr, row.RemPort), uid: int(row.UID), open: row.Inode != 0})
+		sockets = append(sockets,
+			socket{local: at(row.LocalAddr, row.LocalPort), remote: at(row.RemAddr, row.RemPort), uid: int(row.UID), open: row.Inode != 0})
 	}
 	return ownerAmong(sockets, server, client)
 }

@@ -18,7 +18,8 @@ const heads = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->whe
 func kernel(t *testing.T, rows string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	testkit.Must(t, errors.Join(os.Mkdir(filepath.Join(dir, "net"), 0o700), os.WriteFile(filepath.Join(dir, "net", "tcp"), []byte(heads+rows), 0o600)))
+	testkit.Must(t,
+		errors.Join(os.Mkdir(filepath.Join(dir, "net"), 0o700), os.WriteFile(filepath.Join(dir, "net", "tcp"), []byte(heads+rows), 0o600)))
 	return dir
 }
 
@@ -58,7 +59,8 @@ func TestOwnerAmong(t *testing.T) {
 			t.Errorf("%s: got %d, %v, want %d", c.what, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"x\n", "0: 0100007F:B842 0100007F 01 0 0 0 1 0 1\n", "0: 01:B842 0100007F:1 01 0 0 0 1 0 1\n", "0: 0100007F:B842 0100007F:1 01 0 0 0 x 0 1\n"} {
+	for _, bad := range []string{"x\n", "0: 0100007F:B842 0100007F 01 0 0 0 1 0 1\n",
+		"0: 01:B842 0100007F:1 01 0 0 0 1 0 1\n", "0: 0100007F:B842 0100007F:1 01 0 0 0 x 0 1\n"} {
 		if got, err := rest.OwnerIn(kernel(t, bad), "127.0.0.1:47170", "127.0.0.1:48968"); err == nil {
 			t.Errorf("%q: got %d, want an error", bad, got)
 		}
@@ -68,7 +70,8 @@ func TestOwnerAmong(t *testing.T) {
 // TestListenerIn parses the output of lsof -Fun.
 func TestListenerIn(t *testing.T) {
 	const out = "p301\nu501\nn127.0.0.1:7070\nn[::1]:7071\np302\nu0\nn*:7070\np303\nn127.0.0.1:7072\n"
-	for server, want := range map[string]int{"127.0.0.1:7070": 501, "[::1]:7071": 501, "[::1]:7070": 0, "192.0.2.1:7070": 0, "127.0.0.1:7071": -1, "127.0.0.1:7072": -1, "127.0.0.1:7": -1} {
+	for server, want := range map[string]int{"127.0.0.1:7070": 501, "[::1]:7071": 501, "[::1]:7070": 0,
+		"192.0.2.1:7070": 0, "127.0.0.1:7071": -1, "127.0.0.1:7072": -1, "127.0.0.1:7": -1} {
 		if got := rest.ListenerIn(out, server); got != want {
 			t.Errorf("%s: got %d, want %d", server, got, want)
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// headerPlain is in the answer to a request whose token came over plain HTTP from another machine, if the server also
+// headerPlain is in the response to a request whose token came over plain HTTP from another machine, if the server also
 // answers TLS. Its value says what to do.
 const headerPlain = "Orch-Warning"
 
@@ -21,18 +21,20 @@ const warnEvery = time.Hour
 // says in X-Forwarded-Proto that it has got the request over TLS.
 func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if !s.cfg.TLS || !who.known || r.TLS != nil || err != nil || from.Addr().Unmap().IsLoopback() || r.Header.Get("X-Forwarded-Proto") == "https" {
+	if !s.cfg.TLS || !who.known || r.TLS != nil || err != nil ||
+		from.Addr().Unmap().IsLoopback() || r.Header.Get("X-Forwarded-Proto") == "https" {
 		return
 	}
 	w.Header().Set(headerPlain, plainWarning)
 	now := time.Now().Unix()
 	if last := s.warned.Load(); now-last >= int64(warnEvery/time.Second) && s.warned.CompareAndSwap(last, now) {
-		s.cfg.Log.WithField("from", r.RemoteAddr).Warn("a token for the API came over plain HTTP, and others on the way can read it: clients should use https://")
+		s.cfg.Log.WithField("from",
+			r.RemoteAddr).Warn("a token for the API came over plain HTTP, and others on the way can read it: clients should use https://")
 	}
 }
 
-// PlainWarning returns what the node that answered last says about how the token got there, or "". The address that the
-// client has used comes first.
+// PlainWarning returns the warning of the node that answered last that the token came over plain HTTP, or "" if there is none. It
+// begins with the host that the client has used.
 func (c *Client) PlainWarning() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // problemType and the code make up the type of a problem, which is a link to its explanation.
 const problemType = "https://github.com/exitae337/orchestergo/blob/main/api/rest/PROBLEMS.md#"
 
-// maxProblem is how many bytes the client reads of an answer that is an error.
+// maxProblem is how many bytes the client reads of a response that is an error.
 const maxProblem = 2 << 20
 
 // kinds has the HTTP status and the title of each error code.
@@ -125,7 +125,7 @@ func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
 	_ = writeBody(w, "application/problem+json", p.Status, p) // cannot fail: all fields can be encoded
 }
 
-// readProblem returns the error in an answer. It is an *api.Error if the answer is a problem of
+// readProblem returns the error in a response. It is an *api.Error if the response is a problem of
 // this API. readProblem does not close the body.
 func readProblem(res *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxProblem))

@@ -36,8 +36,10 @@ func TestAccept(t *testing.T) {
 	srv := serve(t, newFake(), nil)
 	for accept, want := range map[string]int{
 		"": 200, "*/*": 200, "application/json": 200, "application/*": 200, "APPLICATION/JSON": 200, "text/html, */*;q=0.1": 200,
-		"text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8": 200, "application/json;q=0.5": 200, "nonsense, application/json": 200,
-		"text/html": 406, "nonsense": 406, "application/json;q=0": 406, "*/*, application/json;q=0": 406, "application/*;q=0, */*": 406, ";;;": 406,
+		"text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8": 200,
+		"application/json;q=0.5": 200, "nonsense, application/json": 200,
+		"text/html": 406, "nonsense": 406, "application/json;q=0": 406,
+		"*/*, application/json;q=0": 406, "application/*;q=0, */*": 406, ";;;": 406,
 		"application/problem+json": 406, "application/jsonx": 406,
 	} {
 		res, body := ask(t, request(t, "GET", srv.URL+"/v1/jobs", "", "Accept", accept))

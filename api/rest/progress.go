@@ -8,7 +8,7 @@ import (
 	"net/http"
 )
 
-// writeProgress answers a request that takes long with a line of JSON each time that do calls each.
+// writeProgress streams the progress of a long request: it writes a line of JSON each time that do calls each.
 func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do func(ctx context.Context, each func(T) error) error) error {
 	out := &eventWriter{w: w, rc: http.NewResponseController(w), media: mediaLines}
 	ctx, end, err := s.beginStream(r, out.rc)

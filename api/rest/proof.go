@@ -31,8 +31,8 @@ const maxChallenge = 128
 // errUnproven is the error if a server does not prove that it has the key.
 var errUnproven = errors.New("it does not prove that it has the key")
 
-// proofOf returns the proof for a challenge on one connection, which between describes. So a program in between cannot
-// pass on the proof of a node as its own.
+// proofOf returns the proof that one has key, for a challenge on the connection that between describes. Since it is bound to the
+// connection, a man in the middle cannot pass on the proof of a node as its own.
 func proofOf(key []byte, challenge, between string) string {
 	mac := hmac.New(sha256.New, key)
 	fmt.Fprintf(mac, "orch proof\n%s\n%s", challenge, between)
@@ -48,7 +48,7 @@ func between(server, client string, secure *tls.ConnectionState) (string, error)
 	return hex.EncodeToString(secret), err
 }
 
-// prove adds the proofs to the answer if r has a challenge.
+// prove adds to the response header h, if r has a challenge, the proofs that this server has its key and its token.
 func (s *Server) prove(h http.Header, r *http.Request) {
 	challenge := r.Header.Get(headerChallenge)
 	server, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr) // the ends of a Unix socket have no addresses
@@ -86,7 +86,8 @@ func checkProofUntil(ctx context.Context, conn net.Conn, key []byte) error {
 		return err
 	}
 	challenge := rand.Text()
-	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n%s: %s\r\n\r\n", pathHealth, headerChallenge, challenge); err != nil {
+	if _, err := fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n%s: %s\r\n\r\n",
+		pathHealth, headerChallenge, challenge); err != nil {
 		return err
 	}
 	answer := bufio.NewReader(conn)

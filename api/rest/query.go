@@ -13,11 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// defaultTail is how many log lines of each task an answer has by default.
+// defaultTail is how many log lines of each task a response has by default.
 const defaultTail = 100
 
 // checkQuery refuses a query that is malformed, has a parameter twice or has an unknown one. If the
-// server ignored these, the answer would not be what the client has asked for.
+// server ignored these, the response would not be what the client has asked for.
 func checkQuery(raw string, known []string) error {
 	q, err := url.ParseQuery(raw)
 	if err != nil {

@@ -19,11 +19,14 @@ type rule func(s *Server, r *http.Request, who api.Token) error
 // here need only the request and the job that it names. All that depends on the rest of the cluster, or on the form in which a
 // task really runs, the node asks of package peer/internal/rights.
 var rights = map[string]struct{ read, deploy rule }{
-	"getIndex": {yes, yes}, "getOpenAPI": {yes, yes}, "getHealth": {yes, yes}, "getReady": {yes, yes}, "getMetrics": {yes, yes}, "getVersion": {yes, yes},
+	"getIndex": {yes, yes}, "getOpenAPI": {yes, yes}, "getHealth": {yes, yes},
+	"getReady": {yes, yes}, "getMetrics": {yes, yes}, "getVersion": {yes, yes},
 	"createSessionCode": {yes, yes}, "createSession": {yes, yes}, // a browser that gets one may do what the caller may
 
-	"listJobs": {yes, yes}, "getJob": {yes, yes}, "getJobHistory": {yes, yes}, "listTasksOfJob": {yes, yes}, "waitJob": {yes, yes}, "explainJob": {yes, yes},
-	"createJob": {no, stored}, "putJob": {no, stored}, "removeJob": {no, ownJobs}, "scaleJob": {no, ownJobs}, "stopJob": {no, ownJobs}, "restartJob": {no, ownJobs},
+	"listJobs": {yes, yes}, "getJob": {yes, yes}, "getJobHistory": {yes, yes},
+	"listTasksOfJob": {yes, yes}, "waitJob": {yes, yes}, "explainJob": {yes, yes},
+	"createJob": {no, stored}, "putJob": {no, stored}, "removeJob": {no, ownJobs},
+	"scaleJob": {no, ownJobs}, "stopJob": {no, ownJobs}, "restartJob": {no, ownJobs},
 
 	"listTasks": {yes, yes}, "getTask": {yes, yes}, "getTaskAuction": {yes, yes}, "explainTask": {yes, yes},
 	"restartTask": {no, ownJobs}, "moveTask": {no, insideJob},
@@ -40,7 +43,8 @@ var rights = map[string]struct{ read, deploy rule }{
 	"listMissingImages": {yes, yes},
 	"pushImage":         {no, yes}, "loadImage": {no, yes}, // only of files, see [mayHandOut]
 
-	"listNodes": {yes, yes}, "getNode": {yes, yes}, "listUsage": {yes, yes}, "listContainersOfNode": {yes, yes}, "listComposeOfNode": {yes, yes},
+	"listNodes": {yes, yes}, "getNode": {yes, yes}, "listUsage": {yes, yes},
+	"listContainersOfNode": {yes, yes}, "listComposeOfNode": {yes, yes},
 	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},
 	"forgetNode": {no, no}, "drainNode": {no, no}, "cordonNode": {no, no}, "resumeNode": {no, no}, "labelNode": {no, no},
 
@@ -69,7 +73,7 @@ func no(_ *Server, r *http.Request, who api.Token) error {
 	return who.Refuse(r.Method + " " + r.URL.Path)
 }
 
-// stored allows a request that the node checks when it stores the job.
+// stored is a rule that allows the request here, since the node checks the token's rights when it stores the job.
 func stored(*Server, *http.Request, api.Token) error { return nil }
 
 // ownJobs allows a request about jobs and tasks that belong to the projects of the token.
@@ -86,12 +90,14 @@ func ownLogs(s *Server, r *http.Request, who api.Token) error {
 	case project == "" || q.Get("name") != "":
 		return ownJobs(s, r, who)
 	case !slices.Contains(who.Projects, project):
-		return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q", who.Name, strings.Join(who.Projects, ", "), project)
+		return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q",
+			who.Name, strings.Join(who.Projects, ", "), project)
 	}
 	return nil
 }
 
-// insideJob is like ownJobs for a command, which can do all that its task can, and for a move, which takes that to another node.
+// insideJob is the rule for running a command in a task and for moving a task. The job must belong to the token's projects, and the
+// token must be allowed all that the job uses, since a command can do all that its task can.
 func insideJob(s *Server, r *http.Request, who api.Token) error {
 	jobs, err := s.ownedJobs(r, who)
 	for _, job := range jobs {
@@ -100,7 +106,7 @@ func insideJob(s *Server, r *http.Request, who api.Token) error {
 	return err
 }
 
-// ownedJobs returns the jobs to which a request is, or whose tasks. It fails if one does not belong to the projects of the
+// ownedJobs returns the jobs that a request names, directly or by their tasks. It fails if one does not belong to the projects of the
 // token.
 func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err error) {
 	for name := range strings.SplitSeq(cmp.Or(pathName(r), r.URL.Query().Get("name")), ",") {
@@ -133,7 +139,8 @@ func ownVolume(s *Server, r *http.Request, who api.Token) error {
 	for _, c := range copies {
 		jobs = append(jobs, c.Jobs...)
 	}
-	if len(jobs) == 0 && len(copies) > 0 && copies[0].Path == "" && slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") }) {
+	if len(jobs) == 0 && len(copies) > 0 && copies[0].Path == "" &&
+		slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") }) {
 		return nil // it may be an unnamed volume of a Compose file: the node knows which project has used it
 	}
 	return s.own(r, who, "volume "+pathName(r), pathName(r), jobs)
@@ -151,8 +158,8 @@ func ownSecret(s *Server, r *http.Request, who api.Token) error {
 	return s.own(r, who, "secret "+pathName(r), pathName(r), secret.Jobs)
 }
 
-// own returns a Forbidden error if a job of another project uses what a name stands for. If no job does, the name itself
-// has to belong to a project of the token.
+// own returns a Forbidden error if one of users, the jobs that use the named volume or secret, belongs to a project that the token is
+// not for. If no job uses it, the name itself has to belong to a project of the token.
 func (s *Server) own(r *http.Request, who api.Token, what, name string, users []string) error {
 	used := false
 	for _, user := range users {
@@ -163,7 +170,8 @@ func (s *Server) own(r *http.Request, who api.Token, what, name string, users []
 		case err != nil:
 			return err
 		case !who.Has(job):
-			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s", user, what, who.Name, strings.Join(who.Projects, ", "))
+			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s",
+				user, what, who.Name, strings.Join(who.Projects, ", "))
 		}
 		used = true
 	}
@@ -173,7 +181,7 @@ func (s *Server) own(r *http.Request, who api.Token, what, name string, users []
 	return nil
 }
 
-// hidden returns an answer as the holder of a token may see it.
+// hidden returns a response body without what the holder of a token may not see, such as the values of variables.
 func hidden(who api.Token, answer any) any {
 	switch v := answer.(type) {
 	case api.Job:

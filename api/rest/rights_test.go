@@ -50,7 +50,8 @@ func projects() *fake {
 		job.Name, job.Image = project+"-web", "nginx"
 		job.Labels = map[string]string{api.LabelProject: project}
 		job.Env = map[string]string{"PASSWORD": "hunter2"}
-		job.Volumes = []api.Volume{{Type: "volume", Source: project + "_data", Target: "/data", Options: map[string]string{"type": "cifs", "o": "password=hunter2"}}}
+		job.Volumes = []api.Volume{{Type: "volume", Source: project + "_data", Target: "/data",
+			Options: map[string]string{"type": "cifs", "o": "password=hunter2"}}}
 		f.stored[job.Name] = job
 	}
 	return f
@@ -189,7 +190,8 @@ func TestStreamsEndWithTheirToken(t *testing.T) {
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			s.ServeHTTP(httptest.NewRecorder(), request(t, "GET", "http://localhost/v1/events", "", "Authorization", "Bearer "+api.TokenPrefix+"READ"))
+			s.ServeHTTP(httptest.NewRecorder(),
+				request(t, "GET", "http://localhost/v1/events", "", "Authorization", "Bearer "+api.TokenPrefix+"READ"))
 		}()
 		synctest.Wait()
 		select {

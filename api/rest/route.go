@@ -20,16 +20,16 @@ type route struct {
 	in       any        // a value of the type of the JSON body; nil if there is no body
 	optional bool       // the body can be left out
 	archive  bool       // the body is a tar archive of any size
-	out      any        // a value of the type of the JSON answer; nil if the answer is text
-	media    []string   // the media types that the answer can have; the first is the default, and nil means JSON
-	status   int        // of a successful answer; 0 means 200. A write to a job answers 201 only if it has created the job
-	write    bool       // the route changes a job, and its answer says how many nodes have the change on disk
+	out      any        // a value of the type of the JSON response; nil if the response is text
+	media    []string   // the media types that the response can have; the first is the default, and nil means JSON
+	status   int        // of a successful response; 0 means 200. A write to a job answers 201 only if it has created the job
+	write    bool       // the route changes a job, and its response says how many nodes have the change on disk
 	fails    []api.Code // the errors of this route, besides those that every request can get
 	about    string     // one line for people
 	handle   func(*Server, http.ResponseWriter, *http.Request) error
 }
 
-// A routeTo is a route whose answer is an Out as JSON.
+// A routeTo is a route whose response is an Out as JSON.
 type routeTo[Out any] struct{ route }
 
 // jsonRoute returns rt with a handler that answers with the result of do.
@@ -126,7 +126,8 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 }
 
 // bodyWriteRoute is like nameWriteRoute, for a method that takes a valid body too.
-func bodyWriteRoute[In validator](do func(api.Service, context.Context, string, In, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
+func bodyWriteRoute[In validator](do func(api.Service, context.Context, string,
+	In, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
 	rt.in = *new(In)
 	return writeRoute(func(s *Server, w http.ResponseWriter, r *http.Request) (api.Written, error) {
 		in, err := readValid[In](s, w, r)
@@ -152,7 +153,7 @@ func storeRoute(do func(api.Service, context.Context, api.Job, api.WriteOptions)
 // pathName returns the name or id in the path of r, or "".
 func pathName(r *http.Request) string { return cmp.Or(r.PathValue("name"), r.PathValue("id")) }
 
-// mediaTypes returns the media types that the answer can have.
+// mediaTypes returns the media types that the response can have.
 func (rt route) mediaTypes() []string {
 	if rt.media == nil {
 		return []string{mediaJSON}
@@ -181,13 +182,13 @@ func escapeSegment(name string) string {
 	return url.PathEscape(name)
 }
 
-// send sends a request for this route. The caller must close the body of the answer.
+// send sends a request for this route. The caller must close the body of the response.
 func (rt route) send(ctx context.Context, c *Client, q request) (*http.Response, error) {
 	q.method, q.path = rt.method, rt.url(q.name, q.query)
 	return c.do(ctx, q)
 }
 
-// call sends a request for this route and decodes the answer.
+// call sends a request for this route and decodes the JSON response.
 func (rt routeTo[Out]) call(ctx context.Context, c *Client, q request) (Out, error) {
 	var out Out
 	res, err := rt.send(ctx, c, q)
@@ -195,6 +196,6 @@ func (rt routeTo[Out]) call(ctx context.Context, c *Client, q request) (Out, err
 		return out, err
 	}
 	defer res.Body.Close()
-	err = decodeAnswer(res, &out)
+	err = decodeResponse(res, &out)
 	return out, err
 }

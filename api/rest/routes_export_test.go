@@ -19,7 +19,8 @@ type Route struct {
 func Routes() []Route {
 	var list []Route
 	for _, rt := range routes() {
-		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.query, rt.mediaTypes(), rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails})
+		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.query, rt.mediaTypes(),
+			rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails})
 	}
 	return list
 }

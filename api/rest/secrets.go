@@ -28,8 +28,9 @@ var secretErrors = []api.Code{api.SecretNotFound, api.NotReady}
 
 // Routes about secrets. None returns a value.
 var (
-	listSecrets = readRoute(api.Service.Secrets, route{id: "listSecrets", method: "GET", path: "/v1/secrets", fails: []api.Code{api.NotReady},
-		about: "list secrets and configs, without their values"})
+	listSecrets = readRoute(api.Service.Secrets,
+		route{id: "listSecrets", method: "GET", path: "/v1/secrets", fails: []api.Code{api.NotReady},
+			about: "list secrets and configs, without their values"})
 	getSecret = nameRoute(api.Service.Secret, route{id: "getSecret", method: "GET", path: "/v1/secrets/{name}", fails: secretErrors,
 		about: "one secret, without its value"})
 	setSecret = bodyRoute(func(s api.Service, ctx context.Context, name string, in newSecret) (api.Secret, error) {
@@ -41,7 +42,8 @@ var (
 		fails: append([]api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff}, secretErrors...),
 		about: `create a secret or give it another value, in base64: {"value":"aHVudGVyMg=="}; the tasks that use it are replaced step by step`})
 	removeSecret = nameRoute(api.Service.RemoveSecret, route{id: "removeSecret", method: "DELETE", path: "/v1/secrets/{name}",
-		fails: append([]api.Code{api.SecretInUse, api.Stale, api.TableFull, api.NewerRelease}, secretErrors...), about: "remove a secret that no job uses"})
+		fails: append([]api.Code{api.SecretInUse, api.Stale, api.TableFull, api.NewerRelease},
+			secretErrors...), about: "remove a secret that no job uses"})
 )
 
 // Secrets implements api.Service.
@@ -58,7 +60,7 @@ func (c *Client) Secret(ctx context.Context, name string) (api.Secret, error) {
 // the Client (see NewClient), it must not get the value either: SetSecret then fails with ErrWithheld.
 func (c *Client) SetSecret(ctx context.Context, name string, value []byte) error {
 	if err := api.CheckSecret(name, value); err != nil {
-		return err // the body would be too large for a better answer
+		return err // the body would be too large for a better response
 	}
 	_, err := setSecret.call(ctx, c, request{name: name, body: newSecret{value}, secret: true})
 	return err

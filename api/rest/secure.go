@@ -16,7 +16,7 @@ import (
 // secureTimeout is how long a server can take to show who it is, which is much work for one that is busy.
 const secureTimeout = 10 * time.Second
 
-// fingerprintOf returns the fingerprint of the cluster in a token, or "" if the token has none.
+// fingerprintOf returns the fingerprint of the cluster's TLS key that a token ends with, or "" if it has none.
 func fingerprintOf(token string) string {
 	rest, ok := strings.CutPrefix(token, api.TokenPrefix)
 	_, fingerprint, _ := strings.Cut(rest, "-")
@@ -70,7 +70,9 @@ func (t *trusted) checkServer(ctx context.Context, conn *tls.Conn, host string) 
 		return proof // nil, or the connection broke
 	}
 	if len(t.key) == 0 {
-		return withheld("put the token into ORCH_TOKEN: it shows which server is the right one", "there is no token, and this machine does not trust the certificate of %s", conn.RemoteAddr())
+		return withheld("put the token into ORCH_TOKEN: it shows which server is the right one",
+			"there is no token, and this machine does not trust the certificate of %s", conn.RemoteAddr())
 	}
-	return withheld("check the address; if the cluster has got another secret since (orch token rotate), the token has to be made anew", "the server at %s does not show that it belongs to the cluster of the token (%v)", conn.RemoteAddr(), err)
+	return withheld("check the address; if the cluster has got another secret since (orch token rotate), the token has to be made anew",
+		"the server at %s does not show that it belongs to the cluster of the token (%v)", conn.RemoteAddr(), err)
 }

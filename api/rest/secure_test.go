@@ -48,6 +48,7 @@ func TestClientChecksTheServer(t *testing.T) {
 			t.Errorf("a server of another cluster: %v, want ErrWithheld", err)
 		}
 	}
-	_, err := dial(t, "secret", right).Exec(t.Context(), "web.0", api.Exec{Command: []string{"true"}}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
+	_, err := dial(t, "secret", right).Exec(t.Context(), "web.0",
+		api.Exec{Command: []string{"true"}}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 	equal(t, "a command over a WebSocket with TLS", err, nil)
 }

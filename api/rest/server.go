@@ -20,12 +20,12 @@ import (
 	"github.com/exitae337/orchestergo/api/dashboard"
 )
 
-// How long a client can take, so that none holds a connection for ever. Logs have no limit: a
-// client can read them as slowly as it likes.
+// These limit how long a client can take, so that none holds a connection for ever. Logs have no limit: a client can read them as
+// slowly as it likes.
 const (
 	headerTimeout = 10 * time.Second // to send the header of a request
 	bodyTimeout   = 30 * time.Second // to send the body
-	writeTimeout  = time.Minute      // to read an answer
+	writeTimeout  = time.Minute      // to read a response
 	idleTimeout   = 2 * time.Minute  // until the next request
 )
 
@@ -36,10 +36,10 @@ type Config struct {
 	// Revision returns the revision of a job and its tasks, which changes whenever they do. For "",
 	// it returns that of all jobs, tasks and nodes. If the revision is still the known one, it
 	// waits for the next one, or until ctx ends. The server calls it before it reads what the
-	// revision is about. If it is nil, answers have no revision, and clients cannot wait for
+	// revision is about. If it is nil, responses have no revision, and clients cannot wait for
 	// changes.
 	Revision func(ctx context.Context, job, known string) string
-	Token    string // that of admins. All paths except /healthz need it, or one of Tokens, unless it is empty
+	Token    string // the token of admins. Unless it is empty, all paths except /healthz need it or one of Tokens
 	// TrustSockets says that requests over a Unix socket need no token, since the mode of the socket decides who can send them.
 	TrustSockets bool
 	// Tokens returns the token that has this value and works now. The server calls it for each request with such a token,
@@ -74,7 +74,7 @@ type Server struct {
 	mux        *http.ServeMux
 	page       *dashboard.Page
 	codes      codes
-	hashKey    string          // see keyer
+	hashKey    string          // keys the hashes of jobs in responses; see keyer
 	open       atomic.Int64    // how many streams are open
 	warned     atomic.Int64    // when the log last had a warning about plain HTTP, in Unix seconds
 	streams    context.Context // ends when the server shuts down, and with it all streams and waits
@@ -119,7 +119,7 @@ func (s *Server) HTTP() *http.Server {
 
 // ServeHTTP answers one request. If a handler panics, the status is 500.
 func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
-	w, start := &answer{ResponseWriter: rw}, time.Now()
+	w, start := &response{ResponseWriter: rw}, time.Now()
 	entry := s.cfg.Log.WithFields(logrus.Fields{"method": r.Method, "path": r.URL.Path, "from": r.RemoteAddr})
 	defer func() {
 		v := recover()
@@ -139,8 +139,9 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	}()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'") // if a browser shows an answer as a page, it runs nothing
-	who, err := s.guard(w, r)
+	// if a browser shows a response as a page, it runs nothing
+	w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	who, err := s.authenticate(w, r)
 	if err != nil { // a refused client may be anybody, so it does not learn the name of the node
 		if api.CodeOf(err) == api.Unauthorized && isPage(r) && r.Header.Get(dashboard.HeaderPart) == "" {
 			w.Header().Del("WWW-Authenticate")
@@ -185,7 +186,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 func (s *Server) dispatch(methods []route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if err := s.serve(methods, w, r); err != nil {
-			s.refuse(w.(*answer), r, err)
+			s.refuse(w.(*response), r, err)
 		}
 	}
 }
@@ -201,7 +202,7 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 		if rt.method == http.MethodGet {
 			serves = append(serves, http.MethodHead)
 		}
-		w.(*answer).route = rt.path
+		w.(*response).route = rt.path
 		if slices.Contains(serves, r.Method) {
 			if err := s.permit(rt, r); err != nil {
 				return err
@@ -232,11 +233,12 @@ func checkRequest(r *http.Request, known []string) error {
 	return checkQuery(r.URL.RawQuery, known)
 }
 
-// refuse answers with err. If the answer has begun already, it closes the connection, so that the
-// client sees that the answer is not complete.
-func (s *Server) refuse(w *answer, r *http.Request, err error) {
+// refuse answers with err. If the response has begun already, it closes the connection, so that the
+// client sees that the response is not complete.
+func (s *Server) refuse(w *response, r *http.Request, err error) {
 	if w.status != 0 {
-		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, logrus.ErrorKey: err}).Debug("closed the connection before the end of an answer")
+		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path,
+			logrus.ErrorKey: err}).Debug("closed the connection before the end of an answer")
 		panic(http.ErrAbortHandler)
 	}
 	drain(w, r)
@@ -247,7 +249,7 @@ func (s *Server) refuse(w *answer, r *http.Request, err error) {
 	writeProblem(w, r, err)
 }
 
-// isPage reports whether a browser asks for the page that shows the cluster.
+// isPage reports whether a browser asks for the dashboard.
 func isPage(r *http.Request) bool {
 	return r.URL.Path == "/" && isRead(r.Method) && acceptsByName(r, "text/html")
 }

@@ -76,12 +76,14 @@ func TestGoodRequests(t *testing.T) {
 		}
 	}
 
-	res, body = ask(t, request(t, "POST", srv.URL+"/v1/jobs", `{"name":"es", "image":"elasticsearch:9.2.0", "env":{"discovery.type":"single-node"},
+	res, body = ask(t,
+		request(t, "POST", srv.URL+"/v1/jobs", `{"name":"es", "image":"elasticsearch:9.2.0", "env":{"discovery.type":"single-node"},
 		"resources":{"cpus":"500m","memory":"1Gi"}, "stop_timeout":30, "failover_after":"1d"}`))
 	equal(t, "as in Kubernetes: "+body, res.StatusCode, 201)
 	es := f.stored["es"]
 	equal(t, "resources", es.Resources, api.Resources{CPUs: 500, Memory: 1 << 30})
-	equal(t, "times", []api.Duration{es.StopTimeout, es.FailoverAfter}, []api.Duration{api.Duration(30 * time.Second), api.Duration(24 * time.Hour)})
+	equal(t, "times", []api.Duration{es.StopTimeout, es.FailoverAfter},
+		[]api.Duration{api.Duration(30 * time.Second), api.Duration(24 * time.Hour)})
 
 	// What was read can be edited and sent back.
 	_, body = ask(t, request(t, "GET", srv.URL+"/v1/jobs/web", ""))
@@ -115,7 +117,8 @@ func TestGoodRequests(t *testing.T) {
 		}
 	}
 	_, page := ask(t, request(t, "GET", srv.URL+"/", ""))
-	for _, route := range []string{"GET     /v1/tasks/{id}/logs?follow&tail&since&until&stream&timestamps", "DELETE  /v1/nodes/{id}", "POST    /v1/jobs/{name}/scale"} {
+	for _, route := range []string{"GET     /v1/tasks/{id}/logs?follow&tail&since&until&stream&timestamps",
+		"DELETE  /v1/nodes/{id}", "POST    /v1/jobs/{name}/scale"} {
 		if !strings.Contains(page, route) {
 			t.Errorf("the page at / does not have %q:\n%s", route, page)
 		}
@@ -148,7 +151,8 @@ func TestHosts(t *testing.T) {
 	srv := serve(t, newFake(), func(c *rest.Config) { c.Hosts = []string{"Vps1.example", "10.1.2.3:7070", "[fd00::1]:7070", "fd00::2"} })
 	for host, want := range map[string]int{
 		"localhost": 200, "LOCALHOST.:7070": 200, "127.0.0.1": 200, "127.9.9.9:1": 200, "[::1]:7070": 200, "[::1]": 200,
-		"vps1.example:80": 200, "10.1.2.3": 200, "10.1.2.3:99": 200, "[fd00::1]": 200, "[fd00::2]:7070": 200, "[::1": 421, "::1]": 421, "[127.0.0.1]": 200,
+		"vps1.example:80": 200, "10.1.2.3": 200, "10.1.2.3:99": 200, "[fd00::1]": 200,
+		"[fd00::2]:7070": 200, "[::1": 421, "::1]": 421, "[127.0.0.1]": 200,
 		"10.1.2.4": 421, "localhost.evil.example": 421, "example": 421, "0.0.0.0": 421, "[::]": 421, "vps1.example.evil": 421, "1": 421,
 	} {
 		res, _ := ask(t, request(t, "GET", srv.URL+"/v1/jobs", "", "Host", host))
@@ -233,7 +237,8 @@ func TestASlowBodyAndHTTP10(t *testing.T) {
 	conn, err := net.Dial("tcp", srv.Listener.Addr().String())
 	testkit.Must(t, err)
 	defer conn.Close()
-	fmt.Fprint(conn, "POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 27\r\n\r\n{\"name\":\"web\",")
+	fmt.Fprint(conn,
+		"POST /v1/jobs HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 27\r\n\r\n{\"name\":\"web\",")
 	fmt.Fprint(conn, `"image":"x"} `)
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	testkit.Must(t, err)

@@ -32,7 +32,7 @@ func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api
 	}
 	defer res.Body.Close()
 	wr := getWritten(res.Header)
-	if err := decodeAnswer(res, &wr.Job); err != nil {
+	if err := decodeResponse(res, &wr.Job); err != nil {
 		return api.Written{}, fmt.Errorf("the write was accepted, but: %w", err)
 	}
 	wr.Job.Durability = nil // the same as Disks and Wanted
@@ -105,7 +105,8 @@ func (c *Client) Restore(ctx context.Context, node string, r api.Restoring, o ap
 
 // Tasks implements api.Service.
 func (c *Client) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
-	return listTasks.call(ctx, c, request{query: parameters("job", f.Job, "node", f.Node, "state", string(f.State), "all", trueOrEmpty(f.All))})
+	return listTasks.call(ctx, c,
+		request{query: parameters("job", f.Job, "node", f.Node, "state", string(f.State), "all", trueOrEmpty(f.All))})
 }
 
 // Task implements api.Service.
@@ -177,7 +178,8 @@ func logParameters(o api.LogOptions) url.Values {
 	if o.Tail < 0 {
 		tail = "all"
 	}
-	return parameters("tail", tail, "follow", trueOrEmpty(o.Follow), "since", timeOrEmpty(o.Since), "until", timeOrEmpty(o.Until), "stream", strings.Join(o.Streams, ","), "grep", o.Grep)
+	return parameters("tail", tail, "follow", trueOrEmpty(o.Follow), "since", timeOrEmpty(o.Since),
+		"until", timeOrEmpty(o.Until), "stream", strings.Join(o.Streams, ","), "grep", o.Grep)
 }
 
 // Explain implements api.Service.
@@ -294,7 +296,7 @@ func (c *Client) NodeAsides(ctx context.Context, node string) ([]api.Aside, erro
 	return listAsideOfNode.call(ctx, c, request{name: node})
 }
 
-// AsidePath returns the path of the jobs that a node has set aside.
+// AsidePath returns the path of the jobs that a node has quarantined ("set aside") after a long absence.
 func AsidePath(node api.NodeID) string { return listAsideOfNode.url(string(node), nil) }
 
 // Cluster implements api.Service.

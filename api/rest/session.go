@@ -16,9 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A browser keeps no token of the cluster. Instead, somebody who can use the API gets a code for it. The
-// browser changes the code into a session, and sends that in the header Authorization. There is no
-// cookie, since browsers send those to every port of a machine, so also to containers.
+// This file signs browsers in to the dashboard. A browser keeps no token of the cluster. Instead, somebody who can use the API gets a
+// sign-in code for it. The browser exchanges the code for a session, and sends that in the header Authorization. There is no cookie,
+// since browsers send those to every port of a machine, so also to containers.
 const (
 	codePrefix    = "orch-code-"
 	sessionPrefix = "orch-session-1-"
@@ -28,19 +28,19 @@ const (
 	maxCodes   = 1000
 )
 
-// codes are the codes that nobody has used yet. Each works once.
+// codes are the sign-in codes that nobody has used yet. Each works once.
 type codes struct {
 	mu  sync.Mutex
-	all map[[sha256.Size]byte]code // by the hash
+	all map[[sha256.Size]byte]code // by the hash of the code
 }
 
-// A code lets a browser do what the client may that has asked for it.
+// A code is a sign-in code. It gives a browser the rights of the client that asked for it.
 type code struct {
 	of    caller
 	until time.Time
 }
 
-// add makes a code. If there are too many, it forgets the earlier ones.
+// add makes a sign-in code with the rights of a caller. If there are too many, it forgets all earlier ones.
 func (c *codes) add(of caller, now time.Time) api.Session {
 	made := api.Session{Token: codePrefix + rand.Text(), ExpiresAt: of.limit(now.Add(codeAge)).UTC().Truncate(time.Second)}
 	of.known = true
@@ -53,7 +53,7 @@ func (c *codes) add(of caller, now time.Time) api.Session {
 	return made
 }
 
-// take returns for whom a code is, if it is good. After that it is not.
+// take uses up a sign-in code, and returns the caller who asked for it. If the code is unknown or has expired, ok is false.
 func (c *codes) take(text string, now time.Time) (of caller, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,12 +63,13 @@ func (c *codes) take(text string, now time.Time) (of caller, ok bool) {
 	return found.of, ok && now.Before(found.until)
 }
 
-// newSession seals a session that ends at a time. It can do what the token with that value can, and as long as that works.
-// If the value is "", it is for an admin.
+// newSession returns a session token that ends at until. It has the API token value encrypted with key, and so can do what that token
+// can, for as long as that works. If value is "", the session is an admin's.
 func newSession(key, value string, until time.Time) api.Session {
 	seconds := strconv.FormatInt(until.Unix(), 36)
 	sealed := sessionBox(key).Seal(nil, nil, []byte(value), []byte(seconds))
-	return api.Session{Token: sessionPrefix + seconds + "-" + base64.RawURLEncoding.EncodeToString(sealed), ExpiresAt: time.Unix(until.Unix(), 0).UTC()}
+	return api.Session{Token: sessionPrefix + seconds + "-" + base64.RawURLEncoding.EncodeToString(sealed),
+		ExpiresAt: time.Unix(until.Unix(), 0).UTC()}
 }
 
 // openSession returns the value that newSession has sealed with key, and when the session ends, if it has not ended.
@@ -114,8 +115,8 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// signIn makes a session, which can do what the caller can, and ends no later than the caller's own. No other request can
-// have a code.
+// signIn makes a session, which can do what the caller can, and ends no later than the caller's own. It is the only request that
+// accepts a sign-in code as its token.
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) (api.Session, error) {
 	if err := readNoBody(w, r); err != nil {
 		return api.Session{}, err
@@ -136,8 +137,8 @@ func (s *Server) signInCode(w http.ResponseWriter, r *http.Request) (api.Session
 	return s.codes.add(who, time.Now()), nil
 }
 
-// SignInCode returns a code that works once. A browser that opens the page of this node with the code
-// behind "#" gets a session for it.
+// SignInCode returns a code that works once. A browser that opens the dashboard of this node with the code behind "#" gets a session
+// for it.
 func (c *Client) SignInCode(ctx context.Context) (api.Session, error) {
 	return createCode.call(ctx, c, request{})
 }

@@ -8,7 +8,7 @@ import (
 
 var tokenErrors = []api.Code{api.NotReady, api.Stale}
 
-// Routes about tokens for the API. Only the answer to createToken has the token itself.
+// Routes about tokens for the API. Only the response to createToken has the token itself.
 var (
 	listTokens = readRoute(api.Service.Tokens, route{id: "listTokens", method: "GET", path: "/v1/tokens", fails: []api.Code{api.NotReady},
 		about: "list tokens for this API, without their values"})
@@ -16,7 +16,8 @@ var (
 		fails: append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),
 		about: `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; only this answer has its value`})
 	removeToken = nameRoute(api.Service.RemoveToken, route{id: "removeToken", method: "DELETE", path: "/v1/tokens/{name}",
-		fails: append([]api.Code{api.TokenNotFound, api.TableFull}, tokenErrors...), about: "remove a token; it stops working on all nodes"})
+		fails: append([]api.Code{api.TokenNotFound, api.TableFull}, tokenErrors...),
+		about: "remove a token; it stops working on all nodes"})
 )
 
 // Tokens implements api.Service.

@@ -52,7 +52,8 @@ func (t *trusted) check(ctx context.Context, conn net.Conn) error {
 	if u, err := user.LookupId(strconv.Itoa(owner)); err == nil {
 		name = "the user " + u.Username
 	}
-	return withheld("if that is your agent, run this command as the same user, or update the agent; if not, stop that program, or give your agent another port",
+	return withheld(
+		"if that is your agent, run this command as the same user, or update the agent; if not, stop that program, or give your agent another port",
 		"the program at %s belongs to %s, and not to root or to you", at, name)
 }
 

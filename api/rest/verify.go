@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// verifyVolume streams how far the nodes are, as JSON lines.
+// verifyVolume has the replicas of a volume verified, and streams the progress of the nodes as JSON lines.
 func (s *Server) verifyVolume(w http.ResponseWriter, r *http.Request) error {
 	if err := readNoBody(w, r); err != nil {
 		return err

@@ -11,7 +11,8 @@ import (
 func verified() []api.Verification {
 	return []api.Verification{
 		{Volume: "pgdata", Node: nodeB, NodeName: "n2", State: api.CopyReading, Read: 1 << 20, Size: 1 << 30},
-		{Volume: "pgdata", Node: nodeB, NodeName: "n2", State: api.CopyRepaired, Read: 1 << 30, Size: 1 << 30, Damaged: 1, Files: []string{"base/5/1259"}},
+		{Volume: "pgdata", Node: nodeB, NodeName: "n2", State: api.CopyRepaired,
+			Read: 1 << 30, Size: 1 << 30, Damaged: 1, Files: []string{"base/5/1259"}},
 	}
 }
 

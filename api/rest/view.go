@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Headers of answers. They say what is not part of the body, such as which node answers.
+// Headers of responses. They say what is not part of the body, such as which node answers.
 const (
 	headerNode    = "Orch-Node"    // the node that answers: "vps1;id=8Qm3vT4k"
 	headerView    = "Orch-View"    // how much of the cluster it sees: "alive=2, known=3, synced, isolated"
@@ -32,7 +32,7 @@ func setView(h http.Header, v api.View) {
 }
 
 // getView reads the headers that setView has set, and ignores words that it does not know. The Node
-// of the result is a short id. The second result is false if the answer does not come from orch.
+// of the result is a short id. The second result is false if the response does not come from orch.
 func getView(h http.Header) (api.View, bool) {
 	name, id, ok := strings.Cut(h.Get(headerNode), ";id=")
 	if !ok {

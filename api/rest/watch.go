@@ -18,8 +18,8 @@ const (
 	maxWait     = 5 * time.Minute
 )
 
-// headerRevision is the header with the revision, which changes whenever something that the answer
-// shows changes. It is also the ETag of the answer, unless that is a job, which has an ETag of its
+// headerRevision is the header with the revision, which changes whenever something that the response
+// shows changes. It is also the ETag of the response, unless that is a job, which has an ETag of its
 // own.
 const headerRevision = "Orch-Revision"
 
@@ -64,7 +64,7 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-// sameAs returns the ETag of the answer at this revision, and whether the client knows it already.
+// sameAs returns the ETag that the response to r has at a revision, and whether it is among known, the ETags that the client has sent.
 func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag string, same bool, err error) {
 	tag = quoted(revision)
 	same = slices.Contains(known, tag) || slices.Contains(known, "*")
@@ -127,7 +127,8 @@ func (s *Server) waitJob(_ http.ResponseWriter, r *http.Request) (waited, error)
 		goal = api.GoalRunning
 	}
 	if !slices.Contains(api.Goals(), goal) {
-		return waited{}, api.Errorf(api.BadQuery, "for=%.40q is not a state to wait for", string(goal)).WithHint("write running, complete or gone")
+		return waited{},
+			api.Errorf(api.BadQuery, "for=%.40q is not a state to wait for", string(goal)).WithHint("write running, complete or gone")
 	}
 	timeout, err := durationParameter(q, "timeout", defaultWait)
 	if err != nil {

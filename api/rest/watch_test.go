@@ -15,7 +15,8 @@ func TestReadsWaitForAChange(t *testing.T) {
 	f, rev := newFake(), &revision{}
 	f.put(webJob())
 	srv := serve(t, f, func(c *rest.Config) { c.Revision = rev.get })
-	for _, path := range []string{"/v1/jobs", "/v1/jobs/web", "/v1/jobs/web/tasks", "/v1/tasks?job=web", "/v1/tasks/web.0", "/v1/nodes", "/v1/nodes/n1"} {
+	for _, path := range []string{"/v1/jobs", "/v1/jobs/web", "/v1/jobs/web/tasks",
+		"/v1/tasks?job=web", "/v1/tasks/web.0", "/v1/nodes", "/v1/nodes/n1"} {
 		res, body := ask(t, request(t, "GET", srv.URL+path, ""))
 		known := res.Header.Get("Orch-Revision")
 		if etag := res.Header.Get("ETag"); path != "/v1/jobs/web" && etag != known || !strings.HasPrefix(known, `"boot-`) {

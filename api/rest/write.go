@@ -58,7 +58,7 @@ func quoted(list string) string {
 
 // setETag sets the header ETag to that of job, as the client sees it.
 func setETag(w http.ResponseWriter, job api.Job) {
-	if a, ok := w.(*answer); ok {
+	if a, ok := w.(*response); ok {
 		job.ETag = a.keyer.etag(job)
 	}
 	if job.ETag != "" {
@@ -83,7 +83,8 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 		status = http.StatusCreated
 	}
 	if !wr.Durable() {
-		h.Set("Warning", fmt.Sprintf(`199 orch "stored on %d of %d disks so far; if these fail before others have it, it is lost"`, wr.Disks, wr.Wanted))
+		h.Set("Warning",
+			fmt.Sprintf(`199 orch "stored on %d of %d disks so far; if these fail before others have it, it is lost"`, wr.Disks, wr.Wanted))
 		wr.Job.Durability = &api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
 		status = http.StatusAccepted
 	}

@@ -1,4 +1,4 @@
-// Package testkit has the steps that tests of many packages take.
+// Package testkit has helpers that the tests of many packages share.
 package testkit
 
 import (
@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Soon is far beyond what anything takes on a loaded machine.
+// Soon is the timeout of tests that wait for something. It is far beyond what anything takes on a loaded machine.
 const Soon = time.Minute
 
-// Must ends the test if a step of it has failed.
+// Must ends the test if err is not nil.
 func Must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -10,17 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// guard returns who sent a request. It refuses those without a token that works, if the server needs one, and those that
-// may come from a web page of another site. Such requests have the site as Origin. If the owner of the site lets its name
-// point to this machine, they come from the same origin, but then that name is the Host.
-//
-// A request with a token cannot come from such a page. It can have any Host and Origin, since a proxy in front of the
-// node has a name of its own.
-func (s *Server) guard(w http.ResponseWriter, r *http.Request) (who caller, err error) {
+// authenticate returns who sent a request. It refuses those without a token that works, if the server needs one, and those that may
+// come from a web page of another site. Such requests have the site as Origin. If the owner of the site lets its name point to this
+// machine, they come from the same origin, but then that name is the Host.  A request with a token cannot come from such a page. It can
+// have any Host and Origin, since a proxy in front of the node has a name of its own.
+func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who caller, err error) {
 	who = s.callerOf(r)
 	if who.Role == "" && r.URL.Path != pathHealth {
 		w.Header().Set("WWW-Authenticate", "Bearer")
-		return who, api.Errorf(api.Unauthorized, "this API needs a token, and the request has none, or one that is wrong, was removed or has expired").
+		return who, api.Errorf(api.Unauthorized,
+			"this API needs a token, and the request has none, or one that is wrong, was removed or has expired").
 			WithHint("send the header Authorization: Bearer TOKEN; orch token --api prints it on a node")
 	}
 	if !who.known && !overUnix(r) && !s.servedHost(r.Host) {

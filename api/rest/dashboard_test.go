@@ -28,15 +28,19 @@ func TestPage(t *testing.T) {
 	f.put(job)
 	srv := serve(t, f, nil)
 	for path, want := range map[string]string{
-		"/": "&lt;script&gt;alert(1)", "/?job=web": "<h2>Tasks</h2>", "/?logs": `data-of="name=web"`, "/?events": "What happened", "/?save": "The last hour",
+		"/": "&lt;script&gt;alert(1)", "/?job=web": "<h2>Tasks</h2>",
+		"/?logs": `data-of="name=web"`, "/?events": "What happened", "/?save": "The last hour",
 		"/?job=none": "Not found", "/?task=%3Cb%3E": "&lt;b&gt;",
 	} {
 		res, body := browse(t, srv.URL+path)
-		if !strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") || !strings.Contains(body, want) || strings.Contains(body, nasty) {
-			t.Errorf("GET %s = %s %s; want HTML with %s, and text of users as text:\n%s", path, res.Status, res.Header.Get("Content-Type"), want, body)
+		if !strings.HasPrefix(res.Header.Get("Content-Type"), "text/html") ||
+			!strings.Contains(body, want) || strings.Contains(body, nasty) {
+			t.Errorf("GET %s = %s %s; want HTML with %s, and text of users as text:\n%s",
+				path, res.Status, res.Header.Get("Content-Type"), want, body)
 		}
 	}
-	if res, body := ask(t, request(t, "GET", srv.URL+"/", "", "Accept", "*/*")); res.Header.Get("Content-Type") != "text/plain; charset=utf-8" {
+	if res, body := ask(t,
+		request(t, "GET", srv.URL+"/", "", "Accept", "*/*")); res.Header.Get("Content-Type") != "text/plain; charset=utf-8" {
 		t.Errorf("GET / of a program = %s; want text:\n%s", res.Header.Get("Content-Type"), body)
 	}
 }
@@ -63,7 +67,8 @@ func TestSessions(t *testing.T) {
 	here, there := serve(t, newFake(), closed), serve(t, newFake(), closed)
 	res, body := browse(t, here.URL+"/")
 	if res.StatusCode != http.StatusOK || !strings.Contains(body, "Sign in") || res.Header.Get("Orch-Node") != "" {
-		t.Errorf("without a token: %s from %q, want a page that signs in and names no node:\n%s", res.Status, res.Header.Get("Orch-Node"), body)
+		t.Errorf("without a token: %s from %q, want a page that signs in and names no node:\n%s",
+			res.Status, res.Header.Get("Orch-Node"), body)
 	}
 	if res, _ := browse(t, here.URL+"/", "Orch-Part", "true"); res.StatusCode != http.StatusUnauthorized {
 		t.Errorf("the content without a token: %s, want 401", res.Status)
@@ -85,7 +90,8 @@ func TestSessions(t *testing.T) {
 	if res, _ := post(here.URL, code.Token); res.StatusCode != http.StatusUnauthorized {
 		t.Errorf("the code for the second time: %s, want 401", res.Status)
 	}
-	for token, want := range map[string]int{session.Token: 200, session.Token + "x": 401, "orch-session-1-zzzzzz-" + session.Token[22:]: 401, "orch-session-1-": 401} {
+	for token, want := range map[string]int{session.Token: 200, session.Token + "x": 401,
+		"orch-session-1-zzzzzz-" + session.Token[22:]: 401, "orch-session-1-": 401} {
 		res, _ := ask(t, request(t, "POST", there.URL+"/v1/jobs/web/stop", "", append(proxied, "Authorization", "Bearer "+token)...))
 		if got := res.StatusCode; got != want && (want != 200 || got != http.StatusNotFound) {
 			t.Errorf("another node answers %s to the token %s, want %d, or 404 for a job that does not exist", res.Status, token, want)

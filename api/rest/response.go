@@ -24,8 +24,8 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 // writeBody answers with v as JSON. It encodes v before it sends anything, so that an error can
 // still be sent. It hides the values of variables, and hashes of them, from those who may not see them.
 func writeBody(w http.ResponseWriter, media string, status int, v any) error {
-	if a, ok := w.(*answer); ok && a.who.Role != api.AdminRole {
-		v = hidden(a.who, a.keyer.answer(v))
+	if a, ok := w.(*response); ok && a.who.Role != api.AdminRole {
+		v = hidden(a.who, a.keyer.apply(v))
 	}
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -40,7 +40,7 @@ func writeText(w http.ResponseWriter, text string) error {
 	return send(w, mediaText, http.StatusOK, []byte(text))
 }
 
-// send writes a whole answer. It always returns nil: if the client does not read the answer, nobody
+// send writes a whole response. It always returns nil: if the client does not read the response, nobody
 // can be told.
 func send(w http.ResponseWriter, media string, status int, body []byte) error {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in tests has none
@@ -50,8 +50,9 @@ func send(w http.ResponseWriter, media string, status int, body []byte) error {
 	return nil
 }
 
-// An answer is an http.ResponseWriter that remembers the status and the route.
-type answer struct {
+// A response wraps an http.ResponseWriter. It remembers the status and the route for logs and metrics, and the caller, so that the body
+// can be redacted.
+type response struct {
 	http.ResponseWriter
 	status int    // 0 until it is sent
 	route  string // the path of the route; empty if there is no such path
@@ -59,14 +60,14 @@ type answer struct {
 	keyer  keyer
 }
 
-func (a *answer) WriteHeader(status int) {
+func (a *response) WriteHeader(status int) {
 	if a.status == 0 {
 		a.status = status
 	}
 	a.ResponseWriter.WriteHeader(status)
 }
 
-func (a *answer) Write(b []byte) (int, error) {
+func (a *response) Write(b []byte) (int, error) {
 	if a.status == 0 {
 		a.status = http.StatusOK
 	}
@@ -74,7 +75,7 @@ func (a *answer) Write(b []byte) (int, error) {
 }
 
 // Unwrap is for http.ResponseController.
-func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (a *response) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // httpLog writes the messages of an http.Server about bad connections to a log, at debug level.
 type httpLog struct{ to logrus.FieldLogger }

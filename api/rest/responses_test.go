@@ -145,7 +145,8 @@ func (f *fake) Usage(context.Context) ([]api.Usage, error) {
 }
 
 func oneUsage() api.Usage {
-	return api.Usage{Node: nodeA, Name: "n1", Used: api.Resources{CPUs: 1250, Memory: 3 << 30}, Has: api.Resources{CPUs: 4000, Memory: 8 << 30}}
+	return api.Usage{Node: nodeA, Name: "n1", Used: api.Resources{CPUs: 1250, Memory: 3 << 30},
+		Has: api.Resources{CPUs: 4000, Memory: 8 << 30}}
 }
 
 func (f *fake) Rotate(_ context.Context, r api.Rotation) (api.Rotated, error) {
