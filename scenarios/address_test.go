@@ -38,17 +38,17 @@ func newHost(t *testing.T, name string) *host {
 	binary, err := orchBinary()
 	must(t, err)
 	dir := t.TempDir() // it is removed after the agent has ended
-	keeper := exec.Command("unshare", "--net", "--mount", "--pid", "--uts", "--fork", "sh", "-c", firstProcess, name)
-	keeper.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	hold, err := keeper.StdinPipe()
+	holder := exec.Command("unshare", "--net", "--mount", "--pid", "--uts", "--fork", "sh", "-c", firstProcess, name)
+	holder.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	hold, err := holder.StdinPipe()
 	must(t, err)
-	out, err := keeper.StdoutPipe()
+	out, err := holder.StdoutPipe()
 	must(t, err)
-	must(t, keeper.Start())
+	must(t, holder.Start())
 	h := &host{t: t, name: name}
 	t.Cleanup(func() {
 		hold.Close()
-		_ = keeper.Wait() // the agents were killed with the first process
+		_ = holder.Wait() // the agents were killed with the first process
 		if h.agent != nil {
 			_ = h.agent.Wait()
 		}

@@ -194,7 +194,8 @@ func (l *load) check(t testing.TB, tasks int) {
 		if seen[api.EventTaskPlaced] != tasks {
 			t.Errorf("%s tells of %d placed tasks, want %d", name, seen[api.EventTaskPlaced], tasks)
 		}
-		for _, bad := range []api.EventType{api.EventTaskLost, api.EventTaskSuperseded, api.EventTaskFailed, api.EventNodeFailed, api.EventNodeIsolated, api.EventReset} {
+		for _, bad := range []api.EventType{api.EventTaskLost, api.EventTaskSuperseded,
+			api.EventTaskFailed, api.EventNodeFailed, api.EventNodeIsolated, api.EventReset} {
 			if seen[bad] > 0 {
 				t.Errorf("%s tells %d times of %s", name, seen[bad], bad)
 			}

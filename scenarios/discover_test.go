@@ -37,7 +37,8 @@ func TestJoinWithoutAnAddress(t *testing.T) {
 	allList(t, hosts[3:], "d4 192.168.3.9:7071")
 	foreign := other.must("orch token --data-dir $ORCH_DATA_DIR")
 	out, err := first.types("echo " + strings.TrimSpace(foreign) + " | orch join --token-file -")
-	if err == nil || !strings.Contains(out, "no node answered by mDNS within 4s (asked through eth0, eth1, lo)") || !strings.Contains(out, "--discover") {
+	if err == nil || !strings.Contains(out, "no node answered by mDNS within 4s (asked through eth0, eth1, lo)") ||
+		!strings.Contains(out, "--discover") {
 		t.Errorf("a cluster that does not answer: %q, %v", out, err)
 	}
 }
@@ -65,7 +66,8 @@ func TestStartByName(t *testing.T) {
 		h.must("mount --bind $ORCH_DATA_DIR/../hosts /etc/hosts && echo nameserver 127.0.0.1 >$ORCH_DATA_DIR/../resolv && mount --bind $ORCH_DATA_DIR/../resolv /etc/resolv.conf")
 		h.env = append(h.env, "ORCH_JOIN=dns:nodes.test", "ORCH_TOKEN_FILE="+token)
 		hosts = append(hosts, h)
-		before, after = append(before, fmt.Sprintf("%s 10.0.0.%d:7071", name, i+1)), append(after, fmt.Sprintf("%s 10.1.0.%d:7071", name, i+1))
+		before, after = append(before, fmt.Sprintf("%s 10.0.0.%d:7071", name, i+1)),
+			append(after, fmt.Sprintf("%s 10.1.0.%d:7071", name, i+1))
 	}
 	late, hosts := hosts[3], hosts[:3]
 	for _, h := range hosts {

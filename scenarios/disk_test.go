@@ -77,7 +77,8 @@ func TestDiskIsFull(t *testing.T) {
 	says(t, "orch nodes", types(0, "nodes").Stdout, "DISK FREE", "ready (disk full)")
 	says(t, "orch ps", types(0, "ps").Stderr, "the disk of node n1 is full")
 	says(t, "orch check", types(6, "check", "--wait", "2s").Stdout, "disk_full")
-	if w, err := other.Service().Submit(ctx, onlyOn(full, sleeper("new", 1)), api.WriteOptions{}); err != nil || w.Disks != 2 || w.Durable() {
+	if w, err := other.Service().Submit(ctx, onlyOn(full, sleeper("new", 1)), api.WriteOptions{}); err != nil ||
+		w.Disks != 2 || w.Durable() {
 		t.Errorf("a write is on %d of %d disks, %v; want 2 of 3", w.Disks, w.Wanted, err)
 	}
 	eventually(ctx, t, "the new task says why it waits", 30*time.Second, func(ctx context.Context) error {
@@ -232,9 +233,10 @@ func outgrow(ctx context.Context, t *testing.T, through *lab.Node, full ...*lab.
 func allSay(ctx context.Context, t *testing.T, lab *lab.Lab, about *lab.Node, words string) {
 	t.Helper()
 	for _, n := range lab.Nodes() {
-		eventually(ctx, t, fmt.Sprintf("%s says %q of the disk of %s", n.Name, words, about.Name), 30*time.Second, func(ctx context.Context) error {
-			return diskAlarm(ctx, n, about, words)
-		})
+		eventually(ctx, t, fmt.Sprintf("%s says %q of the disk of %s", n.Name, words, about.Name),
+			30*time.Second, func(ctx context.Context) error {
+				return diskAlarm(ctx, n, about, words)
+			})
 	}
 }
 
@@ -244,7 +246,9 @@ func diskAlarm(ctx context.Context, asked, about *lab.Node, words string) error 
 	if err != nil {
 		return err
 	}
-	said := slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == api.AlarmDiskFull && strings.Contains(a.Detail, words) })
+	said := slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool {
+		return a.Code == api.AlarmDiskFull && strings.Contains(a.Detail, words)
+	})
 	if want := words != ""; node.Status != api.NodeReady || node.Disk == nil || node.Disk.Full != want || said != want {
 		return fmt.Errorf("it is %s, with the disk %+v and the alarms %v", node.Status, node.Disk, node.Alarms)
 	}

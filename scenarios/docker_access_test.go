@@ -32,7 +32,8 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 	place(ctx, t, lab, n2, job, engineTime)
 	for _, task := range tasksOf(ctx, t, n2, "files") {
 		in := inspect(ctx, t, lab.Engine(), task.ContainerID)
-		in.Mounts = slices.DeleteFunc(in.Mounts, func(m container.MountPoint) bool { return m.Destination == "/etc/resolv.conf" }) // orch's own
+		// orch's own
+		in.Mounts = slices.DeleteFunc(in.Mounts, func(m container.MountPoint) bool { return m.Destination == "/etc/resolv.conf" })
 		if len(in.Mounts) != 1 || in.Mounts[0].Source != dir || in.Mounts[0].RW || task.Node != n1.ID() {
 			t.Errorf("%s is on %s with %+v, want %s on n1", task.ID, task.NodeName, in.Mounts, dir)
 		}
@@ -47,9 +48,11 @@ func TestDockerWhatNodesAllow(t *testing.T) {
 		code  int
 		words []string
 	}{
-		"privileged":   {"--privileged", 5, []string{"n1", "n2", ": does not allow privileged (add that to its --allow)"}},
-		"capabilities": {"--cap-add net_admin --cap-add net_raw", 5, []string{"n1", "n2", ": does not allow capabilities,net-raw (add that to its --allow)"}},
-		"the socket":   {"-v /var/run/docker.sock:/s", 5, []string{"n1: does not allow engine-socket (", "n2: does not allow engine-socket,host-mounts ("}},
+		"privileged": {"--privileged", 5, []string{"n1", "n2", ": does not allow privileged (add that to its --allow)"}},
+		"capabilities": {"--cap-add net_admin --cap-add net_raw",
+			5, []string{"n1", "n2", ": does not allow capabilities,net-raw (add that to its --allow)"}},
+		"the socket": {"-v /var/run/docker.sock:/s", 5,
+			[]string{"n1: does not allow engine-socket (", "n2: does not allow engine-socket,host-mounts ("}},
 	} {
 		words := append(append([]string{"run", "--api", n1.APIAddr(), "--pull", "never"}, strings.Fields(c.flags)...), tinyTag(t), "sleep")
 		out, err := lab.Orch(ctx, words...)

@@ -19,21 +19,25 @@ import (
 // the same after the copy was brought up to date and the agent was killed. Then nothing is left of what it has read.
 func TestDockerBackup(t *testing.T) {
 	idle := parallelLong(t)
-	engines := map[string]*dockertest.Second{"n1": secondEngine(t, dockertest.SecondConfig{}), "n2": secondEngine(t, dockertest.SecondConfig{})}
+	engines := map[string]*dockertest.Second{"n1": secondEngine(t, dockertest.SecondConfig{}),
+		"n2": secondEngine(t, dockertest.SecondConfig{})}
 	ctx, lab := startDocker(t, 2, lab.Config{Engines: map[string]string{"n1": engines["n1"].Host(), "n2": engines["n2"].Host()}})
 	db := boxes(t, "db", 1, "rows", "/data/rows")
 	db.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
 	place(ctx, t, lab, lab.Nodes()[0], db, engineTime)
-	home := nodeOf(ctx, t, lab, "db.0")
-	other := others(lab, home)[0]
-	types := typist(ctx, t, lab, home)
+	primary := nodeOf(ctx, t, lab, "db.0")
+	other := others(lab, primary)[0]
+	types := typist(ctx, t, lab, primary)
 	backup := []string{"run", "--detach", "--restart", "no", "--name", "backup", "--pull", "never", "--network", "host", "-v"}
 	bad := types(2, append(backup, "pgdata@copy:/data", db.Image, "sleep")...)
 	says(t, "a copy to write to", bad.Stderr, "pgdata@copy:/data:ro")
-	types(0, append(backup, "pgdata@copy:/data:ro", db.Image, "cat", "/data/rows", "out", "later", "wait", "25s", "cat", "/data/rows", "touch", "/data/more")...)
+	types(0, append(backup, "pgdata@copy:/data:ro", db.Image, "cat", "/data/rows",
+		"out", "later", "wait", "25s", "cat", "/data/rows", "touch", "/data/more")...)
 	becomes := func(within time.Duration, state api.TaskState, why string) {
 		t.Helper()
-		awaitTask(ctx, t, home, "backup.0", within, func(now api.Task) bool { return now.State == state && strings.Contains(now.Reason, why) })
+		awaitTask(ctx, t, primary, "backup.0", within, func(now api.Task) bool {
+			return now.State == state && strings.Contains(now.Reason, why)
+		})
 	}
 	becomes(engineTime, api.Pending, "orch update db --copies 1")
 	types(0, "update", "db", "--copies", "1", "--copy-every", "10s")
@@ -50,7 +54,7 @@ func TestDockerBackup(t *testing.T) {
 	}
 	idle()
 	becomes(2*engineTime, api.Failed, "code 2")
-	out, err := lab.Orch(ctx, "logs", "--raw", "-n", "all", "backup.0", "--api", home.APIAddr())
+	out, err := lab.Orch(ctx, "logs", "--raw", "-n", "all", "backup.0", "--api", primary.APIAddr())
 	must(t, err)
 	read, fault := "", "" // an engine does not keep the order of the two streams
 	for line := range strings.Lines(out.Stdout + out.Stderr) {
@@ -60,7 +64,8 @@ func TestDockerBackup(t *testing.T) {
 			read += line
 		}
 	}
-	if first, again, _ := strings.Cut(read, "later\n"); strings.Count(first, "\n") < 2 || first != again || !strings.Contains(fault, "read-only file system") {
+	if first, again, _ := strings.Cut(read, "later\n"); strings.Count(first, "\n") < 2 ||
+		first != again || !strings.Contains(fault, "read-only file system") {
 		t.Errorf("it has read %d bytes, and %d later; then it tried to write: %s", len(first), len(again), fault)
 	}
 	eventually(ctx, t, "no view", time.Minute, func(context.Context) error {

@@ -81,7 +81,8 @@ func newBulkLab(ctx context.Context, b *testing.B) *bulkLab {
 	l.all[0].prints(ctx, "orch services", 3, "1/1")
 	for i, name := range names {
 		take := strings.Repeat(" take pour-"+names[(i+1)%3]+":80", 1000)
-		l.all[0].must(fmt.Sprintf("orch run --name take-%s -n %d --constraint node.hostname==%s tiny:1%s", name, []int{3, 3, 2}[i], name, take))
+		l.all[0].must(fmt.Sprintf("orch run --name take-%s -n %d --constraint node.hostname==%s tiny:1%s",
+			name, []int{3, 3, 2}[i], name, take))
 	}
 	return l
 }
@@ -170,7 +171,8 @@ func (l *bulkLab) job(ctx context.Context, when string, m *machine) {
 func (l *bulkLab) death(ctx context.Context, when string) {
 	l.deaths++
 	a, c, name := l.all[0], l.all[2], fmt.Sprintf("d%d", l.deaths)
-	d := c.shell(ctx, "echo $$ >/run/d; exec orch join 203.0.113.7 --name "+name+" --data-dir /var/lib/d --ports 7170 --drivers process --token-file -")
+	d := c.shell(ctx,
+		"echo $$ >/run/d; exec orch join 203.0.113.7 --name "+name+" --data-dir /var/lib/d --ports 7170 --drivers process --token-file -")
 	d.Stdin = strings.NewReader(a.types(ctx, "orch token").stdout)
 	must(l.b, d.Start())
 	for _, m := range l.all {

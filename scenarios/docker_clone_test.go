@@ -284,7 +284,8 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 
 	backup.begin(ctx, old+" --name m2")
 	eventually(ctx, t, "the backup is named", 2*engineTime, func(ctx context.Context) error {
-		return lines(m1.types(ctx, "orch nodes").stderr, 1, "the machine at 192.0.2.3:7071 is a clone of node m2. It runs an earlier release")
+		return lines(m1.types(ctx, "orch nodes").stderr, 1,
+			"the machine at 192.0.2.3:7071 is a clone of node m2. It runs an earlier release")
 	})
 	m2.stopAgent()
 	m2.agent(ctx, "orch start")

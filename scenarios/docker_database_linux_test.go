@@ -60,7 +60,7 @@ func BenchmarkDataAge(b *testing.B) {
 	shares := db.cpuShares()
 	must(b, lab.Pause(ctx, 30*time.Second))
 	idle := shares()
-	if out, err := db.lab.Orch(ctx, "update", "db", "--copies", "1", "--api", db.home.APIAddr()); err != nil || out.Code != 0 {
+	if out, err := db.lab.Orch(ctx, "update", "db", "--copies", "1", "--api", db.primary.APIAddr()); err != nil || out.Code != 0 {
 		b.Fatalf("orch update: %+v, %v", out, err)
 	}
 	db.awaitCopies(ctx, 1, time.Now())
@@ -85,13 +85,13 @@ func BenchmarkDataAge(b *testing.B) {
 	b.ReportMetric(busy[1]-idle[1], "copy-%cpu")
 }
 
-// cpuShares returns a function that says how much of a core the agents of the home and of the other node have taken since, in percent.
+// cpuShares returns a function that says how much of a core the agents of the primary and of the other node have taken since, in percent.
 func (db *database) cpuShares() func() [2]float64 {
 	used := func(n *lab.Node) time.Duration { return usage(db.b, []int{n.PID()}).CPU }
-	began, home, other := time.Now(), used(db.home), used(db.other())
+	began, primary, other := time.Now(), used(db.primary), used(db.other())
 	return func() [2]float64 {
 		whole := time.Since(began).Seconds() / 100
-		return [2]float64{(used(db.home) - home).Seconds() / whole, (used(db.other()) - other).Seconds() / whole}
+		return [2]float64{(used(db.primary) - primary).Seconds() / whole, (used(db.other()) - other).Seconds() / whole}
 	}
 }
 
@@ -126,12 +126,12 @@ func BenchmarkDataLoss(b *testing.B) {
 func (db *database) lose(ctx context.Context, wait time.Duration) (runs, writes time.Duration) {
 	b := db.b
 	before := db.attempt(ctx, 0)
-	home := db.home
+	primary := db.primary
 	db.awaitCopies(ctx, 2, db.rows(ctx, before).safe[0])
 	db.removeUnused(ctx)
 	must(b, lab.Pause(ctx, wait))
 	died := time.Now()
-	must(b, db.lab.KillHost(ctx, home))
+	must(b, db.lab.KillHost(ctx, primary))
 	after := db.attempt(ctx, before.Epoch)
 	moment, ok := copyMoment(after)
 	if !ok {
@@ -144,8 +144,9 @@ func (db *database) lose(ctx context.Context, wait time.Duration) (runs, writes 
 		b.Fatalf("the copy of %s has %d rows, want %d to %d", moment, next.found, least, most)
 	}
 	runs, writes = after.StartedAt.Sub(died), next.safe[0].Sub(died)
-	fmt.Fprintf(b.Output(), "loss of %s: %d rows of %d, %d promised; runs after %s, writes after %s\n", home.Name, next.found, most-1, least, runs, writes)
-	must(b, db.lab.Restart(ctx, home))
+	fmt.Fprintf(b.Output(), "loss of %s: %d rows of %d, %d promised; runs after %s, writes after %s\n",
+		primary.Name, next.found, most-1, least, runs, writes)
+	must(b, db.lab.Restart(ctx, primary))
 	return runs, writes
 }
 
@@ -154,7 +155,7 @@ type database struct {
 	b       *testing.B
 	lab     *lab.Lab
 	engines map[string]*client.Client // by the name of the node
-	home    *lab.Node                 // of the last attempt that was waited for
+	primary *lab.Node                 // of the last attempt that was waited for
 }
 
 // startDatabase starts nodes, and a job with the program and a named volume. The context has no time limit.
@@ -182,7 +183,7 @@ func startDatabase(b *testing.B, nodes int, p volumetest.Program, set func(*api.
 
 // other returns a live node that does not have the task.
 func (db *database) other() *lab.Node {
-	return slices.DeleteFunc(db.lab.Alive(), func(n *lab.Node) bool { return n == db.home })[0]
+	return slices.DeleteFunc(db.lab.Alive(), func(n *lab.Node) bool { return n == db.primary })[0]
 }
 
 // await is eventually with a look each second, which leaves the machine to what is measured.
@@ -210,7 +211,7 @@ func (db *database) attempt(ctx context.Context, after uint64) (task api.Task) {
 		}
 		return nil
 	})
-	db.home = db.lab.NodeByID(task.Node)
+	db.primary = db.lab.NodeByID(task.Node)
 	return task
 }
 
@@ -269,11 +270,11 @@ func (db *database) awaitCopies(ctx context.Context, want int, after time.Time) 
 
 // removeUnused deletes the volumes that earlier attempts have left, and waits until the engines have done so.
 func (db *database) removeUnused(ctx context.Context) {
-	all, err := db.home.Service().Volumes(ctx)
+	all, err := db.primary.Service().Volumes(ctx)
 	must(db.b, err)
 	for _, v := range all {
 		if !v.Used && !v.Copy && v.Path == "" {
-			_, err := db.home.Service().RemoveVolume(ctx, v.Name, v.NodeName)
+			_, err := db.primary.Service().RemoveVolume(ctx, v.Name, v.NodeName)
 			must(db.b, err)
 			awaitNoVolume(ctx, db.b, db.engines[v.NodeName], v.Name)
 		}

@@ -43,7 +43,8 @@ func TestDockerDeploy(t *testing.T) {
 	dir := filepath.Join(lab.Dir(), strings.ToLower(filepath.Base(lab.Dir())))
 	must(t, os.MkdirAll(filepath.Join(dir, "pages"), 0o755))
 	for name, content := range map[string]string{
-		"compose.yaml": buildAndMount, "Dockerfile": "FROM scratch\nCOPY tiny /tiny\nENTRYPOINT [\"/tiny\"]\n", "tiny": testkit.Read(t, tinyProgram(t)),
+		"compose.yaml": buildAndMount, "Dockerfile": "FROM scratch\nCOPY tiny /tiny\nENTRYPOINT [\"/tiny\"]\n",
+		"tiny":             testkit.Read(t, tinyProgram(t)),
 		"pages/index.html": "hello from " + filepath.Base(dir), "site.conf": "port=80",
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o755))
@@ -93,16 +94,23 @@ func deploysOneWriter(ctx context.Context, t *testing.T, types func(int, ...stri
 	project := filepath.Base(dir) + "-data"
 	file := filepath.Join(dir, "data.yaml")
 	service := func(name string) {
-		must(t, os.WriteFile(file, []byte("services:\n  "+name+":\n    image: "+image+"\n    pull_policy: never\n    command: [count, /data/runs, sleep]\n    volumes: [\"runs:/data\"]\nvolumes: {runs: {}}\n"), 0o644))
+		must(t, os.WriteFile(file,
+			[]byte("services:\n  "+name+":\n    image: "+image+
+				"\n    pull_policy: never\n    command: [count, /data/runs, sleep]\n    volumes: [\"runs:/data\"]\nvolumes: {runs: {}}\n"),
+			0o644))
 	}
 	service("db")
-	composed, err := other.ContainerCreate(ctx, &container.Config{Image: image, Cmd: []string{"sleep"}, Labels: map[string]string{"com.docker.compose.project": project}},
-		&container.HostConfig{NetworkMode: "none", RestartPolicy: container.RestartPolicy{Name: "always"}, Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: project + "_runs", Target: "/data"}}}, nil, nil, project+"-db-1")
+	composed, err := other.ContainerCreate(ctx,
+		&container.Config{Image: image, Cmd: []string{"sleep"}, Labels: map[string]string{"com.docker.compose.project": project}},
+		&container.HostConfig{NetworkMode: "none", RestartPolicy: container.RestartPolicy{Name: "always"},
+			Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: project + "_runs", Target: "/data"}}}, nil, nil, project+"-db-1")
 	must(t, err)
 	must(t, other.ContainerStart(ctx, composed.ID, container.StartOptions{}))
-	says(t, "beside docker compose", types(2, "deploy", "-p", project, file).Stderr, project+"-db-1 of docker compose, which still runs on n2", "docker compose")
+	says(t, "beside docker compose", types(2, "deploy", "-p", project, file).Stderr,
+		project+"-db-1 of docker compose, which still runs on n2", "docker compose")
 	must(t, other.ContainerStop(ctx, composed.ID, container.StopOptions{}))
-	says(t, "before the engine starts it again", types(2, "deploy", "-p", project, file).Stderr, "would start again with the Docker engine on n2")
+	says(t, "before the engine starts it again", types(2, "deploy", "-p", project, file).Stderr,
+		"would start again with the Docker engine on n2")
 	must(t, other.ContainerRemove(ctx, composed.ID, container.RemoveOptions{Force: true}))
 	must(t, other.VolumeRemove(ctx, project+"_runs", true))
 
@@ -140,9 +148,11 @@ func deploysWhatEnds(ctx context.Context, t *testing.T, l *lab.Lab, types func(i
 	project, file := filepath.Base(dir)+"-ends", filepath.Join(dir, "ends.yaml")
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(whatEnds, "IMAGE", image)), 0o644))
 	says(t, "a check without its program", types(0, "deploy", "-p", project, file).Stderr, "the image has no curl")
-	awaitTask(ctx, t, l.Nodes()[0], project+"-asks.0", engineTime, func(now api.Task) bool { return now.State.Final() }) // deploy returns once it runs
+	// deploy returns once it runs
+	awaitTask(ctx, t, l.Nodes()[0], project+"-asks.0", engineTime, func(now api.Task) bool { return now.State.Final() })
 	says(t, "who asks the server", types(0, "logs", project+"-asks").Stdout, "hello")
-	for service, want := range map[string]api.TaskState{"late": api.Running, "opens": api.Complete, "server": api.Running, "asks": api.Complete} {
+	for service, want := range map[string]api.TaskState{"late": api.Running,
+		"opens": api.Complete, "server": api.Running, "asks": api.Complete} {
 		tasks, err := l.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{Job: project + "-" + service})
 		must(t, err)
 		if len(tasks) != 1 || tasks[0].State != want || tasks[0].Restarts > 0 || tasks[0].Epoch != 1 {

@@ -83,7 +83,8 @@ func watchSlots(ctx context.Context, t testing.TB, lab *lab.Lab) *slotWatch {
 	t.Helper()
 	ctx, stop := context.WithCancel(ctx)
 	w := &slotWatch{stop: stop, done: make(chan struct{}), copies: map[string]map[string]bool{}}
-	with := filters.NewArgs(filters.Arg("type", "container"), filters.Arg("label", "orch.lock"), filters.Arg("event", "start"), filters.Arg("event", "die"))
+	with := filters.NewArgs(filters.Arg("type", "container"), filters.Arg("label", "orch.lock"),
+		filters.Arg("event", "start"), filters.Arg("event", "die"))
 	stream, errs := lab.Engine().Events(ctx, events.ListOptions{Filters: with})
 	go func() {
 		defer close(w.done)
@@ -117,7 +118,8 @@ func (w *slotWatch) note(e events.Message) {
 	}
 	delete(w.copies[task], e.Actor.ID)
 	if len(w.copies[task]) == 0 {
-		w.gaps = append(w.gaps, fmt.Sprintf("%s: the last running copy of %s ended, %s@%s", at, task, task, e.Actor.Attributes["orch.epoch"]))
+		w.gaps = append(w.gaps,
+			fmt.Sprintf("%s: the last running copy of %s ended, %s@%s", at, task, task, e.Actor.Attributes["orch.epoch"]))
 	}
 }
 

@@ -40,19 +40,20 @@ while True:
 
 // BenchmarkDataFiles keeps a copy of many small files, one of which changes. All figures are of the six updates of each minute after
 // the first copy. The pause is the longest time for which the program was held up, for whatever reason, from one update to the next.
-// Memory is the most that an agent had resident. Sent is all that the agent of the home wrote, so it includes gossip and its table.
+// Memory is the most that an agent had resident. Sent is all that the agent of the primary wrote, so it includes gossip and its table.
 func BenchmarkDataFiles(b *testing.B) {
 	for _, files := range []string{"20000", "200000"} {
 		b.Run(files, func(b *testing.B) {
 			ctx, db := startDatabase(b, 2, library, func(j *api.Job) { j.Env = map[string]string{"FILES": files} })
 			task, began := db.attempt(ctx, 0), time.Now()
-			if out, err := db.lab.Orch(ctx, "update", "db", "--copies", "1", "--copy-every", "10s", "--api", db.home.APIAddr()); err != nil || out.Code != 0 {
+			if out, err := db.lab.Orch(ctx, "update", "db", "--copies", "1", "--copy-every",
+				"10s", "--api", db.primary.APIAddr()); err != nil || out.Code != 0 {
 				b.Fatalf("orch update: %+v, %v", out, err)
 			}
 			db.awaitCopies(ctx, 1, began)
 			first := time.Since(began)
 			db.awaitCopies(ctx, 1, time.Now())
-			agents := []int{db.home.PID(), db.other().PID()}
+			agents := []int{db.primary.PID(), db.other().PID()}
 			for _, pid := range agents {
 				must(b, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0o600)) // resets VmHWM
 			}
@@ -79,7 +80,8 @@ func BenchmarkDataFiles(b *testing.B) {
 
 // longestHold returns the longest time for which the program library says that it was held up since then.
 func (db *database) longestHold(ctx context.Context, task api.Task, since time.Time) (longest time.Duration) {
-	logs, err := db.engines[task.NodeName].ContainerLogs(ctx, task.ContainerID, container.LogsOptions{ShowStderr: true, Since: since.Format(time.RFC3339Nano)})
+	logs, err := db.engines[task.NodeName].ContainerLogs(ctx, task.ContainerID,
+		container.LogsOptions{ShowStderr: true, Since: since.Format(time.RFC3339Nano)})
 	must(db.b, err)
 	defer logs.Close()
 	var out bytes.Buffer

@@ -22,7 +22,8 @@ func TestDockerFiles(t *testing.T) {
 	db := ownNetwork(boxes(t, "db", 1, "count", "/data/runs", "count", "/notes", "env", "HOSTNAME", "sleep"))
 	plain, err := engine.ContainerCreate(ctx, &container.Config{Image: db.Image}, nil, nil, nil, "")
 	must(t, err)
-	_, err = engine.ContainerCommit(ctx, plain.ID, container.CommitOptions{Reference: db.Image + "-data", Changes: []string{"VOLUME /data"}})
+	_, err = engine.ContainerCommit(ctx, plain.ID,
+		container.CommitOptions{Reference: db.Image + "-data", Changes: []string{"VOLUME /data"}})
 	must(t, err)
 	must(t, engine.ContainerRemove(ctx, plain.ID, container.RemoveOptions{}))
 	db.Image += "-data"

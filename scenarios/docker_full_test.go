@@ -46,8 +46,10 @@ func TestDockerDiskIsFull(t *testing.T) {
 	bringBack(ctx, t, lab, n)
 	allSay(ctx, t, lab, n, "is full")
 	answers()
-	if now := tasksOf(ctx, t, n, "db")[0]; now.ContainerID != before.ContainerID || now.Restarts != 0 || strings.Contains(now.Reason, "orch move") {
-		t.Errorf("db is %s in %.12s after %d restarts (%s), want that it still runs in %.12s", now.State, now.ContainerID, now.Restarts, now.Reason, before.ContainerID)
+	if now := tasksOf(ctx, t, n, "db")[0]; now.ContainerID != before.ContainerID ||
+		now.Restarts != 0 || strings.Contains(now.Reason, "orch move") {
+		t.Errorf("db is %s in %.12s after %d restarts (%s), want that it still runs in %.12s",
+			now.State, now.ContainerID, now.Restarts, now.Reason, before.ContainerID)
 	}
 	types(0, "rm", "db")
 	hasNone(ctx, t, n, "db")

@@ -19,7 +19,8 @@ func TestLabRemovesItsOwnContainers(t *testing.T) {
 	engine := dockertest.Client(t)
 	ctx := deadline(t, 2*time.Minute)
 	lock := func(dir string) map[string]string {
-		return map[string]string{"orch.lock": filepath.Join(dir, "n1/data/lock"), "orch.task": "web.0", "orch.epoch": "7", "orch.node": "id"}
+		return map[string]string{"orch.lock": filepath.Join(dir, "n1/data/lock"),
+			"orch.task": "web.0", "orch.epoch": "7", "orch.node": "id"}
 	}
 	dir := filepath.Join(t.TempDir(), "lab")
 	strangers := []string{sentinel(ctx, t, engine, lock(dir+"-other")), sentinel(ctx, t, engine, nil)}
@@ -37,7 +38,8 @@ func TestLabRemovesItsOwnContainers(t *testing.T) {
 		must(t, err)
 		own := sentinel(ctx, t, engine, lock(lab.Dir()))
 		list, err := lab.Containers(ctx)
-		if err != nil || len(list) != 1 || list[0].ID != own || list[0].Task != "web.0" || list[0].Epoch != 7 || list[0].Node != "id" || !list[0].Runs() {
+		if err != nil || len(list) != 1 || list[0].ID != own || list[0].Task != "web.0" ||
+			list[0].Epoch != 7 || list[0].Node != "id" || !list[0].Runs() {
 			t.Errorf("Containers = %+v, %v, want the lab's own", list, err)
 		}
 		must(t, end(lab))

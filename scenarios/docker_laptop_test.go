@@ -22,7 +22,8 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 	parallelLong(t)
 	ctx := deadline(t, 3*patience) // three new engines share the machine
 	net := newNetwork(t)
-	vps1, vps2, laptop := net.machine("vps1", "203.0.113.7/24"), net.machine("vps2", "203.0.113.8/24"), net.machine("laptop", "203.0.113.9/24")
+	vps1, vps2, laptop := net.machine("vps1", "203.0.113.7/24"),
+		net.machine("vps2", "203.0.113.8/24"), net.machine("laptop", "203.0.113.9/24")
 	printed := func(m *machine, line string) string { return strings.TrimSpace(m.types(ctx, line).stdout) }
 	vps1.agent(ctx, "orch start --api 203.0.113.7:7070")
 	vps2.agent(ctx, "orch join 203.0.113.7 --token-file -", printed(vps1, "orch token"))

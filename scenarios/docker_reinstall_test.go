@@ -51,7 +51,8 @@ func TestDockerInstalledAnew(t *testing.T) {
 	a.prints(ctx, "orch ps --no-trunc", 1, "orch move shop-queue.0 b starts it with them")
 	a.must("orch move shop-db.0 b && orch node rm b")
 	for name, warnings := range map[string]int{"queue": 0, "cache": 1} { // nobody has put the cache back
-		if s := a.types(ctx, "orch move shop-"+name+".0 b"); s.code != 0 || strings.Count(s.stderr, "b had no volume shop_"+name) != warnings {
+		if s := a.types(ctx, "orch move shop-"+name+".0 b"); s.code != 0 ||
+			strings.Count(s.stderr, "b had no volume shop_"+name) != warnings {
 			t.Errorf("the move of %s: got exit code %d and %q, want 0 and %d warnings of a new volume", name, s.code, s.stderr, warnings)
 		}
 	}

@@ -305,7 +305,8 @@ func noneLeft(ctx context.Context, t testing.TB, lab *lab.Lab) {
 }
 
 // awaitOutput repeats a command of orch at a node until its output matches a pattern so many times.
-func awaitOutput(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node, within time.Duration, times int, pattern string, args ...string) {
+func awaitOutput(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node,
+	within time.Duration, times int, pattern string, args ...string) {
 	t.Helper()
 	matches := regexp.MustCompile(pattern)
 	eventually(ctx, t, fmt.Sprintf("orch %s says %q %d times", args[0], pattern, times), within, func(ctx context.Context) error {

@@ -42,7 +42,9 @@ func BenchmarkServices(b *testing.B) {
 		return out
 	}
 	addressOf := func(job string) string {
-		return strings.TrimSpace(here.types(ctx, "docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' $(docker ps -q --filter label=orch.job="+job+")").stdout)
+		return strings.TrimSpace(here.types(ctx,
+			"docker inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' $(docker ps -q --filter label=orch.job="+
+				job+")").stdout)
 	}
 	cpu := func() (seconds float64) {
 		for _, m := range []*machine{here, there} {

@@ -33,7 +33,8 @@ func TestDockerServices(t *testing.T) {
 		says(t, name+":5432", a.types(ctx, "orch logs "+job).stdout, "hello")
 	}
 
-	if s := a.types(ctx, "orch run --rm --project shop --constraint node.hostname==b -m 32m tiny:1 get db:5432"); s.code != 0 || !strings.Contains(s.stdout, "hello") {
+	if s := a.types(ctx, "orch run --rm --project shop --constraint node.hostname==b -m 32m tiny:1 get db:5432"); s.code != 0 ||
+		!strings.Contains(s.stdout, "hello") {
 		t.Errorf("a program that runs in front of the user gets %q, exit code %d", s.stdout, s.code)
 	}
 	if s := a.types(ctx, "orch run --like db -- nonsense"); s.code == 0 || s.code == 125 { // 125 is a fault of orch
@@ -65,7 +66,8 @@ func TestDockerServices(t *testing.T) {
 	visits.Stdout = &said
 	must(t, visits.Start())
 	a.must("orch update web --update-monitor 1s --constraint '' -e VERSION=2")
-	if s := a.types(ctx, "orch update web --start-timeout 10s -- listen 81"); s.code != 6 || !strings.Contains(s.stdout+s.stderr, "within its start timeout") {
+	if s := a.types(ctx, "orch update web --start-timeout 10s -- listen 81"); s.code != 6 ||
+		!strings.Contains(s.stdout+s.stderr, "within its start timeout") {
 		t.Errorf("an update to a version that listens on another port: exit code %d, want 6 and the reason", s.code)
 	}
 	a.must("orch node drain b")
@@ -106,7 +108,8 @@ func twoMachines(ctx context.Context, t *testing.T, flags ...string) (a, b *mach
 func deploySameName(ctx context.Context, t *testing.T, a, b *machine) {
 	t.Helper()
 	for m, port := range map[*machine]string{a: "81", b: "82"} {
-		m.must("mkdir /var/lib/app && echo 'services: {web: {image: \"tiny:1\", command: [listen, \"" + port + "\"], deploy: {update_config: {monitor: 1s}}}}' >/var/lib/app/compose.yaml")
+		m.must("mkdir /var/lib/app && echo 'services: {web: {image: \"tiny:1\", command: [listen, \"" +
+			port + "\"], deploy: {update_config: {monitor: 1s}}}}' >/var/lib/app/compose.yaml")
 	}
 	const deploy, web = "cd /var/lib/app && orch deploy", `orch inspect --format '{{.Generation}} {{.Command}}' app-web`
 	a.must(deploy)

@@ -42,7 +42,8 @@ func TestDockerDoesNotAnswer(t *testing.T) {
 	second.Thaw()
 	eventually(ctx, t, "db is stopped, and cache is updated", engineTime, func(ctx context.Context) error {
 		db, cache := tasksOf(ctx, t, well, "db"), tasksOf(ctx, t, well, "cache")
-		if len(db) > 0 && db[0].MayRun() || len(cache) != 1 || cache[0].State != api.Running || cache[0].Epoch != 2 || cache[0].Unknown != "" {
+		if len(db) > 0 && db[0].MayRun() || len(cache) != 1 ||
+			cache[0].State != api.Running || cache[0].Epoch != 2 || cache[0].Unknown != "" {
 			return fmt.Errorf("db is %+v, cache is %+v", db, cache)
 		}
 		return nil

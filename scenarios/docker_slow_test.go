@@ -41,7 +41,8 @@ func TestDockerSlowPrograms(t *testing.T) {
 	}
 	migrates, migratesAt := server("migrates", "count", "/data/starts")
 	migrates.Volumes = data(migrates)
-	migrates.Healthcheck = api.Healthcheck{Test: []string{"CMD", "/tiny", "get", "127.0.0.1:80"}, Interval: api.Duration(400 * time.Millisecond), Retries: 5}
+	migrates.Healthcheck = api.Healthcheck{Test: []string{"CMD", "/tiny", "get", "127.0.0.1:80"},
+		Interval: api.Duration(400 * time.Millisecond), Retries: 5}
 	rare, rareAt := server("rare")
 	rare.Healthcheck = api.Healthcheck{Test: migrates.Healthcheck.Test, Interval: api.Duration(10 * time.Minute)}
 	late, lateAt := server("late")
@@ -69,12 +70,16 @@ func TestDockerSlowPrograms(t *testing.T) {
 
 	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.State == api.Running && now.Restarts == 1 })
 	answers(ctx, t, rareAt)
-	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" }) // long before its engine checks it
-	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0 })
+	// long before its engine checks it
+	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" })
+	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool {
+		return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0
+	})
 	answers(ctx, t, migratesAt)
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")
 	awaitTask(ctx, t, node, "breaks.0", engineTime, func(now api.Task) bool {
-		return now.State == api.Failed && strings.Contains(now.Reason, "generation 2 failed too, so it waits for another update or orch restart breaks")
+		return now.State == api.Failed && strings.Contains(now.Reason,
+			"generation 2 failed too, so it waits for another update or orch restart breaks")
 	})
 	says(t, "breaks", types(0, "logs", "breaks").Stdout, "refuses /data/new")
 	types(0, "rm", "--volumes", "migrates", "rare", "late", "breaks")

@@ -37,14 +37,14 @@ func startCopied(t *testing.T, nodes int, cfg lab.Config, every time.Duration, f
 		cfg.Engines[name] = c.engines[name].Host()
 	}
 	c.ctx, c.Lab = startDocker(t, nodes, cfg)
-	home := c.Nodes()[0]
-	_, err := home.Service().CreateVolume(c.ctx, api.VolumeCreation{Name: "data"})
+	primary := c.Nodes()[0]
+	_, err := primary.Service().CreateVolume(c.ctx, api.VolumeCreation{Name: "data"})
 	must(t, err)
-	c.write(home, files)
+	c.write(primary, files)
 	db := boxes(t, "db", 1)
 	db.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
 	db.Copies, db.CopyEvery = nodes-1, api.Duration(every)
-	place(c.ctx, t, c.Lab, home, db, engineTime)
+	place(c.ctx, t, c.Lab, primary, db, engineTime)
 	return c
 }
 
@@ -69,9 +69,9 @@ func (c *copied) files(n *lab.Node, volume string) map[string]string {
 }
 
 // write gives the volume these files and no others. It leaves alone those that are so already.
-func (c *copied) write(home *lab.Node, files map[string]string) {
+func (c *copied) write(primary *lab.Node, files map[string]string) {
 	c.t.Helper()
-	dir, before := c.dir(home, "data"), c.files(home, "data")
+	dir, before := c.dir(primary, "data"), c.files(primary, "data")
 	for name, content := range files {
 		if before[name] != content {
 			testkit.Write(c.t, filepath.Join(dir, name), content)
@@ -118,7 +118,8 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	release := buildRelease(t, thirdRelease)
 	var upgraded sync.Map
 	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
-		return map[string]string{"large": strings.Repeat("stays ", 1<<19), "changes": fmt.Sprint("version ", n), fmt.Sprint("only-", n): "is deleted"}
+		return map[string]string{"large": strings.Repeat("stays ", 1<<19),
+			"changes": fmt.Sprint("version ", n), fmt.Sprint("only-", n): "is deleted"}
 	}
 	c := startCopied(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if _, is := upgraded.Load(node); is {
@@ -130,9 +131,9 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	types := typist(c.ctx, t, c.Lab, n2)
 	idle()
 	moments := []time.Time{c.awaitCopies()} // of each version
-	next := func(home *lab.Node) {
+	next := func(primary *lab.Node) {
 		t.Helper()
-		c.write(home, version(len(moments)))
+		c.write(primary, version(len(moments)))
 		moments = append(moments, c.awaitCopies())
 	}
 	upgrade := func(n *lab.Node) {

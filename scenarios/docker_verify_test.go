@@ -60,12 +60,14 @@ func TestDockerVerify(t *testing.T) {
 
 	damage()
 	found := types(0, "volume", "verify", "data")
-	says(t, "the verification", found.Stderr+found.Stdout, "n2: checksums do not match for 2 files", "  short\n", "  zeroed\n", "n2    repaired", "n3    intact")
+	says(t, "the verification", found.Stderr+found.Stdout, "n2: checksums do not match for 2 files",
+		"  short\n", "  zeroed\n", "n2    repaired", "n3    intact")
 	says(t, "the events", typist(c.ctx, t, c.Lab, n2)(0, "events", "--since", "1h").Stdout, "volume.damaged")
 	types(3, "volume", "verify", "data", "--node", n1.Name)
 
 	must(t, c.Terminate(c.ctx, n3))
-	says(t, "the verification without a node", typist(c.ctx, t, c.Lab, n1)(6, "volume", "verify", "data").Stdout, "n2    intact", "n3    unverified")
+	says(t, "the verification without a node",
+		typist(c.ctx, t, c.Lab, n1)(6, "volume", "verify", "data").Stdout, "n2    intact", "n3    unverified")
 	bringBack(c.ctx, t, c.Lab, n3)
 
 	damage()

@@ -29,17 +29,17 @@ func TestDockerVolumes(t *testing.T) {
 	db, name := counter(t, lab)
 	submit(ctx, t, asked, db)
 	runsFor(ctx, t, lab, 1)
-	home, engine := nodeOf(ctx, t, lab, "db.0"), lab.Engine()
-	if home.Name == "n2" {
+	primary, engine := nodeOf(ctx, t, lab, "db.0"), lab.Engine()
+	if primary.Name == "n2" {
 		engine = second.Client()
 	}
-	other := others(lab, home)[0]
+	other := others(lab, primary)[0]
 
 	types(0, "update", "db", "-e", "VERSION=2")
 	runsFor(ctx, t, lab, 2)
-	must(t, lab.KillHost(ctx, home))
-	waitsFor(ctx, t, other, home.Name+" has its volume "+name+", and has been away since")
-	bringBack(ctx, t, lab, home)
+	must(t, lab.KillHost(ctx, primary))
+	waitsFor(ctx, t, other, primary.Name+" has its volume "+name+", and has been away since")
+	bringBack(ctx, t, lab, primary)
 	runsFor(ctx, t, lab, 3)
 
 	types(0, "stop", "db")
@@ -104,7 +104,8 @@ func TestDockerForeignVolumes(t *testing.T) {
 	job := boxes(t, "db", 1, "count", "/data/runs", "sleep")
 	job.Volumes = []api.Volume{{Type: "volume", Source: "private", Target: "/data"}}
 	submit(ctx, t, lab.Nodes()[0], job)
-	waitsFor(ctx, t, lab.Nodes()[0], "this node has a volume of that name that orch has not made: to let tasks use it, add host-mounts to its --allow")
+	waitsFor(ctx, t, lab.Nodes()[0],
+		"this node has a volume of that name that orch has not made: to let tasks use it, add host-mounts to its --allow")
 }
 
 // counter returns the job db, which counts its starts in a volume, and the name of that volume.

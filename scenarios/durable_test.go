@@ -64,12 +64,14 @@ func TestAcknowledgedIsKept(t *testing.T) {
 	must(t, l.PowerCut(ctx))
 	must(t, err)
 	if got := len(holders(t, l, "last", "v")); w.Disks != 2 || w.Wanted != 3 || got < w.Disks {
-		t.Errorf("with two nodes left, the answer says %d of %d disks and %d have the write; want 2 of 3, and that they do", w.Disks, w.Wanted, got)
+		t.Errorf("with two nodes left, the answer says %d of %d disks and %d have the write; want 2 of 3, and that they do",
+			w.Disks, w.Wanted, got)
 	}
 	k.journal.note("last", "v", w, nil)
 	must(t, bootAll(ctx, l, order))
 	must(t, l.AwaitReady(ctx))
-	eventually(ctx, t, "after the power cut all know what was acknowledged", 30*time.Second, func(ctx context.Context) error { return k.journal.agreed(ctx, l) })
+	eventually(ctx, t, "after the power cut all know what was acknowledged",
+		30*time.Second, func(ctx context.Context) error { return k.journal.agreed(ctx, l) })
 	must(t, lab.Throughout(ctx, 2*time.Second, func() error { return k.journal.agreed(ctx, l) }))
 	t.Logf("%d rounds in %s, %d kills: %s", rounds, took.Round(time.Millisecond), k.kills, k.journal)
 	if kept := k.journal.disks[3]; kept < rounds/2 {
@@ -110,10 +112,11 @@ func (k *killer) round(ctx context.Context, i int) {
 		if !n.Running() || k.back[n] != nil || (err == nil && disks <= len(victims)) {
 			continue // the node is down, or the write is only on disks of victims
 		}
-		eventually(ctx, k.t, fmt.Sprintf("round %d: %s knows what was acknowledged", i, n.Name), 10*time.Second, func(ctx context.Context) error {
-			_, err := k.journal.heldBy(ctx, n)
-			return err
-		})
+		eventually(ctx, k.t, fmt.Sprintf("round %d: %s knows what was acknowledged", i, n.Name),
+			10*time.Second, func(ctx context.Context) error {
+				_, err := k.journal.heldBy(ctx, n)
+				return err
+			})
 	}
 	for _, n := range victims {
 		done := make(chan error, 1)

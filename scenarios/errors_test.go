@@ -34,12 +34,14 @@ func TestStartErrors(t *testing.T) {
 
 	t.Run("wrong token", func(t *testing.T) {
 		base := freeBlock(t)
-		wants(ctx, t, l, []string{"wrong token", "hint: orch token"}, "join", first.GossipAddr(), "--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
+		wants(ctx, t, l, []string{"wrong token", "hint: orch token"}, "join", first.GossipAddr(),
+			"--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
 	})
 	t.Run("no token at all", func(t *testing.T) {
 		empty := filepath.Join(t.TempDir(), "token")
 		must(t, os.WriteFile(empty, nil, 0o600))
-		wants(ctx, t, l, []string{"token"}, "join", first.GossipAddr(), "--token-file", empty, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{"token"}, "join", first.GossipAddr(),
+			"--token-file", empty, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
 	})
 	t.Run("unreachable peer", func(t *testing.T) {
 		const closed = "127.0.0.1:1"
@@ -48,7 +50,8 @@ func TestStartErrors(t *testing.T) {
 	t.Run("peer port closed", func(t *testing.T) {
 		const closed = "127.0.0.1:1"
 		at := gossipOnly(t, token, 1)
-		wants(ctx, t, l, []string{closed, "peer port"}, "join", at, "--token-file", token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
+		wants(ctx, t, l, []string{closed, "peer port"}, "join", at, "--token-file",
+			token, "--data-dir", t.TempDir(), "--ports", freeBlock(t))
 	})
 	for offset, flag := range []string{"--api", "--gossip-port", "--peer-port"} {
 		t.Run("port of "+flag+" in use", func(t *testing.T) {

@@ -31,7 +31,8 @@ func TestManyFollowers(t *testing.T) {
 	ctx, lab := startLab(t, 1, lab.Config{Env: []string{"GOGC=100"}}) // as users have it; make test is more generous
 	n := lab.Nodes()[0]
 	loud, calm := sleeper("loud", 1), sleeper("calm", 1)
-	loud.Command = []string{"sh", "-c", fmt.Sprintf("yes $(printf %%0400d 0) | head -c %d; echo; echo the end; exec sleep 100000", loudBytes)}
+	loud.Command = []string{"sh", "-c",
+		fmt.Sprintf("yes $(printf %%0400d 0) | head -c %d; echo; echo the end; exec sleep 100000", loudBytes)}
 	calm.Command = []string{"sh", "-c", "echo calm; exec sleep 100000"}
 	submit(ctx, t, n, loud)
 	submit(ctx, t, n, calm)
@@ -88,7 +89,8 @@ func follow(ctx context.Context, t *testing.T, n *lab.Node, task string) net.Con
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "tcp", n.APIAddr())
 	must(t, err)
-	_, err = fmt.Fprintf(c, "GET /v1/tasks/%s/logs?follow&tail=all HTTP/1.0\r\nHost: localhost\r\n\r\n", task) // 1.0: the lines as they are, without chunks
+	// 1.0: the lines as they are, without chunks
+	_, err = fmt.Fprintf(c, "GET /v1/tasks/%s/logs?follow&tail=all HTTP/1.0\r\nHost: localhost\r\n\r\n", task)
 	must(t, err)
 	return c
 }

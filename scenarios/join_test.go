@@ -60,11 +60,13 @@ func TestJoinARunningAgent(t *testing.T) {
 	}
 	t.Logf("joined in %s", out.Took.Round(time.Millisecond))
 	for range 2 {
-		if out = joinAt(ctx, t, l, n, first.GossipAddr(), token); out.Code != 0 || out.Stdout != "already a member (2 nodes)\n" || out.Stderr != "" {
+		if out = joinAt(ctx, t, l, n, first.GossipAddr(), token); out.Code != 0 ||
+			out.Stdout != "already a member (2 nodes)\n" || out.Stderr != "" {
 			t.Errorf("a member already: %+v", out)
 		}
 	}
-	out, err = l.Orch(ctx, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base), "--name", "other")
+	out, err = l.Orch(ctx, "join", first.GossipAddr(), "--token-file", token,
+		"--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base), "--name", "other")
 	if err != nil || out.Code != 0 || !strings.Contains(out.Stderr, "--name has no effect, since an agent runs here already") {
 		t.Errorf("a name for the agent that runs: %+v, %v", out, err)
 	}
@@ -138,7 +140,8 @@ func TestWaysToJoin(t *testing.T) {
 		n := busy.Nodes()[0]
 		place(ctx, t, busy, n, sleeper("web", 1), 30*time.Second)
 		must(t, busy.Terminate(ctx, n))
-		wants(ctx, t, l, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(), "--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
+		wants(ctx, t, l, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(),
+			"--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
 	})
 }
 

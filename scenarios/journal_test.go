@@ -111,7 +111,8 @@ func (j *journal) agreed(ctx context.Context, lab *lab.Lab) error {
 }
 
 func (j *journal) String() string {
-	return fmt.Sprintf("%d writes acknowledged, by the disks they were said to be on %v; %d without an answer", j.acknowledged, j.disks, j.unknown)
+	return fmt.Sprintf("%d writes acknowledged, by the disks they were said to be on %v; %d without an answer",
+		j.acknowledged, j.disks, j.unknown)
 }
 
 // write creates, changes or removes a job without tasks through n, so that it has that version as a label.

@@ -79,7 +79,8 @@ func (n *network) machine(name string, addrs ...string) *machine {
 	must(n.t, err)
 	m := &machine{Second: dockertest.NewSecond(n.t, dockertest.SecondConfig{Machine: name}), t: n.t, name: name}
 	m.env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") }),
-		"PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "DOCKER_HOST="+m.Host(), "HOME=/var/lib", "ORCH_JOIN_TIMEOUT=20s") // three new engines are busy
+		// three new engines are busy
+		"PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "DOCKER_HOST="+m.Host(), "HOME=/var/lib", "ORCH_JOIN_TIMEOUT=20s")
 	pid, err := strconv.Atoi(m.PID())
 	must(n.t, err)
 	for i, addr := range addrs {

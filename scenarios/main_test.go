@@ -193,7 +193,8 @@ func submit(ctx context.Context, t testing.TB, n *lab.Node, j api.Job) api.Job {
 // ([lab.Lab.CheckJob]).
 func settle(ctx context.Context, t testing.TB, lab *lab.Lab, job string, want int, within time.Duration) {
 	t.Helper()
-	eventually(ctx, t, fmt.Sprintf("%s runs %d times", job, want), within, func(ctx context.Context) error { return lab.CheckJob(ctx, job, want) })
+	eventually(ctx, t, fmt.Sprintf("%s runs %d times", job, want), within,
+		func(ctx context.Context) error { return lab.CheckJob(ctx, job, want) })
 }
 
 // place submits a job to a node and waits until all its replicas run.

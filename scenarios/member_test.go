@@ -38,7 +38,8 @@ func TestRootNeedsNoTokenOnItsMachine(t *testing.T) {
 			h.fails(other+"ps --api unix:///mnt/data/orch-api.sock", 7, "permission denied")
 			h.fails(other+"ps --api "+strings.Replace(address, "0.0.0.0", "127.0.0.1", 1), 8, "needs a token")
 			if address != "0.0.0.0:7070" {
-				h.must(other + "start --name other --data-dir /mnt/other/data --bind 127.0.0.1 --gossip-port 7171 --peer-port 7172 >/dev/null 2>&1 &")
+				h.must(other +
+					"start --name other --data-dir /mnt/other/data --bind 127.0.0.1 --gossip-port 7171 --peer-port 7172 >/dev/null 2>&1 &")
 				eventually(t.Context(), t, "the other user has the default address", time.Minute, func(context.Context) error {
 					_, err := h.types(other + "node inspect other")
 					return err

@@ -22,5 +22,6 @@ func TestOnlyOneNodeWorks(t *testing.T) {
 	}
 	types(0, "scale", "web0=3")
 	types(0, "restart", "web1")
-	says(t, "a program that works nowhere", types(6, append(append([]string{"run", "--name", "wrong"}, program...), "exit 3")...).Stderr, "exited with code 3")
+	says(t, "a program that works nowhere",
+		types(6, append(append([]string{"run", "--name", "wrong"}, program...), "exit 3")...).Stderr, "exited with code 3")
 }

@@ -58,7 +58,8 @@ func TestPartition(t *testing.T) {
 			for job, replicas := range map[string]int{"cold": 5, "web": 6, few: 2, many: 2} {
 				settle(ctx, t, l, job, replicas, 40*time.Second)
 			}
-			eventually(ctx, t, "the job that one side removed is gone", 20*time.Second, func(ctx context.Context) error { return l.CheckGone(ctx, old) })
+			eventually(ctx, t, "the job that one side removed is gone", 20*time.Second,
+				func(ctx context.Context) error { return l.CheckGone(ctx, old) })
 			must(t, l.AwaitReady(ctx))
 			must(t, unmoved(t, l, "cold", cold))
 			lasts(ctx, t, l, "web", 6)
@@ -79,29 +80,32 @@ func lasts(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int) 
 // say so, and the process table must show the tasks.
 func serves(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int, side []*lab.Node) {
 	t.Helper()
-	eventually(ctx, t, fmt.Sprintf("%s and %d others run all of %s", side[0].Name, len(side)-1, job), 30*time.Second, func(ctx context.Context) error {
-		procs, err := l.Procs()
-		if err != nil {
-			return err
-		}
-		for _, n := range side {
-			tasks, err := n.Service().Tasks(ctx, api.TaskFilter{Job: job, State: api.Running})
+	eventually(ctx, t, fmt.Sprintf("%s and %d others run all of %s", side[0].Name, len(side)-1, job),
+		30*time.Second, func(ctx context.Context) error {
+			procs, err := l.Procs()
 			if err != nil {
 				return err
 			}
-			here := 0
-			for _, task := range tasks {
-				runs := slices.ContainsFunc(procs, func(p lab.Proc) bool { return p.Node == task.Node && filepath.Base(p.Dir) == task.ContainerID })
-				if owner := l.NodeByID(task.Node); slices.Contains(side, owner) && runs {
-					here++
+			for _, n := range side {
+				tasks, err := n.Service().Tasks(ctx, api.TaskFilter{Job: job, State: api.Running})
+				if err != nil {
+					return err
+				}
+				here := 0
+				for _, task := range tasks {
+					runs := slices.ContainsFunc(procs, func(p lab.Proc) bool {
+						return p.Node == task.Node && filepath.Base(p.Dir) == task.ContainerID
+					})
+					if owner := l.NodeByID(task.Node); slices.Contains(side, owner) && runs {
+						here++
+					}
+				}
+				if here != want {
+					return fmt.Errorf("%s sees %d of %d there: %s", n.Name, here, want, lab.Brief(tasks))
 				}
 			}
-			if here != want {
-				return fmt.Errorf("%s sees %d of %d there: %s", n.Name, here, want, lab.Brief(tasks))
-			}
-		}
-		return nil
-	})
+			return nil
+		})
 }
 
 // copiesOf returns the running copies of a job, from the process table: the task of each by the

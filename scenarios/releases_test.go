@@ -100,7 +100,8 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 			}
 		}
 		if here == 0 || here == 3 {
-			t.Errorf("%s, which %s auctions, has %d of its 3 tasks on the newer node, want some on each release", j.Name, j.Coordinator.Short(), here)
+			t.Errorf("%s, which %s auctions, has %d of its 3 tasks on the newer node, want some on each release",
+				j.Name, j.Coordinator.Short(), here)
 		}
 	}
 	if len(by) < 2 {
@@ -126,8 +127,10 @@ func tooFar(ctx context.Context, t *testing.T, lab *lab.Lab, far string, wire, f
 	must(t, err)
 	old := lab.Nodes()[0]
 	for range 2 {
-		cmd := exec.CommandContext(ctx, far, "join", old.GossipAddr(), "--token-file", token, "--data-dir", filepath.Join(t.TempDir(), "data"),
-			"--name", "far", "--ports", freeBlock(t), "--bind", "127.0.0.1", "--advertise", "127.0.0.1", "--drivers", "process", "--profile", "fast")
+		cmd := exec.CommandContext(ctx, far, "join", old.GossipAddr(),
+			"--token-file", token, "--data-dir", filepath.Join(t.TempDir(), "data"),
+			"--name", "far", "--ports", freeBlock(t), "--bind", "127.0.0.1",
+			"--advertise", "127.0.0.1", "--drivers", "process", "--profile", "fast")
 		cmd.WaitDelay = time.Second
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() < 1 {

@@ -99,7 +99,8 @@ type maker struct {
 // words has values for strings, by the name of the field or parameter; "" is for all others. Some
 // are valid.
 var words = map[string][]string{
-	"":                {"", "a", "web", "true", "1", "0", "-1", "A=B", "../x", "a.b", "%2F", "\x01", "\u2028", "💥", "'\"", "host", "tcp", "10s", strings.Repeat("a", 300), strings.Repeat("é", 5000)},
+	"": {"", "a", "web", "true", "1", "0", "-1", "A=B", "../x", "a.b", "%2F", "\x01",
+		"\u2028", "💥", "'\"", "host", "tcp", "10s", strings.Repeat("a", 300), strings.Repeat("é", 5000)},
 	"name":            {"web", "web", "api", "a", "b-1", "nope", "../x", "a.b", "", strings.Repeat("a", 64), "we\nb"},
 	"job":             {"web", "api", "nope", ""},
 	"node":            {"n1", "self", "nope", ""},
@@ -121,7 +122,8 @@ var words = map[string][]string{
 }
 
 // numbers has values for numbers. See harmless for replicas.
-var numbers = []any{0, 1, 2, 3, -1, 0.25, 0.001, 1e-9, 64 << 20, 65535, 65536, 100_001, 1_000_000_000_000, json.Number("1e400"), json.Number("-0"), json.Number("1" + strings.Repeat("0", 40))}
+var numbers = []any{0, 1, 2, 3, -1, 0.25, 0.001, 1e-9, 64 << 20, 65535, 65536, 100_001,
+	1_000_000_000_000, json.Number("1e400"), json.Number("-0"), json.Number("1" + strings.Repeat("0", 40))}
 
 // commands has the only commands that a node may be asked to run.
 var commands = [][]any{{"true"}, {"sleep", "1"}}
@@ -219,8 +221,10 @@ func (m maker) segment(path, name string) string {
 // header returns random lines for a header.
 func (m maker) header() []string {
 	var h []string
-	for _, line := range []string{"Host: evil.example", "Origin: http://evil.example", "Content-Type: text/plain", "Content-Encoding: gzip", "Sec-Fetch-Site: cross-site",
-		"Accept: text/html", "Accept: application/json;q=0.1, */*;q=0", "Accept: application/x-ndjson", "Accept: text/event-stream", "Authorization: Basic x", "If-Match: *", "Last-Event-ID: a.1", "Range: bytes=0-1"} {
+	for _, line := range []string{"Host: evil.example", "Origin: http://evil.example",
+		"Content-Type: text/plain", "Content-Encoding: gzip", "Sec-Fetch-Site: cross-site",
+		"Accept: text/html", "Accept: application/json;q=0.1, */*;q=0", "Accept: application/x-ndjson",
+		"Accept: text/event-stream", "Authorization: Basic x", "If-Match: *", "Last-Event-ID: a.1", "Range: bytes=0-1"} {
 		if m.chance(40) && (len(h) == 0 || !strings.HasPrefix(line, "Accept")) {
 			h = append(h, line)
 		}
@@ -331,7 +335,8 @@ func harmless(body string) bool {
 		}
 		switch key {
 		case "command":
-			if list, ok := value.([]any); ok && len(list) > 0 && !slices.ContainsFunc(commands, func(c []any) bool { return slices.Equal(c, list) }) {
+			if list, ok := value.([]any); ok && len(list) > 0 &&
+				!slices.ContainsFunc(commands, func(c []any) bool { return slices.Equal(c, list) }) {
 				return false
 			}
 		case "replicas":

@@ -42,7 +42,8 @@ func TestAStolenMachine(t *testing.T) {
 	out := types(0, "token", "rotate", "--without", stolen.Name, "--yes", "--api", first.APIAddr())
 	says(t, "it", out.Stderr, "Members with the new secret: 2", away.Name+" is away", "orch join")
 	must(t, lab.Eventually(ctx, "the stolen node is alone", func() error { return sees(ctx, stolen, 1) }))
-	says(t, "the old token", types(8, "join", first.GossipAddr(), "--token-file", old, "--data-dir", t.TempDir(), "--ports", strconv.Itoa(away.Base), "--drivers", "process").Stderr, "wrong token")
+	says(t, "the old token", types(8, "join", first.GossipAddr(), "--token-file", old, "--data-dir",
+		t.TempDir(), "--ports", strconv.Itoa(away.Base), "--drivers", "process").Stderr, "wrong token")
 
 	// The member that was away meets the stolen machine, and learns what that wants. It must not tell the others.
 	must(t, l.Restart(ctx, away))

@@ -123,7 +123,8 @@ func TestFirstRelease(t *testing.T) {
 	}
 	refused, err := lab.Orch(ctx, "scale", "--api", n1.APIAddr(), "web=7")
 	must(t, err)
-	if want := "runs the first release of orch: upgrade it to the second release (commit 3bdc99b) first"; refused.Code == 0 || !strings.Contains(refused.Stderr, want) {
+	if want := "runs the first release of orch: upgrade it to the second release (commit 3bdc99b) first"; refused.Code == 0 ||
+		!strings.Contains(refused.Stderr, want) {
 		t.Errorf("orch scale: got %+v, want %q", refused, want)
 	}
 	must(t, lab.Terminate(ctx, n2))

@@ -26,8 +26,8 @@ import (
 // secret is the key of the bare nodes. It protects nothing.
 const secret = "bare nodes on loopback"
 
-// look is how often a node checks whether it is connected to all others, until it is.
-const look = 100 * time.Millisecond
+// checkEvery is how often a node checks whether it is connected to all others, until it is.
+const checkEvery = 100 * time.Millisecond
 
 type options struct {
 	name       string
@@ -99,7 +99,7 @@ func (o options) openSerf(key []byte, h host.Host, events chan serf.Event) (*ser
 // mesh connects to the members of the cluster until it is connected to all. It reads the events
 // of Serf until ctx ends.
 func (o options) mesh(ctx context.Context, s *serf.Serf, h host.Host, events <-chan serf.Event) error {
-	tick := time.NewTicker(look)
+	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
 		select {

@@ -63,7 +63,8 @@ func TestCheck(t *testing.T) {
 
 func TestFind(t *testing.T) {
 	doc := read(t)
-	for path, want := range map[string]bool{"/things/7": true, "/things/a%2Fb": true, "/things/": false, "/things": false, "/things/7/8": false, "/things/..": false, "//7": false} {
+	for path, want := range map[string]bool{"/things/7": true, "/things/a%2Fb": true,
+		"/things/": false, "/things": false, "/things/7/8": false, "/things/..": false, "//7": false} {
 		if got := doc.Find("HEAD", path) != nil; got != want {
 			t.Errorf("HEAD %s: found %v, want %v", path, got, want)
 		}

@@ -1,4 +1,4 @@
-// Package contract checks answers against orch's own OpenAPI document.
+// Package contract checks HTTP responses against orch's own OpenAPI document.
 package contract
 
 import (
@@ -24,7 +24,8 @@ type Operation struct {
 	Method, Path string
 }
 
-// Read reads a document, and checks it with its examples. Its objects can have no fields but those that it names.
+// Read reads an OpenAPI document, and validates it with its examples. It makes the schemas strict: an object can have only the fields
+// that they name.
 func Read(b []byte) (*Document, error) {
 	d, err := openapi3.NewLoader().LoadFromData(b)
 	if err != nil {
@@ -97,9 +98,8 @@ func (o *Operation) Streams() bool {
 	return false
 }
 
-// Check returns an error if an answer breaks the document: if its status, its code or a field of
-// its body is not in the document, or if a header is missing. The op is nil for a path that the
-// document does not have, or a method that the path does not have.
+// Check returns an error if a response breaks the document: if its status, its code or a field of its body is not in the document, or
+// if a header is missing. The op is nil for a path that the document does not have, or a method that the path does not have.
 func (d *Document) Check(op *Operation, method string, res *http.Response, body []byte) error {
 	if op == nil {
 		return d.checkProblem(res, body, nil)
@@ -133,8 +133,8 @@ func (d *Document) Check(op *Operation, method string, res *http.Response, body 
 	return nil
 }
 
-// mandatory reports whether a header of the document must be in an answer. The answer to a dry
-// run has status 200 and no headers about a write.
+// mandatory reports whether a header that the document lists must be in a response with that status. The response to a dry run has
+// status 200 and no headers about a write.
 func (o *Operation) mandatory(name string, status int) bool {
 	if o.Parameters.GetByInAndName("query", "dry_run") != nil && status == http.StatusOK {
 		return name == "Orch-Node" || name == "Orch-View"
@@ -142,8 +142,7 @@ func (o *Operation) mandatory(name string, status int) bool {
 	return !slices.Contains([]string{"Link", "Orch-Existed", "Orch-Refused", "Warning"}, name)
 }
 
-// checkProblem returns an error unless the answer is a problem with one of the codes. Nil allows
-// every code.
+// checkProblem returns an error unless the response is a problem with one of the codes. Nil allows every code.
 func (d *Document) checkProblem(res *http.Response, body []byte, codes []any) error {
 	if got := res.Header.Get("Content-Type"); got != "application/problem+json" {
 		return fmt.Errorf("the refusal %d is of the type %q: %.300s", res.StatusCode, got, body)

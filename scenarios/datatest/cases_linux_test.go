@@ -41,8 +41,8 @@ func (c *cluster) wantEvent(t api.EventType, on *machine) {
 	})
 }
 
-// wantCopy ends the test unless the copy on m shows these files.
-func (c *cluster) wantCopy(m *machine, want files) {
+// wantReplica ends the test unless the replica on m shows these files.
+func (c *cluster) wantReplica(m *machine, want files) {
 	c.t.Helper()
 	c.check()
 	if got := c.model.seen[place{on: m, name: volume}].latest(); !maps.Equal(got, want) {
@@ -50,7 +50,7 @@ func (c *cluster) wantCopy(m *machine, want files) {
 	}
 }
 
-// wantMoment ends the test unless the copy on m can bring back these files.
+// wantMoment ends the test unless the replica on m can bring back these files.
 func (c *cluster) wantMoment(m *machine, want files) {
 	c.t.Helper()
 	c.check()
@@ -60,11 +60,11 @@ func (c *cluster) wantMoment(m *machine, want files) {
 	}
 }
 
-// writeAndCopy has the task write, waits until the copies have that, and returns all its files.
-func (c *cluster) writeAndCopy() files {
+// writeAndReplicate has the task write, waits until the replicas have that, and returns all its files.
+func (c *cluster) writeAndReplicate() files {
 	c.t.Helper()
 	c.write()
-	c.awaitCopies()
+	c.awaitReplicas()
 	c.check()
 	return c.filesOn(c.writer(), volume)
 }
@@ -84,7 +84,7 @@ func TestMoveTakesTheData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, s, func(c *cluster) {
 				c.write()
-				want, to := c.filesOn(c.home(), volume), c.spare()
+				want, to := c.filesOn(c.primary(), volume), c.spare()
 				c.must(c.orch("move %s %s", task, to))
 				c.awaitTaskOn(to)
 				c.wantFiles(want)
@@ -95,7 +95,7 @@ func TestMoveTakesTheData(t *testing.T) {
 
 func TestLaterWritesOfALostHomeAreSetAside(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		old := c.home()
+		old := c.primary()
 		copied := c.filesOn(old, volume)
 		c.write()
 		old.crash()
@@ -113,7 +113,7 @@ func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 			inCluster(t, setup{machines: machines, copies: 1}, func(c *cluster) {
 				c.must(c.runBeside("backup", "0 3 * * *"))
 				c.pass(2 * copyEvery)
-				want, old, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+				want, old, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 				old.crash()
 				if machines == 2 { // one is no majority
 					c.wantAdvice("move db.0 " + holder.name)
@@ -121,7 +121,7 @@ func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 				}
 				c.wantFiles(want)
 				c.bringBack(old)
-				c.awaitCopies()
+				c.awaitReplicas()
 				c.wantFiles(want)
 			})
 		})
@@ -130,24 +130,24 @@ func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 
 func TestHomeWithoutItsDiskWaits(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2, onDisk: true}, func(c *cluster) {
-		want, home, holders := c.writeAndCopy(), c.home(), c.holders()
-		home.loseDisk()
-		c.bringBack(home)
+		want, primary, holders := c.writeAndReplicate(), c.primary(), c.holders()
+		primary.loseDisk()
+		c.bringBack(primary)
 		c.pass(3 * copyEvery)
 		if got := c.task().Reason; c.writer() != nil || !strings.Contains(got, c.mountPoint()) {
 			c.fail("the task runs on %v with the reason %q, want it to wait for %s", c.writers(), got, c.mountPoint())
 		}
 		for _, m := range holders {
-			c.wantCopy(m, want)
+			c.wantReplica(m, want)
 		}
-		home.findDisk()
-		c.bringBack(home)
+		primary.findDisk()
+		c.bringBack(primary)
 		c.wantFiles(want)
-		c.writeAndCopy()
+		c.writeAndReplicate()
 	})
 }
 
-// spoil damages files of the copy on m.
+// spoil damages files of the replica on m.
 func (c *cluster) spoil(m *machine, prefix string, how func(string) string) {
 	c.t.Helper()
 	if !m.damage(prefix, how) {
@@ -157,7 +157,7 @@ func (c *cluster) spoil(m *machine, prefix string, how func(string) string) {
 
 func TestDamagedCopyIsRepairedBeforeAMove(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, to := c.writeAndCopy(), c.holders()[0]
+		want, to := c.writeAndReplicate(), c.holders()[0]
 		c.spoil(to, table, zeroed)
 		c.spoil(to, photos, cutShort)
 		c.must(c.orch("move db.0 %s", to))
@@ -170,7 +170,7 @@ func TestOldHomeKeepsWhatADamagedCopyHasSpoilt(t *testing.T) {
 	for name, how := range map[string]func(string) string{"zeroed": zeroed, "cut short": cutShort} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-				good, old, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+				good, old, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 				old.crash()
 				c.spoil(holder, table, how)
 				if c.within(3*failoverAfter, c.runs) {
@@ -188,7 +188,7 @@ func TestOldHomeKeepsWhatADamagedCopyHasSpoilt(t *testing.T) {
 
 func TestEmptyVolumeDoesNotReplaceOneThatWasOnlyRead(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		want, real := c.filesOn(c.home(), volume), c.spare()
+		want, real := c.filesOn(c.primary(), volume), c.spare()
 		c.must(c.orch("move db.0 %s", real))
 		c.awaitTaskOn(real)
 		c.check()
@@ -208,7 +208,7 @@ func TestEmptyVolumeDoesNotReplaceOneThatWasOnlyRead(t *testing.T) {
 
 func TestRemovingTheVolumeOfOneNodeKeepsTheCopies(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-		want, old, holders := c.writeAndCopy(), c.home(), c.holders()
+		want, old, holders := c.writeAndReplicate(), c.primary(), c.holders()
 		old.crash()
 		c.pass(copyEvery)
 		c.must(c.orch("rm db"))
@@ -218,16 +218,16 @@ func TestRemovingTheVolumeOfOneNodeKeepsTheCopies(t *testing.T) {
 			c.fail("the volume is listed on %v, want %v", got, holders)
 		}
 		for _, m := range holders {
-			c.wantCopy(m, want)
+			c.wantReplica(m, want)
 		}
 	})
 }
 
 func TestOldHomeIsACopyAsSoonAsItIsBack(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, old, next := c.writeAndCopy(), c.home(), c.holders()[0]
+		want, old, next := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		third := c.spare()
-		c.must(c.orch("node drain %s", third)) // it votes, but gets no copy
+		c.must(c.orch("node drain %s", third)) // it votes, but gets no replica
 		old.crash()
 		c.awaitTaskOn(next)
 		old.boot()
@@ -240,47 +240,47 @@ func TestOldHomeIsACopyAsSoonAsItIsBack(t *testing.T) {
 
 func TestCopiesKeepTheirHistoryWhenTheHomeMoves(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-		early, holders := c.writeAndCopy(), c.holders()
+		early, holders := c.writeAndReplicate(), c.holders()
 		c.deleteMost()
-		c.writeAndCopy()
+		c.writeAndReplicate()
 		c.must(c.orch("move db.0 %s", holders[0]))
 		c.awaitTaskOn(holders[0])
-		c.writeAndCopy()
+		c.writeAndReplicate()
 		c.wantMoment(holders[1], early)
 	})
 }
 
 func TestLostVolumeComesBackFromItsCopy(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
+		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		c.must(c.orch("stop db"))
-		c.await("the volume can be pruned", time.Minute, home.prune)
+		c.await("the volume can be pruned", time.Minute, primary.prune)
 		c.must(c.orch("restart db"))
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name+" --without-data")
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name+" --without-data")
 		c.must(c.follow(c.advice()[0]))
 		c.wantFiles(want)
-		c.writeAndCopy()
+		c.writeAndReplicate()
 	})
 }
 
 func TestStartingWithoutDataSetsTheCopyAside(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
-		home.crash()
-		home.prune()
-		c.bringBack(home)
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name+" --without-data")
+		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+		primary.crash()
+		primary.prune()
+		c.bringBack(primary)
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name+" --without-data")
 		c.must(c.follow(c.advice()[1]))
-		c.awaitTaskOn(home)
-		c.writeAndCopy()
+		c.awaitTaskOn(primary)
+		c.writeAndReplicate()
 		c.wantKept(holder, want)
 	})
 }
 
 func TestMoveToANodeWithoutACopyFetchesOne(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, to := c.writeAndCopy(), c.spare()
-		c.home().crash()
+		want, to := c.writeAndReplicate(), c.spare()
+		c.primary().crash()
 		c.pass(copyEvery)
 		c.must(c.orch("move db.0 %s", to))
 		c.awaitTaskOn(to)
@@ -290,8 +290,8 @@ func TestMoveToANodeWithoutACopyFetchesOne(t *testing.T) {
 
 func TestMoveIsRefusedWhileTheOnlyCopyIsAway(t *testing.T) {
 	inCluster(t, setup{machines: 5, copies: 1}, func(c *cluster) {
-		home, holder, to := c.home(), c.holders()[0], c.spare()
-		home.crash()
+		primary, holder, to := c.primary(), c.holders()[0], c.spare()
+		primary.crash()
 		holder.crash()
 		c.pass(2 * copyEvery)
 		if got := api.CodeOf(c.orch("move db.0 %s", to)); got == "" || got == api.Internal {
@@ -304,19 +304,19 @@ func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
 	for i, keeps := range []string{"the newer data", "the older data"} {
 		t.Run(keeps, func(t *testing.T) {
 			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-				older, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
-				home.save()
-				newer := c.writeAndCopy()
-				home.setBack(true)
-				c.bringBack(home)
-				c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name)
+				older, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+				primary.save()
+				newer := c.writeAndReplicate()
+				primary.setBack(true)
+				c.bringBack(primary)
+				c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name)
 				c.pass(3 * copyEvery)
-				c.wantCopy(holder, newer)
+				c.wantReplica(holder, newer)
 
 				c.must(c.follow(c.advice()[i]))
-				c.awaitTaskOn([]*machine{holder, home}[i])
+				c.awaitTaskOn([]*machine{holder, primary}[i])
 				c.wantFiles([]files{newer, older}[i])
-				c.writeAndCopy()
+				c.writeAndReplicate()
 				if i == 1 {
 					c.wantKept(holder, newer.without(older))
 				}
@@ -327,14 +327,14 @@ func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
 
 func TestJumpOfAClockDeletesNoHistory(t *testing.T) {
 	for name, victim := range map[string]func(*cluster) *machine{
-		"home": (*cluster).home, "copy": func(c *cluster) *machine { return c.holders()[0] },
+		"home": (*cluster).primary, "copy": func(c *cluster) *machine { return c.holders()[0] },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-				early, holder := c.writeAndCopy(), c.holders()[0]
-				c.writeAndCopy()
+				early, holder := c.writeAndReplicate(), c.holders()[0]
+				c.writeAndReplicate()
 				victim(c).jump(month, 15*time.Second)
-				c.writeAndCopy() // waits for a moment that is not in the future
+				c.writeAndReplicate() // waits for a moment that is not in the future
 				c.wantMoment(holder, early)
 			})
 		})
@@ -343,14 +343,14 @@ func TestJumpOfAClockDeletesNoHistory(t *testing.T) {
 
 func TestRunningAgainWithoutCopiesKeepsThem(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		early, holder := c.writeAndCopy(), c.holders()[0]
-		late := c.writeAndCopy()
+		early, holder := c.writeAndReplicate(), c.holders()[0]
+		late := c.writeAndReplicate()
 		c.must(c.orch("rm db"))
 		c.pass(copyEvery)
 		c.must(c.run(0))
 		c.wantFiles(late)
 		c.pass(15 * time.Minute)
-		c.wantCopy(holder, late)
+		c.wantReplica(holder, late)
 		c.wantMoment(holder, early)
 	})
 }
@@ -359,7 +359,7 @@ func TestPrunedCopyIsAnEvent(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		holder := c.holders()[0]
 		c.await("the copy can be pruned", time.Minute, holder.prune)
-		c.writeAndCopy()
+		c.writeAndReplicate()
 		c.wantEvent(api.EventVolumeDamaged, holder)
 	})
 }
@@ -373,8 +373,8 @@ func TestGoodCopyTakesOverBesideABadOne(t *testing.T) {
 		for i, which := range []string{"first", "second"} {
 			t.Run("the "+which+" is "+name, func(t *testing.T) {
 				inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-					want, holders := c.writeAndCopy(), c.holders()
-					c.home().crash()
+					want, holders := c.writeAndReplicate(), c.holders()
+					c.primary().crash()
 					fault(c, holders[i])
 					c.await("the good copy takes over", 4*time.Minute, func() bool { return c.writer() == holders[1-i] })
 					holders[i].engine.hangs.Store(false)
@@ -401,11 +401,11 @@ func TestRemovedDirectoryLeavesNoHiddenCopies(t *testing.T) {
 
 func TestMoveSaysThatNoCopyOfALostVolumeIsWhole(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		home, holder := c.home(), c.holders()[0]
-		home.crash()
-		home.prune()
+		primary, holder := c.primary(), c.holders()[0]
+		primary.crash()
+		primary.prune()
 		holder.prune()
-		c.bringBack(home)
+		c.bringBack(primary)
 		if got := api.CodeOf(c.orch("move db.0 %s", holder)); got != api.NotMovable {
 			c.fail("the move ends with the code %q, want %q", got, api.NotMovable)
 		}
@@ -414,10 +414,10 @@ func TestMoveSaysThatNoCopyOfALostVolumeIsWhole(t *testing.T) {
 	})
 }
 
-// The old home has become a copy, and its new home is lost before it has sent anything to that.
+// The old primary has become a replica, and its new primary is lost before it has sent anything to that.
 func TestOldHomeFollowsALaterDecision(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
-		before, old, next := c.writeAndCopy(), c.home(), c.holders()[0]
+		before, old, next := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		c.must(c.orch("move db.0 %s", next))
 		for !slices.Contains(c.holders(), old) {
 			c.pass(10 * time.Millisecond)
@@ -428,14 +428,14 @@ func TestOldHomeFollowsALaterDecision(t *testing.T) {
 		c.bringBack(next)
 		c.must(c.orch("move db.0 %s --without-data", next))
 		c.awaitTaskOn(next)
-		c.writeAndCopy()
+		c.writeAndReplicate()
 		c.wantKept(old, before)
 	})
 }
 
 func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		old, next := c.home(), c.spare()
+		old, next := c.primary(), c.spare()
 		c.must(c.runBeside("backup", ""))
 		c.pass(copyEvery)
 		old.crash()
@@ -444,18 +444,18 @@ func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 		c.awaitTaskOn(next)
 		c.must(c.orch("update db --copies 1"))
 		c.write()
-		c.awaitCopies()
+		c.awaitReplicas()
 	})
 }
 
-// The volume beside a copy is empty.
+// The volume beside a replica is empty.
 func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-		older, next := c.writeAndCopy(), c.holders()[0]
+		older, next := c.writeAndReplicate(), c.holders()[0]
 		next.save()
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
-		newer := c.writeAndCopy()
+		newer := c.writeAndReplicate()
 		next.setBack(true)
 		c.bringBack(next)
 		c.wantFiles(older)
@@ -468,25 +468,25 @@ func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
 
 func TestAdviceNamesATaskThatExists(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		home, holder := c.home(), c.holders()[0]
+		primary, holder := c.primary(), c.holders()[0]
 		c.must(c.runBeside("backup", "0 3 * * *"))
-		home.save()
-		c.writeAndCopy()
-		home.setBack(true)
-		c.bringBack(home)
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+home.name)
+		primary.save()
+		c.writeAndReplicate()
+		primary.setBack(true)
+		c.bringBack(primary)
+		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name)
 	})
 }
 
 func TestMoveToItsOwnNodeIsNoLeaveToStartEmptyLater(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		home := c.home()
-		c.must(c.orch("move db.0 %s --without-data", home))
+		primary := c.primary()
+		c.must(c.orch("move db.0 %s --without-data", primary))
 		c.must(c.orch("update db --copies 1"))
-		c.writeAndCopy()
-		home.crash()
-		home.prune()
-		c.bringBack(home)
+		c.writeAndReplicate()
+		primary.crash()
+		primary.prune()
+		c.bringBack(primary)
 		if c.within(failoverAfter, c.runs) {
 			c.fail("the task runs, want it to wait for a person")
 		}

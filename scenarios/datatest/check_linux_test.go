@@ -31,7 +31,8 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 		c.t.Errorf("the task starts on an empty volume on %s, and nobody has asked for that", on)
 	case len(has) > 0 && !m.had(has, equal) && !m.mayBeDamaged(on, has):
 		c.t.Errorf("the task starts on %s with files that the volume has never had", on)
-	case !m.leave.other && !m.shaken && !slices.Contains(m.setBack, on) && !slices.Contains(m.setBack, m.last) && !maps.Equal(has, m.past[len(m.past)-1].files):
+	case !m.leave.other && !m.shaken && !slices.Contains(m.setBack, on) &&
+		!slices.Contains(m.setBack, m.last) && !maps.Equal(has, m.past[len(m.past)-1].files):
 		c.t.Errorf("the task starts on %s with other files than it has left on %s, where nothing went wrong", on, m.last)
 	}
 	if len(has) == 0 {
@@ -41,7 +42,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 			c.t.Error(err)
 		}
 	}
-	for _, s := range m.spoilt { // only copies have checksums, so this is to orch as if the task had written the damage
+	for _, s := range m.spoilt { // only replicas have checksums, so this is to orch as if the task had written the damage
 		if maps.Equal(s[1], has) {
 			m.forget(s[0].without(has))
 		}
@@ -90,7 +91,7 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	now = map[place]holding{}
 	for _, v := range all {
 		p := place{on: c.named(v.NodeName), name: volume}
-		h := c.model.seen[p] // a copy that is out of reach stays as it was
+		h := c.model.seen[p] // a replica that is out of reach stays as it was
 		if p.on.reachable() {
 			var wrong []string
 			h.moments, wrong = c.readMoments(p, v)
@@ -106,7 +107,8 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	for p, h := range c.model.seen {
 		if p.unplugged {
 			now[p] = h
-		} else if gone := forgotten(h, now[p], slices.MaxFunc([]time.Time{c.model.doubted[p.on], c.model.remade}, time.Time.Compare)); len(gone) > 0 && !c.wasTaken(p.on, h, all) {
+		} else if gone := forgotten(h, now[p], slices.MaxFunc([]time.Time{c.model.doubted[p.on], c.model.remade},
+			time.Time.Compare)); len(gone) > 0 && !c.wasTaken(p.on, h, all) {
 			faults = append(faults, fmt.Sprintf("the copy on %s no longer has the moments %v", p.on, gone))
 		}
 	}
@@ -117,15 +119,15 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	return now, faults
 }
 
-// becameCopyUnseen reports whether a machine has gone away after it made a copy of its old volume, and before it could say so. Nobody
-// can read that copy until it is back.
+// becameCopyUnseen reports whether a machine has gone away after it made a replica of its old volume, and before it could say so. Nobody
+// can read that replica until it is back.
 func (c *cluster) becameCopyUnseen(v api.VolumeCopy) bool {
 	m := c.named(v.NodeName)
 	return !m.reachable() && !v.Used && !v.Copy && len(c.filesOn(m, volume)) == 0 &&
 		slices.ContainsFunc(m.parts(), func(dir string) bool { return strings.HasSuffix(dir, "orch-copy") })
 }
 
-// noteDropped tells the model of copies that have gone since a person has asked for fewer.
+// noteDropped tells the model of replicas that have gone since a user has asked for fewer.
 func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 	if !c.model.fewer {
 		return
@@ -146,18 +148,19 @@ func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 // recent is how long a history keeps all moments.
 const recent = time.Hour
 
-// forgotten lists the moments that a copy has given up too early. A later moment with the same files stands for an earlier one.
-// Moments up to doubted may have been damaged, or a person has named their copy.
+// forgotten lists the moments that a replica has given up too early. A later moment with the same files stands for an earlier one.
+// Moments up to doubted may have been damaged, or a user has named their replica.
 func forgotten(was, now holding, doubted time.Time) (gone []string) {
 	for _, old := range was.moments {
-		if old.at.After(doubted) && time.Since(old.at) < recent && !slices.ContainsFunc(now.moments, func(m moment) bool { return maps.Equal(m.files, old.files) }) {
+		if old.at.After(doubted) && time.Since(old.at) < recent &&
+			!slices.ContainsFunc(now.moments, func(m moment) bool { return maps.Equal(m.files, old.files) }) {
 			gone = append(gone, old.at.Format(stamp))
 		}
 	}
 	return gone
 }
 
-// wasTaken reports whether the copy on a machine, which had that, has become a volume. An event must say so if it had a history.
+// wasTaken reports whether the replica on a machine, which had that, has become a volume. An event must say so if it had a history.
 func (c *cluster) wasTaken(on *machine, had holding, listed []api.VolumeCopy) bool {
 	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == on.name && !v.Copy })
 	if len(had.moments) == 1 && (isVolume || c.model.moved.After(had.read.Add(-time.Minute))) {
@@ -168,7 +171,7 @@ func (c *cluster) wasTaken(on *machine, had holding, listed []api.VolumeCopy) bo
 	})
 }
 
-// readMoments restores the moments that are listed for a copy, and says what is wrong with them.
+// readMoments restores the moments that are listed for a replica, and says what is wrong with them.
 func (c *cluster) readMoments(p place, v api.VolumeCopy) (out []moment, faults []string) {
 	m := &c.model
 	for _, at := range v.Past {
@@ -184,7 +187,8 @@ func (c *cluster) readMoments(p place, v api.VolumeCopy) (out []moment, faults [
 		case err != nil:
 			faults = append(faults, fmt.Sprintf("the moment %s on %s cannot be restored: %v", at.Format(stamp), p.on, err))
 		default:
-			faults = append(faults, fmt.Sprintf("the moment %s on %s has %v, which the volume did not have then", at.Format(stamp), p.on, has))
+			faults = append(faults,
+				fmt.Sprintf("the moment %s on %s has %v, which the volume did not have then", at.Format(stamp), p.on, has))
 		}
 	}
 	return out, faults
@@ -193,7 +197,7 @@ func (c *cluster) readMoments(p place, v api.VolumeCopy) (out []moment, faults [
 // restored begins the names of the volumes that the test makes to read moments.
 const restored = "restored-"
 
-// restore returns the files of a moment of the copy on a machine.
+// restore returns the files of a moment of the replica on a machine.
 func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 	c.restores++
 	name := fmt.Sprint(restored, c.restores)
@@ -210,14 +214,15 @@ func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 }
 
 // hadAt reports whether f is what the volume had at a moment, which is cut to milliseconds. While no task runs, the model does not
-// know which of its earlier states the volume has. Nor does it for a home that was set back and has become a copy: orch dates that
-// with the last moment that it sent before its snapshot, so that it does not pass for the newest. And a home that a
+// know which of its earlier states the volume has. Nor does it for a primary that was set back and has become a replica: orch dates that
+// with the last moment that it sent before its snapshot, so that it does not pass for the newest. And a primary that a
 // person has given up is dated with that command, though its task writes until it is stopped.
 func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {
 	m := &c.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !c.ranAt(at) || at.Before(on.setBackTo) || slices.ContainsFunc(c.forced, func(s span) bool { return at.After(s.from) && at.Before(s.to) }) {
+	if !c.ranAt(at) || at.Before(on.setBackTo) ||
+		slices.ContainsFunc(c.forced, func(s span) bool { return at.After(s.from) && at.Before(s.to) }) {
 		return len(f) == 0 || m.had(f, equal) || m.tookDamaged && m.had(f, func(string, string) bool { return true })
 	}
 	early := time.Millisecond
@@ -232,13 +237,13 @@ func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {
 		if maps.Equal(s.files, f) && slices.ContainsFunc(on.behind, func(b span) bool {
 			return at.Before(b.to) && s.since.Before(b.to) && !(i+1 < len(m.past) && m.past[i+1].since.Before(b.from))
 		}) {
-			return true // an earlier home whose clock is behind dates its data with the last moment that it has sent
+			return true // an earlier primary whose clock is behind dates its data with the last moment that it has sent
 		}
 	}
 	return false
 }
 
-// ranAt reports whether the task ran at a time, on a machine that would have known if the volume had got another home.
+// ranAt reports whether the task ran at a time, on a machine that would have known if the volume had got another primary.
 func (c *cluster) ranAt(at time.Time) bool {
 	running := map[string]bool{}
 	for _, m := range c.machines {

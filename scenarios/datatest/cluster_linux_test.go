@@ -66,7 +66,7 @@ type cluster struct {
 	machines []*machine
 	model    model
 	jumps    []span   // when a clock was wrong
-	forced   []span   // when a person moved the task without its data
+	forced   []span   // when a user moved the task without its data
 	restores int      // volumes that were made to read a moment
 	said     []string // the last refusal of a command, until its advice is followed
 }
@@ -85,7 +85,7 @@ type machine struct {
 	behind    []span       // when its clock was behind
 	isolated  bool
 	diskless  bool // it has booted without the disk for the volume
-	removed   bool // a person has removed the volume from it
+	removed   bool // a user has removed the volume from it
 	drained   bool
 	saved     *snapshot
 	setBackTo time.Time // when the last snapshot was taken to which it was set back
@@ -96,14 +96,15 @@ type span struct{ from, to time.Time }
 
 func (m *machine) String() string { return m.name }
 
-// inCluster calls f when the task runs, has written some files, and has its copies. The model is checked once more after f.
+// inCluster calls f when the task runs, has written some files, and has its replicas. The model is checked once more after f.
 func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 	t.Helper()
 	t.Parallel()
 	dir := disksFor(t)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(epoch))
-		c := &cluster{setup: s, t: t, dir: dir, rand: rand.New(rand.NewPCG(s.seed, 0)), net: memnet.New(int64(s.seed)), secret: identity.NewSecret()}
+		c := &cluster{setup: s, t: t, dir: dir, rand: rand.New(rand.NewPCG(s.seed, 0)),
+			net: memnet.New(int64(s.seed)), secret: identity.NewSecret()}
 		c.model.init()
 		c.net.SetDelay(time.Millisecond, maxDelay) // so that faults can come in the middle of things
 		t.Cleanup(c.shutDown)
@@ -114,7 +115,7 @@ func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 		c.must(c.run(s.copies))
 		c.awaitTask()
 		c.write()
-		c.awaitCopies()
+		c.awaitReplicas()
 		c.check()
 		f(c)
 		c.check()
@@ -146,7 +147,7 @@ func (c *cluster) add() *machine {
 	return m
 }
 
-// saveKey gives the node a key that depends only on the seed, since ids decide who coordinates and who takes over.
+// saveKey gives the node a key that depends only on the seed, since ids decide who coordinates and who steps in.
 func (m *machine) saveKey() error {
 	key, _, err := crypto.GenerateEd25519Key(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, m.c.seed, m.name))))
 	if err != nil {
@@ -294,7 +295,7 @@ func (c *cluster) await(what string, limit time.Duration, ok func() bool) {
 	}
 }
 
-// reachable reports whether a person and the other nodes can talk to the agent of m.
+// reachable reports whether a user and the other nodes can talk to the agent of m.
 func (m *machine) reachable() bool { return m.agent != nil && !m.isolated }
 
 // those lists the machines for which ok is true.
@@ -321,7 +322,8 @@ func (c *cluster) allReady() bool {
 	for _, m := range up {
 		nodes, err := m.agent.Nodes(c.t.Context())
 		nodes = slices.DeleteFunc(nodes, func(n api.Node) bool {
-			return !c.named(n.Name).reachable() || !slices.Contains([]api.NodeStatus{api.NodeReady, api.NodeDraining, api.NodeDrained}, n.Status)
+			return !c.named(n.Name).reachable() ||
+				!slices.Contains([]api.NodeStatus{api.NodeReady, api.NodeDraining, api.NodeDrained}, n.Status)
 		})
 		if err != nil || len(nodes) < len(up) || m.agent.Ready(c.t.Context()) != nil {
 			return false

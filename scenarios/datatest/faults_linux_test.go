@@ -113,7 +113,7 @@ func (c *cluster) powerCut(d time.Duration) {
 
 const month = 30 * 24 * time.Hour
 
-// jump has the clock of the machine be wrong for a while, in which the task writes. Only copies and their moments see that clock.
+// jump has the clock of the machine be wrong for a while, in which the task writes. Only replicas and their moments see that clock.
 func (m *machine) jump(by, lasts time.Duration) {
 	m.c.note("the clock of %s jumps by %s", m, by)
 	m.c.jumps = append(m.c.jumps, span{time.Now(), time.Now().Add(lasts)})
@@ -133,7 +133,7 @@ type snapshot struct {
 	dir     string
 	volumes map[string]runtime.Volume
 	data    fs.FileInfo // of the directory of the volume, or nil
-	empty   bool        // a person had just asked for an empty volume
+	empty   bool        // a user had just asked for an empty volume
 }
 
 // save takes a snapshot of the machine with all its disks.
@@ -217,7 +217,7 @@ func copyTree(to, from string) error {
 	return err
 }
 
-// prune deletes the volume or its copy behind the back of orch. It reports false if there is none, or a container uses it.
+// prune deletes the volume or its replica behind the back of orch. It reports false if there is none, or a container uses it.
 func (m *machine) prune() bool {
 	c := m.c
 	c.pass(0)
@@ -230,7 +230,7 @@ func (m *machine) prune() bool {
 		m.c.must(os.RemoveAll(dir))
 	}
 	m.c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })
-	if m == m.c.home() { // also if the task is only on its way there
+	if m == m.c.primary() { // also if the task is only on its way there
 		m = nil
 	}
 	c.model.shake(m)
@@ -257,7 +257,7 @@ func zeroed(content string) string { return strings.Repeat("\x00", 4<<10) + cont
 
 func cutShort(content string) string { return content[:len(content)/2] }
 
-// damage spoils a file of the volume or its copy, wherever m keeps it, and leaves its time of modification. The file is the
+// damage spoils a file of the volume or its replica, wherever m keeps it, and leaves its time of modification. The file is the
 // first that has, or has had, a path with that prefix. Damage reports false if there is none.
 func (m *machine) damage(prefix string, spoil func(string) string) bool {
 	m.c.pass(0)

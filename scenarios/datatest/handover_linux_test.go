@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// The tests in this file have something go wrong while a volume changes its home, or its tasks get another volume.
+// The tests in this file have something go wrong while a volume changes its primary, or its tasks get another volume.
 
 // wantMessage waits until a message has these words.
 func (c *cluster) wantMessage(words string) {
@@ -28,15 +28,16 @@ func (c *cluster) awaitStartOn(m *machine) {
 	}
 }
 
-// setBackBehindCopies sets the home back to a time before the last writes that its copies have, and returns the files of the copies.
-func (c *cluster) setBackBehindCopies() files {
+// setBackBehindReplicas sets the primary back to a time before the last writes that its replicas have, and returns the files of
+// the replicas.
+func (c *cluster) setBackBehindReplicas() files {
 	c.t.Helper()
-	home := c.home()
-	home.save()
-	newer := c.writeAndCopy()
-	home.setBack(true)
-	c.bringBack(home)
-	c.wantMessage("has data that " + home.name + " lacks")
+	primary := c.primary()
+	primary.save()
+	newer := c.writeAndReplicate()
+	primary.setBack(true)
+	c.bringBack(primary)
+	c.wantMessage("has data that " + primary.name + " lacks")
 	return newer
 }
 
@@ -52,15 +53,15 @@ func TestNewHomeIsFencedFromItsFirstWrite(t *testing.T) {
 
 func TestAdviceSaysThatAHomeWithoutALeaseMayStillWrite(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
-		home := c.home()
-		home.isolate()
-		c.wantMessage("first make sure that " + home.name + " is off")
+		primary := c.primary()
+		primary.isolate()
+		c.wantMessage("first make sure that " + primary.name + " is off")
 	})
 }
 
 func TestEmptyStartWaitsForTheLeaseOfTheOldHome(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		old, to := c.home(), c.spare()
+		old, to := c.primary(), c.spare()
 		old.isolate()
 		c.pass(2 * copyEvery)
 		c.must(c.orch("rm db"))
@@ -72,9 +73,9 @@ func TestEmptyStartWaitsForTheLeaseOfTheOldHome(t *testing.T) {
 
 func TestTaskLeavesAHomeWithoutItsDisk(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1, onDisk: true}, func(c *cluster) {
-		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
-		home.loseDisk()
-		c.bringBack(home)
+		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+		primary.loseDisk()
+		c.bringBack(primary)
 		c.wantMessage("waits for the disk")
 		c.must(c.orch("move db.0 %s --without-data", holder))
 		c.awaitTaskOn(holder)
@@ -85,7 +86,7 @@ func TestTaskLeavesAHomeWithoutItsDisk(t *testing.T) {
 func TestNewerCopyGoesOnBesideAVolumeThatItLacks(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		holder := c.holders()[0]
-		want := c.setBackBehindCopies()
+		want := c.setBackBehindReplicas()
 		c.must(c.runBeside("backup", ""))
 		c.pass(3 * copyEvery)
 		if got := c.listed(func(v api.VolumeCopy) bool { return v.Copy && v.Shows != nil }); !slices.Contains(got, holder) {
@@ -103,7 +104,7 @@ func TestNobodyIsAdvisedToRemoveANewerCopy(t *testing.T) {
 		c.must(c.run(1))
 		c.awaitTask()
 		c.wantMessage("one more than --copies 1")
-		c.setBackBehindCopies()
+		c.setBackBehindReplicas()
 		if got := c.advice(); slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "volume rm") }) {
 			c.fail("the advice is %q, want none that removes a copy", got)
 		}
@@ -115,23 +116,23 @@ func TestCopiesGoOnWhenASecondVolumeComesAndGoes(t *testing.T) {
 		for range 2 {
 			c.must(c.runBeside("backup", ""))
 			c.pass(copyEvery)
-			c.writeAndCopy()
+			c.writeAndReplicate()
 			c.must(c.orch("rm backup"))
 			c.pass(copyEvery)
-			c.writeAndCopy()
+			c.writeAndReplicate()
 		}
 	})
 }
 
 func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		home, holder := c.home(), c.holders()[0]
-		c.setBackBehindCopies()
+		primary, holder := c.primary(), c.holders()[0]
+		c.setBackBehindReplicas()
 		c.spoil(holder, table, cutShort)
 		c.must(c.orch("move db.0 %s", holder))
 		c.wantMessage(holder.name + " has a damaged copy")
-		if got := c.writer(); got != home {
-			c.fail("the task runs on %v, want it on %s until the person knows of the damage", got, home)
+		if got := c.writer(); got != primary {
+			c.fail("the task runs on %v, want it on %s until the person knows of the damage", got, primary)
 		}
 		c.must(c.orch("move db.0 %s", holder))
 		c.awaitTaskOn(holder)
@@ -140,32 +141,32 @@ func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
 
 func TestOldVolumeInUseAgainGetsCopies(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		old, next := c.home(), c.spare()
+		old, next := c.primary(), c.spare()
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
 		c.must(c.orch("rm db"))
 		c.await("the volume can be removed", time.Minute, func() bool { return c.orch("volume rm data --node %s", next) == nil })
 		c.must(c.run(1))
 		c.awaitTaskOn(old)
-		c.writeAndCopy()
-		c.writeAndCopy()
+		c.writeAndReplicate()
+		c.writeAndReplicate()
 	})
 }
 
 func TestOneWrongClockAfterAnotherDatesNoCopy(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		c.holders()[0].jump(2*time.Hour, 15*time.Second)
-		c.home().jump(2*time.Hour, 15*time.Second)
-		c.writeAndCopy() // waits for a moment that is not in the future
+		c.primary().jump(2*time.Hour, 15*time.Second)
+		c.writeAndReplicate() // waits for a moment that is not in the future
 	})
 }
 
 func TestFewerCopiesWaitWhileTheHomeHasLostItsVolume(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		want, home, holder := c.writeAndCopy(), c.home(), c.holders()[0]
-		home.crash()
-		home.prune()
-		c.bringBack(home)
+		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
+		primary.crash()
+		primary.prune()
+		c.bringBack(primary)
 		c.must(c.orch("update db --copies 0"))
 		c.pass(3 * copyEvery)
 		c.wantAdvice("move db.0 " + holder.name)
@@ -176,7 +177,7 @@ func TestFewerCopiesWaitWhileTheHomeHasLostItsVolume(t *testing.T) {
 
 func TestNewHomeWaitsUntilTheOldOneHasStoppedItsTask(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		old, holder := c.home(), c.holders()[0]
+		old, holder := c.primary(), c.holders()[0]
 		old.kill()
 		c.pass(2 * copyEvery)
 		c.must(c.orch("rm db"))
@@ -189,10 +190,10 @@ func TestNewHomeWaitsUntilTheOldOneHasStoppedItsTask(t *testing.T) {
 
 func TestCopiesSetAsideWhatAnEarlierHomeNeverHad(t *testing.T) {
 	inCluster(t, setup{machines: 4, copies: 1}, func(c *cluster) {
-		first, holder, next := c.home(), c.holders()[0], c.spare()
+		first, holder, next := c.primary(), c.holders()[0], c.spare()
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
-		want := c.writeAndCopy()
+		want := c.writeAndReplicate()
 		next.crash()
 		next.prune()
 		c.bringBack(next)
@@ -204,7 +205,7 @@ func TestCopiesSetAsideWhatAnEarlierHomeNeverHad(t *testing.T) {
 
 func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 	inCluster(t, setup{machines: 3, onDisk: true}, func(c *cluster) {
-		first, next := c.home(), c.spare()
+		first, next := c.primary(), c.spare()
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
 		first.prune()
@@ -212,7 +213,7 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 		c.bringBack(first)
 		_ = c.orch("move db.0 %s", first) // it may be refused at once
 		c.wantMessage("nothing is mounted at " + c.mountPoint())
-		if got := c.home(); got != next || !c.runs() {
+		if got := c.primary(); got != next || !c.runs() {
 			c.fail("the home is %v, want the task to run on %s", got, next)
 		}
 	})
@@ -220,13 +221,13 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 
 func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		home, next := c.home(), c.spare()
-		setFree := func(free int64) { home.agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
+		primary, next := c.primary(), c.spare()
+		setFree := func(free int64) { primary.agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
 		setFree(0)
 		c.must(c.orch("move db.0 %s", next))
 		c.wantMessage("make a little room there first")
-		if c.writer() != home {
-			c.fail("the task runs on %v, want %s", c.writer(), home)
+		if c.writer() != primary {
+			c.fail("the task runs on %v, want %s", c.writer(), primary)
 		}
 		setFree(1 << 30)
 		c.awaitTaskOn(next)
@@ -244,13 +245,13 @@ func TestCopyWithoutItsDiskSaysSo(t *testing.T) {
 
 func TestLostVolumePutsTheOthersInDoubt(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
-		home := c.home()
-		home.save()
+		primary := c.primary()
+		primary.save()
 		c.must(c.runBeside("backup", ""))
 		c.pass(copyEvery)
-		c.writeAndCopy()
-		home.setBack(true)
-		c.bringBack(home)
+		c.writeAndReplicate()
+		primary.setBack(true)
+		c.bringBack(primary)
 		c.wantMessage("its other volumes (data) are not copied meanwhile, and are old if that machine was set back")
 	})
 }
@@ -259,7 +260,7 @@ func TestTaskIsBackSoonAfterFailoverAfter(t *testing.T) {
 	for name, lose := range map[string]func(*machine){"crash": (*machine).crash, "kill": (*machine).kill, "cut": (*machine).isolate} {
 		t.Run(name, func(t *testing.T) {
 			inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-				old := c.home()
+				old := c.primary()
 				lose(old)
 				c.await("its loss is noticed", time.Minute, func() bool { // gossip probes in an order that is not drawn from the seed
 					n, err := c.service().Node(c.t.Context(), old.name)
@@ -277,7 +278,7 @@ func TestTaskIsBackSoonAfterFailoverAfter(t *testing.T) {
 
 func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1, onDisk: true}, func(c *cluster) {
-		old, next := c.home(), c.holders()[0]
+		old, next := c.primary(), c.holders()[0]
 		c.write()
 		later := c.filesOn(old, volume)
 		old.crash()

@@ -31,18 +31,18 @@ func (c *cluster) wantFault(m *machine, text string, shown bool) {
 func TestTimelineThatCannotBeSavedIsShown(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		const text = "cannot be noted what the copies have"
-		unblock := c.home().blockNote("orch-timeline")
-		c.wantFault(c.home(), text, true)
-		c.writeAndCopy()
+		unblock := c.primary().blockNote("orch-timeline")
+		c.wantFault(c.primary(), text, true)
+		c.writeAndReplicate()
 		unblock()
-		c.wantFault(c.home(), text, false)
+		c.wantFault(c.primary(), text, false)
 	})
 }
 
 func TestDemotionThatKeepsFailingIsShown(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		const text = "cannot become a copy"
-		old, to := c.home(), c.holders()[0]
+		old, to := c.primary(), c.holders()[0]
 		unblock := old.blockNote("orch-follows")
 		c.must(c.orch("move %s %s", task, to))
 		c.awaitTaskOn(to)
@@ -55,7 +55,7 @@ func TestDemotionThatKeepsFailingIsShown(t *testing.T) {
 
 func TestPrunedVolumeIsNotSaidToKeepData(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
-		old, to := c.home(), c.spare()
+		old, to := c.primary(), c.spare()
 		c.must(c.orch("move %s %s", task, to))
 		c.awaitTaskOn(to)
 		c.deleteMost()

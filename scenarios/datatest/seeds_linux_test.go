@@ -44,7 +44,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// pauses follow the steps. They end in the middle of what a step has begun, after it, or after the next round of copies.
+// pauses follow the steps. They end in the middle of what a step has begun, after it, or after the next round of replication.
 var pauses = []time.Duration{0, 300 * time.Millisecond, time.Second, 3 * time.Second, copyEvery + time.Second, copyEvery + time.Second}
 
 // steps are what a seed draws from, each as often as its weight says. A step reports false if it is not possible now.
@@ -90,10 +90,10 @@ func (c *cluster) chance(n int) bool { return c.rand.IntN(n) == 0 }
 // anyUp draws a reachable machine.
 func (c *cluster) anyUp() *machine { return pick(c, c.those((*machine).reachable)) }
 
-// victim draws a machine, and the home more often than others.
+// victim draws a machine, and the primary more often than others.
 func (c *cluster) victim() *machine {
-	if home := c.home(); c.chance(2) && home != nil {
-		return home
+	if primary := c.primary(); c.chance(2) && primary != nil {
+		return primary
 	}
 	return pick(c, c.machines)
 }
@@ -103,7 +103,7 @@ func (c *cluster) canSpare(m *machine) bool {
 	return 2*len(c.those(func(o *machine) bool { return o != m && o.reachable() })) > len(c.machines)
 }
 
-// maybeWrite often has the task write what no copy has yet.
+// maybeWrite often has the task write what no replica has yet.
 func (c *cluster) maybeWrite() {
 	if c.chance(2) {
 		c.write()
@@ -150,7 +150,7 @@ func (c *cluster) stepDrain() bool {
 	return true
 }
 
-// stepFailover loses the home, and waits until its loss is noticed, or until a copy has had the time to take over.
+// stepFailover loses the primary, and waits until its loss is noticed, or until a replica has had the time to be promoted.
 func (c *cluster) stepFailover() bool {
 	m := c.writer()
 	if m == nil || !m.reachable() || !c.canSpare(m) {
@@ -190,7 +190,7 @@ func (c *cluster) bringBack(m *machine) {
 	c.await("the nodes see each other", 3*time.Minute, c.allReady)
 }
 
-// stepSnapshot takes a snapshot, which the writes after it make an old one. Sometimes it is used as soon as the copies have those.
+// stepSnapshot takes a snapshot, which the writes after it make an old one. Sometimes it is used as soon as the replicas have those.
 func (c *cluster) stepSnapshot() bool {
 	m := c.victim()
 	if m.diskless {
@@ -216,12 +216,12 @@ func (c *cluster) stepSetBack() bool {
 	return true
 }
 
-// mayReboot reports whether a person still has a node to ask while m is down.
+// mayReboot reports whether a user still has a node to ask while m is down.
 func (c *cluster) mayReboot(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(o *machine) bool { return o != m && o.reachable() })
 }
 
-// stepPrune deletes the volume or a copy. Docker deletes no volume that is in use, so a home stops or reboots for that.
+// stepPrune deletes the volume or a replica. Docker deletes no volume that is in use, so a primary stops or reboots for that.
 func (c *cluster) stepPrune() bool {
 	m := c.victim()
 	switch {
@@ -242,7 +242,7 @@ func (c *cluster) stepPrune() bool {
 	return true
 }
 
-// stepDamage damages a volume or a copy. Often the task is about to need that copy.
+// stepDamage damages a volume or a replica. Often the task is about to need that replica.
 func (c *cluster) stepDamage() bool {
 	m := pick(c, c.machines)
 	if !m.damage(pick(c, []string{table, photos}), pick(c, []func(string) string{zeroed, cutShort})) {
@@ -299,7 +299,7 @@ func (c *cluster) stepSecondJob() bool {
 	return true
 }
 
-// stepRunAgain removes the job and runs it again, with or without copies.
+// stepRunAgain removes the job and runs it again, with or without replicas.
 func (c *cluster) stepRunAgain() bool {
 	_ = c.orch("rm %s", job)
 	c.pass(pick(c, pauses))
@@ -342,7 +342,8 @@ func (c *cluster) stepAdvice() bool {
 func (c *cluster) checkAdvice(line string) {
 	whole := c.listed(func(v api.VolumeCopy) bool {
 		m := c.named(v.NodeName)
-		return v.Copy && v.Shows != nil && m.reachable() && !m.drained && c.model.doubted[m].IsZero() && c.model.seen[place{on: m, name: volume}].latest() != nil
+		return v.Copy && v.Shows != nil && m.reachable() && !m.drained &&
+			c.model.doubted[m].IsZero() && c.model.seen[place{on: m, name: volume}].latest() != nil
 	})
 	away := strings.Contains(strings.Join(c.messages(), "\n"), "bring that machine back") // is no command, and comes first
 	if len(whole) > 0 && len(c.said) == 0 && !away && strings.Contains(line, "--without-data") {
@@ -350,7 +351,7 @@ func (c *cluster) checkAdvice(line string) {
 	}
 }
 
-// mend ends all faults and follows the first advice, until the task runs and its copies are current.
+// mend ends all faults and follows the first advice, until the task runs and its replicas are current.
 func (c *cluster) mend() {
 	c.note("all faults end")
 	for _, m := range c.machines {
@@ -375,7 +376,7 @@ func (c *cluster) mend() {
 	for range 8 {
 		c.write()
 		now := time.Now()
-		if c.within(40*time.Second, func() bool { return c.runs() && c.copiedSince(now) }) {
+		if c.within(40*time.Second, func() bool { return c.runs() && c.replicatedSince(now) }) {
 			return
 		}
 		c.check()
@@ -388,7 +389,7 @@ func (c *cluster) mend() {
 	c.fail("no fault is left and the advice was followed, but the task does not run with current copies")
 }
 
-// clearDirectories empties the volumes that a person has removed, if they are in the way of copies. Orch leaves directories alone, and
+// clearDirectories empties the volumes that a user has removed, if they are in the way of replicas. Orch leaves directories alone, and
 // what a snapshot has brought back.
 func (c *cluster) clearDirectories() {
 	for _, m := range c.machines {
@@ -396,7 +397,7 @@ func (c *cluster) clearDirectories() {
 		if own := m.engine.dirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" has other data there") {
 			dir = own
 		}
-		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.engine.users(volume, false)) == 0 && m != c.home() {
+		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.engine.users(volume, false)) == 0 && m != c.primary() {
 			c.note("a person empties %s on %s", dir, m)
 			c.must(errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)))
 			c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })

@@ -10,8 +10,8 @@ import (
 // File is an experiment.
 type File struct {
 	Question string
-	Nodes    []int    // sizes of the cluster
-	Profile  []string // of gossip: "fast" or "lan"
+	Nodes    []int    // the sizes of the cluster to try
+	Profile  []string // the gossip profiles to try: "fast" or "lan"
 	Repeat   int      // runs of each combination
 	Steps    []Step
 	Measure  []string // names of measures
@@ -27,10 +27,10 @@ type Step struct {
 	Replicas []int
 	Image    string
 	Command  []string // nil if none is given
-	Target   Target   // the nodes
-	To       Target   // of a cut: from whom they are cut off
+	Target   Target   // the nodes that the step is done to
+	To       Target   // in a cut, the nodes from which Target is cut off
 	OneWay   bool
-	Count    int // of nodes that join
+	Count    int // how many nodes join
 	Is       string
 	Within   time.Duration // how long a wait may take
 	For      time.Duration // a pause, how long a new task is watched, or how much longer a round trip takes
@@ -48,7 +48,7 @@ func (s Step) String() string {
 	return s.Do
 }
 
-// An Expectation is what a figure over all runs should be.
+// An Expectation is a condition on a statistic of a measure over all runs, such as "repaired.p90 < 5s".
 type Expectation struct {
 	Line    int
 	Measure string
@@ -58,7 +58,7 @@ type Expectation struct {
 	Text    string // "repaired.p90 < 5s"
 }
 
-// Holds reports whether a figure is as expected.
+// Holds reports whether got, the value of the statistic, meets the expectation.
 func (e Expectation) Holds(got float64) bool {
 	switch e.Sign {
 	case "<":

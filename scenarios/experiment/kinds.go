@@ -10,13 +10,13 @@ type Kind struct {
 	Keys  []Key
 }
 
-// A Key is what a step can say.
+// A Key is one parameter of a kind of step, as it is written in the YAML file.
 type Key struct {
 	Name   string
 	About  string
 	Type   valueType
 	Needed bool
-	Words  []string // all that a value of the type word can be
+	Words  []string // the allowed values, if Type is wordType
 	set    func(*Step, any)
 }
 
@@ -36,11 +36,14 @@ const (
 )
 
 var (
-	jobKey    = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
-	nodeKey   = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
-	imageKey  = Key{Name: "image", About: "runs this image with Docker; without one, the job runs plain processes", Type: textType, set: func(s *Step, v any) { s.Image = v.(string) }}
-	cmdKey    = Key{Name: "command", About: "the program and its arguments, as text or as a list; by default a process that sleeps", Type: wordsType, set: func(s *Step, v any) { s.Command = v.([]string) }}
-	countsKey = Key{Name: "replicas", About: "how many tasks the job has; with several values, all of them are tried", Type: countsType, set: func(s *Step, v any) { s.Replicas = v.([]int) }}
+	jobKey   = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
+	nodeKey  = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
+	imageKey = Key{Name: "image", About: "runs this image with Docker; without one, the job runs plain processes",
+		Type: textType, set: func(s *Step, v any) { s.Image = v.(string) }}
+	cmdKey = Key{Name: "command", About: "the program and its arguments, as text or as a list; by default a process that sleeps",
+		Type: wordsType, set: func(s *Step, v any) { s.Command = v.([]string) }}
+	countsKey = Key{Name: "replicas", About: "how many tasks the job has; with several values, all of them are tried",
+		Type: countsType, set: func(s *Step, v any) { s.Replicas = v.([]int) }}
 )
 
 // Kinds are all kinds of steps.
@@ -50,7 +53,8 @@ var Kinds = []Kind{
 	}},
 	{"update", "replaces the tasks of a job step by step", "job", []Key{
 		jobKey, imageKey, cmdKey,
-		{Name: "monitor", About: "how long each new task is watched before the next one is replaced, by default 10s", Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
+		{Name: "monitor", About: "how long each new task is watched before the next one is replaced, by default 10s",
+			Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
 	{"scale", "changes how many tasks a job has", "", []Key{jobKey, needed(countsKey)}},
 	{"remove", "removes a job", "job", []Key{jobKey}},
@@ -59,12 +63,15 @@ var Kinds = []Kind{
 	{"restart", "starts nodes that are down; of the others it restarts the agent, and their tasks go on", "node", []Key{nodeKey}},
 	{"cut", "cuts the network between nodes; needs Linux and root", "from", []Key{
 		{Name: "from", About: "nodes on one side", Type: targetType, Needed: true, set: nodeKey.set},
-		{Name: "to", About: "nodes on the other side; by default the rest", Type: targetType, set: func(s *Step, v any) { s.To = v.(Target) }},
-		{Name: "one-way", About: "stops only what the first side sends to the other", Type: boolType, set: func(s *Step, v any) { s.OneWay = v.(bool) }},
+		{Name: "to", About: "nodes on the other side; by default the rest",
+			Type: targetType, set: func(s *Step, v any) { s.To = v.(Target) }},
+		{Name: "one-way", About: "stops only what the first side sends to the other",
+			Type: boolType, set: func(s *Step, v any) { s.OneWay = v.(bool) }},
 	}},
 	{"slow", "makes the network of nodes slow; needs Linux and root", "", []Key{
 		nodeKey,
-		{Name: "by", About: "how much longer a round trip to each of them takes; between two of them it is twice that", Type: durationType, Needed: true, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
+		{Name: "by", About: "how much longer a round trip to each of them takes; between two of them it is twice that",
+			Type: durationType, Needed: true, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
 	{"heal", "undoes all cuts, slow networks and freezes; restart starts what was killed", "", nil},
 	{"join", "adds new nodes", "nodes", []Key{
@@ -73,9 +80,12 @@ var Kinds = []Kind{
 	{"drain", "moves the tasks of nodes elsewhere", "node", []Key{nodeKey}},
 	{"wait", "waits until a job is in a state, or lets a fault last for a time", "for", []Key{
 		{Name: "job", About: "name of the job", Type: jobType, set: jobKey.set},
-		{Name: "is", About: "running: all its tasks run, in their latest form, on nodes that can be reached; running once: and no task has a second copy; gone: none is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
-		{Name: "within", About: "how long that may take, by default 60s; if it takes longer, the run ends and counts as not repaired", Type: durationType, set: func(s *Step, v any) { s.Within = v.(time.Duration) }},
-		{Name: "for", About: "how long a fault lasts; not for waiting until something has happened", Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
+		{Name: "is",
+			About: "running: all its tasks run, in their latest form, on nodes that can be reached; running once: and no task has a second copy; gone: none is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
+		{Name: "within", About: "how long that may take, by default 60s; if it takes longer, the run ends and counts as not repaired",
+			Type: durationType, set: func(s *Step, v any) { s.Within = v.(time.Duration) }},
+		{Name: "for", About: "how long a fault lasts; not for waiting until something has happened",
+			Type: durationType, set: func(s *Step, v any) { s.For = v.(time.Duration) }},
 	}},
 }
 
@@ -91,7 +101,7 @@ type Measure struct {
 	Unit  string // "s", or "" for a number
 }
 
-// Measures are all measures.
+// Measures are all that an experiment can measure in a run.
 var Measures = []Measure{
 	{"noticed", "time from a fault until another node reports it", "s"},
 	{"repaired", "time from a fault until all tasks run on nodes that can be reached; 0 if none was missing", "s"},
@@ -103,7 +113,7 @@ var Measures = []Measure{
 	{"moves", "how often a task started on another node than before", ""},
 }
 
-// MeasureNamed returns a measure. The name must be one of a measure.
+// MeasureNamed returns the measure with that name. It panics if there is none.
 func MeasureNamed(name string) Measure {
 	for _, m := range Measures {
 		if m.Name == name {
@@ -113,5 +123,5 @@ func MeasureNamed(name string) Measure {
 	panic("there is no measure " + name)
 }
 
-// Figures are what an expectation can be about, over all runs of a combination.
+// Figures are the statistics, over all runs of a combination, that an expectation can be about.
 var Figures = []string{"median", "p90", "min", "max"}

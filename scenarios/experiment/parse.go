@@ -22,13 +22,13 @@ const (
 	maxCases    = 1000
 )
 
-// profiles are those of gossip.
+// profiles are the gossip profiles that an experiment can name.
 var profiles = []string{"fast", "lan"}
 
-// topKeys are the keys of a file.
+// topKeys are the keys at the top level of an experiment's file.
 var topKeys = []string{"question", "nodes", "profile", "repeat", "steps", "measure", "expect"}
 
-// A Fault is something wrong in a file.
+// A Fault is a mistake at one line of an experiment's file.
 type Fault struct {
 	File string
 	Line int
@@ -51,7 +51,8 @@ func (f Faults) Error() string {
 // Parse reads an experiment. The name is for errors, which are [Faults].
 func Parse(name, text string) (File, error) {
 	p := &parser{name: name}
-	f := File{Text: text, Nodes: []int{3}, Profile: []string{"fast"}, Repeat: 10, Measure: []string{"noticed", "repaired", "task-seconds lost", "moves"}}
+	f := File{Text: text, Nodes: []int{3}, Profile: []string{"fast"}, Repeat: 10,
+		Measure: []string{"noticed", "repaired", "task-seconds lost", "moves"}}
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
 		return f, Faults{syntax(name, text, err)}
@@ -97,7 +98,7 @@ func (p *parser) fault(n *yaml.Node, format string, args ...any) {
 	p.faults = append(p.faults, Fault{p.name, max(n.Line, 1), fmt.Sprintf(format, args...)})
 }
 
-// follow returns the node that n stands for.
+// follow returns the YAML node that n refers to if it is an alias, and else n.
 func follow(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return n.Alias
@@ -105,7 +106,7 @@ func follow(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// pairs calls each with the keys and values of a mapping. Allowed are for the error about an unknown key.
+// pairs calls each with the keys and values of a YAML mapping. A key that is not in allowed, or is there twice, is a fault.
 func (p *parser) pairs(n *yaml.Node, what string, allowed []string, each func(key string, value *yaml.Node)) {
 	if n.Kind != yaml.MappingNode {
 		p.fault(n, "%s: write keys with values; there are %s", what, strings.Join(allowed, ", "))
@@ -158,7 +159,7 @@ func (p *parser) file(f *File, root *yaml.Node) {
 	}
 }
 
-// Check checks the numbers of nodes and runs after they were changed.
+// Check returns an error if the numbers of nodes, runs or combinations are out of range. Call it after changing them in a parsed File.
 func (f File) Check() error {
 	if f.Repeat < 1 || f.Repeat > maxRepeat {
 		return fmt.Errorf("repeat is %d, and can be from 1 to %d", f.Repeat, maxRepeat)
@@ -198,7 +199,8 @@ func parseExpectation(key, value string) (Expectation, error) {
 	e := Expectation{Text: key + " " + value}
 	dot := strings.LastIndex(key, ".")
 	if dot < 0 || !slices.Contains(Figures, key[dot+1:]) {
-		return e, fmt.Errorf("%.40q is not a measure and a figure, as in repaired.p90: the figures are %s", key, strings.Join(Figures, ", "))
+		return e, fmt.Errorf("%.40q is not a measure and a figure, as in repaired.p90: the figures are %s",
+			key, strings.Join(Figures, ", "))
 	}
 	e.Measure, e.Figure = key[:dot], key[dot+1:]
 	i := slices.IndexFunc(Measures, func(m Measure) bool { return m.Name == e.Measure })

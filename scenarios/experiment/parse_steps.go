@@ -19,7 +19,7 @@ func (p *parser) steps(f *File, n *yaml.Node) {
 		p.fault(n, "steps: write a list, with a dash before each step")
 		return
 	}
-	jobs := map[string]bool{} // those that run
+	jobs := map[string]bool{} // the jobs that run at this step
 	for _, one := range n.Content {
 		before := len(p.faults)
 		s := p.step(follow(one))
@@ -64,7 +64,8 @@ func (p *parser) step(n *yaml.Node) Step {
 	case n.Kind == yaml.MappingNode && len(n.Content) == 2:
 		name, value = n.Content[0], follow(n.Content[1])
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2:
-		p.fault(n.Content[2], "a step is one thing: write a dash before %.40q, or put it into braces after %s", n.Content[2].Value, n.Content[0].Value)
+		p.fault(n.Content[2], "a step is one thing: write a dash before %.40q, or put it into braces after %s",
+			n.Content[2].Value, n.Content[0].Value)
 		return s
 	}
 	i := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Name == name.Value })
@@ -195,7 +196,7 @@ func (p *parser) value(n *yaml.Node, what string, t valueType, words []string) a
 	return n.Value
 }
 
-// words reads a command.
+// words reads a command, given as text or as a list. Text with quotes or other shell syntax is run by sh -c.
 func (p *parser) words(n *yaml.Node, what string) any {
 	if n.Kind == yaml.ScalarNode && strings.ContainsAny(n.Value, `'"\$|&;<>`) {
 		return []string{"sh", "-c", n.Value}

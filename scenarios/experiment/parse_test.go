@@ -29,7 +29,8 @@ func TestFaults(t *testing.T) {
 		"time":             {start + "  - wait: {job: web, within: soon}\n", `f:4: wait: within: "soon" is no time`},
 		"target":           {start + "  - kill: the best node\n", `f:4: kill: node: "the best node" names no nodes: write one of: n2; `},
 		"unknown job":      {start + "  - remove: wbe\n", "f:4: remove: there is no job wbe at this step"},
-		"job of a target":  {start + "  - kill: the coordinator of wbe\n", "f:4: kill: \"the coordinator of wbe\" is of a job that does not run"},
+		"job of a target": {start + "  - kill: the coordinator of wbe\n",
+			"f:4: kill: \"the coordinator of wbe\" is of a job that does not run"},
 		"removed job":      {start + "  - remove: web\n  - scale: {job: web, replicas: 2}\n", "f:5: scale: there is no job web"},
 		"images and not":   {start + "  - run: {name: db, image: x}\n", "f:4: run: all jobs of an experiment have images, or none has"},
 		"measure":          {start + "measure: [speed]\n", `f:4: measure: there is no "speed", only noticed, repaired`},
@@ -77,7 +78,8 @@ func TestBuiltIn(t *testing.T) {
 }
 
 func TestCases(t *testing.T) {
-	f, err := experiment.Parse("f", "question: x\nnodes: [3, 5]\nsteps:\n  - run: {name: web, replicas: [2, 4]}\n  - scale: {job: web, replicas: 9}\n")
+	f, err := experiment.Parse("f",
+		"question: x\nnodes: [3, 5]\nsteps:\n  - run: {name: web, replicas: [2, 4]}\n  - scale: {job: web, replicas: 9}\n")
 	testkit.Must(t, err)
 	var got []string
 	for _, c := range f.Cases() {

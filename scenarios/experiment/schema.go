@@ -11,7 +11,8 @@ func Schema() []byte {
 	conditions := object{}
 	for _, m := range Measures {
 		for _, figure := range Figures {
-			conditions[m.Name+"."+figure] = object{"type": "string", "pattern": "^(<=|>=|<|>|=)", "description": m.About, "examples": []string{"< 5" + m.Unit}}
+			conditions[m.Name+"."+figure] = object{"type": "string", "pattern": "^(<=|>=|<|>|=)",
+				"description": m.About, "examples": []string{"< 5" + m.Unit}}
 		}
 	}
 	b, err := json.MarshalIndent(object{
@@ -20,11 +21,14 @@ func Schema() []byte {
 		"properties": object{
 			"question": object{"type": "string", "description": "what the experiment is to answer"},
 			"nodes":    about(oneOrMore(upTo(maxNodes)), "size of the cluster, 3 by default; with several values, all of them are tried"),
-			"profile":  about(oneOrMore(object{"enum": profiles}), "how quickly nodes take each other for dead: fast (the default) or as in a local network"),
-			"repeat":   about(upTo(maxRepeat), "runs of each combination, 10 by default"),
-			"steps":    object{"type": "array", "minItems": 1, "items": object{"anyOf": steps}, "description": "what is done in each run, in this order"},
-			"measure":  about(oneOrMore(object{"enum": measureNames()}), "what the results show"),
-			"expect":   object{"type": "object", "additionalProperties": false, "properties": conditions, "description": "what the figures over all runs should be, such as repaired.p90: < 5s; write conditions with > in quotes"},
+			"profile": about(oneOrMore(object{"enum": profiles}),
+				"how quickly nodes take each other for dead: fast (the default) or as in a local network"),
+			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),
+			"steps": object{"type": "array", "minItems": 1, "items": object{"anyOf": steps},
+				"description": "what is done in each run, in this order"},
+			"measure": about(oneOrMore(object{"enum": measureNames()}), "what the results show"),
+			"expect": object{"type": "object", "additionalProperties": false, "properties": conditions,
+				"description": "what the figures over all runs should be, such as repaired.p90: < 5s; write conditions with > in quotes"},
 		},
 	}, "", "  ")
 	if err != nil {
@@ -56,7 +60,8 @@ func (k Kind) schema() []any {
 		}
 	}
 	step := func(value object) object {
-		return object{"type": "object", "additionalProperties": false, "required": []string{k.Name}, "properties": object{k.Name: about(value, k.About)}}
+		return object{"type": "object", "additionalProperties": false,
+			"required": []string{k.Name}, "properties": object{k.Name: about(value, k.About)}}
 	}
 	full := object{"type": "object", "additionalProperties": false, "properties": keys, "required": needed}
 	switch {
@@ -75,7 +80,8 @@ func (k Key) schema() object {
 	case wordType:
 		return object{"enum": k.Words}
 	case wordsType:
-		return object{"anyOf": []any{object{"type": "string"}, object{"type": "array", "items": object{"type": []string{"string", "number", "boolean"}}, "minItems": 1}}}
+		return object{"anyOf": []any{object{"type": "string"},
+			object{"type": "array", "items": object{"type": []string{"string", "number", "boolean"}}, "minItems": 1}}}
 	case countType:
 		return upTo(maxNodes)
 	case countsType:

@@ -24,14 +24,15 @@ type View struct {
 	Up          []string            // nodes that are neither down nor frozen, in the order in which they were added
 	Down        []string            // the others
 	Asked       string              // the node that takes the requests
-	Coordinator func(string) string // of a job; "" if it has none
+	Coordinator func(string) string // returns the coordinator of a job; "" if it has none
 	Tasks       func(job, node string) int
 }
 
 // TargetExamples show each way to name nodes.
 var TargetExamples = []string{
 	"n2", "n2, n3", "the node that was asked", "the coordinator of web", "the node with most tasks of web",
-	"the node with fewest tasks of web", "any", "any two", "half", "all", "all but one", "the rest", "all that are down", "all but one, in turn",
+	"the node with fewest tasks of web", "any", "any two", "half", "all",
+	"all but one", "the rest", "all that are down", "all but one, in turn",
 }
 
 const (
@@ -59,7 +60,7 @@ var roles = []struct {
 
 const inTurn = ", in turn"
 
-// ParseTarget reads the name of nodes.
+// ParseTarget reads a phrase that names nodes, such as "any two". See [TargetExamples].
 func ParseTarget(s string) (Target, error) {
 	t := Target{Text: strings.Join(strings.Fields(s), " ")}
 	text, turn := strings.CutSuffix(t.Text, inTurn)

@@ -99,7 +99,7 @@ func (h *half) land() {
 type link struct {
 	net  *Net
 	ends [2]string
-	dirs [2]*half // dirs[i] carries what ends[i] writes
+	dirs [2]*half // dirs[i] has what ends[i] writes
 }
 
 // reset resets the connection because the process at one end has died.

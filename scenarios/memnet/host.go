@@ -80,7 +80,8 @@ func (t *hostTransport) Dial(ctx context.Context, raddr ma.Multiaddr, p peer.ID)
 	return c, nil
 }
 
-func (t *hostTransport) dial(ctx context.Context, raddr ma.Multiaddr, p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
+func (t *hostTransport) dial(ctx context.Context, raddr ma.Multiaddr,
+	p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
 	if err := scope.SetPeer(p); err != nil {
 		return nil, err
 	}

@@ -1,16 +1,10 @@
-// Package memnet is a network in memory for tests of whole nodes under testing/synctest. It
-// carries gossip, libp2p connections and plain TCP, and can kill processes, cut links, lose
-// packets and delay everything.
-//
-// It fails as a real network does. The ports of a dead process refuse connections, and its open
-// connections are reset at once. Across a cut link nothing arrives and nothing is refused: dials
-// time out, and bytes in flight arrive once the link is mended. A link that is cut one way still
-// carries data the other way, but no new connections. Packets never block their sender: if the
-// receiver's queue is full, they are lost. (memberlist's own mock blocks, so that one dead node
-// stops all others.) Delayed packets may arrive in another order; streams keep theirs.
-//
-// The seed decides only which packets are lost and how long delays are. The order in which
-// goroutines run still differs between runs.
+// Package memnet is a network in memory for tests of whole nodes under testing/synctest. It transports gossip, libp2p connections and
+// plain TCP, and can kill processes, cut links, lose packets and delay everything.  It fails as a real network does. The ports of a
+// dead process refuse connections, and its open connections are reset at once. Across a cut link nothing arrives and nothing is
+// refused: dials time out, and bytes in flight arrive once the link is mended. A link that is cut one way still carries data the other
+// way, but no new connections. Packets never block their sender: if the receiver's queue is full, they are lost. (memberlist's own mock
+// blocks, so that one dead node stops all others.) Delayed packets may arrive in another order; streams keep theirs.  The seed decides
+// only which packets are lost and how long delays are. The order in which goroutines run still differs between runs.
 package memnet
 
 import (
@@ -31,7 +25,7 @@ const (
 
 // Net is one network. All methods are safe for concurrent use.
 type Net struct {
-	mu    sync.Mutex // guards all below
+	mu    sync.Mutex // guards all fields below
 	rng   *rand.Rand
 	loss  float64
 	least time.Duration        // shortest delay
@@ -197,7 +191,7 @@ func (n *Net) cut(from, to string) bool {
 	return from != to && (n.group[from] != n.group[to] || n.cuts[[2]string{from, to}])
 }
 
-// takes is delay for a caller that does not hold mu.
+// takes draws the delay of a message, as delay does, for a caller that does not hold mu.
 func (n *Net) takes() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // queue is how many packets may wait for their receiver. Further ones are lost.
 const queue = 1024
 
-// Transport carries gossip for memberlist.
+// Transport is a memberlist.Transport over memnet. It sends a node's gossip.
 type Transport struct {
 	node    *Node
 	port    int

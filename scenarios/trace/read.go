@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Columns says which columns a file of nodes or tasks has to have, for people.
+// Columns tells users, in errors and help, which columns a CSV file of nodes or tasks must have.
 const Columns = `a line with the names of the columns comes first: cpus (or cpu_milli) and memory (or memory_mib), and perhaps name`
 
 // ReadNodes reads nodes from a CSV file.
@@ -103,7 +103,7 @@ func isTotal(name string) bool {
 	return slices.Contains([]string{"total", "totals", "grand total", "sum"}, strings.ToLower(strings.Trim(name, " :")))
 }
 
-// columns are the places of what a row says, or -1.
+// columns has the index of each column that a CSV file may have, or -1 if it lacks that column.
 type columns struct{ cpus, cpuMilli, memory, memoryMiB, title int }
 
 func findColumns(head []string) (columns, error) {

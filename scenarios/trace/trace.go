@@ -30,14 +30,14 @@ type Task struct {
 type Config struct {
 	Pack   bool          // fill up one node after the other, instead of spreading the tasks
 	Rate   int           // tasks a second
-	Gossip time.Duration // how old the others' figures are that a node has
+	Gossip time.Duration // how old a node's knowledge of the others' free resources is
 	Seed   uint64
 }
 
 // Share is how much of a resource is allocated, from 0 to 1.
 type Share struct {
 	FirstRefusal float64 `json:"first_refusal"` // when the first task finds no node
-	Saturated    float64 `json:"saturated"`     // when no task of the trace finds one
+	Saturated    float64 `json:"saturated"`     // when no task of the trace finds a node any more
 }
 
 // The rules by which a task gets a node.
@@ -52,9 +52,9 @@ type Result struct {
 	Rule      string           `json:"rule"`
 	Allocated map[string]Share `json:"allocated"` // by "cpu" and "memory"
 	Placed    int              `json:"placed"`
-	Decisions int              `json:"decisions"`                     // with those that found no node
-	Calls     float64          `json:"calls_per_placement,omitempty"` // nodes that were asked for a bid
-	Refusals  map[string]int   `json:"refusals,omitempty"`            // of nodes that were asked, by their code
+	Decisions int              `json:"decisions"`                     // how many tasks were tried, with those that found no node
+	Calls     float64          `json:"calls_per_placement,omitempty"` // how many nodes were asked for a bid, per placed task
+	Refusals  map[string]int   `json:"refusals,omitempty"`            // how often nodes refused to bid, by the code of the refusal
 }
 
 // cluster is how full the nodes are.
@@ -81,7 +81,7 @@ func ratio(part, whole int64) float64 {
 	return math.Round(1e4*float64(part)/float64(whole)) / 1e4
 }
 
-// Place places the tasks by a rule.
+// Place places the tasks on the nodes, again and again until none fits, by the rule with that name: Orch, BestFit or Random.
 func Place(nodes []Node, tasks []Task, name string, cfg Config) Result {
 	c := &cluster{nodes, make([]api.Resources, len(nodes))}
 	r := Result{Rule: name, Allocated: map[string]Share{}}
@@ -162,7 +162,7 @@ type orch struct {
 	cfg      Config
 	rng      *rand.Rand
 	ledgers  []bidding.Ledger
-	heard    []bidding.Candidate // by gossip
+	heard    []bidding.Candidate // the nodes as gossip describes them, with a delay
 	past     []placement         // the latest ones, the oldest first; gossip has not told of them yet
 	calls    int
 	refusals map[string]int
@@ -183,7 +183,8 @@ func newOrch(nodes []Node, cfg Config) *orch {
 	for i, n := range nodes {
 		o.ledgers = append(o.ledgers, bidding.NewLedger(n.Has, nil))
 		o.heard = append(o.heard, bidding.Candidate{
-			ID: api.NodeID(strconv.Itoa(i)), Name: n.Name, Alive: true, State: string(api.NodeReady), Drivers: []string{driver}, Capacity: n.Has, Free: n.Has,
+			ID: api.NodeID(strconv.Itoa(i)), Name: n.Name, Alive: true,
+			State: string(api.NodeReady), Drivers: []string{driver}, Capacity: n.Has, Free: n.Has,
 		})
 	}
 	return o

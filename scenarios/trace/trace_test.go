@@ -27,7 +27,8 @@ func TestPackingWithOldNews(t *testing.T) {
 	cfg := trace.Config{Pack: true, Rate: 100, Gossip: time.Second, Seed: 1}
 	got, best := trace.Place(nodes, tasks, trace.Orch, cfg), trace.Place(nodes, tasks, trace.BestFit, cfg)
 	if got.Allocated["cpu"].FirstRefusal < 0.97*best.Allocated["cpu"].FirstRefusal {
-		t.Errorf("at the first refusal %v of the CPUs are allocated, want about the %v of best fit", got.Allocated["cpu"], best.Allocated["cpu"])
+		t.Errorf("at the first refusal %v of the CPUs are allocated, want about the %v of best fit",
+			got.Allocated["cpu"], best.Allocated["cpu"])
 	}
 	if again := trace.Place(nodes, tasks, trace.Orch, cfg); !reflect.DeepEqual(again, got) {
 		t.Errorf("the same seed gives %+v, and then %+v", got, again)

@@ -43,7 +43,7 @@ func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, 
 	return nil
 }
 
-// Lacks returns an error that says what this machine lacks for an experiment, or nil.
+// Lacks returns an error that says what this machine lacks to run an experiment, such as root or a program, or nil.
 func Lacks(f experiment.File) error {
 	s := f.NeedsNetwork()
 	if s == nil {
@@ -52,7 +52,8 @@ func Lacks(f experiment.File) error {
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
 		return fmt.Errorf("%s, in line %d, gives each node a network of its own, which needs Linux and root: use sudo", s.Do, s.Line)
 	}
-	for program, pkg := range map[string]string{"ip": "iproute2", "iptables-restore": "iptables", "unshare": "util-linux", "nsenter": "util-linux"} {
+	for program, pkg := range map[string]string{"ip": "iproute2",
+		"iptables-restore": "iptables", "unshare": "util-linux", "nsenter": "util-linux"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return fmt.Errorf("%s, in line %d, needs the program %s: install the package %s", s.Do, s.Line, program, pkg)
 		}

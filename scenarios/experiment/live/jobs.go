@@ -40,7 +40,7 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 		x.note(results.Event{What: results.LabRemoved, Job: s.Job})
 		return x.ask(ctx, func(c api.Service) error {
 			_, err := c.Remove(ctx, s.Job, api.WriteOptions{})
-			if api.CodeOf(err) == api.JobNotFound { // an earlier attempt did it
+			if api.CodeOf(err) == api.JobNotFound { // an earlier try has removed it
 				return nil
 			}
 			return err
@@ -61,7 +61,8 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 // askLimit is how long a request is tried again while the nodes are not ready.
 const askLimit = 30 * time.Second
 
-// ask sends a request to the first node that is up. Request can be called several times.
+// ask calls request with the API of the first node that is up, again and again until a node accepts or refuses it, or askLimit has
+// passed.
 func (x *run) ask(ctx context.Context, request func(api.Service) error) error {
 	var refused error
 	err := lab.Within(ctx, askLimit, "a node takes the request", func(context.Context) error {

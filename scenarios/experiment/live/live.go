@@ -31,7 +31,7 @@ type Config struct {
 	Log     io.Writer // gets what is done to the nodes; nil discards it
 }
 
-// An Unfinished error says that a wait took too long. The run is a result like others: something was not
+// An Unfinished error says that a wait of the experiment took too long. The run still counts, as one in which something was not
 // repaired.
 type Unfinished struct{ Text string }
 
@@ -46,7 +46,7 @@ type StepError struct {
 func (e *StepError) Error() string { return e.Err.Error() }
 func (e *StepError) Unwrap() error { return e.Err }
 
-// A run is one cluster, from its start to its end.
+// A run is one run of an experiment: a fresh cluster from its start to its end, and the events recorded in it.
 type run struct {
 	lab  *lab.Lab
 	rand *rand.Rand
@@ -57,8 +57,8 @@ type run struct {
 	known  map[string]bool // UIDs of events
 	jobs   map[string]api.Job
 
-	doubt chan struct{} // closed when tasks may have second copies from now on
-	once  sync.Once     // closes it
+	doubt chan struct{} // closed when tasks may have second instances from now on
+	once  sync.Once     // closes doubt
 }
 
 // Run starts a cluster, does the steps of a case to it, and ends it. It returns the events by time, also with
@@ -89,7 +89,7 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		}
 	}
 	listen(l.Nodes())
-	listeners.Go(func() { x.watchCopies(listening) })
+	listeners.Go(func() { x.watchInstances(listening) })
 	for _, s := range c.Steps {
 		before := len(l.Nodes())
 		if err = x.step(ctx, s); err != nil {
@@ -118,7 +118,9 @@ func (x *run) check(ctx context.Context) error {
 		if !c.Settled(job) {
 			continue // the experiment did not wait for that
 		}
-		err := lab.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error { return x.lab.CheckJob(ctx, job, c.Wanted(job)) })
+		err := lab.Within(ctx, checkLimit, "the nodes agree", func(ctx context.Context) error {
+			return x.lab.CheckJob(ctx, job, c.Wanted(job))
+		})
 		if err != nil && ctx.Err() == nil {
 			return &Unfinished{"at the end: " + err.Error()}
 		}
@@ -135,7 +137,7 @@ func (x *run) check(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// note records what is done now.
+// note records e, which the experiment does, with the present time.
 func (x *run) note(e results.Event) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -143,7 +145,7 @@ func (x *run) note(e results.Event) {
 	x.events = append(x.events, e)
 }
 
-// cluster is what runs where, as far as is recorded.
+// cluster returns what runs where, by the events recorded so far.
 func (x *run) cluster() *results.Cluster {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -159,7 +161,8 @@ const listenAgain = 50 * time.Millisecond
 func (x *run) listen(ctx context.Context, n *lab.Node) {
 	for ctx.Err() == nil {
 		if n.Running() {
-			_ = n.Service().Events(ctx, api.EventFilter{Follow: true, Since: x.began}, func(e api.Event) error { // the node may have been killed
+			_ = n.Service().Events(ctx, api.EventFilter{Follow: true, Since: x.began}, func(e api.Event) error {
+				// the node may have been killed
 				x.hear(e)
 				return nil
 			})
@@ -183,5 +186,5 @@ func (x *run) hear(e api.Event) {
 	x.events = append(x.events, own)
 }
 
-// seconds are whole microseconds. The clocks of the nodes say no more.
+// seconds returns d in seconds, cut to whole microseconds, since the times of the nodes' events are no finer.
 func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }

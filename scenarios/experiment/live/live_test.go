@@ -26,7 +26,8 @@ func try(ctx context.Context, t *testing.T, steps string) ([]results.Event, erro
 	testkit.Must(t, err)
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
-	events, err := live.Run(ctx, live.Config{Binary: binary, Driver: f.Driver(), Log: t.Output()}, f.Cases()[0], rand.New(rand.NewPCG(1, 1)))
+	events, err := live.Run(ctx, live.Config{Binary: binary, Driver: f.Driver(), Log: t.Output()},
+		f.Cases()[0], rand.New(rand.NewPCG(1, 1)))
 	if left, _ := os.ReadDir(tmp); len(left) > 0 {
 		t.Errorf("the run left %v", left)
 	}

@@ -37,10 +37,10 @@ func field(file, name string) string {
 	return ""
 }
 
-// Ticks are how long the processors have worked and have been idle since the machine started.
+// Ticks are how long the processors have worked and have been idle since the machine started, in the clock ticks of /proc/stat.
 type Ticks struct{ work, idle float64 }
 
-// Now reads the ticks. They are zero where the system does not tell them.
+// Now reads the machine's CPU ticks. They are zero where the system does not tell them.
 func Now() Ticks {
 	var t Ticks
 	line, _, _ := strings.Cut(read("/proc/stat"), "\n")

@@ -70,7 +70,7 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 	return nil
 }
 
-// hurt does a step to nodes at once.
+// hurt kills, freezes, restarts, slows or drains the named nodes, all at once, as the step says.
 func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error {
 	nodes := x.nodes(names)
 	for _, n := range x.cluster().Nodes {
@@ -82,7 +82,7 @@ func (x *run) hurt(ctx context.Context, s experiment.Step, names []string) error
 	case "kill":
 		return x.lab.KillHosts(ctx, func() { x.note(results.Event{What: results.LabKill, Nodes: names}) }, nodes...)
 	case "freeze":
-		x.doubtful()
+		x.expectDuplicates()
 		x.note(results.Event{What: results.LabFreeze, Nodes: names})
 		return each(nodes, func(n *lab.Node) error { return x.lab.FreezeHost(ctx, n) })
 	case "restart":
@@ -112,7 +112,7 @@ func (x *run) restart(ctx context.Context, nodes []*lab.Node) error {
 		}
 	}
 	if len(alive) < len(nodes) {
-		x.doubtful()
+		x.expectDuplicates()
 	}
 	if err := x.lab.Restart(ctx, nodes...); err != nil {
 		return err
@@ -126,7 +126,7 @@ func (x *run) cut(ctx context.Context, from, to []string, oneWay bool) error {
 	if len(from) == 0 {
 		return errors.New("both sides of the cut are the same nodes")
 	}
-	x.doubtful()
+	x.expectDuplicates()
 	e := results.Event{What: results.LabCut, Nodes: from, To: to}
 	if oneWay {
 		e.Text = "one way"
@@ -206,7 +206,7 @@ func (x *run) wait(ctx context.Context, s experiment.Step) error {
 			}
 			return errors.New("tasks run in an old form, or on a node that drains")
 		case s.Is == "running once":
-			n, err := x.second(limited)
+			n, err := x.duplicates(limited)
 			if err == nil && n > 0 {
 				err = fmt.Errorf("%d tasks run twice", n)
 			}
@@ -243,7 +243,7 @@ func (x *run) waitAll(ctx context.Context) error {
 	return nil
 }
 
-// view is what is known about the nodes now.
+// view returns what is known about the nodes now, from which a step picks its targets.
 func (x *run) view(ctx context.Context) experiment.View {
 	c := x.cluster()
 	v := experiment.View{Tasks: c.On}

@@ -17,7 +17,8 @@ const (
 )
 
 // taskColours tell tasks apart. With more tasks, some have the same.
-var taskColours = []string{"#4e79a7", "#f28e2b", "#76b7b2", "#e15759", "#59a14f", "#edc948", "#b07aa1", "#9c755f", "#86bcb6", "#ff9da7", "#6b7fd7", "#a0a83a"}
+var taskColours = []string{"#4e79a7", "#f28e2b", "#76b7b2", "#e15759", "#59a14f",
+	"#edc948", "#b07aa1", "#9c755f", "#86bcb6", "#ff9da7", "#6b7fd7", "#a0a83a"}
 
 // Chart draws a run: how many tasks ran and should have, and on which nodes they were. Faults are shaded.
 func (r Run) Chart() string {
@@ -87,13 +88,16 @@ func (t timeline) drawCounts(d *drawing, x scale) {
 				end = t.counts[i+1].at
 			}
 			if c.at <= t.to {
-				path += fmt.Sprintf("L%s %sL%s %s", num(x.at(c.at)), num(y.at(float64(value(c)))), num(x.at(end)), num(y.at(float64(value(c)))))
+				path += fmt.Sprintf("L%s %sL%s %s", num(x.at(c.at)),
+					num(y.at(float64(value(c)))), num(x.at(end)), num(y.at(float64(value(c)))))
 			}
 		}
 		return "M" + strings.TrimPrefix(path, "L")
 	}
-	fmt.Fprintf(&d.b, "<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-dasharray=\"5 3\"/>\n", steps(func(c count) int { return c.wanted }), ink)
-	fmt.Fprintf(&d.b, "<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"2.2\"/>\n", steps(func(c count) int { return c.running }), blue)
+	fmt.Fprintf(&d.b, "<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-dasharray=\"5 3\"/>\n",
+		steps(func(c count) int { return c.wanted }), ink)
+	fmt.Fprintf(&d.b, "<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"2.2\"/>\n",
+		steps(func(c count) int { return c.running }), blue)
 }
 
 // drawLanes draws the nodes with their tasks, and a line for each move.
@@ -122,7 +126,8 @@ func (t timeline) drawLanes(d *drawing, x scale, top map[string]float64, rows ma
 	}
 	for _, s := range t.stays {
 		if s.to >= t.from && s.from <= t.to {
-			d.rect(x.at(s.from), top[s.node]+float64(s.row*rowHigh), x.at(s.to)-x.at(s.from), rowHigh-2, colour(s.task), s.task+" on "+s.node)
+			d.rect(x.at(s.from), top[s.node]+float64(s.row*rowHigh),
+				x.at(s.to)-x.at(s.from), rowHigh-2, colour(s.task), s.task+" on "+s.node)
 		}
 	}
 	for _, m := range t.moves {
@@ -138,6 +143,7 @@ func (t timeline) drawLanes(d *drawing, x scale, top map[string]float64, rows ma
 			}
 		}
 		fmt.Fprintf(&d.b, "<path d=\"M%s %sL%s %s\" stroke=\"%s\" stroke-width=\"1.3\" stroke-dasharray=\"3 2\"><title>%s</title></path>\n",
-			num(x.at(left)), num(from), num(x.at(m.at)), num(to), colour(m.task), html.EscapeString(m.task+" moves from "+m.from+" to "+m.to))
+			num(x.at(left)), num(from), num(x.at(m.at)), num(to), colour(m.task),
+			html.EscapeString(m.task+" moves from "+m.from+" to "+m.to))
 	}
 }

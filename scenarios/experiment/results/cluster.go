@@ -7,22 +7,22 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A Cluster is what runs where at one moment, as far as the events tell.
+// A Cluster is the state of an experiment's cluster at one moment: what runs where, as far as the events tell.
 type Cluster struct {
 	Nodes []*Node // in the order in which they were added
 	jobs  map[string]*job
-	tasks map[string]map[int][]copyOf // by job and index
+	tasks map[string]map[int][]instance // by job and index
 	cuts  []Event
 
-	Second  int  // copies that run beside another one of the same task
-	Counted bool // they are counted
+	Second  int  // how many instances run beside another one of the same task
+	Counted bool // whether Second has been counted in this run
 }
 
 // A Node is a node of a [Cluster].
 type Node struct {
 	Name     string
-	Down     bool // with its tasks
-	Frozen   bool // with its tasks
+	Down     bool // it was killed, with its tasks
+	Frozen   bool // it is suspended, with its tasks
 	Paused   bool // its agent restarts, and its tasks go on
 	Draining bool
 }
@@ -31,22 +31,22 @@ type Node struct {
 func (n *Node) Up() bool { return !n.Down && !n.Frozen && !n.Paused }
 
 type job struct {
-	wanted int
-	whole  bool // all tasks have run since the job was started or scaled
-	form   int  // rises with each update
+	wanted  int
+	whole   bool // all tasks have run since the job was started or scaled
+	version int  // rises with each update
 }
 
-// A copyOf is one attempt at a task. It runs, unless its node is down.
-type copyOf struct {
+// An instance is one attempt at a task. It runs, unless its node is down.
+type instance struct {
 	node       string
 	epoch      uint64
-	form       int
-	superseded bool // by a newer one
+	version    int
+	superseded bool // a newer instance has taken its slot
 }
 
 // NewCluster is a cluster before the first event.
 func NewCluster() *Cluster {
-	return &Cluster{jobs: map[string]*job{}, tasks: map[string]map[int][]copyOf{}}
+	return &Cluster{jobs: map[string]*job{}, tasks: map[string]map[int][]instance{}}
 }
 
 // Replay returns the cluster after all events, which are sorted.
@@ -75,14 +75,14 @@ func (c *Cluster) Apply(e Event) {
 		j.wanted = e.Tasks
 	case LabUpdated:
 		if j := c.jobs[e.Job]; j != nil {
-			j.form++
+			j.version++
 		}
 	case LabRemoved:
 		delete(c.jobs, e.Job)
 	case LabKill:
 		c.each(e.Nodes, func(n *Node) { n.Down, n.Frozen = true, false })
 		for job := range c.tasks {
-			c.drop(job, func(_ int, o copyOf) bool { return slices.Contains(e.Nodes, o.node) })
+			c.drop(job, func(_ int, o instance) bool { return slices.Contains(e.Nodes, o.node) })
 		}
 	case LabFreeze:
 		c.each(e.Nodes, func(n *Node) { n.Frozen = true })
@@ -120,50 +120,52 @@ func (c *Cluster) Apply(e Event) {
 	}
 }
 
-// report takes what a node has reported about a task.
+// report applies an event that a node has reported about a task.
 func (c *Cluster) report(e Event, job string, index int) {
-	copies := c.tasks[job]
-	if copies == nil {
-		copies = map[int][]copyOf{}
-		c.tasks[job] = copies
+	instances := c.tasks[job]
+	if instances == nil {
+		instances = map[int][]instance{}
+		c.tasks[job] = instances
 	}
-	this := func(i int, o copyOf) bool { return i == index && o.epoch == e.Epoch }
+	this := func(i int, o instance) bool { return i == index && o.epoch == e.Epoch }
 	switch e.What {
 	case "task.running":
 		if n := c.Node(e.Nodes[0]); n == nil || n.Down {
 			return
 		}
 		c.drop(job, this)
-		form := 0
+		version := 0
 		if j := c.jobs[job]; j != nil {
-			form = j.form
+			version = j.version
 		}
-		copies[index] = append(copies[index], copyOf{node: e.Nodes[0], epoch: e.Epoch, form: form})
+		instances[index] = append(instances[index], instance{node: e.Nodes[0], epoch: e.Epoch, version: version})
 	case "task.superseded":
-		for i, o := range copies[index] {
-			copies[index][i].superseded = o.superseded || o.epoch == e.Epoch
+		for i, o := range instances[index] {
+			instances[index][i].superseded = o.superseded || o.epoch == e.Epoch
 		}
 	case "task.exited", "task.failed", "task.stopped", "task.complete":
 		c.drop(job, this)
 	}
 }
 
-// prune forgets superseded copies of a task that have ended. A node ends one when it hears that a newer one runs,
-// and it hears nothing while it is cut off.
+// prune forgets superseded instances of a task that have ended. A node ends one when it hears that a newer one runs, and it hears
+// nothing while it is cut off.
 func (c *Cluster) prune(job string, index int) {
-	copies := c.tasks[job][index]
-	ended := func(o copyOf) bool {
-		return o.superseded && slices.ContainsFunc(copies, func(newer copyOf) bool { return newer.epoch > o.epoch && c.reaches(o.node, newer.node) })
+	instances := c.tasks[job][index]
+	ended := func(o instance) bool {
+		return o.superseded && slices.ContainsFunc(instances, func(newer instance) bool {
+			return newer.epoch > o.epoch && c.reaches(o.node, newer.node)
+		})
 	}
-	if slices.ContainsFunc(copies, ended) {
-		c.tasks[job][index] = slices.DeleteFunc(slices.Clone(copies), ended)
+	if slices.ContainsFunc(instances, ended) {
+		c.tasks[job][index] = slices.DeleteFunc(slices.Clone(instances), ended)
 	}
 }
 
-// drop forgets copies of a job.
-func (c *Cluster) drop(job string, gone func(index int, o copyOf) bool) {
-	for i, copies := range c.tasks[job] {
-		c.tasks[job][i] = slices.DeleteFunc(copies, func(o copyOf) bool { return gone(i, o) })
+// drop forgets those instances of a job for which gone returns true.
+func (c *Cluster) drop(job string, gone func(index int, o instance) bool) {
+	for i, instances := range c.tasks[job] {
+		c.tasks[job][i] = slices.DeleteFunc(instances, func(o instance) bool { return gone(i, o) })
 	}
 }
 
@@ -202,16 +204,16 @@ func (c *Cluster) Wanted(name string) int {
 // Missing is how many tasks of a job do not run where the nodes can reach them. If the network is cut, it is
 // the number for the node that misses most.
 func (c *Cluster) Missing(name string) int {
-	return c.missing(name, func(copyOf) bool { return true })
+	return c.missing(name, func(instance) bool { return true })
 }
 
-// Settled reports whether all tasks of a job run in its latest form, and none on a node that drains.
+// Settled reports whether all tasks of a job run in its latest version, and none on a node that drains.
 func (c *Cluster) Settled(name string) bool {
 	j := c.jobs[name]
-	return j != nil && c.missing(name, func(o copyOf) bool { return o.form == j.form && !c.Node(o.node).Draining }) == 0
+	return j != nil && c.missing(name, func(o instance) bool { return o.version == j.version && !c.Node(o.node).Draining }) == 0
 }
 
-func (c *Cluster) missing(name string, counts func(copyOf) bool) int {
+func (c *Cluster) missing(name string, counts func(instance) bool) int {
 	most, seen := 0, false
 	for _, n := range c.Nodes {
 		if !n.Up() || seen && len(c.cuts) == 0 { // without cuts all of them see the same
@@ -220,7 +222,7 @@ func (c *Cluster) missing(name string, counts func(copyOf) bool) int {
 		seen = true
 		running := 0
 		for i := range c.Wanted(name) {
-			if slices.ContainsFunc(c.tasks[name][i], func(o copyOf) bool { return counts(o) && c.reaches(n.Name, o.node) }) {
+			if slices.ContainsFunc(c.tasks[name][i], func(o instance) bool { return counts(o) && c.reaches(n.Name, o.node) }) {
 				running++
 			}
 		}
@@ -245,8 +247,8 @@ func (c *Cluster) reaches(a, b string) bool {
 // On returns how many tasks of a job are on a node.
 func (c *Cluster) On(job, node string) int {
 	n := 0
-	for _, copies := range c.tasks[job] {
-		if slices.ContainsFunc(copies, func(o copyOf) bool { return o.node == node }) {
+	for _, instances := range c.tasks[job] {
+		if slices.ContainsFunc(instances, func(o instance) bool { return o.node == node }) {
 			n++
 		}
 	}

@@ -12,13 +12,13 @@ type Difference struct {
 	Case    string  `json:"case"`
 	Measure string  `json:"measure"`
 	Unit    string  `json:"unit"`
-	A       Number  `json:"a"` // medians
+	A       Number  `json:"a"` // the medians in the two results
 	B       Number  `json:"b"`
 	RunsA   int     `json:"runs_a"`
 	RunsB   int     `json:"runs_b"`
 	P       float64 `json:"p"`       // how likely it is that chance alone makes the runs differ so much
-	Differs bool    `json:"differs"` // beyond the noise
-	TooFew  bool    `json:"too_few"` // runs to find any difference
+	Differs bool    `json:"differs"` // the difference is more than noise
+	TooFew  bool    `json:"too_few"` // there are too few runs to find any difference
 }
 
 // Compare compares the combinations and measures that both results have, with the Mann-Whitney U test. Among
@@ -35,7 +35,8 @@ func Compare(a, b *Result) []Difference {
 			if !ok || !also || !slices.Contains(b.File.Measure, m) {
 				continue
 			}
-			test := benchmath.AssumeNothing.Compare(benchmath.NewSample(fa.values, &benchmath.DefaultThresholds), benchmath.NewSample(fb.values, &benchmath.DefaultThresholds))
+			test := benchmath.AssumeNothing.Compare(benchmath.NewSample(fa.values, &benchmath.DefaultThresholds),
+				benchmath.NewSample(fb.values, &benchmath.DefaultThresholds))
 			all = append(all, Difference{Case: name, Measure: m, Unit: fa.Unit, A: fa.Median, B: fb.Median, RunsA: fa.Runs, RunsB: fb.Runs,
 				P: test.P, TooFew: min(fa.Runs, fb.Runs) < fewRuns})
 		}

@@ -21,15 +21,15 @@ type Event struct {
 	Job   string   `json:"job,omitempty"`
 	Task  string   `json:"task,omitempty"`
 	Epoch uint64   `json:"epoch,omitempty"`
-	Tasks int      `json:"tasks,omitempty"` // how many the job should have
+	Tasks int      `json:"tasks,omitempty"` // how many tasks the job should have, or the count of LabSecond
 	Text  string   `json:"text,omitempty"`
 }
 
-// What the experiment does.
+// These are the values of Event.What for things that the experiment does.
 const (
 	LabReady   = "lab.ready"   // the nodes are a cluster
 	LabAsked   = "lab.asked"   // a job runs, or has another number of tasks
-	LabUpdated = "lab.updated" // a job has another form
+	LabUpdated = "lab.updated" // a job has another version
 	LabRemoved = "lab.removed"
 	LabKill    = "lab.kill"
 	LabFreeze  = "lab.freeze"
@@ -37,13 +37,13 @@ const (
 	LabRestart = "lab.restart" // the agents end, and the tasks go on
 	LabStarted = "lab.started" // the agents run again
 	LabCut     = "lab.cut"
-	LabMend    = "lab.mend" // all cuts
+	LabMend    = "lab.mend" // all cuts end
 	LabSlow    = "lab.slow"
 	LabFast    = "lab.fast"
 	LabJoined  = "lab.joined"
 	LabDrain   = "lab.drain"
-	LabSecond  = "lab.second" // that many second copies of tasks run, by the process table; counted from the first cut, freeze or return of a node
-	LabEnd     = "lab.end"    // of the run
+	LabSecond  = "lab.second" // Tasks second instances run, by the process table; counted from the first cut, freeze or return of a node
+	LabEnd     = "lab.end"    // the run ends
 )
 
 // IsFault reports whether the event is a fault, after which a cluster has something to repair.

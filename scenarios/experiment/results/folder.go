@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
-// The files from which all others can be made again.
+// These files in the folder of a result have the raw data, from which all reports can be made again.
 const (
 	aboutFile    = "about.json"
 	eventsFile   = "events.jsonl"
@@ -63,7 +63,7 @@ func (r *Result) Add(dir string, run Run) error {
 	return errors.Join(err, w.Flush(), f.Close(), r.writeAbout(dir))
 }
 
-// Read reads a folder. The error names the file that is missing or wrong.
+// Read reads a result from its folder. The error names the file that is missing or wrong.
 func Read(dir string) (*Result, error) {
 	for name, limit := range map[string]int64{aboutFile: 64 << 20, ScenarioFile: 64 << 20, eventsFile: 1 << 30} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Size() > limit {
@@ -131,7 +131,8 @@ func (r *Result) readEvents(name string) error {
 	return nil
 }
 
-// WriteReports makes all files that follow from the runs, of which there must be one. It replaces those that are there.
+// WriteReports writes the reports (CSV, LaTeX, Markdown, SVG and HTML) into dir, and replaces those that are there. The result must
+// have a run.
 func (r *Result) WriteReports(dir string) error {
 	text := func(s string) func(io.Writer) error {
 		return func(w io.Writer) error {
@@ -140,7 +141,8 @@ func (r *Result) WriteReports(dir string) error {
 		}
 	}
 	for name, write := range map[string]func(io.Writer) error{
-		"runs.csv": r.WriteCSV, "table.tex": text(r.TeX()), "README.md": text(r.Readme()), "figure.svg": text(r.Figure()), "report.html": r.WritePage,
+		"runs.csv": r.WriteCSV, "table.tex": text(r.TeX()), "README.md": text(r.Readme()),
+		"figure.svg": text(r.Figure()), "report.html": r.WritePage,
 	} {
 		f, err := os.Create(filepath.Join(dir, name))
 		if err != nil {

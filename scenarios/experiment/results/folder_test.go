@@ -32,7 +32,8 @@ func sample(t *testing.T, text string, repairs ...float64) (*results.Result, str
 	return r, dir
 }
 
-const hostile = `question: "<script>alert(1)</script> 50% of $x_1 & a|b \\input{x} ]]> ?"` + "\nsteps:\n  - kill: n1\nexpect: {repaired.p90: < 5s}\n"
+const hostile = `question: "<script>alert(1)</script> 50% of $x_1 & a|b \\input{x} ]]> ?"` +
+	"\nsteps:\n  - kill: n1\nexpect: {repaired.p90: < 5s}\n"
 
 func TestReports(t *testing.T) {
 	r, dir := sample(t, hostile, 1, 2, 3, 4, 5, 1000)
@@ -49,7 +50,8 @@ func TestReports(t *testing.T) {
 		"figure.svg":  "never</text>",
 	} {
 		before[name] = read(name)
-		if got := before[name]; !strings.Contains(got, want) || strings.Contains(got, "<script>") && name != "table.tex" && name != "README.md" {
+		if got := before[name]; !strings.Contains(got, want) ||
+			strings.Contains(got, "<script>") && name != "table.tex" && name != "README.md" {
 			t.Errorf("%s: want %q and no script in\n%s", name, want, got)
 		}
 	}

@@ -49,13 +49,13 @@ func (r *Result) valuesOf(run Run) map[string]float64 {
 	return values
 }
 
-// A span is the time from an event until something else.
+// A span is the time from an event, such as a fault, until the cluster has reacted to it.
 type span struct {
 	from Event
 	took float64 // Never until it is over
 }
 
-// A meter follows a run.
+// A meter replays the events of a run, and adds up its measures.
 type meter struct {
 	cluster                            *Cluster
 	now                                float64
@@ -63,7 +63,7 @@ type meter struct {
 	noticed, repaired, started, merged []*span
 }
 
-// pass adds up what was missing until now.
+// pass advances the meter to now, and adds up for how long tasks were missing or ran twice meanwhile.
 func (m *meter) pass(now float64) {
 	gone, took := 0, now-m.now
 	for _, name := range m.cluster.Jobs() {

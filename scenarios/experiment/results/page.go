@@ -19,22 +19,24 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"about": func(name string) string { return experiment.MeasureNamed(name).About },
 }).Parse(pageText))
 
-// A shownRun is a run with a chart on the page.
+// A shownRun is a run that the HTML report shows with a chart.
 type shownRun struct {
 	Title string
 	Run   Run
 	Chart template.HTML
 }
 
-// WritePage writes one page with everything, which needs no other file.
+// WritePage writes the report as one HTML page, which needs no other file.
 func (r *Result) WritePage(w io.Writer) error {
 	var verdicts []string
 	for _, v := range r.Verdicts() {
 		verdicts = append(verdicts, verdictText(v))
 	}
 	return page.Execute(w, map[string]any{
-		"Style": template.CSS(dashboard.Style),                                                                                  // it is ours
-		"R":     r, "Figures": r.Figures(), "Figure": template.HTML(r.Figure()), "Verdicts": verdicts, "Warnings": r.Warnings(), // the drawing escapes its texts
+		// it is ours
+		"Style": template.CSS(dashboard.Style),
+		// the drawing escapes its texts
+		"R": r, "Figures": r.Figures(), "Figure": template.HTML(r.Figure()), "Verdicts": verdicts, "Warnings": r.Warnings(),
 		"Runs": r.shown(), "Method": r.method(), "Setting": r.setting(), "Took": spanText(r.Took),
 	})
 }

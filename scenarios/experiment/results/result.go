@@ -12,7 +12,7 @@ type Result struct {
 	File experiment.File `json:"-"`
 }
 
-// About is what the events do not tell.
+// About describes an experiment beyond its events: the command, the version, the machine and the runs. It is stored as about.json.
 type About struct {
 	Name    string    `json:"name"`
 	Command string    `json:"command"` // repeats the experiment in the folder of the result
@@ -23,7 +23,7 @@ type About struct {
 	Took    float64   `json:"took"` // seconds
 	Seed    uint64    `json:"seed"`
 	Nodes   []int     `json:"nodes"`   // sizes of the cluster, in place of those in the file
-	Planned int       `json:"planned"` // runs
+	Planned int       `json:"planned"` // how many runs were planned
 	Runs    []Run     `json:"runs"`
 }
 
@@ -37,14 +37,15 @@ type Machine struct {
 	Memory int64  `json:"memory,omitempty"` // bytes
 }
 
-// A Run is one fresh cluster.
+// A Run is one run of an experiment, on a fresh cluster.
 type Run struct {
-	Number  int     `json:"run"` // from 1, in the order in which they ran
-	Case    string  `json:"case"`
-	Nodes   int     `json:"nodes"`
-	Profile string  `json:"profile"`
-	Busy    float64 `json:"busy"`             // the share of the machine's processors that was in use, from 0 to 1; negative if it is not known
-	Failed  string  `json:"failed,omitempty"` // what took too long; "" if nothing did
+	Number  int    `json:"run"` // from 1, in the order in which they ran
+	Case    string `json:"case"`
+	Nodes   int    `json:"nodes"`
+	Profile string `json:"profile"`
+	// the share of the machine's processors that was in use, from 0 to 1; negative if it is not known
+	Busy   float64 `json:"busy"`
+	Failed string  `json:"failed,omitempty"` // what took too long; "" if nothing did
 
 	Events []Event            `json:"-"` // by time
 	Values map[string]float64 `json:"-"` // of all measures, see [Measure]

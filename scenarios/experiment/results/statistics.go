@@ -22,7 +22,7 @@ const (
 // endless stands for [Never] in computations, since infinities have no differences.
 const endless = 1e300
 
-// A Number is null in JSON if it is infinite, as the length of what did not end.
+// A Number is a float64 that is null in JSON if it is infinite, as is the duration of something that did not end.
 type Number float64
 
 // MarshalJSON implements [json.Marshaler].
@@ -38,7 +38,7 @@ type Figure struct {
 	Case    string    `json:"case"`
 	Measure string    `json:"measure"`
 	Unit    string    `json:"unit"`
-	Runs    int       `json:"runs"` // that have the measure
+	Runs    int       `json:"runs"` // how many runs have the measure
 	Median  Number    `json:"median"`
 	Low     Number    `json:"low"` // the interval of the median, with 95% confidence
 	High    Number    `json:"high"`
@@ -80,7 +80,7 @@ func (r *Result) figure(name, measure string) (Figure, bool) {
 	return f, true
 }
 
-// bound returns infinities for values that come from endless times.
+// bound returns v, or Never if v was computed from endless, the stand-in for Never.
 func bound(v float64) Number {
 	if v > endless/1e6 {
 		return Number(Never)
@@ -88,12 +88,12 @@ func bound(v float64) Number {
 	return Number(v)
 }
 
-// Get returns one of [experiment.Figures].
+// Get returns the statistic with that name, which is one of [experiment.Figures].
 func (f Figure) Get(name string) Number {
 	return map[string]Number{"median": f.Median, "p90": f.P90, "min": f.Min, "max": f.Max}[name]
 }
 
-// Warnings say what makes the figures doubtful.
+// Warnings returns sentences about what makes the figures doubtful, such as too few runs or a busy machine.
 func (r *Result) Warnings() []string {
 	var all []string
 	warn := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
@@ -106,7 +106,8 @@ func (r *Result) Warnings() []string {
 	}
 	switch {
 	case least < fewRuns:
-		warn("Too few runs: %d of a combination. An interval with 95%% confidence needs %d, and %d or more are better (--repeat %d).", least, fewRuns, goodRuns, goodRuns)
+		warn("Too few runs: %d of a combination. An interval with 95%% confidence needs %d, and %d or more are better (--repeat %d).",
+			least, fewRuns, goodRuns, goodRuns)
 	case least < goodRuns:
 		warn("Few runs: %d of a combination. The intervals are wide: %d or more are better (--repeat %d).", least, goodRuns, goodRuns)
 	}
@@ -120,7 +121,8 @@ func (r *Result) Warnings() []string {
 		}
 	}
 	if busy > 0 {
-		warn("The machine was full in %d of %d runs: more than %.0f%% of its processors were in use. All times may be too long.", busy, len(r.Runs), 100*busyShare)
+		warn("The machine was full in %d of %d runs: more than %.0f%% of its processors were in use. All times may be too long.",
+			busy, len(r.Runs), 100*busyShare)
 	}
 	if failed > 0 {
 		first := r.Runs[slices.IndexFunc(r.Runs, func(run Run) bool { return run.Failed != "" })]

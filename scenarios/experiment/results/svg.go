@@ -25,24 +25,27 @@ type drawing struct {
 
 func newDrawing(width, height float64) *drawing { return &drawing{width: width, height: height} }
 
-// String is the file. It has no outside fonts, scripts or styles.
+// String returns the SVG file. It needs no outside fonts, scripts or styles.
 func (d *drawing) String() string {
-	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %s %s" width="%s" height="%s" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="%s">
+	return fmt.Sprintf(
+		`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %s %s" width="%s" height="%s" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="%s">
 <rect width="100%%" height="100%%" fill="white"/>
 %s</svg>
 `, num(d.width), num(d.height), num(d.width), num(d.height), ink, d.b.String())
 }
 
-// num is a coordinate.
+// num formats a coordinate with at most one decimal.
 func num(v float64) string { return strconv.FormatFloat(math.Round(v*10)/10, 'f', -1, 64) }
 
 // text writes a text at a point. The anchor is start, middle or end.
 func (d *drawing) text(x, y float64, anchor, s, more string) {
-	fmt.Fprintf(&d.b, "<text x=\"%s\" y=\"%s\" text-anchor=\"%s\" %s>%s</text>\n", num(x), num(y), anchor, more, html.EscapeString(clean(s)))
+	fmt.Fprintf(&d.b, "<text x=\"%s\" y=\"%s\" text-anchor=\"%s\" %s>%s</text>\n",
+		num(x), num(y), anchor, more, html.EscapeString(clean(s)))
 }
 
 func (d *drawing) line(x1, y1, x2, y2 float64, colour string, width float64) {
-	fmt.Fprintf(&d.b, "<path d=\"M%s %sL%s %s\" stroke=\"%s\" stroke-width=\"%s\"/>\n", num(x1), num(y1), num(x2), num(y2), colour, num(width))
+	fmt.Fprintf(&d.b, "<path d=\"M%s %sL%s %s\" stroke=\"%s\" stroke-width=\"%s\"/>\n",
+		num(x1), num(y1), num(x2), num(y2), colour, num(width))
 }
 
 // rect draws a rectangle, with a text that a browser shows over it.
@@ -58,7 +61,7 @@ func (s scale) at(v float64) float64 {
 	return s.start + (math.Min(math.Max(v, s.from), s.to)-s.from)/(s.to-s.from)*s.length
 }
 
-// ticks returns about n round values.
+// ticks returns about n round values within the scale, for the marks of an axis.
 func (s scale) ticks(n int) []float64 {
 	step := (s.to - s.from) / float64(n)
 	power := math.Pow(10, math.Floor(math.Log10(step)))
@@ -88,7 +91,8 @@ func (r *Result) Figure() string {
 	for i, m := range measures {
 		r.panel(d, m, cases, 56+float64(i)*(wide+gap+14), top, wide, high)
 	}
-	d.text(16, top+high+below+16, "start", "One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", `font-size="11" fill="#52606d"`)
+	d.text(16, top+high+below+16, "start",
+		"One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", `font-size="11" fill="#52606d"`)
 	return d.String()
 }
 
@@ -126,7 +130,8 @@ func (r *Result) panel(d *drawing, measure string, cases []string, left, top, wi
 				d.text(x, top+2, "middle", "never", `font-size="9" fill="`+orange+`"`)
 			}
 			dx := (float64(j*7%11)/10 - 0.5) * math.Min(26, step*0.5) // so that equal values are seen
-			fmt.Fprintf(&d.b, "<circle cx=\"%s\" cy=\"%s\" r=\"2.6\" fill=\"%s\" fill-opacity=\"0.45\"><title>%s</title></circle>\n", num(x+dx), num(y.at(v)), blue, about)
+			fmt.Fprintf(&d.b, "<circle cx=\"%s\" cy=\"%s\" r=\"2.6\" fill=\"%s\" fill-opacity=\"0.45\"><title>%s</title></circle>\n",
+				num(x+dx), num(y.at(v)), blue, about)
 		}
 		if f.Runs == 0 {
 			d.text(x, top+high/2, "middle", "none", `font-size="10"`)

@@ -40,7 +40,8 @@ func (r *Result) WriteCSV(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(rows)
 }
 
-// Show is a value for people: three digits with a unit, or "never".
+// Show formats a value for people: a time in seconds (unit "s") with three digits and its unit, or as "never"; other values as they
+// are.
 func Show[T ~float64](value T, unit string) string {
 	v := float64(value)
 	switch {
@@ -80,7 +81,7 @@ func (f Figure) Interval() string {
 	return Show(f.Low, f.Unit) + " to " + Show(f.High, f.Unit)
 }
 
-// clean is text from a file or an error on one line, without characters that are not for printing.
+// clean returns s on one line, without characters that are not printable.
 func clean(s string) string {
 	return strings.Join(strings.Fields(strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
@@ -90,7 +91,7 @@ func clean(s string) string {
 	}, s)), " ")
 }
 
-// span is a time in seconds for a sentence.
+// spanText formats a time in seconds for a sentence.
 func spanText(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	if d < time.Minute {

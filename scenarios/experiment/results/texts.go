@@ -7,14 +7,15 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
-// inTeX and inMarkdown keep what users wrote as text.
+// inTeX and inMarkdown escape what users wrote, so that it is not taken for markup.
 var (
 	inTeX = strings.NewReplacer(`\`, `\textbackslash{}`, "{", `\{`, "}", `\}`, "$", `\$`, "&", `\&`, "#", `\#`, "%", `\%`, "_", `\_`,
 		"^", `\textasciicircum{}`, "~", `\textasciitilde{}`, "∞", `$\infty$`, "<", `\textless{}`, ">", `\textgreater{}`)
-	inMarkdown = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;", "|", `\|`, "#", `\#`, "!", `\!`)
+	inMarkdown = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`,
+		"]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;", "|", `\|`, "#", `\#`, "!", `\!`)
 )
 
-// TeX is a table for LaTeX. It needs no package.
+// TeX returns the figures as a table for LaTeX. It needs no package.
 func (r *Result) TeX() string {
 	var b strings.Builder
 	question := inTeX.Replace(clean(r.File.Question))
@@ -52,14 +53,15 @@ func label(name string) string {
 	}, name)
 }
 
-// Readme is the page that explains the folder.
+// Readme returns the README.md of a result's folder: the figures, the method, and how to repeat the experiment.
 func (r *Result) Readme() string {
 	var b strings.Builder
 	p := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	p("# %s\n", inMarkdown.Replace(clean(r.File.Question)))
 	p("|  | measure | runs | median | 95%% interval | 90th percentile |\n|---|---|--:|--:|---|--:|")
 	for _, f := range r.Figures() {
-		p("| %s | %s | %d | %s | %s | %s |", inMarkdown.Replace(strings.ReplaceAll(f.Case, " ", ", ")), f.Measure, f.Runs, Show(f.Median, f.Unit), f.Interval(), Show(f.P90, f.Unit))
+		p("| %s | %s | %d | %s | %s | %s |", inMarkdown.Replace(strings.ReplaceAll(f.Case, " ", ", ")),
+			f.Measure, f.Runs, Show(f.Median, f.Unit), f.Interval(), Show(f.P90, f.Unit))
 	}
 	p("\n![The measures of all runs](figure.svg)\n")
 	for _, v := range r.Verdicts() {
@@ -84,8 +86,10 @@ func (r *Result) Readme() string {
 	}
 	p("\n## Files\n\n| | |\n|---|---|")
 	for _, row := range [][2]string{
-		{"runs.csv", "a row for each run; times in seconds, and inf for what did not end"}, {eventsFile, "everything that was done and reported in each run"},
-		{"table.tex", "the table above, for LaTeX"}, {"figure.svg", "the figure above"}, {"report.html", "all of this on one page, with charts of single runs"},
+		{"runs.csv", "a row for each run; times in seconds, and inf for what did not end"},
+		{eventsFile, "everything that was done and reported in each run"},
+		{"table.tex", "the table above, for LaTeX"}, {"figure.svg", "the figure above"},
+		{"report.html", "all of this on one page, with charts of single runs"},
 		{ScenarioFile, "the scenario"}, {aboutFile, "what this page says about the machine and the runs"},
 	} {
 		p("| %s | %s |", row[0], row[1])
@@ -94,7 +98,7 @@ func (r *Result) Readme() string {
 	return b.String()
 }
 
-// method says how the figures came about.
+// method returns the paragraphs of the reports that say how the figures came about.
 func (r *Result) method() []string {
 	return []string{
 		"Each run started a new cluster on one machine, with real nodes as processes, did the steps, and ended the cluster. The combinations took turns.",
@@ -103,7 +107,7 @@ func (r *Result) method() []string {
 	}
 }
 
-// setting is what else has to be the same to repeat an experiment.
+// setting returns the rows of the reports that name the version, the machine, the system and the date.
 func (r *Result) setting() [][2]string {
 	version := r.Version
 	if r.Commit != "" {

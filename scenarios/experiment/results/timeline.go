@@ -31,7 +31,7 @@ type period struct {
 	text     string
 }
 
-// A stay is a copy of a task that runs on a node. Those of a node that overlap are in different rows.
+// A stay is the time in which an instance of a task ran on a node. Those of a node that overlap are in different rows of the chart.
 type stay struct {
 	from, to   float64
 	node, task string
@@ -46,20 +46,20 @@ type move struct {
 
 // movesOf returns the moves of a run.
 func movesOf(events []Event) (all []move) {
-	homes := map[string]string{} // the node that had each task last
+	lastNode := map[string]string{} // the node that had each task last
 	for _, e := range events {
 		if e.What != "task.running" {
 			continue
 		}
-		if home := homes[e.Task]; home != "" && home != e.Nodes[0] {
-			all = append(all, move{e.At, e.Task, home, e.Nodes[0]})
+		if was := lastNode[e.Task]; was != "" && was != e.Nodes[0] {
+			all = append(all, move{e.At, e.Task, was, e.Nodes[0]})
 		}
-		homes[e.Task] = e.Nodes[0]
+		lastNode[e.Task] = e.Nodes[0]
 	}
 	return all
 }
 
-// endOf is the event that ends each fault.
+// endOf maps the event that begins each kind of fault to the one that ends it.
 var endOf = map[string]string{LabKill: LabStarted, LabFreeze: LabThaw, LabRestart: LabStarted, LabCut: LabMend, LabSlow: LabFast}
 
 // timelineOf follows the events of a run, which are sorted.
@@ -128,8 +128,8 @@ func (t *timeline) count(c *Cluster, at float64) {
 func (t *timeline) follow(c *Cluster, at, end float64, open map[string]*stay) {
 	now := map[string]bool{}
 	for job, tasks := range c.tasks {
-		for i, copies := range tasks {
-			for _, o := range copies {
+		for i, instances := range tasks {
+			for _, o := range instances {
 				if n := c.Node(o.node); n == nil || n.Down || n.Frozen {
 					continue
 				}

@@ -2,7 +2,7 @@
 // outside that it keeps its promises.
 //
 // [Schedule] turns a seed into a list of faults: which node is killed, paused, cut off or
-// given an old disk, when, and for how long. [Run] carries them out on the nodes of a
+// given an old disk, when, and for how long. [Run] injects them into the nodes of a
 // [lab.Lab] while it sends requests to random nodes. After each round of faults it
 // repairs everything and checks the cluster. It ends with a time in which nothing may happen.
 //
@@ -13,6 +13,6 @@
 //
 // Pure: schedule.go (the faults), journal.go (what each job may be), watch.go (what the
 // samples show), verdict.go (what is wrong once the cluster should have settled) and most of
-// split.go (which copies a cut explains). The edges: faults.go, workload.go, sample.go,
+// split.go (which duplicate instances a cut explains). The edges: faults.go, workload.go, sample.go,
 // foreign.go, quiet.go, vitals.go. run.go puts them together.
 package soak

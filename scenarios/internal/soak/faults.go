@@ -17,24 +17,24 @@ import (
 // backIn is how long a node may take to be ready after its fault has been undone.
 const backIn = time.Minute
 
-// An injector carries out faults.
+// An injector injects faults into the nodes of a lab, and undoes them.
 type injector struct {
 	lab   *lab.Lab
 	nodes []*lab.Node
 	wl    *workload
-	agree func(context.Context) error // nil once all nodes agree on all jobs
+	agree func(context.Context) error // returns nil once all nodes agree on all jobs
 
 	locks []sync.Mutex // one for each node, which has one fault at a time
 
-	mu   sync.Mutex               // guards what follows
-	ails map[*lab.Node]Kind       // the present fault of each node
-	ids  map[api.NodeID]*lab.Node // including earlier ids: a wiped node gets a new one
+	mu     sync.Mutex               // guards what follows
+	faults map[*lab.Node]Kind       // the present fault of each node
+	ids    map[api.NodeID]*lab.Node // including earlier ids: a wiped node gets a new one
 
-	partings []*parting // all cuts so far, except those of single links
+	partitions []*partition // all cuts so far, except those of single links
 }
 
 func newInjector(l *lab.Lab, wl *workload, agree func(context.Context) error) *injector {
-	inj := &injector{lab: l, nodes: l.Nodes(), wl: wl, agree: agree, ails: map[*lab.Node]Kind{}, ids: map[api.NodeID]*lab.Node{}}
+	inj := &injector{lab: l, nodes: l.Nodes(), wl: wl, agree: agree, faults: map[*lab.Node]Kind{}, ids: map[api.NodeID]*lab.Node{}}
 	inj.locks = make([]sync.Mutex, len(inj.nodes))
 	inj.learn()
 	return inj
@@ -55,7 +55,7 @@ func (inj *injector) learn() {
 func (inj *injector) cause(id api.NodeID) Kind {
 	inj.mu.Lock()
 	defer inj.mu.Unlock()
-	return inj.ails[inj.ids[id]]
+	return inj.faults[inj.ids[id]]
 }
 
 // offers sets the resources that each node offers, under all ids that it ever had.
@@ -67,8 +67,8 @@ func (inj *injector) offers(to map[api.NodeID]api.Resources) {
 	}
 }
 
-// carryOut begins each step at its time, and returns when all are undone.
-func (inj *injector) carryOut(ctx context.Context, steps []Step) error {
+// execute begins each step at its time, and returns when all are undone.
+func (inj *injector) execute(ctx context.Context, steps []Step) error {
 	began := time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range steps {
@@ -85,8 +85,7 @@ func (inj *injector) carryOut(ctx context.Context, steps []Step) error {
 	return g.Wait()
 }
 
-// step carries out one step and undoes it. A step that takes longer than planned delays the
-// next ones of the same nodes.
+// step executes one step and undoes it. A step that takes longer than planned delays the next ones of the same nodes.
 func (inj *injector) step(ctx context.Context, s Step) error {
 	hold := s.Nodes
 	if traits[s.Kind].alone {
@@ -103,16 +102,16 @@ func (inj *injector) step(ctx context.Context, s Step) error {
 	for _, i := range s.Nodes {
 		nodes = append(nodes, inj.nodes[i])
 	}
-	inj.ail(nodes, s.Kind)
-	defer inj.ail(nodes, "")
+	inj.setFault(nodes, s.Kind)
+	defer inj.setFault(nodes, "")
 	return inj.actions()[s.Kind](ctx, nodes, s.For)
 }
 
-func (inj *injector) ail(nodes []*lab.Node, k Kind) {
+func (inj *injector) setFault(nodes []*lab.Node, k Kind) {
 	inj.mu.Lock()
 	defer inj.mu.Unlock()
 	for _, n := range nodes {
-		inj.ails[n] = k
+		inj.faults[n] = k
 	}
 }
 
@@ -131,7 +130,7 @@ func (inj *injector) actions() map[Kind]action {
 		Mute:      inj.cut(lab.Silence, true, false),
 		Link:      inj.link,
 		FullDisk:  inj.fill,
-		OldDisk:   inj.age,
+		OldDisk:   inj.restoreDisk,
 		WipedDisk: inj.wipe,
 		PowerCut:  inj.powerCut,
 	}
@@ -201,9 +200,9 @@ func (inj *injector) fill(ctx context.Context, nodes []*lab.Node, d time.Duratio
 	return inj.restart(ctx, n)
 }
 
-// whole returns when all nodes have the same jobs. If a disk is lost after that, only writes
-// that were acknowledged later and are on fewer disks than promised may be lost with it.
-func (inj *injector) whole(ctx context.Context) error {
+// awaitAgreement returns when all nodes have the same jobs. If a disk is lost after that, only writes that were acknowledged later and
+// are on fewer disks than promised may be lost with it.
+func (inj *injector) awaitAgreement(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, backIn)
 	defer cancel()
 	inj.wl.gate.Lock()
@@ -216,7 +215,7 @@ func (inj *injector) whole(ctx context.Context) error {
 	return nil
 }
 
-// copyDisks takes a first snapshot of every disk.
+// copyDisks takes the first backup of every node's disk.
 func (inj *injector) copyDisks(ctx context.Context) error {
 	for _, n := range inj.nodes {
 		if err := inj.lab.KeepCopy(ctx, n); err != nil {
@@ -226,8 +225,8 @@ func (inj *injector) copyDisks(ctx context.Context) error {
 	return nil
 }
 
-// age kills a host and starts it again with the last snapshot of its disk.
-func (inj *injector) age(ctx context.Context, nodes []*lab.Node, d time.Duration) error {
+// restoreDisk kills a host and starts it again with the last backup of its disk.
+func (inj *injector) restoreDisk(ctx context.Context, nodes []*lab.Node, d time.Duration) error {
 	return inj.destroy(ctx, nodes[0], d, func(n *lab.Node) error {
 		if err := inj.lab.PutBack(ctx, n); err != nil {
 			return err
@@ -269,9 +268,10 @@ func (inj *injector) wipe(ctx context.Context, nodes []*lab.Node, d time.Duratio
 	})
 }
 
-// destroy kills a host whose disk is lost. Requests keep coming until then.
+// destroy kills a host whose disk is to be lost, once all nodes agree on all jobs. After d it calls back, which brings the node back.
+// Requests keep coming meanwhile.
 func (inj *injector) destroy(ctx context.Context, n *lab.Node, d time.Duration, back func(*lab.Node) error) error {
-	if err := inj.whole(ctx); err != nil {
+	if err := inj.awaitAgreement(ctx); err != nil {
 		return err
 	}
 	if err := lab.Pause(ctx, time.Duration(inj.wl.draw(500))*time.Millisecond); err != nil {
@@ -314,8 +314,8 @@ func (inj *injector) mendAll(ctx context.Context) {
 	}
 }
 
-// tenth is the unit of times in steps. The last digit of a time also serves as a random number,
-// which the schedule shows.
+// tenth is the unit of the times in steps. The last digit of a time also serves as a random number, so that the printed schedule has
+// all that was drawn.
 const tenth = 100 * time.Millisecond
 
 func odd(d time.Duration) bool { return d/tenth%2 == 1 }

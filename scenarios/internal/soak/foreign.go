@@ -41,7 +41,7 @@ func remarked(env []string) []string {
 		case "ORCH_CLUSTER":
 			v += "-foreign"
 		case "ORCH_DIR":
-			v = name + "=/elsewhere/task" // outside the lab, so that it is not counted as a copy
+			v = name + "=/elsewhere/task" // outside the lab, so that it is not counted as an instance
 		}
 		out[i] = v
 	}

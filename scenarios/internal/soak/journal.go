@@ -43,9 +43,9 @@ func wantOf(j *api.Job) want {
 // A claim is a version of a job that may be the current one.
 type claim struct {
 	want
-	life    int64  // of the job, as in its ID: when it was created, in milliseconds; 0 if not known
-	version uint64 // within the life
-	etag    string // "" if not known
+	incarnation int64  // the job's incarnation, as in its ID: when it was created, in milliseconds; 0 if not known
+	version     uint64 // within the incarnation
+	etag        string // "" if not known
 }
 
 // claimOf returns the version that a node has. For nil, a removed job, only gone is set.
@@ -53,28 +53,27 @@ func claimOf(j *api.Job) claim {
 	c := claim{want: wantOf(j)}
 	if j != nil {
 		_, ms, _ := strings.Cut(strings.TrimPrefix(j.ID, j.Name), "-")
-		c.life, _ = strconv.ParseInt(ms, 10, 64) // on an error it is 0, not known
+		c.incarnation, _ = strconv.ParseInt(ms, 10, 64) // on an error it is 0, not known
 		c.version, c.etag = j.Generation, j.ETag
 	}
 	return c
 }
 
-// mayBeat reports whether the nodes may settle on c although o was acknowledged after it. An
-// unknown life may be a later one, a removal holds for its whole life, and of two changes with
-// the same version either may win.
+// mayBeat reports whether the nodes may settle on c although o was acknowledged after it. An unknown incarnation may be a later one, a
+// removal holds for its whole incarnation, and of two changes with the same version either may win.
 func (c claim) mayBeat(o claim) bool {
 	switch {
-	case c.life == 0:
+	case c.incarnation == 0:
 		return !c.gone
-	case c.life != o.life:
-		return c.life > o.life
+	case c.incarnation != o.incarnation:
+		return c.incarnation > o.incarnation
 	case c.gone || o.gone:
 		return c.gone && !o.gone
 	}
 	return c.version >= o.version
 }
 
-// A journal notes requests and their answers, and from them what each job may be.
+// A journal notes the workload's requests and their responses, and from them which versions of each job may be current.
 type journal struct {
 	mu   sync.Mutex // guards what follows
 	jobs map[string]*account
@@ -101,14 +100,14 @@ func newJournal(names []string) *journal {
 	return jn
 }
 
-// may returns the versions that may be current.
+// may returns the versions of a job that may be current.
 func (jn *journal) may(name string) []claim {
 	jn.mu.Lock()
 	defer jn.mu.Unlock()
 	return slices.Clone(jn.jobs[name].claims)
 }
 
-// acknowledged notes a successful answer.
+// acknowledged notes that a write of c has succeeded. If it is not durable, earlier versions may come back when a disk is lost.
 func (jn *journal) acknowledged(name string, c claim, durable bool, now time.Time) {
 	jn.mu.Lock()
 	defer jn.mu.Unlock()
@@ -123,8 +122,7 @@ func (jn *journal) acknowledged(name string, c claim, durable bool, now time.Tim
 	a.changes++
 }
 
-// doubted notes a request without an answer, or with one that leaves open whether it was
-// carried out.
+// doubted notes a request without a response, or with one that leaves open whether it was executed.
 func (jn *journal) doubted(name string, c claim) {
 	jn.mu.Lock()
 	defer jn.mu.Unlock()
@@ -144,24 +142,24 @@ func (jn *journal) seen(name string, got *api.Job) (claim, bool) {
 		return claim{}, false
 	}
 	if got != nil {
-		a.claims[i] = claimOf(got) // its life and version are known now
+		a.claims[i] = claimOf(got) // its incarnation and version are known now
 	}
 	return a.claims[i], true
 }
 
-// find returns the index of the claim that matches c, which a node has, or -1. Acknowledged
-// claims are compared by their tags, others by life and version.
+// find returns the index of the claim that matches c, which a node has, or -1. Acknowledged claims are compared by their ETags, others
+// by incarnation and version.
 func (a *account) find(c claim) int {
 	return slices.IndexFunc(a.claims, func(o claim) bool {
 		switch {
 		case o.want != c.want:
 			return false
-		case o.gone || o.life == 0:
+		case o.gone || o.incarnation == 0:
 			return true
 		case o.etag != "":
 			return o.etag == c.etag
 		}
-		return o.life == c.life && o.version == c.version
+		return o.incarnation == c.incarnation && o.version == c.version
 	})
 }
 
@@ -187,7 +185,7 @@ func (jn *journal) destroyed() {
 	}
 }
 
-// judge returns an error if a job, as all nodes have it, is none of its claims.
+// judge returns an error unless got, the job as all nodes have it, is one of the versions that may be current.
 func (jn *journal) judge(name string, got *api.Job) error {
 	jn.mu.Lock()
 	defer jn.mu.Unlock()
@@ -216,7 +214,7 @@ func (jn *journal) judge(name string, got *api.Job) error {
 	return fmt.Errorf("job %s %s: it is %s (%s), and may be: %s", name, what, c, c.etag, strings.Join(may, "; or "))
 }
 
-// open counts the jobs with more than one claim.
+// open counts the jobs of which more than one version may be current.
 func (jn *journal) open() int {
 	jn.mu.Lock()
 	defer jn.mu.Unlock()

@@ -9,10 +9,10 @@ import (
 )
 
 // said returns a job as a node answers with it.
-func said(life, version, replicas int, spec string) *api.Job {
+func said(incarnation, version, replicas int, spec string) *api.Job {
 	j := api.NewJob()
-	j.Name, j.ID, j.Generation = "web-1", fmt.Sprintf("web-1-%d", life), uint64(version)
-	j.ETag, j.Replicas = fmt.Sprintf("%d-%d-%s", life, version, spec), replicas
+	j.Name, j.ID, j.Generation = "web-1", fmt.Sprintf("web-1-%d", incarnation), uint64(version)
+	j.ETag, j.Replicas = fmt.Sprintf("%d-%d-%s", incarnation, version, spec), replicas
 	j.Env[specVar] = spec
 	return &j
 }
@@ -27,9 +27,9 @@ func unsure(j *api.Job) claim {
 func TestJournal(t *testing.T) {
 	v1, v2, v2other, v3 := said(1000, 1, 2, "a"), said(1000, 2, 3, "a"), said(1000, 2, 4, "b"), said(1000, 3, 1, "a")
 	again := said(2000, 1, 2, "c")
-	gone := claim{want: want{gone: true}, life: 1000, version: 3}
+	gone := claim{want: want{gone: true}, incarnation: 1000, version: 3}
 	create := unsure(again)
-	create.life = 0
+	create.incarnation = 0
 	type step func(*journal)
 	acked := func(c claim) step { return func(jn *journal) { jn.acknowledged("web-1", c, true, time.Now()) } }
 	ack := func(j *api.Job) step { return acked(claimOf(j)) }
@@ -46,19 +46,21 @@ func TestJournal(t *testing.T) {
 		steps   []step
 		ok, bad jobs
 	}{
-		"nothing was asked":                     {nil, jobs{nil}, jobs{v1}},
-		"acknowledged":                          {[]step{ack(v1)}, jobs{v1}, jobs{nil, v2}},
-		"the first of two is not enough":        {[]step{ack(v1), ack(v2)}, jobs{v2}, jobs{nil, v1, v2other}},
-		"no answer: either":                     {[]step{ack(v1), doubt(unsure(v2))}, jobs{v1, v2}, jobs{nil, v2other}},
-		"no answer: but not what it was before": {[]step{ack(three), ack(two), doubt(unsure(threeAgain))}, jobs{two, threeAgain}, jobs{nil, three}},
-		"the same version may win":              {[]step{ack(v1), doubt(unsure(v2)), ack(v2other)}, jobs{v2, v2other}, jobs{nil, v1}},
-		"an older version loses":                {[]step{ack(v1), doubt(unsure(v2)), ack(v3)}, jobs{v3}, jobs{nil, v1, v2}},
+		"nothing was asked":              {nil, jobs{nil}, jobs{v1}},
+		"acknowledged":                   {[]step{ack(v1)}, jobs{v1}, jobs{nil, v2}},
+		"the first of two is not enough": {[]step{ack(v1), ack(v2)}, jobs{v2}, jobs{nil, v1, v2other}},
+		"no answer: either":              {[]step{ack(v1), doubt(unsure(v2))}, jobs{v1, v2}, jobs{nil, v2other}},
+		"no answer: but not what it was before": {[]step{ack(three), ack(two), doubt(unsure(threeAgain))},
+			jobs{two, threeAgain}, jobs{nil, three}},
+		"the same version may win": {[]step{ack(v1), doubt(unsure(v2)), ack(v2other)}, jobs{v2, v2other}, jobs{nil, v1}},
+		"an older version loses":   {[]step{ack(v1), doubt(unsure(v2)), ack(v3)}, jobs{v3}, jobs{nil, v1, v2}},
 
 		"removed": {[]step{ack(v1), doubt(unsure(v2)), acked(gone)}, jobs{nil}, jobs{v1, v2}},
 		"a removal without an answer holds for its life": {[]step{ack(v1), doubt(gone), ack(v3)}, jobs{nil, v3}, jobs{v1}},
-		"and not for the next":                           {[]step{ack(v1), doubt(gone), acked(gone), ack(again)}, jobs{again}, jobs{nil, v1}},
-		"a creation without an answer may come late":     {[]step{doubt(create), ack(v1)}, jobs{v1, again}, jobs{nil}},
-		"and once it is seen it has its place":           {[]step{doubt(create), see, ack(five)}, jobs{five}, jobs{nil, again}},
+		"and not for the next": {[]step{ack(v1), doubt(gone), acked(gone), ack(again)},
+			jobs{again}, jobs{nil, v1}},
+		"a creation without an answer may come late": {[]step{doubt(create), ack(v1)}, jobs{v1, again}, jobs{nil}},
+		"and once it is seen it has its place":       {[]step{doubt(create), see, ack(five)}, jobs{five}, jobs{nil, again}},
 
 		"on too few disks, none of which was lost": {[]step{ack(v1), onFew(v2)}, jobs{v2}, jobs{nil, v1}},
 		"on too few disks, and one was lost":       {[]step{ack(v1), onFew(v2), onFew(v3), destroy}, jobs{v1, v2, v3}, jobs{nil}},

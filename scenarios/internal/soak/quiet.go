@@ -37,9 +37,9 @@ func (r *runner) quiet(ctx context.Context) error {
 }
 
 func (r *runner) dirs(ctx context.Context) (map[string]bool, error) {
-	copies, err := r.cfg.Lab.Copies(ctx)
+	instances, err := r.cfg.Lab.Copies(ctx)
 	all := map[string]bool{}
-	for _, c := range copies {
+	for _, c := range instances {
 		all[c.Dir] = true
 	}
 	return all, err

@@ -23,7 +23,7 @@ type Report struct {
 
 // sum copies the counts of the workload and the watch into the report.
 func (r *runner) sum() {
-	r.Answers, r.Open = r.wl.told(), r.jn.open()
+	r.Answers, r.Open = r.wl.responseCounts(), r.jn.open()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Samples, r.Gaps = r.seen.samples, r.seen.gaps
@@ -33,7 +33,8 @@ func (r *runner) sum() {
 func (r *Report) String() string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	say("seed %d: %d nodes, %d jobs, %d rounds over %s", r.Config.Seed, len(r.Config.Lab.Nodes()), r.Config.Jobs, len(r.Settled), r.Config.Over)
+	say("seed %d: %d nodes, %d jobs, %d rounds over %s", r.Config.Seed,
+		len(r.Config.Lab.Nodes()), r.Config.Jobs, len(r.Settled), r.Config.Over)
 	total := 0
 	for _, k := range slices.Sorted(maps.Keys(r.Steps)) {
 		say("  %4d × %s", r.Steps[k], k)

@@ -41,8 +41,8 @@ const (
 	workerPause = 1500 * time.Millisecond
 )
 
-// Run carries out faults on a lab and checks it. The error has everything that was wrong with
-// the cluster or with the run itself. The report is valid in both cases.
+// Run injects faults into a lab and checks it. The error has everything that was wrong with the cluster or with the run itself. The
+// report is valid in both cases.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
 	names := nameJobs(cfg.Jobs)
 	r := &runner{cfg: cfg, names: names, jn: newJournal(names), seen: newWatch(), Report: &Report{Config: cfg, Steps: map[Kind]int{}}}
@@ -113,7 +113,8 @@ func (r *runner) run(ctx context.Context) (err error) {
 	}
 	for _, g := range r.seen.gaps {
 		if g.Cause == "" {
-			r.say("%s did not run for %s from %s on, and %s had no fault", g.Task, g.For.Round(time.Millisecond), g.Since.Format("15:04:05.000"), g.Node.Short())
+			r.say("%s did not run for %s from %s on, and %s had no fault", g.Task,
+				g.For.Round(time.Millisecond), g.Since.Format("15:04:05.000"), g.Node.Short())
 		}
 	}
 	if err := r.quiet(ctx); err != nil {
@@ -122,7 +123,7 @@ func (r *runner) run(ctx context.Context) (err error) {
 	return r.clearUp(ctx)
 }
 
-// round carries out the faults of a round, waits until the cluster has settled, and checks it.
+// round injects the faults of a round, waits until the cluster has settled, and checks it.
 func (r *runner) round(ctx context.Context, round int) error {
 	share := func(of int) int { return of*(round+1)/r.cfg.Rounds - of*round/r.cfg.Rounds }
 	steps := Schedule(Plan{
@@ -137,7 +138,7 @@ func (r *runner) round(ctx context.Context, round int) error {
 	working, stop := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	work.Go(func() { r.wl.run(working) })
-	err := r.inj.carryOut(ctx, steps)
+	err := r.inj.execute(ctx, steps)
 	stop()
 	work.Wait()
 	if err != nil {
@@ -167,11 +168,11 @@ func (r *runner) check(ctx context.Context) error {
 	})
 }
 
-// settle waits until [runner.look] finds nothing wrong, and returns how long that took.
+// settle waits until [runner.inspect] finds nothing wrong, and returns how long that took.
 func (r *runner) settle(ctx context.Context) (time.Duration, error) {
 	began, told := time.Now(), time.Now()
 	err := lab.Within(ctx, r.cfg.Settle, "everything is as it should be", func(ctx context.Context) error {
-		err := r.look(ctx)
+		err := r.inspect(ctx)
 		if err != nil && time.Since(told) > tellEvery {
 			told = time.Now()
 			r.say("not settled: %s", firstLines(err, 3))
@@ -189,17 +190,18 @@ func firstLines(err error, n int) string {
 	return strings.Join(lines[:min(n, len(lines))], "; ")
 }
 
-// look returns an error with everything that is wrong now.
-func (r *runner) look(ctx context.Context) error {
+// inspect compares the nodes' jobs and tasks with the journal and the process table. It returns an error with everything that is wrong
+// now.
+func (r *runner) inspect(ctx context.Context) error {
 	accounts, err := r.accounts(ctx)
 	if err != nil {
 		return err
 	}
-	copies, err := copiesIn(ctx, r.cfg.Lab)
+	instances, err := instancesIn(ctx, r.cfg.Lab)
 	if err != nil {
 		return err
 	}
-	wrong := verdict(accounts, copies, r.names, r.jn.judge)
+	wrong := verdict(accounts, instances, r.names, r.jn.judge)
 	if len(wrong) > 20 {
 		wrong = append(wrong[:20], fmt.Sprintf("and %d more", len(wrong)-20))
 	}
@@ -265,14 +267,14 @@ func (r *runner) watch(ctx context.Context) error {
 	tick := time.NewTicker(sampleEvery)
 	defer tick.Stop()
 	for last := false; ; {
-		copies, err := copiesIn(ctx, r.cfg.Lab)
+		instances, err := instancesIn(ctx, r.cfg.Lab)
 		if err != nil {
 			return err
 		}
 		r.mu.Lock()
 		r.inj.offers(r.seen.offers)
 		r.seen.take(sample{
-			at: time.Now(), copies: copies, always: always, ails: r.inj.cause,
+			at: time.Now(), instances: instances, always: always, faultOf: r.inj.cause,
 			single: func(task string) bool { return roleOf(task) == frozen }, apart: r.inj.apart,
 		})
 		r.mu.Unlock()

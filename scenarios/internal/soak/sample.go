@@ -14,24 +14,24 @@ const (
 	memoryVar = "LAB_MEMORY"
 )
 
-// copiesIn returns the running copies of a lab's tasks.
-func copiesIn(ctx context.Context, lab *lab.Lab) ([]Copy, error) {
+// instancesIn returns the running instances of a lab's tasks.
+func instancesIn(ctx context.Context, lab *lab.Lab) ([]Instance, error) {
 	seen, err := lab.Copies(ctx)
-	all := make([]Copy, len(seen))
+	all := make([]Instance, len(seen))
 	for i, c := range seen {
-		all[i] = copyOf(c)
+		all[i] = instanceOf(c)
 	}
 	return all, err
 }
 
-func copyOf(seen lab.Copy) Copy {
-	c := Copy{Copy: seen}
-	c.Env = nil // it would fill the reports, which print copies
+func instanceOf(seen lab.Copy) Instance {
+	c := Instance{Copy: seen}
+	c.Env = nil // it would fill the reports, which print instances
 	for _, v := range seen.Env {
 		name, value, _ := strings.Cut(v, "=")
 		switch name {
 		case "ORCH_LIFE":
-			c.Life = value
+			c.Incarnation = value
 		case specVar:
 			c.Spec = value
 		case cpusVar:

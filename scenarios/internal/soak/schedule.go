@@ -29,7 +29,7 @@ const (
 	PowerCut  Kind = "cut the power of"
 )
 
-// A trait tells the schedule about a kind.
+// A trait tells the schedule how often to draw a kind of fault, for how long and for how many nodes.
 type trait struct {
 	weight      int                             // how often it is drawn, relative to the others
 	short, long time.Duration                   // the range of its length, drawn on a logarithmic scale
@@ -61,7 +61,7 @@ var traits = map[Kind]trait{
 	PowerCut:  {weight: 1, short: 2 * time.Second, long: 8 * time.Second, nodes: everyNode, alone: true},
 }
 
-// Kinds returns the kinds that are possible with or without networks and disks of the nodes' own.
+// Kinds returns the kinds of faults that a lab can inject, depending on whether its nodes have networks (links) and disks of their own.
 func Kinds(links, disks bool) []Kind {
 	var all []Kind
 	for k, t := range traits {
@@ -138,7 +138,7 @@ func Schedule(p Plan) []Step {
 // most returns how many nodes may have a fault at the same time.
 func most(nodes int) int { return max(1, (nodes-1)/2) }
 
-// room returns when count more nodes may have a fault.
+// room returns the earliest time at which count more nodes may have a fault. free has the time at which each node's last fault ends.
 func room(free []time.Duration, count int) time.Duration {
 	sorted := slices.Sorted(slices.Values(free))
 	return sorted[len(free)-1-(most(len(free))-count)]

@@ -22,34 +22,34 @@ const (
 	// blind is how long after a cut two nodes may not see each other although they see other
 	// nodes of both sides.
 	blind = 3 * time.Second
-	// unseen is how long a copy may have been placed before a sample first shows it.
+	// unseen is how long an instance may have been placed before a sample first shows it.
 	unseen = time.Second
 )
 
 // An attempt is one placement of a task on a node.
 type attempt struct {
-	task, life string
-	epoch      uint64
-	node       api.NodeID
+	task, incarnation string
+	epoch             uint64
+	node              api.NodeID
 }
 
-func attemptOf(c Copy) attempt { return attempt{c.Task, c.Life, c.Epoch, c.Node} }
+func attemptOf(c Instance) attempt { return attempt{c.Task, c.Incarnation, c.Epoch, c.Node} }
 
-// splits has the time at which a sample first showed each attempt. It tells copies that a cut
-// explains from broken promises.
+// splits has the time at which a sample first showed each attempt. It tells duplicate instances that a cut explains from broken
+// promises.
 type splits map[attempt]time.Time
 
-// note notes that a copy runs.
-func (s splits) note(c Copy, now time.Time) {
+// note notes when a running instance was first seen.
+func (s splits) note(c Instance, now time.Time) {
 	if at := attemptOf(c); s[at].IsZero() {
 		s[at] = now
 	}
 }
 
-// explain reports whether a cut explains every pair of copies of a task.
-func (s splits) explain(copies []Copy, apart func(a, b api.NodeID, first, last time.Time) bool) bool {
-	for i, c := range copies {
-		for _, other := range copies[:i] {
+// explain reports whether a network partition explains every pair of instances of a task.
+func (s splits) explain(instances []Instance, apart func(a, b api.NodeID, first, last time.Time) bool) bool {
+	for i, c := range instances {
+		for _, other := range instances[:i] {
 			x, y := s[attemptOf(c)], s[attemptOf(other)]
 			if x.After(y) {
 				x, y = y, x
@@ -62,8 +62,8 @@ func (s splits) explain(copies []Copy, apart func(a, b api.NodeID, first, last t
 	return true
 }
 
-// A parting is a cut between some nodes and all others.
-type parting struct {
+// A partition is a cut between some nodes and all others.
+type partition struct {
 	cut          *lab.Cut
 	began, ended time.Time // ended is zero while it lasts
 }
@@ -75,8 +75,8 @@ func (inj *injector) part(c *lab.Cut) (ended func()) {
 	}
 	inj.mu.Lock()
 	defer inj.mu.Unlock()
-	p := &parting{cut: c, began: time.Now()}
-	inj.partings = append(inj.partings, p)
+	p := &partition{cut: c, began: time.Now()}
+	inj.partitions = append(inj.partitions, p)
 	return func() {
 		inj.mu.Lock()
 		defer inj.mu.Unlock()
@@ -84,25 +84,26 @@ func (inj *injector) part(c *lab.Cut) (ended func()) {
 	}
 }
 
-// apart reports whether a cut explains that two nodes run copies which were first seen at these
-// times.
+// apart reports whether a partition explains that the nodes a and b run instances of one task, which were first seen at the times first
+// and last.
 func (inj *injector) apart(a, b api.NodeID, first, last time.Time) bool {
 	inj.mu.Lock()
 	defer inj.mu.Unlock()
-	return slices.ContainsFunc(inj.partings, func(p *parting) bool {
+	return slices.ContainsFunc(inj.partitions, func(p *partition) bool {
 		from := func(id api.NodeID) bool { return slices.Contains(p.cut.From, inj.ids[id]) }
 		return from(a) != from(b) && p.covers(first, last) || p.heals(first, last)
 	})
 }
 
-// covers reports whether both copies may have been placed while the cut kept its sides from
-// hearing of each other.
-func (p *parting) covers(first, last time.Time) bool {
-	return first.After(p.began) && (p.ended.IsZero() || first.Add(-unseen).Before(p.ended.Add(reunion)) && last.Before(p.ended.Add(lateStart)))
+// covers reports whether two instances, first seen at the times first and last, may both have been placed while the partition kept its
+// sides from hearing of each other.
+func (p *partition) covers(first, last time.Time) bool {
+	return first.After(p.began) &&
+		(p.ended.IsZero() || first.Add(-unseen).Before(p.ended.Add(reunion)) && last.Before(p.ended.Add(lateStart)))
 }
 
-// heals reports whether both copies may have been placed right after the cut, by nodes that did
-// not see each other yet.
-func (p *parting) heals(first, last time.Time) bool {
+// heals reports whether two instances, first seen at the times first and last, may both have been placed right after the partition, by
+// nodes that did not see each other yet.
+func (p *partition) heals(first, last time.Time) bool {
 	return !p.ended.IsZero() && first.Add(-unseen).Before(p.ended.Add(blind)) && first.After(p.ended) && last.Sub(first) < blind
 }

@@ -8,7 +8,7 @@ import (
 // TestParting asks what a parting of the cluster explains of two tasks in one place.
 func TestParting(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(1_700_000_000+int64(s), 0) }
-	over, lasts := &parting{began: at(10), ended: at(20)}, &parting{began: at(10)}
+	over, lasts := &partition{began: at(10), ended: at(20)}, &partition{began: at(10)}
 	for _, tt := range []struct {
 		what        string
 		does        func(first, last time.Time) bool

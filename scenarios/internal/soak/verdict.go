@@ -12,16 +12,15 @@ import (
 
 // An Account has the jobs and tasks that one node lists.
 type Account struct {
-	Node  string // name
+	Node  string // the node's name
 	ID    api.NodeID
 	Jobs  []api.Job
-	Tasks []api.Task // wanted ones
+	Tasks []api.Task // the tasks that their jobs want
 }
 
-// verdict returns everything that is wrong with a cluster that should have settled. It takes the
-// accounts of all nodes, the copies in the process table, the names of the jobs, and a function
-// that returns an error for a job that is not as it may be.
-func verdict(accounts []Account, copies []Copy, names []string, judge func(string, *api.Job) error) []string {
+// verdict returns everything that is wrong with a cluster that should have settled. It takes the accounts of all nodes, the instances
+// in the process table, the names of the jobs, and a function that returns an error for a job that is not as it may be.
+func verdict(accounts []Account, instances []Instance, names []string, judge func(string, *api.Job) error) []string {
 	if len(accounts) == 0 {
 		return []string{"no node answers"}
 	}
@@ -61,7 +60,7 @@ func verdict(accounts []Account, copies []Copy, names []string, judge func(strin
 		}
 	}
 	var seen []lab.Copy
-	for _, c := range copies {
+	for _, c := range instances {
 		seen = append(seen, c.Copy)
 		if j := jobs[runs[c.Task].Job]; j != nil && c.Spec != j.Env[specVar] {
 			say("%s runs specification %s, and its job has %s", c.Task, c.Spec, j.Env[specVar])

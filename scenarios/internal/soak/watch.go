@@ -11,21 +11,21 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// A Copy is one copy of a task, with what its environment says.
-type Copy struct {
+// An Instance is one running process of a task, with what its environment says.
+type Instance struct {
 	lab.Copy
-	Life  string        // of the job: a job that is removed and made again has another one
-	Spec  string        // the specification that it was started with
-	Takes api.Resources // what was reserved for it
+	Incarnation string        // the job's incarnation: a job that is removed and made again has another one
+	Spec        string        // the specification that it was started with
+	Takes       api.Resources // what was reserved for it
 }
 
-// A Gap is a time in which no copy of a wanted task ran.
+// A Gap is a time in which no instance of a wanted task ran.
 type Gap struct {
 	Task  string
-	Node  api.NodeID // of the last copy
+	Node  api.NodeID // the node of the last instance
 	Since time.Time
 	For   time.Duration
-	Cause Kind // the fault of that node when the copy was gone; "" for none
+	Cause Kind // the fault of that node when the instance was gone; "" for none
 }
 
 // A watch finds broken promises in samples of the process table. It has no clock and does no I/O.
@@ -36,49 +36,50 @@ type watch struct {
 	gaps    []Gap
 
 	over  map[api.NodeID]bool // nodes that were over capacity at the last sample
-	twice map[string]bool     // "TASK of LIFE" of tasks that ran twice at the last sample
-	last  map[string]sight    // of each task that must always run
+	twice map[string]bool     // "TASK of INCARNATION" of tasks that ran twice at the last sample
+	last  map[string]lastSeen // of each task that must always run
 	split splits
 }
 
-// A sight says where a task was last seen.
-type sight struct {
+// A lastSeen says where a task was last seen.
+type lastSeen struct {
 	node  api.NodeID
 	since time.Time // when it was first missed; zero while it runs
 	cause Kind      // the fault of the node at that time
 }
 
 func newWatch() *watch {
-	return &watch{offers: map[api.NodeID]api.Resources{}, over: map[api.NodeID]bool{}, twice: map[string]bool{}, last: map[string]sight{}, split: splits{}}
+	return &watch{offers: map[api.NodeID]api.Resources{}, over: map[api.NodeID]bool{},
+		twice: map[string]bool{}, last: map[string]lastSeen{}, split: splits{}}
 }
 
 // A sample is the process table at one time, with what is needed to judge it.
 type sample struct {
-	at     time.Time
-	copies []Copy
-	always map[string]bool                                   // tasks that must always run; a time without one is a repair
-	single func(task string) bool                            // reports whether a task must not run twice
-	apart  func(a, b api.NodeID, first, last time.Time) bool // see injector.apart
-	ails   func(api.NodeID) Kind                             // the present fault of a node
+	at        time.Time
+	instances []Instance
+	always    map[string]bool                                   // tasks that must always run; a time without one is a repair
+	single    func(task string) bool                            // reports whether a task must not run twice
+	apart     func(a, b api.NodeID, first, last time.Time) bool // see injector.apart
+	faultOf   func(api.NodeID) Kind                             // the present fault of a node
 }
 
 // take checks a sample.
 func (w *watch) take(s sample) {
 	w.samples++
 	w.capacity(s)
-	there, lives := map[string][]Copy{}, map[string][]Copy{}
-	for _, c := range s.copies {
+	there, incarnations := map[string][]Instance{}, map[string][]Instance{}
+	for _, c := range s.instances {
 		there[c.Task] = append(there[c.Task], c)
 		if s.single(c.Task) {
-			lives[c.Task+" of "+c.Life] = append(lives[c.Task+" of "+c.Life], c)
+			incarnations[c.Task+" of "+c.Incarnation] = append(incarnations[c.Task+" of "+c.Incarnation], c)
 			w.split.note(c, s.at)
 		}
 	}
 	w.repairs(s, there)
-	for task, copies := range lives {
-		twice := len(copies) > 1
-		if twice && !w.twice[task] && !w.split.explain(copies, s.apart) {
-			w.fault(s.at, "%s, which must not run twice, has copies %v", task, copies)
+	for task, instances := range incarnations {
+		twice := len(instances) > 1
+		if twice && !w.twice[task] && !w.split.explain(instances, s.apart) {
+			w.fault(s.at, "%s, which must not run twice, has copies %v", task, instances)
 		}
 		w.twice[task] = twice
 	}
@@ -91,7 +92,7 @@ func (w *watch) fault(at time.Time, format string, args ...any) {
 // capacity finds nodes whose tasks take more than the node offers.
 func (w *watch) capacity(s sample) {
 	takes, has := map[api.NodeID]api.Resources{}, map[api.NodeID][]string{}
-	for _, c := range s.copies {
+	for _, c := range s.instances {
 		takes[c.Node] = takes[c.Node].Add(c.Takes)
 		has[c.Node] = append(has[c.Node], fmt.Sprintf("%s@%d %s", c.Task, c.Epoch, c.Takes))
 	}
@@ -106,7 +107,7 @@ func (w *watch) capacity(s sample) {
 }
 
 // repairs notes the tasks that have gone, and the gaps of those that are back.
-func (w *watch) repairs(s sample, there map[string][]Copy) {
+func (w *watch) repairs(s sample, there map[string][]Instance) {
 	for task := range w.last {
 		if !s.always[task] { // it is not wanted any more
 			delete(w.last, task)
@@ -114,16 +115,16 @@ func (w *watch) repairs(s sample, there map[string][]Copy) {
 	}
 	for task := range s.always {
 		last, known := w.last[task]
-		copies := there[task]
+		instances := there[task]
 		switch {
-		case len(copies) == 0 && known && last.since.IsZero():
-			last.since, last.cause = s.at, s.ails(last.node)
+		case len(instances) == 0 && known && last.since.IsZero():
+			last.since, last.cause = s.at, s.faultOf(last.node)
 			w.last[task] = last
-		case len(copies) > 0:
+		case len(instances) > 0:
 			if known && !last.since.IsZero() {
 				w.gaps = append(w.gaps, Gap{task, last.node, last.since, s.at.Sub(last.since), last.cause})
 			}
-			w.last[task] = sight{node: copies[len(copies)-1].Node}
+			w.last[task] = lastSeen{node: instances[len(instances)-1].Node}
 		}
 	}
 }

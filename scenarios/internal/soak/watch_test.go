@@ -15,20 +15,20 @@ func TestWatch(t *testing.T) {
 	tick := 0
 	w := newWatch()
 	w.offers["a"] = api.Resources{CPUs: 200, Memory: 1 << 20}
-	look := func(copies ...Copy) {
+	look := func(instances ...Instance) {
 		w.take(sample{
-			at: begin.Add(time.Duration(tick) * time.Second), copies: copies,
+			at: begin.Add(time.Duration(tick) * time.Second), instances: instances,
 			always: map[string]bool{"web.0": true},
 			single: func(task string) bool { return task == "cold.0" },
 			apart: func(a, b api.NodeID, first, last time.Time) bool {
 				return (a == "far" || b == "far") && last.Sub(first) <= time.Second
 			},
-			ails: func(id api.NodeID) Kind { return map[api.NodeID]Kind{"a": KillHost}[id] },
+			faultOf: func(id api.NodeID) Kind { return map[api.NodeID]Kind{"a": KillHost}[id] },
 		})
 		tick++
 	}
-	task := func(name string, node api.NodeID, epoch uint64, cpus api.CPUs) Copy {
-		return Copy{Copy: lab.Copy{Dir: name + string(node), Task: name, Epoch: epoch, Node: node}, Takes: api.Resources{CPUs: cpus}}
+	task := func(name string, node api.NodeID, epoch uint64, cpus api.CPUs) Instance {
+		return Instance{Copy: lab.Copy{Dir: name + string(node), Task: name, Epoch: epoch, Node: node}, Takes: api.Resources{CPUs: cpus}}
 	}
 	look()                                                      // never seen before, so it is still being placed
 	look(task("web.0", "a", 1, 150), task("cold.0", "a", 1, 0)) // there
@@ -49,7 +49,8 @@ func TestWatch(t *testing.T) {
 	if len(w.faults) > 0 {
 		t.Errorf("faults where there are none: %v", w.faults)
 	}
-	look(task("web.0", "b", 2, 0), task("cold.0", "a", 1, 0), Copy{Copy: lab.Copy{Dir: "x", Task: "cold.0"}, Life: "2000"}) // of another job of that name
+	// of another job of that name
+	look(task("web.0", "b", 2, 0), task("cold.0", "a", 1, 0), Instance{Copy: lab.Copy{Dir: "x", Task: "cold.0"}, Incarnation: "2000"})
 	if len(w.faults) > 0 {
 		t.Errorf("faults where there are none: %v", w.faults)
 	}

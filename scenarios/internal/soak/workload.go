@@ -83,7 +83,8 @@ type workload struct {
 }
 
 func newWorkload(lab *lab.Lab, jn *journal, names []string, seed uint64) *workload {
-	return &workload{lab: lab, jn: jn, names: names, rand: rand.New(rand.NewPCG(seed, 1)), busy: map[string]bool{}, answers: map[string]int{}}
+	return &workload{lab: lab, jn: jn, names: names, rand: rand.New(rand.NewPCG(seed, 1)),
+		busy: map[string]bool{}, answers: map[string]int{}}
 }
 
 // run makes requests from several workers until ctx ends. Each worker makes one request in
@@ -164,8 +165,8 @@ func (wl *workload) one(ctx context.Context) {
 	wl.request(ctx, n, name, wl.pick(name, base))
 }
 
-// base returns the current version of a job, on which the next request is based. If several may
-// be current, it asks a node, and returns false if the answer does not tell.
+// base returns the current version of a job, on which the next request is based. If several may be current, it asks a node, and returns
+// false if the response does not tell.
 func (wl *workload) base(ctx context.Context, n *lab.Node, name string) (claim, bool) {
 	claims := wl.jn.may(name)
 	if len(claims) == 1 {
@@ -194,7 +195,7 @@ func (wl *workload) pick(name string, base claim) request {
 		return wl.submit(name)
 	}
 	for _, c := range wl.jn.may(name) {
-		if c.gone && c.life == base.life { // a removal had no answer: repeat it
+		if c.gone && c.incarnation == base.incarnation { // a removal had no answer: repeat it
 			return wl.remove(name, base)
 		}
 	}
@@ -246,7 +247,7 @@ func (wl *workload) submit(name string) request {
 }
 
 func (wl *workload) remove(name string, base claim) request {
-	next := claim{want: want{gone: true}, life: base.life, version: base.version + 1}
+	next := claim{want: want{gone: true}, incarnation: base.incarnation, version: base.version + 1}
 	return request{"remove", next, func(ctx context.Context, s api.Service) (api.Written, error) {
 		return s.Remove(ctx, name, api.WriteOptions{IfMatch: base.etag})
 	}}
@@ -256,14 +257,14 @@ func (wl *workload) remove(name string, base claim) request {
 // it fails unless base is the current version.
 func (wl *workload) edit(what, name string, base claim, change func(*want),
 	do func(api.Service, context.Context, string, api.WriteOptions) (api.Written, error)) request {
-	next := claim{want: base.want, life: base.life, version: base.version + 1}
+	next := claim{want: base.want, incarnation: base.incarnation, version: base.version + 1}
 	change(&next.want)
 	return request{what, next, func(ctx context.Context, s api.Service) (api.Written, error) {
 		return do(s, ctx, name, api.WriteOptions{IfMatch: base.etag})
 	}}
 }
 
-// request makes a request and notes the answer in the journal.
+// request makes a request and notes the response in the journal.
 func (wl *workload) request(ctx context.Context, n *lab.Node, name string, r request) {
 	written, err := r.do(ctx, n.Service())
 	answer := "done"
@@ -332,8 +333,8 @@ func (wl *workload) removeAll(ctx context.Context) error {
 	return nil
 }
 
-// told returns how often each kind of request had each kind of answer.
-func (wl *workload) told() []string {
+// responseCounts returns a line for each kind of request and of response, with how often it occurred.
+func (wl *workload) responseCounts() []string {
 	wl.mu.Lock()
 	defer wl.mu.Unlock()
 	var all []string

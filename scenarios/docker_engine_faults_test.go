@@ -27,7 +27,8 @@ func TestDockerEngineRestarted(t *testing.T) {
 	well, stopped, lived := l.Nodes()[0], l.Nodes()[1], l.Nodes()[2]
 	work := boxes(t, "work", 3, "obey", "0", "out", "ready", "sleep")
 	web := boxes(t, "web", 3)
-	work.Type, work.MaxPerNode, web.MaxPerNode = api.BatchJob, 1, 1 // a busy engine may not say in time that it has the image, and would get none
+	// a busy engine may not say in time that it has the image, and would get none
+	work.Type, work.MaxPerNode, web.MaxPerNode = api.BatchJob, 1, 1
 	jobs := map[string]int{submit(ctx, t, well, web).Name: 3, submit(ctx, t, well, work).Name: 3}
 	for job, replicas := range jobs {
 		settle(ctx, t, l, job, replicas, engineTime)
@@ -116,7 +117,8 @@ func runsElsewhere(ctx context.Context, t *testing.T, lab *lab.Lab, job api.Job,
 	var said string // by events, since a poll of the tasks may miss the moment between two attempts
 	eventually(ctx, t, "a first attempt of "+job.Name+" has failed", engineTime, func(ctx context.Context) error {
 		err := well.Service().Events(ctx, api.EventFilter{Job: job.Name}, func(e api.Event) error {
-			if e.Type == api.EventTaskFailed && e.Epoch == 1 || strings.Contains(e.Message, "attempt @1 failed") { // the next record may arrive first
+			if e.Type == api.EventTaskFailed && e.Epoch == 1 || strings.Contains(e.Message, "attempt @1 failed") {
+				// the next record may arrive first
 				said += e.Message + "\n"
 			}
 			return nil

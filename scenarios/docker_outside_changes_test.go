@@ -25,7 +25,8 @@ func TestDockerBehindOurBack(t *testing.T) {
 	engine, asked := lab.Engine(), lab.Nodes()[0]
 	strangers := []string{
 		sentinel(ctx, t, engine, nil),
-		sentinel(ctx, t, engine, map[string]string{"orch.cluster": "another", "orch.node": string(asked.ID()), "orch.job": "web", "orch.task": "web.0"}),
+		sentinel(ctx, t, engine,
+			map[string]string{"orch.cluster": "another", "orch.node": string(asked.ID()), "orch.job": "web", "orch.task": "web.0"}),
 	}
 	once := boxes(t, "once", 1)
 	once.Restart.Attempts = 0
@@ -33,7 +34,8 @@ func TestDockerBehindOurBack(t *testing.T) {
 	submit(ctx, t, asked, boxes(t, "web", 3))
 	settle(ctx, t, lab, "once", 1, engineTime)
 	settle(ctx, t, lab, "web", 3, engineTime)
-	killed, paused, other, gone := taskAt(ctx, t, asked, "web.0"), taskAt(ctx, t, asked, "web.1"), taskAt(ctx, t, asked, "web.2"), taskAt(ctx, t, asked, "once.0")
+	killed, paused, other, gone := taskAt(ctx, t, asked, "web.0"), taskAt(ctx, t, asked, "web.1"),
+		taskAt(ctx, t, asked, "web.2"), taskAt(ctx, t, asked, "once.0")
 
 	must(t, engine.ContainerKill(ctx, killed.ContainerID, "SIGKILL"))
 	must(t, engine.ContainerPause(ctx, paused.ContainerID))
@@ -53,8 +55,10 @@ func TestDockerBehindOurBack(t *testing.T) {
 		} {
 			eventually(ctx, t, n.Name+" tells of "+want.before.ID, engineTime, func(ctx context.Context) error {
 				now := taskAt(ctx, t, n, want.before.ID)
-				if now.State != api.Running || now.Epoch != want.epoch || now.Restarts != want.restarts || !strings.Contains(now.Reason, want.reason) || (now.ContainerID == want.before.ContainerID) != want.same {
-					return fmt.Errorf("%s is %s (%s) in %.12s after %d restarts, was in %.12s; want %+v", now.Attempt, now.State, now.Reason, now.ContainerID, now.Restarts, want.before.ContainerID, want)
+				if now.State != api.Running || now.Epoch != want.epoch || now.Restarts != want.restarts ||
+					!strings.Contains(now.Reason, want.reason) || (now.ContainerID == want.before.ContainerID) != want.same {
+					return fmt.Errorf("%s is %s (%s) in %.12s after %d restarts, was in %.12s; want %+v",
+						now.Attempt, now.State, now.Reason, now.ContainerID, now.Restarts, want.before.ContainerID, want)
 				}
 				return nil
 			})
@@ -77,7 +81,8 @@ func TestDockerBehindOurBack(t *testing.T) {
 // ID.
 func sentinel(ctx context.Context, t testing.TB, engine *client.Client, labels map[string]string) string {
 	t.Helper()
-	c, err := engine.ContainerCreate(ctx, &container.Config{Image: tinyTag(t), Cmd: []string{"sleep"}, Labels: labels}, &container.HostConfig{NetworkMode: "host"}, nil, nil, "")
+	c, err := engine.ContainerCreate(ctx, &container.Config{Image: tinyTag(t), Cmd: []string{"sleep"}, Labels: labels},
+		&container.HostConfig{NetworkMode: "host"}, nil, nil, "")
 	if err != nil {
 		t.Fatalf("create a container that is not orch's: %v", err)
 	}

@@ -20,8 +20,8 @@ func TestDockerCopies(t *testing.T) {
 	db.Copies, db.CopyEvery, db.FailoverAfter = 1, api.Duration(10*time.Second), api.Duration(time.Minute)
 	submit(ctx, t, lab.Nodes()[0], db)
 	runsFor(ctx, t, lab, 1)
-	home := nodeOf(ctx, t, lab, "db.0")
-	other := others(lab, home)[0]
+	primary := nodeOf(ctx, t, lab, "db.0")
+	other := others(lab, primary)[0]
 	shows := func(what, pattern string, args ...string) {
 		t.Helper()
 		eventually(ctx, t, what, 2*engineTime, func(ctx context.Context) error {
@@ -45,21 +45,21 @@ func TestDockerCopies(t *testing.T) {
 
 	types(0, "move", "db.0", other.Name)
 	runsFor(ctx, t, lab, 2)
-	shows("a copy where it was", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+	shows("a copy where it was", name+` +`+primary.Name+` .*copy, \d+s old`, "volume", "ls")
 	types(0, "update", "db", "--copies", "0")
 	shows("no copy", `(?s)^[^\n]+\n`+name+` +`+other.Name+` [^\n]+\n$`, "volume", "ls")
 	types(0, "update", "db", "--copies", "1")
-	shows("another copy", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+	shows("another copy", name+` +`+primary.Name+` .*copy, \d+s old`, "volume", "ls")
 
-	home, other = other, home
-	must(t, lab.Kill(ctx, home))
+	primary, other = other, primary
+	must(t, lab.Kill(ctx, primary))
 	shows("a way out", `orch move db.0 `+other.Name+` starts it with that copy`, "ps")
 	moved := typist(ctx, t, lab, other)(0, "move", "db.0", other.Name)
 	says(t, "the move", moved.Stderr, "db.0: starts with the data of ", "of which "+other.Name+" has a copy")
 	shows("its data", `run 3\n$`, "logs", "--tail", "1", "db.0")
-	must(t, lab.Restart(ctx, home))
+	must(t, lab.Restart(ctx, primary))
 	settle(ctx, t, lab, "db", 1, engineTime)
-	shows("a copy on the node that is back", name+` +`+home.Name+` .*copy, \d+s old`, "volume", "ls")
+	shows("a copy on the node that is back", name+` +`+primary.Name+` .*copy, \d+s old`, "volume", "ls")
 	types(0, "rm", "--volumes", "db")
 	awaitNoVolume(ctx, t, lab.Engine(), name)
 }
@@ -73,16 +73,16 @@ func TestDockerCarry(t *testing.T) {
 	db, name := counter(t, lab)
 	submit(ctx, t, lab.Nodes()[0], db)
 	runsFor(ctx, t, lab, 1)
-	home := nodeOf(ctx, t, lab, "db.0")
-	other := others(lab, home)[0]
+	primary := nodeOf(ctx, t, lab, "db.0")
+	other := others(lab, primary)[0]
 
 	moved := types(0, "move", "db.0", other.Name)
 	says(t, "the move", moved.Stderr, "db.0: copies its data to "+other.Name)
 	runsFor(ctx, t, lab, 2)
 	isOn(ctx, t, lab, "db.0", other)
-	types(0, "move", "db.0", home.Name)
+	types(0, "move", "db.0", primary.Name)
 	runsFor(ctx, t, lab, 3)
-	types(0, "node", "drain", home.Name, "--timeout", "1m")
+	types(0, "node", "drain", primary.Name, "--timeout", "1m")
 	runsFor(ctx, t, lab, 4)
 	isOn(ctx, t, lab, "db.0", other)
 	types(0, "rm", "--volumes", "db")

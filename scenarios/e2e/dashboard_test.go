@@ -28,7 +28,8 @@ func TestPage(t *testing.T) {
 
 	url := "http://" + nodes[0].APIAddr() + "/"
 	t.Run("text of users stays text", func(t *testing.T) {
-		for query, where := range map[string]string{"": "main", "?job=broken": "main", "?job=web": ".facts", "?logs=web": "#lines", "?events": "main"} {
+		for query, where := range map[string]string{"": "main", "?job=broken": "main",
+			"?job=web": ".facts", "?logs=web": "#lines", "?events": "main"} {
 			tab := openTab(t, browser, url+query)
 			want := "onerror="
 			if query == "" || query == "?events" { // they have the reason only once the job has failed for good
@@ -48,7 +49,8 @@ func TestPage(t *testing.T) {
 		for _, tab := range tabs {
 			tab.show()
 			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("does not answer")`, nodes[2].ID()))
-			tab.await(fmt.Sprintf(`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
+			tab.await(fmt.Sprintf(
+				`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
 		}
 	})
 	t.Run("nginx with nothing but proxy_pass", func(t *testing.T) { passThrough(ctx, t, browser, lab) })

@@ -20,7 +20,7 @@ const (
 	failoverAfter = time.Minute
 )
 
-// service returns the node that a person asks: the first one that is ready.
+// service returns the node that a user asks: the first one that is ready.
 func (c *cluster) service() api.Service {
 	for range 60 {
 		if m := first(c.those(func(m *machine) bool { return m.reachable() && m.agent.Ready(c.t.Context()) == nil })); m != nil {
@@ -78,7 +78,7 @@ func (c *cluster) did(line string, err error) error {
 	return err
 }
 
-// orch carries out a command as the program would, and tells the model what the person has allowed by it.
+// orch executes a command as the program would, and tells the model what the user has allowed by it.
 func (c *cluster) orch(format string, args ...any) error {
 	line := fmt.Sprintf(format, args...)
 	words := strings.Fields(line)
@@ -123,7 +123,7 @@ func (c *cluster) orch(format string, args ...any) error {
 	return c.did("orch "+line, err)
 }
 
-// move moves a task. Only copies come with a lease, so a person first switches a machine off that runs the task without them, or of
+// move moves a task. Only replicas come with a lease, so a user first switches a machine off that runs the task without them, or of
 // which orch says so.
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
@@ -133,7 +133,8 @@ func (c *cluster) move(id string, m api.Moving) error {
 		}
 	}
 	hasCopies := slices.ContainsFunc(c.volumes(), func(v api.VolumeCopy) bool { return v.Name == volume && v.Copy })
-	undo := c.model.allow(leave{empty: m.WithoutData || !hasCopies, other: m.WithoutData || !hasCopies && id != task, chosen: c.named(m.Node)})
+	undo := c.model.allow(leave{empty: m.WithoutData || !hasCopies,
+		other: m.WithoutData || !hasCopies && id != task, chosen: c.named(m.Node)})
 	began := time.Now()
 	t, err := c.service().MoveTask(c.t.Context(), id, m)
 	if m.WithoutData {
@@ -154,7 +155,7 @@ func (c *cluster) move(id string, m api.Moving) error {
 	return err
 }
 
-// update sets the copies of a job, if that is a number.
+// update sets the replicas of a job, if that is a number.
 func (c *cluster) update(name, copies string) error {
 	j, err := c.service().Job(c.t.Context(), name)
 	if err != nil {
@@ -169,13 +170,13 @@ func (c *cluster) update(name, copies string) error {
 	}
 	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{}); err == nil && j.Copies < before {
 		c.model.fewer = true
-	} else if err == nil && j.Copies > before && c.model.fewer { // a copy may be dropped and made anew before the next look
+	} else if err == nil && j.Copies > before && c.model.fewer { // a replica may be dropped and made anew before the next check
 		c.model.remade = time.Now()
 	}
 	return err
 }
 
-// removeVolume removes a volume. If the task still writes to it on a machine that is out of reach, the person switches that off.
+// removeVolume removes a volume. If the task still writes to it on a machine that is out of reach, the user switches that off.
 func (c *cluster) removeVolume(name, node string) error {
 	_, err := c.service().RemoveVolume(c.t.Context(), name, node)
 	if err == nil || api.CodeOf(err) == api.Internal {
@@ -190,7 +191,7 @@ func (c *cluster) removeVolume(name, node string) error {
 	return err
 }
 
-// verify has copies read against their checksums. One that is said to be good then must be so.
+// verify has replicas read against their checksums. One that is said to be good then must be so.
 func (c *cluster) verify(name, node string) error {
 	return c.service().(api.VolumeVerifier).VerifyVolume(c.t.Context(), name, node, func(v api.Verification) error {
 		if v.State.Final() {
@@ -227,17 +228,17 @@ func (c *cluster) listed(ok func(api.VolumeCopy) bool) []*machine {
 	})
 }
 
-// home returns the machine whose volume the task uses, or nil.
-func (c *cluster) home() *machine {
+// primary returns the machine whose volume the task uses, or nil.
+func (c *cluster) primary() *machine {
 	return first(c.listed(func(v api.VolumeCopy) bool { return v.Used && !v.Copy }))
 }
 
-// holders returns the machines that are listed with a copy.
+// holders returns the machines that are listed with a replica.
 func (c *cluster) holders() []*machine {
 	return c.listed(func(v api.VolumeCopy) bool { return v.Copy })
 }
 
-// spare returns a machine that has neither the volume nor a copy, or nil.
+// spare returns a machine that has neither the volume nor a replica, or nil.
 func (c *cluster) spare() *machine {
 	has := c.listed(func(api.VolumeCopy) bool { return true })
 	return first(c.those(func(m *machine) bool { return !slices.Contains(has, m) }))
@@ -280,8 +281,8 @@ func (c *cluster) awaitTaskOn(m *machine) {
 	c.await("the task runs on "+m.name, 4*time.Minute, func() bool { return c.writer() == m && c.runs() })
 }
 
-// copiedSince reports whether as many copies as the job wants, or as there can be, show a later moment than that.
-func (c *cluster) copiedSince(at time.Time) bool {
+// replicatedSince reports whether as many replicas as the job wants, or as there can be, show a later moment than that.
+func (c *cluster) replicatedSince(at time.Time) bool {
 	j, err := c.service().Job(c.t.Context(), job)
 	current := c.listed(func(v api.VolumeCopy) bool {
 		return v.Copy && v.Shows != nil && v.Shows.After(at) && !v.Shows.After(time.Now())
@@ -289,18 +290,18 @@ func (c *cluster) copiedSince(at time.Time) bool {
 	return err == nil && len(current) >= min(j.Copies, len(c.those((*machine).reachable))-1)
 }
 
-// awaitCopies waits until the copies have all that the task has written.
-func (c *cluster) awaitCopies() {
+// awaitReplicas waits until the replicas have all that the task has written.
+func (c *cluster) awaitReplicas() {
 	c.t.Helper()
 	now := time.Now()
-	c.await("the copies are current", 4*time.Minute, func() bool { return c.copiedSince(now) })
+	c.await("the copies are current", 4*time.Minute, func() bool { return c.replicatedSince(now) })
 }
 
 // command matches the commands in messages that change something. Names of machines end with a digit, so prose is not taken for one.
 var command = regexp.MustCompile(`orch (move [\w-]+\.\d+( m\d+| NODE)?( --without-data)?` +
 	`|volume (rm|verify) [\w.-]*\w( --node m\d+)?|update [\w-]+ --copies \d+|restart [\w-]+|node resume m\d+)`)
 
-// messages returns what a person reads: the last refusal, and then what orch ps and orch volume ls say.
+// messages returns what a user reads: the last refusal, and then what orch ps and orch volume ls say.
 func (c *cluster) messages() []string {
 	tasks, err := c.service().Tasks(c.t.Context(), api.TaskFilter{})
 	c.must(err)
@@ -326,7 +327,7 @@ func (c *cluster) advice() (lines []string) {
 	return lines
 }
 
-// follow carries out a line of advice. Where that leaves the node open, it draws one.
+// follow executes a line of advice. Where that leaves the node open, it draws one.
 func (c *cluster) follow(line string) error {
 	c.note("the messages are %q", slices.DeleteFunc(c.messages(), func(s string) bool { return s == "" }))
 	return c.orch("%s", strings.Replace(line, "NODE", pick(c, c.those((*machine).reachable)).name, 1))
@@ -348,7 +349,8 @@ func (c *cluster) describe() string {
 	}
 	t, _ := m.agent.Task(c.t.Context(), task) // the test has failed already
 	all, _ := m.agent.Volumes(c.t.Context())
-	out := fmt.Sprintf("at %s, %s is %s on %q: %q %q %q", time.Now().UTC().Format(stamp), task, cmp.Or(t.State, "missing"), t.NodeName, t.Reason, t.Stays, t.NotCopied)
+	out := fmt.Sprintf("at %s, %s is %s on %q: %q %q %q", time.Now().UTC().Format(stamp),
+		task, cmp.Or(t.State, "missing"), t.NodeName, t.Reason, t.Stays, t.NotCopied)
 	for _, v := range all {
 		has, _ := read(c.named(v.NodeName).engine.dirOf(v.Name))
 		out += fmt.Sprintf("\n%s on %s: used %t, copy %t of %v, %q, has %v", v.Name, v.NodeName, v.Used, v.Copy, v.Shows, v.Reason, has)

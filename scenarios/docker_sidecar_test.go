@@ -17,9 +17,9 @@ func TestDockerGuest(t *testing.T) {
 	parallel(t)
 	ctx, lab := startDocker(t, 2, lab.Config{})
 	engine, n := lab.Engine(), lab.Nodes()[0]
-	guest := ownNetwork(boxes(t, "web", 1, "get", "127.0.0.1:9000", "sleep")) // get fails in any other network
-	guest.NetworkMode = "job:vpn"
-	submit(ctx, t, n, guest)
+	sidecar := ownNetwork(boxes(t, "web", 1, "get", "127.0.0.1:9000", "sleep")) // get fails in any other network
+	sidecar.NetworkMode = "job:vpn"
+	submit(ctx, t, n, sidecar)
 	eventually(ctx, t, "web.0 waits", engineTime, func(ctx context.Context) error {
 		if got := taskAt(ctx, t, n, "web.0"); got.State != api.Pending || got.Reason != "there is no job vpn, whose network it uses" {
 			return fmt.Errorf("it is %s: %s", got.State, got.Reason)
@@ -36,7 +36,8 @@ func TestDockerGuest(t *testing.T) {
 			if vpn.State != api.Running || web.State != api.Running || vpn.Node != web.Node || vpn.Serving != nil {
 				return fmt.Errorf("vpn.0 is %s on %s, and web.0 %s on %s", vpn.State, vpn.NodeName, web.State, web.NodeName)
 			}
-			if in := inspect(ctx, t, engine, web.ContainerID); in.HostConfig.NetworkMode != container.NetworkMode("container:"+vpn.ContainerID) {
+			if in := inspect(ctx, t, engine,
+				web.ContainerID); in.HostConfig.NetworkMode != container.NetworkMode("container:"+vpn.ContainerID) {
 				return fmt.Errorf("it has the network %s", in.HostConfig.NetworkMode)
 			}
 			if !web.StartedAt.After(*vpn.StartedAt) {

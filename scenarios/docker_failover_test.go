@@ -33,7 +33,8 @@ func restartAgent(ctx context.Context, lab *lab.Lab, n *lab.Node) error {
 // takesOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
 // to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
 // back, it keeps the later rows in a volume of its own. Package datatest checks in virtual time how long that takes.
-func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab, *lab.Node), mend func(context.Context, *lab.Lab, *lab.Node) error) {
+func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
+	*lab.Node), mend func(context.Context, *lab.Lab, *lab.Node) error) {
 	parallelQuiet(t) // on a busy machine, the rows do not end within a second of the moment
 	two, three := secondEngine(t, dockertest.SecondConfig{}), secondEngine(t, dockertest.SecondConfig{})
 	ctx, lab := startDocker(t, 3, lab.Config{Engines: map[string]string{"n2": two.Host(), "n3": three.Host()}})
@@ -42,12 +43,12 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab, *l
 	db.Volumes = []api.Volume{{Type: "volume", Source: data, Target: "/data"}}
 	db.Copies, db.CopyEvery, db.FailoverAfter = 2, api.Duration(10*time.Second), api.Duration(time.Minute)
 	place(ctx, t, lab, lab.Nodes()[0], db, engineTime)
-	home := nodeOf(ctx, t, lab, "db.0")
-	awaitOutput(ctx, t, lab, home, 2*engineTime, 2, data+` .*copy, \d+s old`, "volume", "ls")
+	primary := nodeOf(ctx, t, lab, "db.0")
+	awaitOutput(ctx, t, lab, primary, 2*engineTime, 2, data+` .*copy, \d+s old`, "volume", "ls")
 
 	died := time.Now()
-	lose(ctx, t, lab, home)
-	asked := others(lab, home)[0]
+	lose(ctx, t, lab, primary)
+	asked := others(lab, primary)[0]
 	moment, _ := copyMoment(awaitTask(ctx, t, asked, "db.0", 3*time.Minute, func(now api.Task) bool {
 		_, fromCopy := copyMoment(now)
 		return now.State == api.Running && fromCopy
@@ -62,19 +63,22 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab, *l
 		}
 		return err
 	})
-	t.Logf("back after %s, with %d rows: the last one is %s after the moment that ps names, and that is %s before the death", took, rows, time.UnixMilli(last).Sub(moment), died.Sub(moment))
+	t.Logf("back after %s, with %d rows: the last one is %s after the moment that ps names, and that is %s before the death",
+		took, rows, time.UnixMilli(last).Sub(moment), died.Sub(moment))
 	if at := time.UnixMilli(last); at.Before(moment.Add(-time.Second)) || at.After(moment.Add(time.Second)) || rows == 0 {
 		t.Errorf("it found %d rows up to %s, and orch ps names %s", rows, at.UTC(), moment)
 	}
 
-	for _, c := range containersOf(ctx, t, lab, home) {
-		if state := inspect(ctx, t, c.Engine, c.ID).State; state.Running || state.FinishedAt >= task.StartedAt.UTC().Format(time.RFC3339Nano) {
+	for _, c := range containersOf(ctx, t, lab, primary) {
+		if state := inspect(ctx, t, c.Engine, c.ID).State; state.Running ||
+			state.FinishedAt >= task.StartedAt.UTC().Format(time.RFC3339Nano) {
 			t.Errorf("the task has started at %s, and the earlier one is %s since %s", task.StartedAt, state.Status, state.FinishedAt)
 		}
 	}
 
-	must(t, mend(ctx, lab, home))
-	awaitOutput(ctx, t, lab, asked, 2*engineTime, 1, `(?s)`+data+`\.`+home.Name+`-.*`, "volume", "ls") // the later rows are kept; further mentions are part of the match
+	must(t, mend(ctx, lab, primary))
+	// the later rows are kept; further mentions are part of the match
+	awaitOutput(ctx, t, lab, asked, 2*engineTime, 1, `(?s)`+data+`\.`+primary.Name+`-.*`, "volume", "ls")
 }
 
 // copyMoment returns the moment of the copy with which a task has started, as orch ps names it.
@@ -85,14 +89,14 @@ func copyMoment(task api.Task) (moment time.Time, ok bool) {
 	return moment, err == nil
 }
 
-// signalUnit sends SIGTERM to the warden of a node, as systemctl kill does. The agent is killed, so that the others do not wait
+// signalUnit sends SIGTERM to the fence of a node, as systemctl kill does. The agent is killed, so that the others do not wait
 // for it to restart.
 func signalUnit(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node) {
 	t.Helper()
-	warden, err := strconv.Atoi(testkit.Read(t, filepath.Join(n.DataDir, "warden", "warden")))
+	fence, err := strconv.Atoi(testkit.Read(t, filepath.Join(n.DataDir, "warden", "warden")))
 	must(t, err)
 	must(t, lab.Kill(ctx, n))
-	must(t, syscall.Kill(warden, syscall.SIGTERM))
+	must(t, syscall.Kill(fence, syscall.SIGTERM))
 }
 
 // killMachine kills the agent of a node and its containers, as the death of a machine does.
