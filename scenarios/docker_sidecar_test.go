@@ -36,8 +36,8 @@ func TestDockerGuest(t *testing.T) {
 			if vpn.State != api.Running || web.State != api.Running || vpn.Node != web.Node || vpn.Serving != nil {
 				return fmt.Errorf("vpn.0 is %s on %s, and web.0 %s on %s", vpn.State, vpn.NodeName, web.State, web.NodeName)
 			}
-			if in := inspect(ctx, t, engine,
-				web.ContainerID); in.HostConfig.NetworkMode != container.NetworkMode("container:"+vpn.ContainerID) {
+			if in := inspect(ctx, t, engine, web.ContainerID); in.HostConfig.NetworkMode !=
+				container.NetworkMode("container:"+vpn.ContainerID) {
 				return fmt.Errorf("it has the network %s", in.HostConfig.NetworkMode)
 			}
 			if !web.StartedAt.After(*vpn.StartedAt) {

@@ -102,8 +102,8 @@ func badBodies() []bad {
 		{"2 MiB by no method", wire("PUT", "/v1/jobs", strings.Repeat(" ", 2<<20)), 405, api.WrongMethod, ""},
 		{"2 MiB to another host", post(strings.Repeat(" ", 2<<20), "Host: evil.example"), 421, api.WrongHost, ""},
 		{"20 MiB", post(strings.Repeat(" ", 20<<20)), 413, api.TooLarge, "1048576"},
-		{"a job of 300 KiB", post(`{"name":"web","driver":"process","command":["true"],"env":{"A":"` + strings.Repeat("x",
-			300<<10) + `"}}`), 413, api.TooLarge, "limit"},
+		{"a job of 300 KiB", post(`{"name":"web","driver":"process","command":["true"],"env":{"A":"` +
+			strings.Repeat("x", 300<<10) + `"}}`), 413, api.TooLarge, "limit"},
 		{"300 KiB of keys", post(`{` + strings.Repeat(`"k":1,`, 50_000) + `"name":"web"}`), 400, api.BadRequest, "#/k is given twice"},
 		{"a body where none is taken", wire("POST", "/v1/jobs/web/stop", `{"now":true}`), 400, api.BadRequest, "takes no body"},
 		{"2 MiB where none is taken", wire("DELETE", "/v1/jobs/web", strings.Repeat(" ", 2<<20)), 413, api.TooLarge, "1048576"},

@@ -112,8 +112,8 @@ func TestCluster(t *testing.T) {
 func TestTimeline(t *testing.T) {
 	hourAgo := fmt.Sprint(time.Now().Add(-time.Hour).Unix())
 	for query, want := range map[string][2]bool{ // whether the earlier and the later event are listed
-		"": {false, true}, "&span=6h0m0s": {true, true}, "&span=6h0m0s&only=trouble": {true,
-			false}, "&span=6h0m0s&until=" + hourAgo: {true, false}, "&until=x": {false, true},
+		"": {false, true}, "&span=6h0m0s": {true, true}, "&span=6h0m0s&only=trouble": {true, false},
+		"&span=6h0m0s&until=" + hourAgo: {true, false}, "&until=x": {false, true},
 		"&until=1": {true, false}, // the oldest event is in it
 	} {
 		page := get(t, "/?events"+query)

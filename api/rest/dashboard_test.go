@@ -39,8 +39,8 @@ func TestPage(t *testing.T) {
 				path, res.Status, res.Header.Get("Content-Type"), want, body)
 		}
 	}
-	if res, body := ask(t,
-		request(t, "GET", srv.URL+"/", "", "Accept", "*/*")); res.Header.Get("Content-Type") != "text/plain; charset=utf-8" {
+	if res, body := ask(t, request(t, "GET", srv.URL+"/", "", "Accept", "*/*")); res.Header.Get("Content-Type") !=
+		"text/plain; charset=utf-8" {
 		t.Errorf("GET / of a program = %s; want text:\n%s", res.Header.Get("Content-Type"), body)
 	}
 }

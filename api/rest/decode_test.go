@@ -91,8 +91,8 @@ func TestAnyValidJobArrivesAsItWasSent(t *testing.T) {
 }
 
 func TestFaultsAreBounded(t *testing.T) {
-	_, rec := post(`{"name":"web","image":"x","command":[` + strings.Repeat("1,",
-		1000) + `1],"` + strings.Repeat("k", 10_000) + `":0,"limits":{"cpus":"` + strings.Repeat("9", 10_000) + `"}}`)
+	_, rec := post(`{"name":"web","image":"x","command":[` + strings.Repeat("1,", 1000) + `1],"` +
+		strings.Repeat("k", 10_000) + `":0,"limits":{"cpus":"` + strings.Repeat("9", 10_000) + `"}}`)
 	equal(t, "status", rec.Code, 400)
 	if rec.Body.Len() > 20_000 {
 		t.Errorf("the answer has %d bytes", rec.Body.Len())

@@ -56,16 +56,16 @@ func oneVolume() api.VolumeCopy {
 // pushed is how an image comes to two nodes, of which one has no room.
 func pushed() []api.ImageCopy {
 	return []api.ImageCopy{
-		{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"}, {Node: nodeA,
-			NodeName: "n3", Error: "the disk is full"}, {Node: nodeB, NodeName: "n2", Done: true},
+		{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
+		{Node: nodeA, NodeName: "n3", Error: "the disk is full"}, {Node: nodeB, NodeName: "n2", Done: true},
 	}
 }
 
 func oneNode() api.Node {
 	return api.Node{ID: nodeA, ShortID: nodeA.Short(), Name: "n1",
 		Status: api.NodeReady, Self: true, Labels: map[string]string{"zone": "eu"},
-		Drivers: []string{"docker"}, Allow: []string{"privileged"}, Capacity: api.Resources{CPUs: 4000,
-			Memory: 8 << 30}, SeenAt: noon, Restarting: api.Duration(time.Minute)}
+		Drivers: []string{"docker"}, Allow: []string{"privileged"},
+		Capacity: api.Resources{CPUs: 4000, Memory: 8 << 30}, SeenAt: noon, Restarting: api.Duration(time.Minute)}
 }
 
 func oneCluster() api.Cluster {

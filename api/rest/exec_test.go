@@ -68,10 +68,10 @@ func TestExecPost(t *testing.T) {
 	_, body = ask(t, request(t, "POST", url, `{"command":["fail"]}`, "Accept", "application/x-ndjson"))
 	equal(t, "the last line", strings.HasSuffix(body, `{"error":"the task has ended","code":"not_running"}`+"\n"), true)
 	for _, c := range []struct{ body, code string }{
-		{`{}`, "invalid"}, {`{"command":[""]}`, "invalid"}, {`{"command":["sh"],"tty":true}`,
-			"invalid"}, {`{"command":["a\u0000"]}`, "invalid"},
-		{`{"command":["ls"],"workdir":"a"}`, "invalid"}, {`{"command":["ls"],"env":{"A=":""}}`,
-			"invalid"}, {`{"cmd":["ls"]}`, "unknown_field"},
+		{`{}`, "invalid"}, {`{"command":[""]}`, "invalid"},
+		{`{"command":["sh"],"tty":true}`, "invalid"}, {`{"command":["a\u0000"]}`, "invalid"},
+		{`{"command":["ls"],"workdir":"a"}`, "invalid"},
+		{`{"command":["ls"],"env":{"A=":""}}`, "invalid"}, {`{"cmd":["ls"]}`, "unknown_field"},
 		{`{"command":["` + strings.Repeat("x", api.MaxExec) + `"]}`, "invalid"},
 	} {
 		res, body := ask(t, request(t, "POST", url, c.body))

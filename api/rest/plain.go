@@ -28,8 +28,8 @@ func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	w.Header().Set(headerPlain, plainWarning)
 	now := time.Now().Unix()
 	if last := s.warned.Load(); now-last >= int64(warnEvery/time.Second) && s.warned.CompareAndSwap(last, now) {
-		s.cfg.Log.WithField("from",
-			r.RemoteAddr).Warn("a token for the API came over plain HTTP, and others on the way can read it: clients should use https://")
+		s.cfg.Log.WithField("from", r.RemoteAddr).Warn(
+			"a token for the API came over plain HTTP, and others on the way can read it: clients should use https://")
 	}
 }
 

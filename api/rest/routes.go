@@ -100,8 +100,8 @@ var (
 		route{id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart", fails: append(slices.Clone(jobWriteErrors), api.PortTaken),
 			about: "start a stopped job, or replace the tasks of a running one"})
 	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{id: "listTasksOfJob", method: "GET", path: "/v1/jobs/{name}/tasks",
-		query: []string{"node", "state", "all", "wait"}, fails: []api.Code{api.JobNotFound,
-			api.NewerRelease}, about: "the tasks of one job"})
+		query: []string{"node", "state", "all", "wait"},
+		fails: []api.Code{api.JobNotFound, api.NewerRelease}, about: "the tasks of one job"})
 	waitJob = jsonRoute((*Server).waitJob,
 		route{id: "waitJob", method: "GET", path: "/v1/jobs/{name}/wait", query: []string{"for", "timeout"},
 			fails: []api.Code{api.JobNotFound, api.Invalid, api.NotReady}, about: "wait for a job; for=running|complete|gone, timeout=60s"})

@@ -237,8 +237,8 @@ func checkRequest(r *http.Request, known []string) error {
 // client sees that the response is not complete.
 func (s *Server) refuse(w *response, r *http.Request, err error) {
 	if w.status != 0 {
-		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path,
-			logrus.ErrorKey: err}).Debug("closed the connection before the end of an answer")
+		s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, logrus.ErrorKey: err}).Debug(
+			"closed the connection before the end of an answer")
 		panic(http.ErrAbortHandler)
 	}
 	drain(w, r)

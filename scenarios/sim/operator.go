@@ -123,8 +123,8 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 		return
 	}
 	s.note("write", at.name, what)
-	if !strings.HasPrefix(what, action.RollBack{}.String()) && !strings.HasPrefix(what,
-		action.FollowSecrets{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
+	if !strings.HasPrefix(what, action.RollBack{}.String()) &&
+		!strings.HasPrefix(what, action.FollowSecrets{}.String()) && !strings.HasPrefix(what, "on schedule: ") {
 		s.wrote[r.Key] = r.Stamp
 	}
 	if r.Removed {

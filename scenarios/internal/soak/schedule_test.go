@@ -14,10 +14,10 @@ import (
 
 func plans(t *rapid.T) soak.Plan {
 	return soak.Plan{
-		Seed: rapid.Uint64().Draw(t, "seed"), Nodes: rapid.IntRange(3, 9).Draw(t,
-			"nodes"), Faults: rapid.IntRange(1, 120).Draw(t, "faults"),
-		Over:  time.Duration(rapid.IntRange(1, 600).Draw(t, "seconds")) * time.Second,
-		Kinds: soak.Kinds(rapid.Bool().Draw(t, "links"), rapid.Bool().Draw(t, "disks")),
+		Seed: rapid.Uint64().Draw(t, "seed"), Nodes: rapid.IntRange(3, 9).Draw(t, "nodes"),
+		Faults: rapid.IntRange(1, 120).Draw(t, "faults"),
+		Over:   time.Duration(rapid.IntRange(1, 600).Draw(t, "seconds")) * time.Second,
+		Kinds:  soak.Kinds(rapid.Bool().Draw(t, "links"), rapid.Bool().Draw(t, "disks")),
 	}
 }
 
