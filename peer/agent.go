@@ -8,16 +8,17 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // BeFound lets machines that have the token find this node on the local network, while it is ready.
 // It returns nil when ctx ends.
 func (p *Peer) BeFound(ctx context.Context) error {
-	return discover.Answer(ctx, p.Config.Secret.DiscoveryKey(), func() (discover.Node, bool) {
-		address, _ := p.Addresses()
+	return discover.Answer(ctx, p.state.Config.Secret.DiscoveryKey(), func() (discover.Node, bool) {
+		address, _ := p.state.Addresses()
 		at, err := netip.ParseAddrPort(address)
-		return discover.Node{Name: p.Config.Name, Addr: at}, err == nil && p.Ready(ctx) == nil
+		return discover.Node{Name: p.state.Config.Name, Addr: at}, err == nil && p.Ready(ctx) == nil
 	})
 }
 
@@ -25,7 +26,7 @@ func (p *Peer) BeFound(ctx context.Context) error {
 // kernel takes minutes to notice. The node then dials the others from its present address, and can say goodbye to them.
 func (p *Peer) DropAddress(lost netip.Addr) {
 	var closing sync.WaitGroup
-	for _, c := range p.Host.Network().Conns() {
+	for _, c := range p.state.RPC.Host.Network().Conns() {
 		if ip, err := manet.ToIP(c.LocalMultiaddr()); err == nil && ip.Equal(lost.AsSlice()) {
 			closing.Go(func() { _ = c.Close() }) // it is broken anyway
 		}
@@ -34,11 +35,12 @@ func (p *Peer) DropAddress(lost netip.Addr) {
 }
 
 // Images returns the images that the cluster's jobs need, see [world.World.Images].
-func (p *Peer) Images() ([]string, error) { return p.World().Images() }
+func (p *Peer) Images() ([]string, error) { return p.state.View().Images() }
 
 // SetDisk tells the node how much room its disk has. It is for tests in virtual time, whose nodes do not look at a real disk.
 func (p *Peer) SetDisk(d world.Disk) {
-	p.Lock()
-	defer p.Unlock()
-	p.Core.SetDisk(d)
+	p.state.Update(func(c *core.Core) { c.SetDisk(d) })
 }
+
+// Addresses returns the addresses at which other nodes reach this node's gossip and its libp2p streams.
+func (p *Peer) Addresses() (gossipAddr, peerAddr string) { return p.state.Addresses() }

@@ -69,7 +69,7 @@ func (c *cluster) unsettled(nodes ...*node) string {
 		if why := c.wrongTasks(n, running); why != "" {
 			return why
 		}
-		if got, want := n.agent.Replica.Digest(), nodes[0].agent.Replica.Digest(); got != want {
+		if got, want := n.agent.State().Table.Digest(), nodes[0].agent.State().Table.Digest(); got != want {
 			return fmt.Sprintf("the tables of %s and %s differ:\n%s", n.name, nodes[0].name, difference(n.agent.dump(), nodes[0].agent.dump()))
 		}
 	}
@@ -350,7 +350,7 @@ func difference(a, b []string) string {
 
 // dump returns the table as text, one record a line.
 func (a *agent) dump() (out []string) {
-	a.Replica.Range("", func(r gossip.Record) bool {
+	a.State().Table.Range("", func(r gossip.Record) bool {
 		out = append(out, fmt.Sprintf("%s %+v %s", r.Key, r.Stamp, r.Value))
 		return true
 	})

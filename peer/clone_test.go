@@ -68,7 +68,7 @@ func TestClusterClone(t *testing.T) {
 		for range 45 {
 			c.pass(time.Second)
 			c.holds("the clone stands back while the original restarts", standsBack(clone, original))
-			if got := clone.agent.Host.Network().Peers(); len(got) > 0 {
+			if got := clone.agent.State().RPC.Host.Network().Peers(); len(got) > 0 {
 				t.Fatalf("the clone is connected to %v, want to nobody", got)
 			}
 		}
@@ -137,7 +137,7 @@ func TestClusterCloneCutOff(t *testing.T) {
 				c.restart(original)
 				c.pass(2 * time.Minute)
 				c.heal()
-				clone.agent.Membership.Call([]string{original.address()})
+				clone.agent.State().Membership.Call([]string{original.address()})
 				c.within(2*time.Minute, "the original goes on", allOf(standsBack(clone, original), ready(all), running(3, "web", all...)))
 				c.pass(time.Minute)
 				c.holds("it stays so", allOf(standsBack(clone, original), ready(all), running(3, "web", all...)))

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // The functions in this file give tests outside the package access to what a node knows.
@@ -23,10 +24,10 @@ var OpenLimits = openLimits
 
 // ForgetSearch makes p refuse to search logs, as nodes of the second release do.
 func (p *Peer) ForgetSearch() {
-	p.Talk.Serve(func(ctx context.Context, from api.NodeID, q rpc.Question, send func(rpc.Answer) error) rpc.Answer {
-		if q.Op == rpc.Grep {
-			q.Op = "unknown"
-		}
-		return p.reply(ctx, from, q, send)
+	rpc.GrepLogs.Handle(p.state.RPC, func(context.Context, rpc.LogsRequest) (rpc.LogsResponse, error) {
+		return rpc.LogsResponse{}, api.Errorf(api.BadRequest, "node %s does not know the question %q", p.state.Config.Name, rpc.GrepLogs)
 	})
 }
+
+// State returns what the node knows.
+func (p *Peer) State() *state.State { return p.state }

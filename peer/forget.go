@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 const (
-	// forgetEvery is how often a node looks whether those that it calls in vain are still members.
+	// forgetEvery is how often a node checks whether the absent nodes that gossip keeps calling are still members.
 	forgetEvery = time.Second
 	// recordWait is how long a node that acts waits for the member record of an absent node.
 	recordWait = time.Minute
@@ -24,18 +26,18 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 	for {
 		was := missing
 		missing = map[string]time.Time{}
-		for _, id := range p.Membership.Absent() {
-			r, known := p.Replica.Get(record.MemberKey(api.NodeID(id)))
+		for _, id := range p.state.Membership.Absent() {
+			r, known := p.state.Table.Get(record.MemberKey(api.NodeID(id)))
 			switch since, before := was[id]; {
 			case known && r.Removed:
-				p.Membership.Remove(id)
+				p.state.Membership.Remove(id)
 			case known || !p.knowsAllMembers():
 			case !before:
 				missing[id] = time.Now()
 			case time.Since(since) < recordWait:
 				missing[id] = since
 			default:
-				p.Membership.Forget(id)
+				p.state.Membership.Forget(id)
 			}
 		}
 		select {
@@ -46,11 +48,9 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 	}
 }
 
-// knowsAllMembers reports whether the table can be believed about who is no member.
+// knowsAllMembers reports whether the table is complete enough to conclude that a node without a member record is no member.
 func (p *Peer) knowsAllMembers() bool {
-	synced := p.Replica.EverSynced()
-	_, lost := p.Config.Dir.Lost()
-	p.Lock()
-	defer p.Unlock()
-	return !lost && p.Core.Ready() == nil && (synced || p.Core.Alone())
+	synced := p.state.Table.EverSynced()
+	_, lost := p.state.Config.Dir.Lost()
+	return state.Get(p.state, func(c *core.Core) bool { return !lost && c.Ready() == nil && (synced || c.Alone()) })
 }

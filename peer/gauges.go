@@ -25,18 +25,18 @@ func (c collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	for _, m := range c.p.State.Metrics.All() {
+	for _, m := range c.p.state.Metrics.All() {
 		m.Collect(out)
 	}
 	p, view := c.p, c.p.View()
 	states, health := map[api.TaskState]int{}, map[runtime.Health]int{}
-	w := p.World()
+	w := p.state.View()
 	jobs := w.CurrentJobs()
 	for _, j := range jobs {
 		status.Counts(w, j, states)
 		status.CountHealth(w, j, health)
 	}
-	free, capacity := w.Node(p.ID).Free, p.Config.Capacity
+	free, capacity := w.Node(p.ID).Free, p.state.Config.Capacity
 	send := func(kind prometheus.ValueType, v float64, name, help string, labels prometheus.Labels) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, v)
 	}
@@ -56,8 +56,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(float64(capacity.Memory), "orch_capacity_memory_bytes", "Memory that this node offers.")
 	gauge(free.CPUs.Cores(), "orch_free_cpus", "Cores of this node that no task has.")
 	gauge(float64(free.Memory), "orch_free_memory_bytes", "Memory of this node that no task has.")
-	gauge(float64(p.Replica.Len()), "orch_table_records", "Records in this node's table, removals included.")
-	for job, s := range p.loop.Names.Stats() {
+	gauge(float64(p.state.Table.Len()), "orch_table_records", "Records in this node's table, removals included.")
+	for job, s := range p.loop.Mesh.Stats() {
 		of := prometheus.Labels{"job": job}
 		send(prometheus.CounterValue, float64(s.Connections), "orch_service_connections_total", "Connections that this node has carried to a service.", of)
 		send(prometheus.GaugeValue, float64(s.Open), "orch_service_connections_open", "Connections that this node carries to a service now.", of)

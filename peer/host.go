@@ -108,22 +108,22 @@ func listenPort(h host.Host) int {
 	return 0
 }
 
-// virtualHost is a Config.Host of a test in virtual time whose node is to have a second host, too.
+// virtualHost is a Config.Host of a test in virtual time whose node is to have a second host, for the tunnel.
 type virtualHost interface {
 	// HostTransport is the field Transport of [p2p.Config] for the second host.
 	HostTransport(transport.Upgrader, network.ResourceManager) transport.Transport
 }
 
-// openLinks opens the node's second host, which carries the connections between tasks.
-func (p *Peer) openLinks() (_ *tunnel.Links, err error) {
-	data := p2p.Config{UserAgent: "orch/" + p.Config.Version.Version}
-	if h, ok := p.Config.Host.(virtualHost); ok {
+// openTunnels opens the tunnel: the node's second libp2p host, which proxies the connections between tasks of two nodes.
+func (p *Peer) openTunnels() (_ *tunnel.Links, err error) {
+	data := p2p.Config{UserAgent: "orch/" + p.state.Config.Version.Version}
+	if h, ok := p.state.Config.Host.(virtualHost); ok {
 		data.Transport = h.HostTransport
 	} else {
-		data.Network = p.Config.Secret.NetworkKey()
+		data.Network = p.state.Config.Secret.NetworkKey()
 		if data.Limits, err = openLimits(); err != nil {
 			return nil, err
 		}
 	}
-	return tunnel.Open(tunnel.Config{Host: p.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.Log})
+	return tunnel.Open(tunnel.Config{Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.state.Log})
 }

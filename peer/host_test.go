@@ -75,7 +75,7 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 		}
 	}
 	var conns []network.ConnManagementScope
-	for range rpc.LogsOfAll / rpc.LogsOfOne {
+	for range rpc.MaxLogStreams / rpc.MaxLogStreamsPerNode {
 		conn, err := limits.OpenConnection(network.DirInbound, true, ma.StringCast("/ip4/10.1.2.3/tcp/7072"))
 		testkit.Must(t, err)
 		testkit.Must(t, conn.SetPeer(libp2ppeer.ID(fmt.Sprint("n", len(conns)))))
@@ -84,8 +84,8 @@ func TestReadersLeaveStreamsToNodes(t *testing.T) {
 	both := []network.Direction{network.DirInbound, network.DirOutbound}
 	for _, conn := range conns {
 		for _, dir := range both {
-			open(conn, dir, "/orch/logs/1", rpc.LogsOfOne)
-			open(conn, dir, "/orch/read/1", rpc.AsksOfOne)
+			open(conn, dir, "/orch/logs/1", rpc.MaxLogStreamsPerNode)
+			open(conn, dir, "/orch/read/1", rpc.MaxRequestsPerNode)
 		}
 	}
 	for _, conn := range conns {

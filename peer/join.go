@@ -9,25 +9,27 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip/presence"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // Join tries once to join the cluster through addresses of members, and asks one of them to check
 // that it can reach this node. Run must be running. The errors say what to do.
 func (p *Peer) Join(ctx context.Context, addrs []string) error {
-	if err := p.Membership.Join(ctx, addrs); err != nil {
+	if err := p.state.Membership.Join(ctx, addrs); err != nil {
 		return err
 	}
-	if err := cmp.Or(p.IfCloned(), p.IfTwinned()); err != nil {
+	if err := cmp.Or(p.state.CloneError(), p.state.TwinError()); err != nil {
 		return err
 	}
 	id, err := p.anyConnected(ctx)
 	if err != nil {
 		return fmt.Errorf("joined %v, but %w", addrs, err)
 	}
-	if err := p.Membership.CheckReachable(ctx, id); err != nil {
+	if err := p.state.Membership.CheckReachable(ctx, id); err != nil {
 		return err
 	}
 	p.endProbation()
@@ -38,7 +40,7 @@ const (
 	// admissionRefusals is how many members in a row, or how often the only one, must fail to reach a node before it gives up.
 	// One probe may be lost on a busy machine.
 	admissionRefusals = 2
-	admissionEvery    = 50 * time.Millisecond // between looks for a member to ask
+	admissionEvery    = 50 * time.Millisecond // between two searches for a member to ask
 )
 
 // AwaitAdmission waits until another node is connected, has it dial this one, and then ends the probation. If members do not
@@ -51,14 +53,14 @@ func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error
 		if helpers := p.helpers(); len(helpers) > 0 {
 			id := helpers[tries%len(helpers)]
 			tries++
-			member, err = p.Membership.AddrOf(id.String()), p.Membership.CheckReachable(ctx, id)
+			member, err = p.state.Membership.AddrOf(id.String()), p.state.Membership.CheckReachable(ctx, id)
 			switch {
 			case err == nil:
 				p.endProbation()
 				return member, nil
 			case ctx.Err() != nil:
 			case !errors.Is(err, presence.ErrUnreachable):
-				p.Log.WithError(err).Debug("no member has dialled this node back yet")
+				p.state.Log.WithError(err).Debug("no member has dialled this node back yet")
 			default:
 				if refusals++; refusals == admissionRefusals {
 					return member, err
@@ -76,39 +78,38 @@ func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error
 // helpers returns the connected nodes that can be asked to dial this one. Those that are starting count only if all are: they
 // may be behind the same NAT.
 func (p *Peer) helpers() []peer.ID {
-	ids := p.AlivePeers()
+	ids := p.state.AlivePeers()
 	if len(ids) == 0 {
 		return nil
 	}
-	w := p.World()
+	w := p.state.View()
 	starting := func(id peer.ID) bool { return !w.Node(rpc.NodeID(id)).Coordinates() }
 	if ready := slices.DeleteFunc(slices.Clone(ids), starting); len(ready) > 0 {
 		ids = ready
 	}
-	return slices.DeleteFunc(ids, func(id peer.ID) bool { return !p.Connected(rpc.NodeID(id)) })
+	return slices.DeleteFunc(ids, func(id peer.ID) bool { return !p.state.RPC.Connected(rpc.NodeID(id)) })
 }
 
+// endProbation tells the core that a member has reached this node, so that it may become ready.
 func (p *Peer) endProbation() {
-	p.Lock()
-	p.Core.Joined()
-	p.Unlock()
-	p.Wake()
+	p.state.Update((*core.Core).Joined)
+	p.state.Wake()
 }
 
 // DialledBack asks a live member to dial this node at its advertised address, and returns the
 // address of that member. The error wraps presence.ErrUnreachable only if the member says that it
 // cannot reach all ports.
 func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, err error) {
-	for _, id := range p.AlivePeers() {
-		if p.Connected(rpc.NodeID(id)) {
-			return p.Membership.AddrOf(id.String()), p.Membership.CheckReachable(ctx, id)
+	for _, id := range p.state.AlivePeers() {
+		if p.state.RPC.Connected(rpc.NodeID(id)) {
+			return p.state.Membership.AddrOf(id.String()), p.state.Membership.CheckReachable(ctx, id)
 		}
 	}
 	return netip.Addr{}, errors.New("no member is connected")
 }
 
 // Withdraw tells the others that this node will not be back. It is for a join that has failed.
-func (p *Peer) Withdraw(ctx context.Context) error { return p.Membership.Leave(ctx) }
+func (p *Peer) Withdraw(ctx context.Context) error { return p.state.Membership.Leave(ctx) }
 
 // portPatience is how long a connection to a member may take before its port is tested.
 const portPatience = 2 * time.Second
@@ -121,11 +122,11 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 	late := time.NewTimer(portPatience)
 	defer late.Stop()
 	for {
-		if err := p.IfCloned(); err != nil {
+		if err := p.state.CloneError(); err != nil {
 			return "", err
 		}
-		for _, id := range p.AlivePeers() {
-			if p.Connected(rpc.NodeID(id)) {
+		for _, id := range p.state.AlivePeers() {
+			if p.state.RPC.Connected(rpc.NodeID(id)) {
 				return id, nil
 			}
 		}
@@ -133,7 +134,7 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 		case <-ctx.Done():
 			return "", errors.New("no connection to the peer port of a member in time: is port 7072/tcp (or what they give as --peer-port) open there?")
 		case <-late.C:
-			if err := p.Membership.CheckPeerPorts(ctx); err != nil {
+			if err := p.state.Membership.CheckPeerPorts(ctx); err != nil {
 				return "", err
 			}
 		case <-tick.C:

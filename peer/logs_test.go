@@ -283,13 +283,13 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 		asked := c.rest(owner)[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		var ends []<-chan error
-		for range rpc.LogsOfOne {
+		for range rpc.MaxLogStreamsPerNode {
 			_, end := c.follow(ctx, asked, api.LogOptions{}, "web.0")
 			ends = append(ends, end)
 		}
 		synctest.Wait()
 		_, _, err := c.logs(asked, api.LogOptions{Tail: -1}, "web.0")
-		want := fmt.Sprintf("node %s answers too much already (at most 32 questions and %d logs of one node at once", owner.name, rpc.LogsOfOne)
+		want := fmt.Sprintf("node %s answers too much already (at most 32 questions and %d logs of one node at once", owner.name, rpc.MaxLogStreamsPerNode)
 		if api.CodeOf(err) != api.TooMany || !strings.Contains(err.Error(), want) {
 			t.Errorf("one log more than allowed: got %v, want %s", err, want)
 		}

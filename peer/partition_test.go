@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -170,9 +171,7 @@ func TestClusterSilentCoordinator(t *testing.T) {
 		mute.agent.host.mute.Store(true)
 		// The last two nodes of the ranking are the first to take over, without a random delay.
 		for _, n := range c.ranked(name)[3:] {
-			n.agent.Lock()
-			n.agent.Core.SetRandom(func() float64 { return 0 })
-			n.agent.Unlock()
+			n.agent.State().Update(func(c *core.Core) { c.SetRandom(func() float64 { return 0 }) })
 		}
 		j := service(name, 3)
 		// Each task fills a node, so the silent node can place at most one, on itself.

@@ -4,23 +4,28 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime/disk"
-	"golang.org/x/sync/errgroup"
 )
 
 // Config configures a node.
 type Config = state.Config
 
-// Peer is one node. Use New, Open and Run, in this order.
+// Peer is one node. It implements [api.Service] through the embedded Requests. Use New, Open and Run, in this order.
 type Peer struct {
 	*requests.Requests
-	loop *loop.Loop
+
+	ID   api.NodeID
+	Boot string // the id of this run of the agent
+
+	state *state.State
+	loop  *loop.Loop
 }
 
 var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
@@ -31,7 +36,7 @@ func New(cfg Config) (*Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Peer{Requests: requests.New(s), loop: loop.New(s)}, nil
+	return &Peer{Requests: requests.New(s), ID: s.ID, Boot: s.Boot, state: s, loop: loop.New(s)}, nil
 }
 
 // Open opens the table and binds the ports. Run closes them; if Open fails, it closes them itself.
@@ -42,40 +47,29 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 			p.close()
 		}
 	}()
-	h := p.Config.Host
+	h := p.state.Config.Host
 	if h == nil {
-		if h, err = openHost(p.Config); err != nil {
+		if h, err = openHost(p.state.Config); err != nil {
 			return err
 		}
-		p.Config.PeerPort = listenPort(h)
+		p.state.Config.PeerPort = listenPort(h)
 	}
-	if err = p.OpenTable(h); err != nil {
+	if err = p.state.OpenTable(h); err != nil {
 		return err
 	}
-	if err = p.OpenGossip(ctx); err != nil {
+	if err = p.state.OpenGossip(ctx); err != nil {
 		return err
 	}
-	var carried *tunnel.Links // nodes in virtual time carry no connections, unless their host says how
-	if _, virtual := p.Config.Host.(virtualHost); virtual || p.Config.Host == nil {
-		if carried, err = p.openLinks(); err != nil {
+	var tunnels *tunnel.Links // nodes in virtual time have none, unless their host says how
+	if _, virtual := p.state.Config.Host.(virtualHost); virtual || p.state.Config.Host == nil {
+		if tunnels, err = p.openTunnels(); err != nil {
 			return err
 		}
 	}
-	p.loop.Open(carried)
-	p.Requests.Open(p.loop.Auctioneer, p.loop.Names, p.loop.Images)
-	p.Serve(p.reply)
+	p.loop.Open(tunnels)
+	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
+	p.state.RPC.Serve()
 	return nil
-}
-
-// reply answers a question of another node, or of this one.
-func (p *Peer) reply(ctx context.Context, from api.NodeID, q rpc.Question, send func(rpc.Answer) error) rpc.Answer {
-	if q.Op == rpc.Verify {
-		return p.loop.Verify(ctx, q, send)
-	}
-	if a, known := p.loop.Reply(ctx, from, q); known {
-		return a
-	}
-	return p.Reply(ctx, q, send)
 }
 
 // Run returns when ctx ends, when the node has left, or when something breaks that a node cannot do
@@ -87,9 +81,9 @@ func (p *Peer) reply(ctx context.Context, from api.NodeID, q rpc.Question, send 
 // write.
 func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
-	table := newLayer(ctx, p.Replica.Run, func(ctx context.Context) error { return p.Journal.Run(ctx, p.EventLog) })
-	members := newLayer(ctx, p.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.TidyAsides, p.WatchSecret, p.SealAgain, p.WatchLoss, p.forgetRemoved, p.WatchDisk)
+	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
+	members := newLayer(ctx, p.state.Membership.Run)
+	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():
@@ -100,7 +94,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	case <-members.ctx.Done():
 	case <-work.ctx.Done():
 	}
-	p.End()
+	p.state.End()
 	work.cancel()
 	if asked { // a node that ends because something broke does not promise to be back
 		p.loop.SayGoodbye() // first, since a busy disk can hold up each later step for seconds
@@ -113,11 +107,11 @@ func (p *Peer) Run(ctx context.Context) error {
 	}
 	p.loop.StopAuctions()
 	if fault := members.end(); disk.IsFull(fault) {
-		p.Log.WithError(fault).Warn("the next agent may not know the latest addresses of the other nodes")
+		p.state.Log.WithError(fault).Warn("the next agent may not know the latest addresses of the other nodes")
 	} else {
 		err = errors.Join(err, fault)
 	}
-	p.Talk.Close()
+	p.state.RPC.Close()
 	return errors.Join(err, table.end())
 }
 
@@ -152,5 +146,5 @@ func (l *layer) end() error {
 // close releases what Open took. It may be called again, and after Run.
 func (p *Peer) close() {
 	p.loop.Close()
-	p.State.Close()
+	p.state.Close()
 }

@@ -23,7 +23,7 @@ func byAction(job api.Job) map[string]int {
 // changes nothing.
 func TestClusterPlan(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
-		ctx, before := t.Context(), c.nodes[0].agent.Replica.Digest()
+		ctx, before := t.Context(), c.nodes[0].agent.State().Table.Digest()
 		check := func(what string, job api.Job, create bool, action string, want map[string]int) api.Job {
 			t.Helper()
 			got, err := c.nodes[1].agent.Plan(ctx, job, create, api.WriteOptions{})
@@ -57,7 +57,7 @@ func TestClusterPlan(t *testing.T) {
 			}
 		}
 		c.noStarts(time.Minute, "after dry runs")
-		if got := c.nodes[2].agent.Replica.Digest(); got != before {
+		if got := c.nodes[2].agent.State().Table.Digest(); got != before {
 			t.Error("a dry run changed the table")
 		}
 

@@ -17,7 +17,7 @@ import (
 func (c *cluster) written(job string, edit func(record, spec map[string]any)) gossip.Record {
 	c.t.Helper()
 	n := c.nodes[0]
-	r, _ := n.agent.Replica.Get("j/" + job)
+	r, _ := n.agent.State().Table.Get("j/" + job)
 	var record map[string]any
 	testkit.Must(c.t, json.Unmarshal(r.Value, &record))
 	edit(record, record["spec"].(map[string]any))
@@ -25,9 +25,9 @@ func (c *cluster) written(job string, edit func(record, spec map[string]any)) go
 	testkit.Must(c.t, err)
 	r.Value = value
 	r.Stamp.Minor, r.Stamp.Writer = r.Stamp.Minor+1, string(c.nodes[1].id)+".future"
-	testkit.Must(c.t, n.agent.Replica.Put(c.t.Context(), r))
+	testkit.Must(c.t, n.agent.State().Table.Put(c.t.Context(), r))
 	c.within(10*time.Second, "all nodes have the record as it was written", onEach(c.nodes, func(n *node) string {
-		if got, _ := n.agent.Replica.Get(r.Key); !bytes.Equal(got.Value, r.Value) {
+		if got, _ := n.agent.State().Table.Get(r.Key); !bytes.Equal(got.Value, r.Value) {
 			return "it has " + string(got.Value)
 		}
 		return ""

@@ -101,7 +101,7 @@ func TestClusterForgetsNodeWithoutRecord(t *testing.T) {
 		book := filepath.Join(n.path, identity.Peers)
 		testkit.Must(t, os.WriteFile(book, []byte(`{"version":1,"peers":{"gone":{"addr":"10.9.9.9:7071"}}}`), 0o600))
 		n.start(false)
-		if n.agent.Membership.BookEmpty() {
+		if n.agent.State().Membership.BookEmpty() {
 			t.Fatal("the book was not read, so this test proves nothing")
 		}
 		if c.pass(2 * time.Minute); strings.Contains(testkit.Read(t, book), "10.9.9.9") {

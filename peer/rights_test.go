@@ -244,7 +244,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 // strongTasks returns those of the started tasks that have something of their node, and whose jobs n still has in that life.
 func strongTasks(n *node, started map[string]runtime.Spec) (out []runtime.Spec) {
 	for _, s := range started {
-		if j := n.agent.World().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Life && len(s.Access.Needs()) > 0 {
+		if j := n.agent.State().View().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Life && len(s.Access.Needs()) > 0 {
 			out = append(out, s)
 		}
 	}

@@ -174,9 +174,7 @@ func TestClusterScheduleWithAWrongClock(t *testing.T) {
 					t.Helper()
 					begun := c.now()
 					c.pass(10 * time.Minute)
-					wrong.agent.Lock()
-					defer wrong.agent.Unlock()
-					by := c.byID(record.WriterID(wrong.agent.Core.Job("report").Stamp))
+					by := c.byID(record.WriterID(wrong.agent.State().View().Job("report").Stamp))
 					if got := c.minutes(begun); !slices.Equal(got, []string{minute}) || (by == wrong) != byWrong {
 						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator", what, got, minute, by.name, wrong.name)
 					}
@@ -197,7 +195,7 @@ func TestClusterScheduleAfterARunInTheFuture(t *testing.T) {
 		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		spec := nightly("report", "*/10 * * * *")
 		job := c.submit(c.nodes[0], spec)
-		c.did(c.nodes[0].agent.Write(t.Context(), change.Of(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
+		c.did(c.nodes[0].agent.State().WriteJob(t.Context(), change.Of(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
 		c.pass(time.Minute)
 		begun := c.now()
 		c.pass(20 * time.Minute)

@@ -53,7 +53,7 @@ func TestClusterSecrets(t *testing.T) {
 			c.within(2*time.Minute, "both tasks start with "+value, is(started, want))
 		}
 		for _, n := range c.nodes {
-			if r, ok := n.agent.Replica.Get("s/pin"); !ok || bytes.Contains(r.Value, []byte("hunter")) {
+			if r, ok := n.agent.State().Table.Get("s/pin"); !ok || bytes.Contains(r.Value, []byte("hunter")) {
 				t.Errorf("%s has the record %q, want one in which nobody can read the value", n.name, r.Value)
 			}
 		}

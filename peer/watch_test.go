@@ -51,7 +51,7 @@ func (c *cluster) watch() {
 		if a == nil || a.over() {
 			continue
 		}
-		if d := a.Replica.Digest(); d == c.digests[n] {
+		if d := a.State().Table.Digest(); d == c.digests[n] {
 			continue
 		} else {
 			c.digests[n] = d
@@ -178,14 +178,14 @@ func (c *cluster) checkFrozen() {
 func (c *cluster) quiet(wait time.Duration, what string) {
 	c.t.Helper()
 	live := c.live()
-	digest, auctions, before := live[0].agent.Replica.Digest(), c.auctions(), c.placement()
+	digest, auctions, before := live[0].agent.State().Table.Digest(), c.auctions(), c.placement()
 	begun := c.now()
 	c.pass(wait)
 	c.wantStarts(begun, 0, what)
 	if got := c.auctions(); !slices.Equal(got, auctions) {
 		c.t.Errorf("%s: auctions were held within %v: the last ones are %v, before they were %v", what, wait, got, auctions)
 	}
-	if got := live[0].agent.Replica.Digest(); got != digest {
+	if got := live[0].agent.State().Table.Digest(); got != digest {
 		c.t.Errorf("%s: the table changed within %v", what, wait)
 	}
 	if got := c.placement(); got != before {
@@ -220,7 +220,7 @@ func (c *cluster) leftBehind() string {
 // stamps returns the stamps of all records by key.
 func (a *agent) stamps() map[string]gossip.Stamp {
 	out := map[string]gossip.Stamp{}
-	a.Replica.Range("", func(r gossip.Record) bool {
+	a.State().Table.Range("", func(r gossip.Record) bool {
 		out[r.Key] = r.Stamp
 		return true
 	})
@@ -229,10 +229,8 @@ func (a *agent) stamps() map[string]gossip.Stamp {
 
 // completed returns the slots whose tasks this node knows to have succeeded.
 func (a *agent) completed() (out []record.SlotKey) {
-	a.Lock()
-	defer a.Unlock()
-	w := a.Core.World(time.Now())
-	for _, j := range a.Core.World(time.Now()).AllJobs() {
+	w := a.State().View()
+	for _, j := range w.AllJobs() {
 		for _, k := range status.SlotsToShow(w, j, true) {
 			if r := w.Slots(k); r != nil && r.State == api.Complete {
 				out = append(out, k)

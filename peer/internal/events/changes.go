@@ -14,14 +14,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// changed returns the events about what people change beside jobs. At is when the record after was written.
-func (w Teller) changed(before, after core.Entry, at time.Time) (e api.Event) {
+// changed returns the event about a changed member, volume, secret or token. It has no type if the change makes none. At is when the
+// record after was written.
+func (b Builder) changed(before, after core.Entry, at time.Time) (e api.Event) {
 	by := ""
 	switch {
 	case after.Member != nil:
 		e, by = memberEvent(before.Member, after.Member), after.Member.By
 	case after.Volume != nil:
-		e, by = w.volumeEvent(before.Volume, after.Volume), after.Volume.By
+		e, by = b.volumeEvent(before.Volume, after.Volume), after.Volume.By
 	case after.Secret != nil:
 		e, by = secretEvent(before.Secret, after.Secret), after.Secret.By
 	case after.Token != nil:
@@ -31,7 +32,7 @@ func (w Teller) changed(before, after core.Entry, at time.Time) (e api.Event) {
 	return signed(e)
 }
 
-// signed adds the token of an event to its message.
+// signed adds to the message of an event the name of the API token with which the change was made, if there is one.
 func signed(e api.Event) api.Event {
 	if e.Token != "" {
 		e.Message += ", by token " + e.Token
@@ -39,7 +40,7 @@ func signed(e api.Event) api.Event {
 	return e
 }
 
-// memberEvent returns the event that somebody has asked something of a node. It has no type if nobody has.
+// memberEvent returns the event that a user has drained, cordoned, resumed or labelled a node. It has no type if nobody has.
 func memberEvent(before, after *record.Member) (e api.Event) {
 	if before == nil || after.Removed || before.Removed {
 		return e
@@ -71,25 +72,26 @@ func memberEvent(before, after *record.Member) (e api.Event) {
 	return e
 }
 
-// volumeEvent returns the event that tasks are to use another copy of a volume, or that one was removed.
-func (w Teller) volumeEvent(before, after *record.Volume) (e api.Event) {
+// volumeEvent returns the event that a volume migrates, gets another primary, is given up, or was removed. It has no type otherwise.
+func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 	if before == nil {
 		before = &record.Volume{}
 	}
-	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: w.Name(after.Node)}
+	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: b.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
 	switch {
-	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Replica && !after.Unfinished): // nodes remove those that no task has used
+	// Nodes remove by themselves the volumes that no task has used, which is no event.
+	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Replica && !after.Unfinished):
 		e.Type, e.Message = api.EventVolumeRemoved, on+" removed"
 	case after.Removed:
 		return api.Event{}
 	case after.MigrateTo != "" && after.MigrateTo != before.MigrateTo:
-		e.Message = on + " moves to " + w.Name(after.MigrateTo)
+		e.Message = on + " moves to " + b.Name(after.MigrateTo)
 	case before.Priority > 0 && before.LeftAt.IsZero() && after.LeftAt.IsZero(): // tasks use it already
 		return api.Event{}
 	case after.Priority > max(0, before.Priority):
 		e.Message = on + " is used from now on"
-	case after.Priority < min(0, before.Priority) && !after.Replica: // a copy waits until the volume is lost
+	case after.Priority < min(0, before.Priority) && !after.Replica: // a replica waits until the volume is lost
 		e.Message = on + " is not waited for any more"
 	default:
 		return api.Event{}
@@ -122,7 +124,8 @@ func tokenEvent(before, after *record.Token) (e api.Event) {
 	case after.Removed && (before == nil || !before.Removed):
 		e.Type, e.Message = api.EventTokenRemoved, "token "+after.Name+" removed"
 	case !after.Removed && (before == nil || before.Hash != after.Hash):
-		e.Type, e.Message = api.EventTokenCreated, fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer release"))
+		e.Type = api.EventTokenCreated
+		e.Message = fmt.Sprintf("token %s created with the role %s", after.Name, cmp.Or(after.Role, "of a newer release"))
 		if len(after.Projects) > 0 {
 			e.Message = reason.Cut(e.Message+" for "+strings.Join(after.Projects, ", "), maxMessage)
 		}

@@ -11,10 +11,10 @@ func (l *Log) Size() (events, bytes int) {
 }
 
 // Pulse is a pulse, for tests.
-type Pulse struct{ p pulse }
+type Pulse struct{ p notifier }
 
 // Beat says that something has changed.
-func (p *Pulse) Beat() { p.p.beat() }
+func (p *Pulse) Beat() { p.p.notify() }
 
 // Wait returns a channel that the next beat closes.
 func (p *Pulse) Wait() <-chan struct{} { return p.p.wait() }

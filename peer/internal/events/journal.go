@@ -121,7 +121,7 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 	}
 }
 
-// report logs an error, but not again before a write has succeeded.
+// report logs the error of a write, but not again before a write has succeeded.
 func (j *Journal) report(err error) {
 	if err != nil && j.warn {
 		j.log.WithError(err).WithField("dir", j.dir).Warn("events cannot be stored: after a restart, this node will not remember them")

@@ -30,7 +30,7 @@ type Log struct {
 	boot    string
 	started time.Time
 	journal *Journal // nil if there is none
-	news    pulse
+	news    notifier
 
 	mu    sync.Mutex  // guards the fields below
 	kept  []api.Event // oldest first
@@ -65,7 +65,7 @@ func (l *Log) Add(now time.Time, events ...api.Event) {
 	}
 	l.kept = l.kept[over:] // readers may still look at the rest of the array
 	l.mu.Unlock()
-	l.news.beat()
+	l.news.notify()
 }
 
 func eventSize(e api.Event) int {
@@ -81,8 +81,7 @@ func (l *Log) oldest() uint64 {
 	return l.last - uint64(len(l.kept))
 }
 
-// knewBefore reports whether this node had seen an event in memory before that time. Then all on disk that are
-// not in memory are older.
+// knewBefore reports whether the oldest event in memory was seen before at. Then the events that are only on disk are older than at too.
 func (l *Log) knewBefore(at time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -185,16 +184,16 @@ func (l *Log) Follow(ctx context.Context, f api.EventFilter, each func(api.Event
 
 func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
 	selects := selector(f)
-	at, begun, err := l.past(f, selects, each)
+	at, begun, err := l.readJournal(f, selects, each)
 	if err != nil {
 		return err
 	}
 	if !begun {
 		var missed bool
 		if at, missed = l.begin(f); missed {
-			err = each(l.about(api.EventReset, at, "events were missed: list again"))
+			err = each(l.streamEvent(api.EventReset, at, "events were missed: list again"))
 		} else if f.Follow {
-			err = each(l.about(api.EventMark, at, ""))
+			err = each(l.streamEvent(api.EventMark, at, ""))
 		}
 		if err != nil {
 			return err
@@ -206,7 +205,7 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 		news := l.news.wait()
 		some, upto, ok := l.read(at, selects)
 		if !ok {
-			return each(l.about(api.EventReset, upto, "the reader was too slow, and events were missed: list again"))
+			return each(l.streamEvent(api.EventReset, upto, "the reader was too slow, and events were missed: list again"))
 		}
 		for _, e := range some {
 			if err := each(e); err != nil {
@@ -226,7 +225,7 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 			return ctx.Err()
 		case <-news:
 		case <-quiet.C:
-			if err := each(l.about(api.EventMark, at, "")); err != nil {
+			if err := each(l.streamEvent(api.EventMark, at, "")); err != nil {
 				return err
 			}
 			quiet.Reset(markEvery)
@@ -234,8 +233,8 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 	}
 }
 
-// about returns an event about the stream itself, for a reader that has read up to event number at.
-func (l *Log) about(t api.EventType, at uint64, message string) api.Event {
+// streamEvent returns an event about the stream itself, for a reader that has read up to event number at.
+func (l *Log) streamEvent(t api.EventType, at uint64, message string) api.Event {
 	now := time.Now()
 	return api.Event{ID: l.id(at), Type: t, Time: now.UTC(), Seen: now.UTC(), MonoNS: now.Sub(l.started).Nanoseconds(), Message: message}
 }

@@ -34,8 +34,8 @@ var typeOf = map[api.NodeStatus]api.EventType{
 	api.NodeRestarting: api.EventNodeRestarting, api.NodeFailed: api.EventNodeFailed, api.NodeLeft: api.EventNodeLeft,
 }
 
-// Changed returns the events about a node between two looks. Before is nil if the node was not
-// known. Changed also returns the node with its flaps counted.
+// Changed returns the events about a node between two ticks. Before is nil if the node was not known. Changed also returns the node
+// with its flaps counted.
 func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	var out []api.Event
 	joined := before == nil || before.Status == api.NodeLeft
@@ -91,8 +91,7 @@ type Alarm struct {
 	Since time.Time
 }
 
-// Alarms returns the events about alarms that began or ended between two looks. An alarm keeps its
-// key while it lasts.
+// Alarms returns the events about alarms that began or ended between two ticks. An alarm keeps its key while it lasts.
 func Alarms(before, after map[string]Alarm, now time.Time) []api.Event {
 	var out []api.Event
 	for _, key := range slices.Sorted(maps.Keys(after)) {

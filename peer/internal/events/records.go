@@ -24,8 +24,8 @@ const maxMessage = 500
 // once.
 const PendingAfter = time.Second
 
-// A Teller makes the events about tasks. Name returns the name of a node.
-type Teller struct {
+// A Builder makes events from records. Name returns the name of a node.
+type Builder struct {
 	Name func(api.NodeID) string
 }
 
@@ -39,14 +39,14 @@ func UID(parts ...any) string {
 // and the old one did not, so that nothing is missing if this node never saw the versions in
 // between. Lost means that an earlier event said that the slot is lost. At is when the record was
 // written.
-func (w Teller) Record(before, after core.Entry, lost bool, at time.Time) []api.Event {
+func (b Builder) Record(before, after core.Entry, lost bool, at time.Time) []api.Event {
 	switch {
 	case after.Slot != nil:
-		return w.Slot(before.Slot, after.Slot, lost, at)
+		return b.Slot(before.Slot, after.Slot, lost, at)
 	case after.Job != nil, before.Job != nil:
 		return Job(before.Job, after.Job, at)
 	}
-	if e := w.changed(before, after, at); e.Type != "" {
+	if e := b.changed(before, after, at); e.Type != "" {
 		return []api.Event{e}
 	}
 	return nil
@@ -146,7 +146,7 @@ func whatChanged(before, after *record.Job) string {
 // Slot returns the events that follow from the change of a slot's record. Before may be nil. Lost
 // means that an earlier event said that the attempt before is lost. At is when the record was
 // written.
-func (w Teller) Slot(before, after *record.Assignment, lost bool, at time.Time) []api.Event {
+func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time) []api.Event {
 	gaveUp := before != nil && before.Accepted() && before.Epoch() == after.Epoch() // it cannot run the image
 	if !after.Accepted() && !gaveUp {
 		return nil // no node has it
@@ -159,37 +159,37 @@ func (w Teller) Slot(before, after *record.Assignment, lost bool, at time.Time) 
 	restarts := 0
 	if fresh {
 		if before != nil && !before.State.Final() && !lost {
-			out = append(out, w.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), w.Name(after.Owner()))))
+			out = append(out, b.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), b.Name(after.Owner()))))
 		}
-		out = append(out, w.placed(after, at))
+		out = append(out, b.placed(after, at))
 	} else {
 		restarts = before.Restarts
 	}
 	if after.Restarts > restarts && !after.State.Final() {
 		why := strings.TrimPrefix(after.Reason, "restarted in place: ")
-		out = append(out, w.event(api.EventTaskExited, after, at, fmt.Sprintf("%s; started again in place (%d)", cmp.Or(why, "ended"), after.Restarts)))
+		out = append(out, b.event(api.EventTaskExited, after, at, fmt.Sprintf("%s; started again in place (%d)", cmp.Or(why, "ended"), after.Restarts)))
 	}
 	changed := fresh || before.State != after.State
 	switch after.State {
 	case api.Pulling:
 		if changed {
-			out = append(out, w.event(api.EventTaskPulling, after, at, after.Reason))
+			out = append(out, b.event(api.EventTaskPulling, after, at, after.Reason))
 		}
 	case api.Running:
 		if changed || after.Restarts > restarts || before.ContainerID != after.ContainerID {
-			out = append(out, w.running(after, at))
+			out = append(out, b.running(after, at))
 		}
 		if after.Migration != "" && !fresh && before.Migration != after.Migration {
-			e := w.event(api.EventTaskCopying, after, at, api.CopiesData+after.Migration)
+			e := b.event(api.EventTaskCopying, after, at, api.CopiesData+after.Migration)
 			e.UID = UID(e.UID, after.Migration)
 			out = append(out, e)
 		}
 		if fresh || before.Health != after.Health || after.Restarts > restarts {
-			out = append(out, w.health(after, at)...)
+			out = append(out, b.health(after, at)...)
 		}
 	case api.Failed, api.Stopped, api.Complete:
 		if changed {
-			out = append(out, w.final(after, at))
+			out = append(out, b.final(after, at))
 		}
 	}
 	return out
@@ -201,9 +201,9 @@ func AttemptOf(a *record.Assignment) string {
 }
 
 // event returns an event about an attempt on its node.
-func (w Teller) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
+func (b Builder) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
-		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: w.Name(a.Owner()),
+		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: b.Name(a.Owner()),
 		UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
@@ -213,11 +213,11 @@ func (w Teller) event(t api.EventType, a *record.Assignment, at time.Time, detai
 	return e
 }
 
-func (w Teller) placed(a *record.Assignment, at time.Time) api.Event {
+func (b Builder) placed(a *record.Assignment, at time.Time) api.Event {
 	if !a.AcceptedAt.IsZero() {
 		at = a.AcceptedAt
 	}
-	e := w.event(api.EventTaskPlaced, a, at, "")
+	e := b.event(api.EventTaskPlaced, a, at, "")
 	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
 	why := a.WinReason
@@ -230,11 +230,11 @@ func (w Teller) placed(a *record.Assignment, at time.Time) api.Event {
 	return e
 }
 
-func (w Teller) running(a *record.Assignment, at time.Time) api.Event {
+func (b Builder) running(a *record.Assignment, at time.Time) api.Event {
 	if !a.StartedAt.IsZero() {
 		at = a.StartedAt
 	}
-	e := w.event(api.EventTaskRunning, a, at, "")
+	e := b.event(api.EventTaskRunning, a, at, "")
 	e.UID = UID(e.UID, a.ContainerID, a.PID)
 	if took := at.Sub(a.AcceptedAt); a.Restarts == 0 && !a.AcceptedAt.IsZero() && took >= 0 {
 		e.Message += "  after " + took.Round(time.Millisecond).String()
@@ -244,17 +244,17 @@ func (w Teller) running(a *record.Assignment, at time.Time) api.Event {
 
 // health returns the event that the health checks of a task pass or fail, or none if they have not
 // said yet.
-func (w Teller) health(a *record.Assignment, at time.Time) []api.Event {
+func (b Builder) health(a *record.Assignment, at time.Time) []api.Event {
 	t := map[runtime.Health]api.EventType{runtime.Healthy: api.EventTaskHealthy, runtime.Unhealthy: api.EventTaskUnhealthy}[a.Health]
 	if t == "" {
 		return nil
 	}
-	e := w.event(t, a, at, a.HealthReport)
+	e := b.event(t, a, at, a.HealthReport)
 	e.UID = UID(e.UID, a.ContainerID, a.HealthyAt.UnixNano())
 	return []api.Event{e}
 }
 
-func (w Teller) final(a *record.Assignment, at time.Time) api.Event {
+func (b Builder) final(a *record.Assignment, at time.Time) api.Event {
 	if !a.FinishedAt.IsZero() {
 		at = a.FinishedAt
 	}
@@ -266,13 +266,13 @@ func (w Teller) final(a *record.Assignment, at time.Time) api.Event {
 	if a.State == api.Failed && a.Failures > 1 {
 		detail += fmt.Sprintf(" (%d attempts in a row)", a.Failures)
 	}
-	e := w.event(t, a, at, detail)
+	e := b.event(t, a, at, detail)
 	e.ExitCode = a.ExitCode
 	return e
 }
 
-// OpenSlot is a slot that is wanted and that nobody serves.
-type OpenSlot struct {
+// VacantSlot is a slot that is wanted and that nobody serves.
+type VacantSlot struct {
 	Key        record.SlotKey
 	Record     *record.Assignment // nil if it was never placed
 	Gone       bool               // the record has a live state, but its owner is dead
@@ -282,57 +282,60 @@ type OpenSlot struct {
 	Why        string             // why no node serves the slot, or why the owner is dead
 }
 
-// Open is the last event about such a slot. The zero value means that there was none.
-type Open struct {
-	told  api.EventType
+// VacancyEvent is the last event about a slot that no node serves. The zero value means that there was none.
+type VacancyEvent struct {
+	kind  api.EventType
 	epoch uint64
 	owner api.NodeID
 	flaps int // of the owner
 }
 
 // Lost reports whether the event said that the slot is lost.
-func (o Open) Lost() bool { return o.told == api.EventTaskLost }
+func (o VacancyEvent) Lost() bool { return o.kind == api.EventTaskLost }
 
-// Open returns the new events about a slot that no node serves, and the last event about it then.
-func (w Teller) Open(before Open, s OpenSlot, now time.Time) ([]api.Event, Open) {
-	is := Open{flaps: s.OwnerFlaps}
+// Vacant returns the new events about a slot that no node serves, given the last one. It also returns what is the last one then.
+func (b Builder) Vacant(before VacancyEvent, s VacantSlot, now time.Time) ([]api.Event, VacancyEvent) {
+	is := VacancyEvent{flaps: s.OwnerFlaps}
 	if s.Record != nil {
 		is.epoch, is.owner = s.Record.Ran(), s.Record.Owner()
 	}
 	same := is.epoch == before.epoch && is.owner == before.owner && is.flaps == before.flaps
 	switch {
 	case s.Gone:
-		is.told = api.EventTaskLost
-		if same && before.told == is.told {
+		is.kind = api.EventTaskLost
+		if same && before.kind == is.kind {
 			return nil, before
 		}
-		e := w.event(is.told, s.Record, now, s.Why)
+		e := b.event(is.kind, s.Record, now, s.Why)
 		e.UID = UID(e.UID, is.flaps)
 		return []api.Event{e}, is
 	case s.Record != nil && s.Record.State != api.Stopped, now.Sub(s.Since) < PendingAfter:
 		return nil, before // a failure was told when it happened
 	}
-	is.told = api.EventTaskPending
-	if same && before.told == is.told {
+	is.kind = api.EventTaskPending
+	if same && before.kind == is.kind {
 		return nil, before
 	}
 	k := s.Key
-	e := api.Event{Type: is.told, Time: s.Since, UID: UID(is.told, k, is.epoch, s.Version), Job: k.Job, Life: k.Incarnation, Task: k.String(), Message: k.String()}
+	e := api.Event{
+		Type: is.kind, Time: s.Since, UID: UID(is.kind, k, is.epoch, s.Version),
+		Job: k.Job, Life: k.Incarnation, Task: k.String(), Message: k.String(),
+	}
 	if s.Why != "" {
 		e.Message = reason.Cut(e.Message+": "+s.Why, maxMessage)
 	}
 	return []api.Event{e}, is
 }
 
-// Back returns the event that a lost slot is served again by the same attempt, since its node is
-// back. The record of the slot is a, or nil.
-func (w Teller) Back(before Open, a *record.Assignment, now time.Time) []api.Event {
+// Returned returns the event that a lost slot is served again by the same attempt, since its node is back, or none if that is not so.
+// The record of the slot is a, or nil.
+func (b Builder) Returned(before VacancyEvent, a *record.Assignment, now time.Time) []api.Event {
 	if !before.Lost() || a == nil || a.Ran() != before.epoch || a.Owner() != before.owner || a.State.Final() {
 		return nil
 	}
 	attempt := *a
 	attempt.Health = "" // the event is that it runs
-	all := w.Slot(nil, &attempt, false, now)
+	all := b.Slot(nil, &attempt, false, now)
 	e := all[len(all)-1]
 	e.Time, e.UID = now, UID(e.UID, "back", before.flaps)
 	e.Message = AttemptOf(a) + " on " + e.NodeName + ": its node is back"

@@ -19,7 +19,7 @@ import (
 var dawn = time.Date(2026, 1, 2, 6, 0, 0, 0, time.UTC)
 
 // teller uses the ids of nodes as their names.
-var teller = events.Teller{Name: func(id api.NodeID) string { return string(id) }}
+var teller = events.Builder{Name: func(id api.NodeID) string { return string(id) }}
 
 // node returns a node as another one sees it.
 func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.Node {
@@ -27,8 +27,8 @@ func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.
 }
 
 // open returns slot 0 of web, which is wanted but not served.
-func open(rec *record.Assignment, gone bool, since time.Time, flaps int) events.OpenSlot {
-	return events.OpenSlot{Key: record.SlotKey{Job: "web", Incarnation: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
+func open(rec *record.Assignment, gone bool, since time.Time, flaps int) events.VacantSlot {
+	return events.VacantSlot{Key: record.SlotKey{Job: "web", Incarnation: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
 }
 
 // lines returns each event in short: "task.placed web.0@1 → a".
@@ -222,11 +222,11 @@ func TestAlarmEvents(t *testing.T) {
 // A slot that nobody serves is told once as pending or lost, however long that lasts.
 func TestOpenEvents(t *testing.T) {
 	running, stopped := attemptOf(2, "a", 2, api.Running), attemptOf(2, "a", 3, api.Stopped)
-	var state events.Open
-	step := func(next events.OpenSlot, after time.Duration, want ...string) {
+	var state events.VacancyEvent
+	step := func(next events.VacantSlot, after time.Duration, want ...string) {
 		t.Helper()
 		var got []api.Event
-		got, state = teller.Open(state, next, dawn.Add(after))
+		got, state = teller.Vacant(state, next, dawn.Add(after))
 		wantLines(t, "after "+after.String(), got, want...)
 	}
 	step(open(nil, false, dawn, 0), 0)
@@ -234,9 +234,9 @@ func TestOpenEvents(t *testing.T) {
 	step(open(nil, false, dawn, 0), time.Hour)
 	step(open(running, true, dawn, 0), time.Hour, "task.lost web.0@2 on a: so it is")
 	step(open(running, true, dawn, 0), 2*time.Hour)
-	wantLines(t, "after the node came back", teller.Back(state, running, dawn), "task.running web.0@2 on a: its node is back")
+	wantLines(t, "after the node came back", teller.Returned(state, running, dawn), "task.running web.0@2 on a: its node is back")
 	for _, gone := range []*record.Assignment{nil, stopped, attemptOf(3, "b", 1, api.Accepted)} {
-		wantLines(t, "after another attempt", teller.Back(state, gone, dawn))
+		wantLines(t, "after another attempt", teller.Returned(state, gone, dawn))
 	}
 	step(open(running, true, dawn, 1), 3*time.Hour, "task.lost web.0@2 on a: so it is")
 	step(open(stopped, false, dawn, 1), 3*time.Hour, "task.pending web.0: so it is")

@@ -10,18 +10,18 @@ import (
 // methods may be called at any time.
 type Revisions struct {
 	boot string
-	news pulse // of any change
+	news notifier // of any change
 
 	mu      sync.Mutex // guards the fields below
 	last    uint64
-	all     uint64            // of the last change that may concern any job
-	jobs    map[string]uint64 // of the last change of one job and its tasks
-	waiting map[string]*pulse // for such changes, by job; there is one if somebody waits, or did so lately
+	all     uint64               // of the last change that may concern any job
+	jobs    map[string]uint64    // of the last change of one job and its tasks
+	waiting map[string]*notifier // for such changes, by job; there is one if somebody waits, or did so lately
 }
 
 // NewRevisions returns the revisions of one run of a node.
 func NewRevisions(boot string) *Revisions {
-	return &Revisions{boot: boot, jobs: map[string]uint64{}, waiting: map[string]*pulse{}}
+	return &Revisions{boot: boot, jobs: map[string]uint64{}, waiting: map[string]*notifier{}}
 }
 
 // Bump says that a job or its tasks have changed or, for "", that anything may have.
@@ -29,24 +29,24 @@ func (r *Revisions) Bump(job string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.last++
-	r.news.beat()
+	r.news.notify()
 	if job != "" {
 		r.jobs[job] = r.last
 		if p := r.waiting[job]; p != nil {
-			p.beat()
+			p.notify()
 		}
 		return
 	}
 	r.all = r.last
 	clear(r.jobs) // theirs are all lower
 	for name, p := range r.waiting {
-		if !p.beat() {
+		if !p.notify() {
 			delete(r.waiting, name)
 		}
 	}
 }
 
-// newsOf returns what beats when a job and its tasks change or, for "", when anything does.
+// newsOf returns a channel that is closed when a job or its tasks change or, for "", when anything does.
 func (r *Revisions) newsOf(job string) <-chan struct{} {
 	if job == "" {
 		return r.news.wait()
@@ -55,7 +55,7 @@ func (r *Revisions) newsOf(job string) <-chan struct{} {
 	defer r.mu.Unlock()
 	p := r.waiting[job]
 	if p == nil {
-		p = &pulse{}
+		p = &notifier{}
 		r.waiting[job] = p
 	}
 	return p.wait()

@@ -8,13 +8,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Timing of questions to the drivers.
+// Timing of the calls to the drivers.
 const (
 	relistEvery = 5 * time.Second
 	checkEvery  = 10 * time.Second // or at once, see noteList
@@ -27,34 +28,34 @@ const (
 // newest. Callers that are waiting when a list begins share it, so an engine that hangs delays them
 // all by only one timeout. The pause after each list leaves the engines time for other work, and
 // lets callers that start many containers at once share more lists.
-func (p *Loop) list(ctx context.Context) {
-	asked := p.listAsked.Add(1)
+func (l *Loop) list(ctx context.Context) {
+	asked := l.listAsked.Add(1)
 	select {
-	case p.listing <- struct{}{}:
-		defer func() { <-p.listing }()
+	case l.listing <- struct{}{}:
+		defer func() { <-l.listing }()
 	case <-ctx.Done():
 		return
 	}
-	if p.listBegun >= asked {
+	if l.listBegun >= asked {
 		return
 	}
-	if !pause(ctx, time.Until(p.listNext)) {
+	if !pause(ctx, time.Until(l.listNext)) {
 		return
 	}
-	p.listBegun = p.listAsked.Load()
+	l.listBegun = l.listAsked.Load()
 	began := time.Now()
 	defer func() {
 		now := time.Now()
-		p.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + p.crowdPause())
+		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.crowdPause())
 	}()
-	names := slices.Sorted(maps.Keys(p.Drivers))
+	names := slices.Sorted(maps.Keys(l.state.Drivers))
 	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
 	var asking sync.WaitGroup
 	for i, name := range names { // all at once, so that one that hangs does not hold up the others
 		asking.Go(func() {
 			lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 			defer cancel()
-			lists[i], errs[i] = p.Drivers[name].List(lctx)
+			lists[i], errs[i] = l.state.Drivers[name].List(lctx)
 		})
 	}
 	asking.Wait()
@@ -64,9 +65,9 @@ func (p *Loop) list(ctx context.Context) {
 	var all []action.Container
 	unlisted := map[string]bool{}
 	for i, name := range names {
-		p.noteList(name, errs[i])
+		l.noteList(name, errs[i])
 		if errs[i] != nil {
-			old, listed := p.heldBy(name)
+			old, listed := l.lastContainers(name)
 			if !listed {
 				return // without a first list nothing can be decided
 			}
@@ -75,15 +76,15 @@ func (p *Loop) list(ctx context.Context) {
 			continue
 		}
 		all = slices.Grow(all, len(lists[i]))
-		for _, c := range p.Claim(name, lists[i]) {
+		for _, c := range l.state.Claim(name, lists[i]) {
 			all = append(all, action.Container{Driver: name, Container: c})
 		}
 	}
-	p.Lock()
-	p.Core.SetContainers(all, unlisted, began)
-	p.nameTasks()
-	p.Unlock()
-	p.Wake()
+	l.state.Update(func(c *core.Core) {
+		c.SetContainers(all, unlisted, began)
+		l.setMeshTasks(c)
+	})
+	l.state.Wake()
 }
 
 // pause waits for d or until ctx ends, and reports whether ctx goes on.
@@ -97,49 +98,46 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// noteList has the drivers checked if the list of one fails although its last check did not, or the
-// other way round.
-func (p *Loop) noteList(driver string, err error) {
-	p.Lock()
-	usable := p.Core.Fault(driver) == ""
-	p.Unlock()
+// noteList has the drivers checked at once if the list of one fails although its last check did not, or the other way round.
+func (l *Loop) noteList(driver string, err error) {
+	usable := state.Get(l.state, func(c *core.Core) bool { return c.Fault(driver) == "" })
 	if (err == nil) == usable {
 		return
 	}
 	if err != nil {
-		p.Log.WithError(err).WithField("driver", driver).Warn("containers cannot be listed")
+		l.log.WithError(err).WithField("driver", driver).Warn("containers cannot be listed")
 	}
-	state.Poke(p.recheck)
+	state.Signal(l.recheck)
 }
 
-// heldBy returns the containers of one driver in the last list. It returns false if there is no
-// list yet.
-func (p *Loop) heldBy(driver string) ([]action.Container, bool) {
-	p.Lock()
-	defer p.Unlock()
-	last := p.Core.Listing()
-	return slices.DeleteFunc(slices.Clone(last.Containers), func(h action.Container) bool { return h.Driver != driver }), !last.At.IsZero()
+// lastContainers returns the containers of one driver in the last list. It returns false if there is no list yet.
+func (l *Loop) lastContainers(driver string) (containers []action.Container, listed bool) {
+	l.state.Read(func(c *core.Core) {
+		last := c.Listing()
+		containers, listed = slices.Clone(last.Containers), !last.At.IsZero()
+	})
+	return slices.DeleteFunc(containers, func(h action.Container) bool { return h.Driver != driver }), listed
 }
 
 // watchContainers keeps the list of containers and the health of the drivers up to date until ctx
 // ends.
-func (p *Loop) watchContainers(ctx context.Context) error {
-	errs := make(chan error, len(p.Drivers))
+func (l *Loop) watchContainers(ctx context.Context) error {
+	errs := make(chan error, len(l.state.Drivers))
 	var watchers sync.WaitGroup
 	defer watchers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // before the watchers are waited for
-	for _, d := range p.Drivers {
+	for _, d := range l.state.Drivers {
 		watchers.Go(func() {
-			if err := d.Watch(ctx, func() { state.Poke(p.relist) }); err != nil && ctx.Err() == nil {
+			if err := d.Watch(ctx, func() { state.Signal(l.relist) }); err != nil && ctx.Err() == nil {
 				errs <- fmt.Errorf("watch %s: %w", d.Name(), err)
 			}
 		})
 	}
-	p.checkDrivers(ctx)
-	p.list(ctx)
+	l.checkDrivers(ctx)
+	l.list(ctx)
 	// This has its own goroutine, since an engine that hangs holds up the loop below.
-	watchers.Go(func() { p.keepChecking(ctx) })
+	watchers.Go(func() { l.keepChecking(ctx) })
 	list := time.NewTicker(relistEvery)
 	defer list.Stop()
 	for {
@@ -148,16 +146,16 @@ func (p *Loop) watchContainers(ctx context.Context) error {
 			return nil
 		case err := <-errs:
 			return err
-		case <-p.relist:
-			p.list(ctx)
+		case <-l.relist:
+			l.list(ctx)
 		case <-list.C:
-			p.list(ctx)
+			l.list(ctx)
 		}
 	}
 }
 
-// keepChecking checks the drivers every checkEvery, and when p.recheck says so, until ctx ends.
-func (p *Loop) keepChecking(ctx context.Context) {
+// keepChecking checks the drivers every checkEvery, and when recheck has a value, until ctx ends.
+func (l *Loop) keepChecking(ctx context.Context) {
 	check := time.NewTicker(checkEvery)
 	defer check.Stop()
 	for {
@@ -165,20 +163,20 @@ func (p *Loop) keepChecking(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-check.C:
-		case <-p.recheck:
+		case <-l.recheck:
 		}
-		p.checkDrivers(ctx)
+		l.checkDrivers(ctx)
 	}
 }
 
 // checkDrivers asks every driver whether it could start something.
-func (p *Loop) checkDrivers(ctx context.Context) {
-	for name, d := range p.Drivers {
+func (l *Loop) checkDrivers(ctx context.Context) {
+	for name, d := range l.state.Drivers {
 		cctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 		err := d.Check(cctx)
 		if volumes, ok := d.(runtime.VolumeDriver); ok && err == nil {
-			if err := p.noteEngine(cctx, volumes); err != nil && cctx.Err() == nil {
-				p.Log.WithError(err).Debug("the engine does not say its id")
+			if err := l.noteEngine(cctx, volumes); err != nil && cctx.Err() == nil {
+				l.log.WithError(err).Debug("the engine does not say its id")
 			}
 		}
 		cancel()
@@ -189,19 +187,17 @@ func (p *Loop) checkDrivers(ctx context.Context) {
 		if err != nil {
 			why = err.Error()
 		}
-		p.Lock()
-		if p.Core.Fault(name) != why {
-			p.Log.WithField("driver", name).WithField("fault", why).Info("driver changed")
-		}
-		p.Core.SetFault(name, why)
-		p.Unlock()
+		l.state.Update(func(c *core.Core) {
+			if c.Fault(name) != why {
+				l.log.WithField("driver", name).WithField("fault", why).Info("driver changed")
+			}
+			c.SetFault(name, why)
+		})
 	}
 }
 
 // lookUpAddresses updates the addresses of the machine, which can change while the node runs.
-func (p *Loop) lookUpAddresses() {
-	own := identity.MachineAddresses() // it asks the kernel, so the lock is not held
-	p.Lock()
-	p.Core.SetAddresses(own)
-	p.Unlock()
+func (l *Loop) lookUpAddresses() {
+	own := identity.MachineAddresses() // it asks the kernel, so the core is not locked meanwhile
+	l.state.Update(func(c *core.Core) { c.SetAddresses(own) })
 }

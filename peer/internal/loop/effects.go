@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
@@ -18,53 +19,48 @@ import (
 // progressPause is the pause between two reports to a flow about how far an effect is.
 const progressPause = time.Second
 
-// worker carries out the effects of one flow, one after the other.
+// A worker executes the effects of one flow, one after the other.
 type worker struct {
 	*Loop
-	flow *flow.Flow
-	turn bool // it takes one of startSlots
-
-	sending carrying // volumes on their way to another node
+	flow         *flow.Flow
+	hasStartSlot bool       // it has put a value into startSlots
+	migrations   migrations // volumes on their way to another node
 }
 
-// carryOut returns a function that carries out the effects of a flow. Lock held; the function runs without
-// it. If the node ends, so does the flow, once the effect under way has.
-func (p *Loop) carryOut(f *flow.Flow) func(context.Context) { return p.carryOutIn(p.Ctx, f) }
+// startFlow takes the first step of a flow, and returns a function that executes its effects and takes the other steps. It has to be
+// called inside [Loop.update], and the function outside. If the node ends, so does the flow, once the effect under way has.
+func (l *Loop) startFlow(f *flow.Flow) func(context.Context) { return l.startFlowIn(l.state.Ctx, f) }
 
-// carryOutIn is carryOut for a flow that ends with life.
-func (p *Loop) carryOutIn(life context.Context, f *flow.Flow) func(context.Context) {
-	ctx, cancel := context.WithCancel(life)
+// startFlowIn is startFlow for a flow that ends with the context parent, not with the node.
+func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Context) {
+	ctx, cancel := context.WithCancel(parent)
 	f.Cancel = cancel
 	e := f.Resume(nil, time.Now())
 	return func(loop context.Context) {
 		defer cancel()
-		w := &worker{Loop: p, flow: f}
-		defer w.endTurn()
-		defer func() { w.sending.close() }()
+		w := &worker{Loop: l, flow: f}
+		defer w.releaseStartSlot()
+		defer func() { w.migrations.close() }()
 		for e != nil {
 			var err error
 			if _, ok := e.(effect.List); ok {
-				p.list(loop) // also if the flow was called off
+				l.list(loop) // also if the flow was cancelled
 			} else {
-				err = w.do(ctx, e)
+				err = w.execute(ctx, e)
 			}
-			if err != nil && life.Err() != nil {
+			if err != nil && parent.Err() != nil {
 				return
 			}
-			unmounted := p.unmounted()
-			p.Lock()
-			p.Core.SetUnmounted(unmounted)
-			e = f.Resume(err, time.Now())
-			p.UnlockAndPut()
+			l.update(func(*core.Core) { e = f.Resume(err, time.Now()) })
 		}
 	}
 }
 
-// do carries out one effect.
-func (w *worker) do(ctx context.Context, e effect.Effect) error {
+// execute executes one effect. Results beside the error go into the effect.
+func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
 	case effect.Queue:
-		return w.awaitTurn(ctx)
+		return w.acquireStartSlot(ctx)
 	case effect.Fetch:
 		return w.fetch(ctx, e)
 	case effect.Join:
@@ -80,16 +76,16 @@ func (w *worker) do(ctx context.Context, e effect.Effect) error {
 	case effect.Withdraw:
 		return w.withdraw(ctx)
 	case effect.Delete:
-		return w.Drivers[e.Container.Driver].Remove(ctx, e.Container.ID)
+		return w.state.Drivers[e.Container.Driver].Remove(ctx, e.Container.ID)
 	case *effect.Store:
 		var err error
-		e.Greater, err = w.StoreData(ctx, e.Records...)
+		e.Greater, err = w.state.StoreRecords(ctx, e.Records...)
 		return err
 	case effect.Sync:
-		_, err := w.Replica.CountDisks(ctx, 1, e.Key)
+		_, err := w.state.Table.CountDisks(ctx, 1, e.Key)
 		return err
 	case *effect.Locate:
-		d := w.Drivers[e.Driver]
+		d := w.state.Drivers[e.Driver]
 		e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), func(path string) bool { return d.Local(ctx, path) })
 		return ctx.Err()
 	case *effect.FindMounts:
@@ -97,74 +93,76 @@ func (w *worker) do(ctx context.Context, e effect.Effect) error {
 	case effect.SaveMounts:
 		return w.saveMounts()
 	case *effect.MigrateVolumes:
-		return w.copyVolumes(ctx, e)
+		return w.migrateVolumes(ctx, e)
 	case *effect.RequestLeases:
-		return w.askMembers(ctx, e)
+		return w.requestLeases(ctx, e)
 	case action.Lease:
 		return w.lease(ctx, e)
 	case *effect.AskReplicas:
-		return w.findCopies(ctx, e)
+		return w.askReplicas(ctx, e)
 	case *effect.PromoteReplicas:
-		return w.takeCopies(ctx, e)
+		return w.promoteReplicas(ctx, e)
 	case *effect.DemoteVolumes:
 		return w.demote(ctx, e)
 	case effect.VerifyReplicas:
-		return w.verifyCopies(ctx, e)
+		return w.verifyReplicas(ctx, e)
 	case *effect.InspectVolumes:
 		return w.inspectVolumes(ctx, e)
 	case *effect.UpdateReplicas:
-		return w.updateCopies(ctx, e)
+		return w.updateReplicas(ctx, e)
 	case *effect.ReadSnapshotTime:
-		return w.findMoment(ctx, e)
+		return w.readSnapshotTime(ctx, e)
 	case *effect.DryAuction:
-		return w.askTakers(ctx, e)
+		return w.dryAuction(ctx, e)
 	case *effect.AskCoordinates:
-		return w.askCare(ctx, e)
+		return w.askCoordinates(ctx, e)
 	case effect.AskRelease:
 		return w.askRelease(ctx, e)
 	case effect.Pause:
 		pause(ctx, e.For)
 		return ctx.Err()
 	case effect.AskEngine, *effect.FindVolumes, *effect.MakeVolume, effect.DeleteVolume:
-		return w.doVolume(ctx, e)
+		return w.executeVolume(ctx, e)
 	}
 	return fmt.Errorf("this node does not know the effect %T", e)
 }
 
-func (w *worker) askCare(ctx context.Context, e *effect.AskCoordinates) error {
+// askCoordinates asks another node whether it acts as the coordinator of a job.
+func (w *worker) askCoordinates(ctx context.Context, e *effect.AskCoordinates) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Within)
 	defer cancel()
-	return w.Ask(ctx, e.Node, rpc.Question{Op: "on", Job: e.Job, Life: e.Incarnation}, func(a rpc.Answer) error {
-		e.Coordinates = a.On
-		return nil
-	})
+	resp, err := rpc.Coordinates.Call(ctx, w.state.RPC, e.Node, rpc.JobRequest{Job: e.Job, Incarnation: e.Incarnation})
+	e.Coordinates = resp.Coordinates
+	return err
 }
 
+// askRelease asks the owner of a slot to give it up, directly or through another node.
 func (w *worker) askRelease(ctx context.Context, e effect.AskRelease) error {
-	q := rpc.Question{Op: "release", Job: e.Key.Job, Life: e.Key.Incarnation, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
+	req := rpc.ReleaseRequest{Job: e.Key.Job, Incarnation: e.Key.Incarnation, Slot: e.Key.Slot, Epoch: e.Epoch, Stamp: e.Job}
 	if e.Node != e.Owner {
-		q.Owner = e.Owner
+		req.Owner = e.Owner
 	}
-	return w.Tell(ctx, e.Node, q)
+	_, err := rpc.Release.Call(ctx, w.state.RPC, e.Node, req)
+	return err
 }
 
-// awaitTurn waits until fewer than maxStarts tasks are starting.
-func (w *worker) awaitTurn(ctx context.Context) error {
+// acquireStartSlot waits until fewer than [state.MaxStarts] tasks are starting, and counts this one among them.
+func (w *worker) acquireStartSlot(ctx context.Context) error {
 	w.waiting.Add(1)
 	defer w.waiting.Add(-1)
 	select {
 	case w.startSlots <- struct{}{}:
-		w.turn = true
+		w.hasStartSlot = true
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// endTurn lets the next task start.
-func (w *worker) endTurn() {
-	if w.turn {
-		w.turn = false
+// releaseStartSlot lets the next task start, if this worker's task counts as starting.
+func (w *worker) releaseStartSlot() {
+	if w.hasStartSlot {
+		w.hasStartSlot = false
 		<-w.startSlots
 	}
 }
@@ -183,11 +181,11 @@ func (w *worker) progress() func(api.TaskState, string) {
 }
 
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
-	defer w.endTurn()
+	defer w.releaseStartSlot()
 	if err := w.dataRecorded(e.Spec); err != nil {
 		return err
 	}
-	d, tell := w.Drivers[e.Driver], w.progress()
+	d, tell := w.state.Drivers[e.Driver], w.progress()
 	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
 	for _, v := range e.Spec.Access.Volumes {
 		if err == nil && v.Named() {
@@ -201,7 +199,7 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 		over()
 	}
 	if err == nil {
-		w.Metrics.Starts.WithLabelValues(e.Driver).Inc()
+		w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
 	}
 	return err
 }
@@ -209,12 +207,12 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 // dataRecorded returns an error if a full disk lacks a record that says where the data of a task are. The task must not write
 // to them then, since this node could forget that it has them.
 func (w *worker) dataRecorded(spec runtime.Spec) error {
-	full := w.Replica.DiskFull()
-	if full == nil || w.Replica.Unwritten(record.PinKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
+	full := w.state.Table.DiskFull()
+	if full == nil || w.state.Table.Unwritten(record.PinKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
 		return full
 	}
 	for _, v := range spec.Access.Volumes {
-		if v.Named() && w.Replica.Unwritten(record.VolumePrefix+v.Source+"/") {
+		if v.Named() && w.state.Table.Unwritten(record.VolumePrefix+v.Source+"/") {
 			return full
 		}
 	}
@@ -222,15 +220,15 @@ func (w *worker) dataRecorded(spec runtime.Spec) error {
 }
 
 func (w *worker) end(ctx context.Context, e effect.End) error {
-	err := w.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
+	err := w.state.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
 	if err == nil {
-		w.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()
+		w.state.Metrics.Stops.WithLabelValues(e.Container.Driver).Inc()
 	}
 	return err
 }
 
 func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
-	d, tell := w.Drivers[e.Driver], w.progress()
+	d, tell := w.state.Drivers[e.Driver], w.progress()
 	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
 		return err
 	}

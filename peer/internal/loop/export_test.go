@@ -1,9 +1,19 @@
 package loop
 
-import "context"
+import (
+	"context"
+
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+)
 
 // Watch runs only the watchdog of a node.
-func (p *Loop) Watch(ctx context.Context) error { return p.watchdog(ctx) }
+func (l *Loop) Watch(ctx context.Context) error { return l.watchdog(ctx) }
 
-// Turned tells the watchdog that the loop has run once.
-func (p *Loop) Turned() { p.turns.Add(1) }
+// Ticked tells the watchdog that the loop has ticked once.
+func (l *Loop) Ticked() { l.ticks.Add(1) }
+
+// Coordinates returns what the node responds to rpc.Coordinates.
+func (l *Loop) Coordinates(ctx context.Context, job string, incarnation int64) bool {
+	resp, _ := l.serveCoordinates(ctx, rpc.JobRequest{Job: job, Incarnation: incarnation})
+	return resp.Coordinates
+}

@@ -14,27 +14,28 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// openImages begins to copy images from and to other nodes, if a driver of this node has images.
-func (p *Loop) openImages() {
-	if d := state.DriverWith[runtime.ImageDriver](p.State); d != nil {
-		p.Images = images.Open(images.Config{
-			Dir: filepath.Join(p.Config.Dir.Path, "images"), Arch: p.Config.Arch, Engine: d, Links: p.links, NameOf: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, Nodes: p.nodesWithImage, Log: p.Log,
+// openImages begins to transfer images from and to other nodes, if a driver of this node has images.
+func (l *Loop) openImages() {
+	if d := state.DriverWith[runtime.ImageDriver](l.state); d != nil {
+		l.Images = images.Open(images.Config{
+			Dir: filepath.Join(l.cfg.Dir.Path, "images"), Arch: l.cfg.Arch, Engine: d, Links: l.tunnels,
+			NameOf: l.state.PeerName, Nodes: l.nodesWithImage, Log: l.log,
 		})
 	}
 }
 
 // fetchImages gets the images that a task needs which is about to start.
-func (p *Loop) fetchImages(ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
-	if _, ok := d.(runtime.ImageDriver); !ok || p.Images == nil {
+func (l *Loop) fetchImages(ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
+	if _, ok := d.(runtime.ImageDriver); !ok || l.Images == nil {
 		return nil
 	}
-	return p.Images.Fetch(ctx, job, spec, progress)
+	return l.Images.Fetch(ctx, job, spec, progress)
 }
 
-// nodesWithImage returns the other nodes that are alive. Those that have run the job come first, and the
-// others are in random order.
-func (p *Loop) nodesWithImage(job string) []peer.ID {
-	runners, nodes := p.World().Runners(job), p.AlivePeers()
+// nodesWithImage returns the nodes to ask for an image of a job: all others that are alive. Those that have run the job come first, and
+// the rest is in random order.
+func (l *Loop) nodesWithImage(job string) []peer.ID {
+	runners, nodes := l.state.View().Runners(job), l.state.AlivePeers()
 	rand.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
 	rank := func(id peer.ID) int {
 		if slices.Contains(runners, rpc.NodeID(id)) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -17,20 +18,20 @@ import (
 // leaveTimeout is how long it may take to say in gossip that this node leaves.
 const leaveTimeout = 5 * time.Second
 
-// Depart carries out the last steps of leaving, after Run and Finish.
-func (p *Loop) Depart() {
-	p.Lock()
-	run := p.carryOutIn(context.Background(), p.Core.Depart())
-	p.Unlock()
+// Depart executes the last steps of leaving the cluster for good. Call it after Run and Finish.
+func (l *Loop) Depart() {
+	var run func(context.Context)
+	l.update(func(c *core.Core) { run = l.startFlowIn(context.Background(), c.Depart()) })
 	run(context.Background())
 }
 
+// endAll stops and removes containers, all at once.
 func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
 	errs := make([]error, len(e.Containers))
 	var ending sync.WaitGroup
 	for i, h := range e.Containers {
 		ending.Go(func() {
-			d, grace := w.Drivers[h.Driver], time.Duration(h.Labels.StopTimeout)
+			d, grace := w.state.Drivers[h.Driver], time.Duration(h.Labels.StopTimeout)
 			ctx, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
 			err := d.Stop(ctx, h.ID, grace)
@@ -46,17 +47,18 @@ func (w *worker) endAll(ctx context.Context, e effect.EndAll) error {
 	return errors.Join(errs...)
 }
 
+// withdraw says in gossip that this node leaves, and removes from the engine what its tasks have shared.
 func (w *worker) withdraw(ctx context.Context) error {
 	telling, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := w.Membership.Leave(telling)
+	err := w.state.Membership.Leave(telling)
 	if err != nil {
 		err = fmt.Errorf("the others may not have heard of it: %w", err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	w.dropViews(ctx)
-	if d := state.DriverWith[runtime.NetworkDriver](w.State); d != nil {
+	if d := state.DriverWith[runtime.NetworkDriver](w.state); d != nil {
 		if left := d.RemoveNetwork(ctx); left != nil {
 			err = errors.Join(err, fmt.Errorf("the network of the tasks is left behind: %w", left))
 		}
@@ -65,17 +67,24 @@ func (w *worker) withdraw(ctx context.Context) error {
 }
 
 // SayGoodbye tells everyone that this node stops and means to be back.
-func (p *Loop) SayGoodbye() {
+func (l *Loop) SayGoodbye() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	var wg sync.WaitGroup
-	for _, id := range p.Core.Alive() {
+	for _, id := range l.state.Alive() {
 		wg.Go(func() {
-			err := p.Tell(ctx, api.NodeID(id), rpc.Question{Op: "bye", For: restartGrace, Boot: p.Boot})
+			_, err := rpc.Goodbye.Call(ctx, l.state.RPC, api.NodeID(id), rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot})
 			if err != nil {
-				p.Log.WithError(err).Debug("goodbye was not heard")
+				l.log.WithError(err).Debug("goodbye was not heard")
 			}
 		})
 	}
 	wg.Wait()
+}
+
+// serveGoodbye tells the core that the calling node stops and means to be back.
+func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
+	l.state.Update(func(c *core.Core) { c.Goodbye(rpc.From(ctx), req.Boot, req.For, time.Now()) })
+	l.state.Wake()
+	return rpc.Empty{}, nil
 }

@@ -1,167 +1,142 @@
+// Package loop does what the core of a node decides.
+//
+// The loop ticks once a second, and soon after a change: it asks the core what to do, and begins that. What takes
+// several steps is a flow of the core, whose effects are executed here, one after the other. The loop also holds
+// auctions and bids in those of other nodes, and tells the core which containers there are. It decides nothing itself.
 package loop
 
 import (
 	"context"
-	"maps"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/bidding/auctions"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/images"
+	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volume/migrate"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/peer/volume/scrub"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Timing of the loop.
-const (
-	lookEvery     = time.Second            // the loop looks at least this often
-	lookLate      = 100 * time.Millisecond // after a change that gives this node nothing to do
-	lookPause     = 10 * time.Millisecond  // between two looks, so that one sees many changes
-	lookShare     = 10                     // the pause grows by this many times the look's duration
-	lookPauseMax  = 200 * time.Millisecond // but by no more than this
-	lookPauseMin  = time.Millisecond       // it never skips this much, so that the work of the last look can begin
-	lookCredit    = 40 * time.Millisecond  // after a quiet time, the loop may skip this much of its pauses: a new job needs several looks
-	pausePerStart = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
-	crowdPauseMax = 400 * time.Millisecond // for all of them together
-	figuresEvery  = 10 * time.Second       // for gossip about small changes of free resources
-)
+const restartGrace = 60 * time.Second // how long a node that stops asks the others to wait for it
 
-// loop looks once a second, and soon after a change, until ctx ends.
-func (p *Loop) loop(ctx context.Context) error {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	var next time.Time // when the next look may begin
-	for p.awaitChange(ctx, tick.C) {
-		began := time.Now()
-		p.turn(ctx, began)
-		p.turns.Add(1)
-		if earliest := began.Add(-lookCredit); next.Before(earliest) {
-			next = earliest
-		}
-		took := time.Since(began)
-		next = next.Add(took + lookPause + min(lookShare*took, lookPauseMax) + p.crowdPause())
-		pause(ctx, max(time.Until(next), lookPauseMin))
-	}
-	return nil
+// Loop executes what the core decides. Use New, Open and Run, in this order.
+type Loop struct {
+	Auctioneer *auctions.Auctioneer
+	Mesh       *mesh.Names    // DNS and proxy, through which tasks of this node reach services
+	Images     *images.Images // transfers images from and to other nodes; nil without a driver that has images
+	Left       chan struct{}  // gets a value when this node is leaving, and no task or volume keeps it any more
+
+	state *state.State
+	cfg   *state.Config      // that of state
+	log   logrus.FieldLogger // that of state
+
+	migrator   *migrate.Carry    // moves named volumes from and to other nodes; nil without a driver that shows their files
+	replicator *replicate.Copies // keeps replicas of named volumes, on and from other nodes; nil if migrator is
+	scrubber   *scrub.Scrubber   // verifies the replicas on this node; nil if replicator is
+	auctions   *p2p.Server       // answers the auctioneers of other nodes
+	tunnels    *tunnel.Links     // for connections between tasks of two nodes; nil in most tests in virtual time
+	ticks      atomic.Uint64     // how often the loop has ticked
+	relist     chan struct{}     // has a value if containers may have changed
+	recheck    chan struct{}     // has a value if a driver may have begun or ceased to work
+	ops        sync.WaitGroup    // goroutines that execute actions
+
+	startSlots chan struct{} // has a value for each start of a task that is under way
+	waiting    atomic.Int64  // starts that wait for room in startSlots
+	listAsked  atomic.Uint64 // how many lists of containers were asked for
+	listing    chan struct{} // full while containers are listed; guards the next two
+	listBegun  uint64        // listAsked when the last list began
+	listNext   time.Time     // the next list begins no earlier
+
+	observedMu sync.Mutex // guards observed; never held for long
+	observed   []func()   // functions for the next tick, see observe
+
+	views    views
+	mounted  atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
+	mountsMu sync.Mutex                              // held while Mounted is written to disk; taken before the core
+	engineMu sync.Mutex                              // held while the id of the container engine is read or written; taken before the core
+
+	// The fields below have no mutex of their own: they are used only inside state.Update, since they change in one step with the core.
+	// So the tick that first sees what a queued flow has done to the core also begins that flow.
+	queued        []func(context.Context) // flows that were started outside a tick, for the next one to run
+	published     map[string]string       // the tags that were gossiped last
+	publishAt     time.Time               // small changes of the tags wait until then
+	savesReplaced bool                    // earlier versions of jobs are being written to disk
 }
 
-// crowdPause returns how much longer the node pauses between two looks, and between two lists of containers or services. It grows
-// with the tasks that wait to start. Each start causes a look and both lists, which would take processor time from the next starts.
-func (p *Loop) crowdPause() time.Duration {
-	return min(time.Duration(p.waiting.Load())*pausePerStart, crowdPauseMax)
-}
-
-// awaitChange waits until the next look is due, and reports whether ctx goes on.
-func (p *Loop) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
-	var late <-chan time.Time
-	for nudged := p.Nudged; ; {
-		select {
-		case <-nudged:
-			nudged, late = nil, time.After(lookLate)
-			continue
-		case <-ctx.Done():
-		case <-tick:
-		case <-late:
-		case <-p.Woken:
-		}
-		select {
-		case <-p.Nudged: // this look sees that change too
-		default:
-		}
-		return ctx.Err() == nil
+// New returns a loop that does nothing yet.
+func New(s *state.State) *Loop {
+	l := &Loop{
+		state: s, cfg: &s.Config, log: s.Log,
+		Left: make(chan struct{}, 1), relist: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
+		startSlots: make(chan struct{}, state.MaxStarts()), listing: make(chan struct{}, 1),
 	}
-}
-
-// turn is one look: it asks the core what to do, and begins that.
-func (p *Loop) turn(ctx context.Context, now time.Time) {
-	unmounted := p.unmounted()
-	p.Lock()
-	p.Core.SetUnmounted(unmounted)
-	p.runObserved()
-	if p.Core.Wake(now) {
-		p.Unlock()
-		stored := p.StoreMembership() // the disk may be slow, and others need the lock
-		p.Lock()
-		now = time.Now()
-		p.Core.Begin(now, stored)
-	}
-	p.publish(now)
-	var begin []func(context.Context)
-	if w, actions := p.Core.Tick(now); w != nil {
-		p.See(w, p.serviceAlarms(now))
-		begin = append(p.queued, p.begin(w, actions)...)
-		p.queued = nil
-		if p.Core.HasLeft() {
-			state.Poke(p.Left)
+	for _, d := range s.Drivers {
+		if r, ok := d.(runtime.RegistryDriver); ok {
+			r.UseLogins(l.login)
 		}
 	}
-	if f := p.beginSaveReplaced(); f != nil {
-		begin = append(begin, f)
+	if state.DriverWith[runtime.EngineRenamer](s) != nil {
+		s.Update((*core.Core).CompareEngines)
 	}
-	p.UnlockAndPut()
-	for _, f := range begin {
-		p.ops.Add(1)
-		go func() {
-			defer p.ops.Done()
-			f(ctx)
-			p.Wake()
-		}()
-	}
+	l.loadMounts()
+	return l
 }
 
-// begin turns actions into functions that run beside the loop, and notes what they work on. They follow from w.
-// Lock held.
-func (p *Loop) begin(w *world.World, actions []action.Action) []func(context.Context) {
-	var out []func(context.Context)
-	for _, a := range actions {
-		var f func(context.Context)
-		switch a := a.(type) {
-		case action.Auction:
-			f = p.beginAuction(w, a)
-		case action.Rewrite:
-			f = p.beginRewrite(a)
-		case action.Relist:
-			state.Poke(p.relist)
-		default:
-			if flow := p.Core.Flow(a); flow != nil {
-				f = p.carryOut(flow)
-			}
+// Open opens the mesh and the transfer of images and volumes, registers the loop's RPC handlers, and begins to answer auctions. The table
+// has to be open. Tunnels may be nil in virtual time; otherwise Close closes it.
+func (l *Loop) Open(tunnels *tunnel.Links) {
+	l.state.Update(l.loadReplaced) // it reads files with the core locked, but nobody else needs the core much yet
+	if l.tunnels = tunnels; tunnels != nil {
+		l.openImages()
+		l.openVolumes()
+		l.openScrub()
+	}
+	l.openMesh()
+	l.openAuctions()
+	l.registerHandlers()
+}
+
+// Run ticks, and watches containers, clocks and clones, until ctx ends or one of these fails.
+func (l *Loop) Run(ctx context.Context) error {
+	work, ctx := errgroup.WithContext(ctx)
+	for _, f := range []func(context.Context) error{
+		l.runTicks, l.watchContainers, l.watchSiblings, l.watchClocks, l.watchViews, l.runScrub, l.watchdog, l.watchTwins, l.watchEngine,
+		l.runMesh,
+	} {
+		work.Go(func() error { return f(ctx) })
+	}
+	return work.Wait()
+}
+
+// Finish waits for the actions that are under way after Run, and tells the core what they have reported.
+func (l *Loop) Finish() {
+	l.ops.Wait()
+	l.update(func(*core.Core) { l.runObserved() })
+}
+
+// StopAuctions stops answering the calls for bids and the awards of other nodes.
+func (l *Loop) StopAuctions() { l.auctions.Close() }
+
+// Close releases what Open took. It may be called again, and after Run.
+func (l *Loop) Close() {
+	l.state.StopFlows()
+	if l.replicator != nil {
+		l.replicator.Close()
+	}
+	if l.tunnels != nil {
+		if err := l.tunnels.Close(); err != nil {
+			l.log.WithError(err).Warn("the connections between tasks could not be closed")
 		}
-		if f != nil {
-			p.Log.WithField("action", a.String()).Debug("begin")
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// publish gossips changed tags. Small changes of the free resources wait, so that a busy node does
-// not gossip without end. Lock held.
-func (p *Loop) publish(now time.Time) {
-	tags := p.Core.Tags()
-	if !p.Core.TagsAreUrgent(p.published, tags) && (now.Before(p.publishAt) || maps.Equal(p.published, tags)) {
-		return
-	}
-	p.published, p.publishAt = tags, now.Add(figuresEvery)
-	_ = p.Membership.SetTags(tags) // it logs a failure, and the old tags stay
-}
-
-// observe queues a function for the next look. The loop calls the queued functions in order, with
-// the lock held. If each task took the lock itself, the loop would have to wait while hundreds of
-// them start at once.
-func (p *Loop) observe(take func()) {
-	p.observing.Lock()
-	p.observed = append(p.observed, take)
-	p.observing.Unlock()
-	p.Wake()
-}
-
-// runObserved calls the functions that observe has queued. Lock held; the caller calls
-// UnlockAndPut.
-func (p *Loop) runObserved() {
-	p.observing.Lock()
-	all := p.observed
-	p.observed = nil
-	p.observing.Unlock()
-	for _, take := range all {
-		take()
+		l.tunnels = nil
 	}
 }

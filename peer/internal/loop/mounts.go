@@ -15,9 +15,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 )
 
-// loadMounts reads what this node remembers of file systems.
-func (p *Loop) loadMounts() {
-	path := p.Config.Dir.File(identity.Mounts)
+// loadMounts reads from disk on which file systems the data of tasks were, and tells the core.
+func (l *Loop) loadMounts() {
+	path := l.cfg.Dir.File(identity.Mounts)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -27,16 +27,16 @@ func (p *Loop) loadMounts() {
 		err = json.Unmarshal(b, &all)
 	}
 	if err != nil {
-		p.Log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
+		l.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
 	}
-	p.Core.SetMounted(all)
-	p.mounted.Store(&all)
+	l.state.Update(func(c *core.Core) { c.SetMounted(all) })
+	l.mounted.Store(&all)
 }
 
 // findMounts asks a driver on which file systems directories are.
-func (p *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
+func (l *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
-	if d, ok := p.Drivers[e.Driver].(runtime.MountDriver); ok {
+	if d, ok := l.state.Drivers[e.Driver].(runtime.MountDriver); ok {
 		for _, dir := range e.Dirs {
 			e.At[dir] = d.MountPoint(ctx, dir)
 		}
@@ -44,28 +44,29 @@ func (p *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	return ctx.Err()
 }
 
-// saveMounts writes what the core remembers of file systems to disk.
-func (p *Loop) saveMounts() error {
-	p.mountsNote.Lock()
-	defer p.mountsNote.Unlock()
-	p.Lock()
-	all := p.Core.Mounted()
-	p.mounted.Store(&all)
-	p.Unlock()
+// saveMounts writes to disk on which file systems the core knows the data of tasks to be.
+func (l *Loop) saveMounts() error {
+	l.mountsMu.Lock()
+	defer l.mountsMu.Unlock()
+	var all map[string]core.Mounted
+	l.state.Read(func(c *core.Core) {
+		all = c.Mounted()
+		l.mounted.Store(&all)
+	})
 	b, err := json.Marshal(all)
 	if err == nil {
-		err = atomicfile.Save(p.Config.Dir.File(identity.Mounts), b)
+		err = atomicfile.Save(l.cfg.Dir.File(identity.Mounts), b)
 	}
 	if err != nil {
-		p.Log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
+		l.log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
 	}
 	return err
 }
 
-// unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It needs no lock,
-// and reads nothing while all data are on the root file system.
-func (p *Loop) unmounted() []string {
-	noted, d := p.mounted.Load(), state.DriverWith[runtime.MountDriver](p.State)
+// unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
+// the core's lock, and reads nothing while all data are on the root file system.
+func (l *Loop) unmounted() []string {
+	noted, d := l.mounted.Load(), state.DriverWith[runtime.MountDriver](l.state)
 	if noted == nil || d == nil {
 		return nil
 	}

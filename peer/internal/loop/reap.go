@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -13,14 +15,12 @@ import (
 // reapEvery is how often this node looks for containers of dead nodes on its machine, at most.
 const reapEvery = 10 * time.Second
 
-// watchSiblings ends the containers that dead nodes left on this machine, until ctx ends.
-// [reconcile.Leftover] says which these are.
-func (p *Loop) watchSiblings(ctx context.Context) error {
+// watchSiblings ends the containers that dead nodes have left on the container engine which they share with this one, until ctx ends.
+// The core says which these are.
+func (l *Loop) watchSiblings(ctx context.Context) error {
 	for pause(ctx, reapEvery+rand.N(reapEvery)) { // not all nodes of the machine at once
-		p.Lock()
-		some := p.Core.AnyLeftovers(time.Now())
-		p.Unlock()
-		for name, d := range p.Drivers {
+		some := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
+		for name, d := range l.state.Drivers {
 			r, ok := d.(runtime.Reaper)
 			if !ok || !some {
 				continue
@@ -29,10 +29,10 @@ func (p *Loop) watchSiblings(ctx context.Context) error {
 			siblings, err := r.Siblings(lctx)
 			cancel()
 			if err != nil && ctx.Err() == nil {
-				p.Log.WithError(err).WithField("driver", name).Warn("containers of other nodes on this machine cannot be listed")
+				l.log.WithError(err).WithField("driver", name).Warn("containers of other nodes on this machine cannot be listed")
 			}
 			for _, c := range siblings {
-				p.reap(ctx, r, c)
+				l.reap(ctx, r, c)
 			}
 		}
 	}
@@ -40,15 +40,13 @@ func (p *Loop) watchSiblings(ctx context.Context) error {
 }
 
 // reap ends a container of another node on this machine, if that is due.
-func (p *Loop) reap(ctx context.Context, r runtime.Reaper, c runtime.Container) {
-	l := c.Labels
-	p.Lock()
-	why, of := p.Core.WhyLeftover(c, time.Now()), p.NameOf(l.Node)
-	p.Unlock()
-	if why == nil || !identity.LockFree(l.LockFile) {
+func (l *Loop) reap(ctx context.Context, r runtime.Reaper, c runtime.Container) {
+	labels := c.Labels
+	why := state.Get(l.state, func(node *core.Core) *reason.Reason { return node.WhyLeftover(c, time.Now()) })
+	if why == nil || !identity.LockFree(labels.LockFile) {
 		return
 	}
-	log := p.Log.WithField("task", l.Task().String()).WithField("of", of).WithField("why", why.String())
+	log := l.log.WithField("task", labels.Task().String()).WithField("of", l.state.NameOf(labels.Node)).WithField("why", why.String())
 	rctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 	if err := r.Reap(rctx, c); err != nil {

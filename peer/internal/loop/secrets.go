@@ -4,14 +4,16 @@ import (
 	"encoding/json"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // unseal decrypts the secrets that a task gets.
-func (p *Loop) unseal(e *effect.Unseal) error {
+func (l *Loop) unseal(e *effect.Unseal) error {
 	for i, f := range e.Files {
-		value, err := p.OpenSealed(f.Secret, e.Sealed[i])
+		value, err := l.state.Unseal(f.Secret, e.Sealed[i])
 		if err != nil {
 			return err
 		}
@@ -21,20 +23,19 @@ func (p *Loop) unseal(e *effect.Unseal) error {
 }
 
 // login returns the cluster's login for a registry.
-func (p *Loop) login(registry string) (l api.Login, ok bool) {
+func (l *Loop) login(registry string) (login api.Login, ok bool) {
 	name := api.LoginPrefix + registry
-	p.Lock()
-	sealed, _ := p.Core.SecretsOf([]api.SecretFile{{Secret: name}})
-	p.Unlock()
+	var sealed []record.SealedValue
+	l.state.Read(func(c *core.Core) { sealed, _ = c.SecretsOf([]api.SecretFile{{Secret: name}}) })
 	if sealed[0].Sealed == nil {
-		return l, false
+		return login, false
 	}
-	value, err := p.OpenSealed(name, sealed[0])
+	value, err := l.state.Unseal(name, sealed[0])
 	if err == nil {
-		err = json.Unmarshal(value, &l)
+		err = json.Unmarshal(value, &login)
 	}
 	if err != nil {
-		p.Log.WithField("registry", registry).Warn("the login for a registry cannot be read: repeat orch login")
+		l.log.WithField("registry", registry).Warn("the login for a registry cannot be read: repeat orch login")
 	}
-	return l, err == nil
+	return login, err == nil
 }

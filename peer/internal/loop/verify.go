@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -16,81 +17,85 @@ import (
 	"github.com/exitae337/orchestergo/peer/volume/scrub"
 )
 
-// This file has copies of volumes read against their checksums and repaired: see package scrub.
+// This file has replicas of volumes read against their checksums and repaired: see package scrub.
 
-// openScrub makes the scrubber, if this node can have copies.
-func (p *Loop) openScrub() {
-	if p.copies == nil {
+// openScrub makes the scrubber, if this node can have replicas.
+func (l *Loop) openScrub() {
+	if l.replicator == nil {
 		return
 	}
-	p.scrub = scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(p.World())...) },
-		Verify:  p.copies.Verify, Verified: p.copies.Verified, Check: p.copies.Check, Update: p.askForUpdate, Log: p.Log,
+	l.scrubber = scrub.New(scrub.Config{
+		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(l.state.View())...) },
+		Verify:  l.replicator.Verify, Verified: l.replicator.Verified, Check: l.replicator.Check, Update: l.askForUpdate, Log: l.log,
 	})
 }
 
-// runScrub verifies the copies on this node in the background, until ctx ends.
-func (p *Loop) runScrub(ctx context.Context) error {
-	if p.scrub != nil {
-		p.scrub.Run(ctx)
+// runScrub verifies the replicas on this node in the background, until ctx ends.
+func (l *Loop) runScrub(ctx context.Context) error {
+	if l.scrubber != nil {
+		l.scrubber.Run(ctx)
 	}
 	return nil
 }
 
-// Verify answers the question [talk.Verify]. It sends how far this node is, and returns what it has found.
-func (p *Loop) Verify(ctx context.Context, q rpc.Question, send func(rpc.Answer) error) rpc.Answer {
-	if p.scrub == nil || len(q.Names) != 1 || !api.ValidVolumeName(q.Names[0]) {
-		return rpc.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s has no such copy", p.Config.Name)}
+// serveVerify reads this node's replica of one volume against its checksums. It sends its progress, and returns what it has found.
+func (l *Loop) serveVerify(
+	ctx context.Context, req rpc.VerifyRequest, send func(rpc.VerifyResponse) error,
+) (resp rpc.VerifyResponse, _ error) {
+	if l.scrubber == nil || len(req.Volumes) != 1 || !api.ValidVolumeName(req.Volumes[0]) {
+		return resp, api.Errorf(api.VolumeNotFound, "node %s has no such copy", l.cfg.Name)
 	}
-	found, err := p.scrub.Verify(ctx, q.Names[0], q.On, func(v api.Verification) error { return send(rpc.Answer{Verified: &v}) })
+	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
+	found, err := l.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
 	if errors.Is(err, replicate.ErrNoCopy) {
-		if why := p.copies.Hidden(ctx, q.Names); why != nil {
-			return rpc.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s: %v", p.Config.Name, why)}
+		if why := l.replicator.Hidden(ctx, req.Volumes); why != nil {
+			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", l.cfg.Name, why)
 		}
-		return rpc.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", p.Config.Name)}
+		return resp, api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", l.cfg.Name)
 	}
-	found.Reason = reason.Join(found.Reason, p.copies.LostHistory(ctx, q.Names[0]))
-	return rpc.Answer{Verified: &found}
+	found.Reason = reason.Join(found.Reason, l.replicator.LostHistory(ctx, req.Volumes[0]))
+	return rpc.VerifyResponse{Verification: &found}, nil
 }
 
-// askForUpdate is scrub.Config.Update.
-func (p *Loop) askForUpdate(ctx context.Context, volume string) (says scrub.Home, err error) {
-	w := p.World()
-	home := volumes.PrimaryNode(w, volume)
-	if home == "" {
-		return says, errors.New("no node has the volume itself, from which they could be fetched")
+// askForUpdate asks the primary of a volume to update this node's replica now, since the scrubber has found damaged files in it.
+func (l *Loop) askForUpdate(ctx context.Context, volume string) (scrub.Home, error) {
+	w := l.state.View()
+	primary := volumes.PrimaryNode(w, volume)
+	if primary == "" {
+		return scrub.Home{}, errors.New("no node has the volume itself, from which they could be fetched")
 	}
-	err = p.Ask(ctx, home, rpc.Question{Op: "copy now", Names: []string{volume}}, func(a rpc.Answer) error {
-		says = scrub.Home{Busy: a.On, Fault: a.Fault}
-		return nil
-	})
+	resp, err := rpc.ReplicateNow.Call(ctx, l.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
 	if rpc.IsUnknown(err) {
-		err = fmt.Errorf("%s, which has the volume, runs an earlier release and sends them with its next updates: upgrade orch on %[1]s", w.NameOf(home))
+		err = fmt.Errorf("%s, which has the volume, runs an earlier release and sends them with its next updates: upgrade orch on %[1]s",
+			w.NameOf(primary))
 	}
-	return says, err
+	return scrub.Home{Busy: resp.Busy, Fault: resp.Fault}, err
 }
 
-// copyNow answers a node that wants its copy of a volume repaired.
-func (p *Loop) copyNow(from api.NodeID, q rpc.Question) rpc.Answer {
-	if len(q.Names) != 1 {
-		return rpc.Answer{Error: api.Errorf(api.Invalid, "the question is about one volume")}
+// serveReplicateNow has the next tick update the replicas of a volume, since the calling node has found its replica damaged.
+func (l *Loop) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicateNowResponse, error) {
+	var resp rpc.ReplicateNowResponse
+	if len(req.Volumes) != 1 {
+		return resp, api.Errorf(api.Invalid, "the question is about one volume")
 	}
-	p.Lock()
-	kept, busy, fault := p.Core.Volumes().ReplicateNow(q.Names[0], from, time.Now())
-	p.Unlock()
+	var kept bool
+	l.state.Update(func(c *core.Core) {
+		kept, resp.Busy, resp.Fault = c.Volumes().ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
+	})
 	if !kept {
-		return rpc.Answer{Error: api.Errorf(api.NotReady, "%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", p.Config.Name)}
+		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,
+			"%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", l.cfg.Name)
 	}
-	p.Wake()
-	return rpc.Answer{On: busy, Fault: fault}
+	l.state.Wake()
+	return resp, nil
 }
 
-// mostRepairs is how often a move tries to repair a copy. The first update may only learn of the damage.
-const mostRepairs = 2
+// maxRepairs is how often a migration tries to repair a replica on its target. The first update may only learn of the damage.
+const maxRepairs = 2
 
-// repairCopies has the node to which u goes read its copies against their checksums, and sends what differs. It returns nil once
+// repairReplicas has the target of the update u read its replicas against their checksums, and sends what differs. It returns nil once
 // they match, or if there is nothing to verify.
-func (w *worker) repairCopies(ctx context.Context, node api.NodeID, u replicate.Update) error {
+func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicate.Update) error {
 	for _, volume := range u.Volumes {
 		var failed error
 		for repairs := 0; ; repairs++ {
@@ -101,29 +106,29 @@ func (w *worker) repairCopies(ctx context.Context, node api.NodeID, u replicate.
 			if found.State != api.CopyDamaged {
 				break
 			}
-			if repairs == mostRepairs {
+			if repairs == maxRepairs {
 				return fmt.Errorf("its copy of %s stays damaged: %w", volume, cmp.Or(failed, errors.New("its disk may be failing")))
 			}
-			updated, err := w.copies.Update(ctx, u)
+			updated, err := w.replicator.Update(ctx, u)
 			failed = cmp.Or(err, updated.Failed[u.To[0]])
 		}
 	}
 	return nil
 }
 
-// verifyAt has a node read its copy of a volume. What it returns has no state if the node has no whole copy, of which the next update
-// reads all anyway, or if it runs a release that keeps no checksums.
+// verifyAt has a node read its replica of a volume against the checksums. The result has no state if the node has no whole replica, of
+// which the next update reads all anyway, or if it runs a release that keeps no checksums.
 func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, tell func(string)) (found api.Verification, err error) {
-	err = w.Ask(ctx, node, rpc.Question{Op: rpc.Verify, Names: []string{volume}}, func(a rpc.Answer) error {
-		if a.Verified != nil {
-			found = *a.Verified
+	err = rpc.Verify.Stream(ctx, w.state.RPC, node, rpc.VerifyRequest{Volumes: []string{volume}}, func(resp rpc.VerifyResponse) error {
+		if resp.Verification != nil {
+			found = *resp.Verification
 			tell(fmt.Sprintf("verifies its copy, %d%% of the %s of %s", 100*found.Read/max(1, found.Size), api.Bytes(found.Size), volume))
 		}
 		return nil
 	})
 	switch {
 	case rpc.IsUnknown(err):
-		w.Log.WithField("volume", volume).WithField("node", w.World().NameOf(node)).Warn("a copy is not verified before a move, since its node runs an earlier release: upgrade that")
+		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).Warn("a copy is not verified before a move, since its node runs an earlier release: upgrade that")
 		return api.Verification{}, nil
 	case api.CodeOf(err) == api.VolumeNotFound:
 		return api.Verification{}, nil

@@ -7,24 +7,27 @@ import (
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file gives tasks a fixed view of a copy to read, and removes it when they have ended.
+// This file gives tasks views, which are fixed snapshots of replicas to read, and removes them when the tasks have ended.
 
 const (
-	viewPause   = 10 * time.Second    // between two looks for views that no task reads any more
-	viewLasts   = 30 * 24 * time.Hour // of an agent that shares the engine, or has shared it
-	readerGrace = 5 * time.Second     // for a task that has to end, since its node is about to use what it reads
+	viewPause   = 10 * time.Second    // between two checks for views that no task reads any more
+	viewLasts   = 30 * 24 * time.Hour // how long the views of another agent on the same engine are left alone
+	readerGrace = 5 * time.Second     // for a task to end, when the replica that it reads is about to be promoted
 )
 
-// views are what tasks of this node read of copies, by viewOf. They are on the disk of the engine, so that tasks outlive this
-// agent.
+// views tracks the views of this node's tasks: fixed snapshots of replicas that tasks mount to read. They are on the disk of the engine,
+// so that tasks outlive this agent.
 type views struct {
 	mu      sync.Mutex           // guards the fields below
-	starts  map[string]time.Time // when the start of the task was over; zero if it is under way
-	cleared bool                 // none is left
+	starts  map[string]time.Time // when the start of a task was over, by viewOf; zero while it is under way
+	cleared bool                 // no view is left on the disk
 }
 
 // viewOf names the views of an attempt. The nodes that share an engine have different ones.
@@ -32,93 +35,91 @@ func viewOf(l runtime.Labels) string {
 	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Life, l.Slot, l.Epoch)
 }
 
-// view returns runtime.Spec.View for a task, and what to call when its start is over.
-func (p *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), over func()) {
+// view returns the function for runtime.Spec.View, which makes the snapshots of the replicas that a task reads, or nil if it reads none.
+// Call over when the start of the task is over.
+func (l *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), over func()) {
 	var names []string
 	for _, v := range spec.Access.Volumes {
 		if v.OfCopy() {
 			names = append(names, v.Source)
 		}
 	}
-	if len(names) == 0 || p.copies == nil {
+	if len(names) == 0 || l.replicator == nil {
 		return nil, func() {}
 	}
 	name := viewOf(spec.Labels)
 	note := func(at time.Time) {
-		p.views.mu.Lock()
-		defer p.views.mu.Unlock()
-		if p.views.starts == nil {
-			p.views.starts = map[string]time.Time{}
+		l.views.mu.Lock()
+		defer l.views.mu.Unlock()
+		if l.views.starts == nil {
+			l.views.starts = map[string]time.Time{}
 		}
-		p.views.starts[name], p.views.cleared = at, false
+		l.views.starts[name], l.views.cleared = at, false
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
-		if err := p.World().CanRead(record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
+		if err := l.state.View().CanRead(record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
 			return nil, err
 		}
-		return p.copies.View(ctx, name, names)
+		return l.replicator.View(ctx, name, names)
 	}, func() { note(time.Now()) }
 }
 
 // watchViews removes the views that no task reads any more, until ctx ends.
-func (p *Loop) watchViews(ctx context.Context) error {
+func (l *Loop) watchViews(ctx context.Context) error {
 	for pause(ctx, viewPause) {
-		p.dropViews(ctx)
+		l.dropViews(ctx)
 	}
 	return nil
 }
 
 // dropViews removes the views of tasks that have ended, also of those that an earlier agent has started.
-func (p *Loop) dropViews(ctx context.Context) {
-	p.Lock()
-	list := p.Core.Listing()
-	p.Unlock()
+func (l *Loop) dropViews(ctx context.Context) {
+	list := state.Get(l.state, (*core.Core).Listing)
 	read := map[string]bool{}
 	for _, h := range list.Containers {
 		read[viewOf(h.Labels)] = h.State != runtime.Exited
 	}
-	p.views.mu.Lock()
-	for name, over := range p.views.starts {
+	l.views.mu.Lock()
+	for name, over := range l.views.starts {
 		if read[name] = read[name] || over.IsZero() || !over.Before(list.At); !over.IsZero() && over.Before(list.At) {
-			delete(p.views.starts, name)
+			delete(l.views.starts, name)
 		}
 	}
-	idle := p.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || p.copies == nil
-	p.views.mu.Unlock()
+	idle := l.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || l.replicator == nil
+	l.views.mu.Unlock()
 	if idle {
 		return
 	}
-	some, err := p.copies.DropViews(ctx, func(name string, made time.Time) bool {
-		own := strings.HasPrefix(name, string(p.ID)+".")
+	some, err := l.replicator.DropViews(ctx, func(name string, made time.Time) bool {
+		own := strings.HasPrefix(name, string(l.state.ID)+".")
 		return read[name] || !own && time.Since(made) < viewLasts
 	})
 	if err != nil {
-		p.Log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
+		l.log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
 	}
-	p.views.mu.Lock()
-	defer p.views.mu.Unlock()
-	p.views.cleared = !some && len(p.views.starts) == 0
+	l.views.mu.Lock()
+	defer l.views.mu.Unlock()
+	l.views.cleared = !some && len(l.views.starts) == 0
 }
 
-// endReaders ends the tasks that read the copies of volumes on this node, which others are about to write to. Of what it cannot
-// end, the volumes get files of their own.
-func (p *Loop) endReaders(ctx context.Context, volumes []string) {
-	p.Lock()
-	ends := p.Core.EndReaders(volumes, time.Now())
-	p.UnlockAndPut()
+// endReaders ends the tasks that read this node's replicas of volumes, which are about to be promoted and written to. If it cannot end
+// one, the volumes get files of their own, apart from that task's view.
+func (l *Loop) endReaders(ctx context.Context, volumes []string) {
+	var ends []action.Container
+	l.state.Update(func(c *core.Core) { ends = c.EndReaders(volumes, time.Now()) })
 	if len(ends) == 0 {
 		return
 	}
 	var ending sync.WaitGroup
 	for _, h := range ends {
 		ending.Go(func() {
-			if err := p.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
-				p.Log.WithError(err).WithField("task", h.Labels.Task().String()).Warn("a task that reads a copy of a volume cannot be ended")
+			if err := l.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
+				l.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn("a task that reads a copy of a volume cannot be ended")
 			}
 		})
 	}
 	ending.Wait()
-	p.list(ctx)
-	p.dropViews(ctx)
+	l.list(ctx)
+	l.dropViews(ctx)
 }

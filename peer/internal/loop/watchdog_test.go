@@ -10,9 +10,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
@@ -36,16 +36,14 @@ func TestWatchdog(t *testing.T) {
 
 func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
 	var stuck []time.Time
-	p := still(t, func() { stuck = append(stuck, time.Now()) })
+	p, s := still(t, func() { stuck = append(stuck, time.Now()) })
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go func() { _ = p.Watch(ctx) }() // ends with ctx
 	if others {
 		go func() {
 			for ctx.Err() == nil {
-				p.Lock()
-				_ = p.Core.Ready()
-				p.Unlock()
+				_ = state.Get(s, (*core.Core).Ready)
 				time.Sleep(3 * time.Second)
 			}
 		}()
@@ -53,7 +51,7 @@ func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
 	var turned time.Time
 	for range 5 {
 		time.Sleep(slow)
-		p.Turned()
+		p.Ticked()
 		turned = time.Now()
 	}
 	if len(stuck) > 0 {
@@ -67,32 +65,29 @@ func watchdogCalls(t *testing.T, others bool, slow, after time.Duration) {
 	}
 }
 
-// A node that is too busy to answer whether it takes care of a job is taken to do so. If another
-// node took the job over, both would only have more work.
+// A node that is too busy to answer whether it coordinates a job is taken to do so. If another
+// node stepped in, both would only have more work.
 func TestBusyNodeTakesCare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := still(t, nil)
-		takesCare := func() bool {
-			a, _ := p.Reply(t.Context(), "", rpc.Question{Op: "on", Job: "web", Life: 1})
-			return a.On
-		}
-		if takesCare() {
+		p, s := still(t, nil)
+		coordinates := func() bool { return p.Coordinates(t.Context(), "web", 1) }
+		if coordinates() {
 			t.Error("the node takes care of a job that it does not know")
 		}
-		p.Lock()
-		defer p.Unlock()
-		began := time.Now()
-		if !takesCare() {
-			t.Error("a busy node says that it does not take care of a job")
-		}
-		if took := time.Since(began); took > 1500*time.Millisecond {
-			t.Errorf("the answer took %v, but the node that asks waits only 2s", took)
-		}
+		s.Read(func(*core.Core) {
+			began := time.Now()
+			if !coordinates() {
+				t.Error("a busy node says that it does not take care of a job")
+			}
+			if took := time.Since(began); took > 1500*time.Millisecond {
+				t.Errorf("the answer took %v, but the node that asks waits only 2s", took)
+			}
+		})
 	})
 }
 
 // still returns a node whose loop does not run.
-func still(t *testing.T, stuck func()) *loop.Loop {
+func still(t *testing.T, stuck func()) (*loop.Loop, *state.State) {
 	t.Helper()
 	dir, err := identity.Open(t.TempDir())
 	if err != nil {
@@ -105,5 +100,5 @@ func still(t *testing.T, stuck func()) *loop.Loop {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return loop.New(s)
+	return loop.New(s), s
 }

@@ -14,19 +14,21 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Cluster describes the cluster, see api.Service.
-func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
-	w := p.World()
-	v := p.viewOf(w)
+func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
+	w := rq.state.View()
+	v := rq.viewOf(w)
 	c := api.Cluster{
-		ID: p.Config.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
-		Profile: string(p.Config.Profile), Versions: map[string]int{}, Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
+		ID: rq.cfg.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
+		Profile: string(rq.cfg.Profile), Versions: map[string]int{}, Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
 	}
 	for _, n := range w.Nodes {
 		if n.Alive && n.Version != "" {
@@ -34,9 +36,9 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 		}
 	}
 	if v.Isolated {
-		c.Alarms = append(c.Alarms, api.Alarm{Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", p.Config.Name, v.Known-1)})
+		c.Alarms = append(c.Alarms, api.Alarm{Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", rq.cfg.Name, v.Known-1)})
 	}
-	c.Alarms = append(c.Alarms, p.alarms(w)...)
+	c.Alarms = append(c.Alarms, state.Get(rq.state, func(node *core.Core) []api.Alarm { return rq.alarms(node, w) })...)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		c.Alarms = append(c.Alarms, status.Alarms(w, w.Nodes[id])...)
 	}
@@ -44,107 +46,105 @@ func (p *Requests) Cluster(context.Context) (api.Cluster, error) {
 }
 
 // alarms returns the alarms of this node itself.
-func (p *Requests) alarms(w *world.World) []api.Alarm {
-	p.Lock()
-	defer p.Unlock()
+func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 	var out []api.Alarm
 	raise := func(code, format string, args ...any) {
 		out = append(out, api.Alarm{Code: code, Detail: fmt.Sprintf(format, args...)})
 	}
 	if why := w.NotReady; why != nil {
-		raise("not_ready", "node %s is not ready: %s", p.Config.Name, why)
+		raise("not_ready", "node %s is not ready: %s", rq.cfg.Name, why)
 	}
-	if off := p.Core.ClockOff(); off > record.ClockLimit {
-		raise("clock_off", "the clock of node %s is %s off from the other nodes'", p.Config.Name, off.Round(time.Second))
+	if off := c.ClockOff(); off > record.ClockLimit {
+		raise("clock_off", "the clock of node %s is %s off from the other nodes'", rq.cfg.Name, off.Round(time.Second))
 	}
-	for _, a := range p.Membership.VersionConflicts() {
+	for _, a := range rq.state.Membership.VersionConflicts() {
 		raise("versions", "%v", a)
 	}
 	for _, why := range status.Unreadable(w) {
-		raise("unreadable", "node %s %s", p.Config.Name, why)
+		raise("unreadable", "node %s %s", rq.cfg.Name, why)
 	}
-	if since := p.Replica.FullSince(); !since.IsZero() {
-		raise("table_full", "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", p.Config.Name)
+	if since := rq.state.Table.FullSince(); !since.IsZero() {
+		raise("table_full", "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
 	}
-	if p.Membership.Isolated() && p.Membership.Strangers() {
-		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER", p.Config.Name)
+	if rq.state.Membership.Isolated() && rq.state.Membership.Strangers() {
+		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER", rq.cfg.Name)
 	}
-	for name := range p.Drivers {
-		if why := p.Core.Fault(name); why != "" {
-			raise("driver", "node %s cannot use its driver %s: %s", p.Config.Name, name, why)
+	for name := range rq.state.Drivers {
+		if why := c.Fault(name); why != "" {
+			raise("driver", "node %s cannot use its driver %s: %s", rq.cfg.Name, name, why)
 		}
 	}
 	slices.SortFunc(out, func(a, b api.Alarm) int { return cmp.Compare(a.Code+a.Detail, b.Code+b.Detail) })
-	if p.AsideLeft > 0 {
-		raise("set_aside", "node %s set aside %s that the others did not know: orch recover lists and restores them", p.Config.Name, plural(p.AsideLeft, "job"))
+	if jobs := int(rq.state.Quarantined.Load()); jobs > 0 {
+		raise("set_aside", "node %s set aside %s that the others did not know: orch recover lists and restores them", rq.cfg.Name, plural(jobs, "job"))
 	}
 	return out
 }
 
 // JoinCluster makes this node a member of the cluster of a token, see api.Service. If that is not
 // the cluster it is in, Config.Move replaces this node by another.
-func (p *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, error) {
+func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined, error) {
 	secret, err := checkJoining(j)
 	if err != nil {
 		return api.Joined{}, err
 	}
 	if j.Token == "" {
-		return p.rejoin(ctx, j)
+		return rq.rejoin(ctx, j)
 	}
-	if secret != p.Config.Secret {
-		if err := p.Unbound(); err != nil && secret.ClusterID() != p.Config.Secret.ClusterID() {
+	if secret != rq.cfg.Secret {
+		if err := rq.Unbound(); err != nil && secret.ClusterID() != rq.cfg.Secret.ClusterID() {
 			return api.Joined{}, err
 		}
-		if p.Config.Move == nil {
-			return api.Joined{}, api.Errorf(api.NotSupported, "this program cannot change the cluster of node %s while it runs", p.Config.Name)
+		if rq.cfg.Move == nil {
+			return api.Joined{}, api.Errorf(api.NotSupported, "this program cannot change the cluster of node %s while it runs", rq.cfg.Name)
 		}
-		return p.Config.Move(ctx, secret, j)
+		return rq.cfg.Move(ctx, secret, j)
 	}
-	already := p.Ready(ctx) == nil
-	p.checkKey(j.Peers)
-	p.Membership.Call(j.Peers)
-	if err := p.AwaitReady(ctx, j.Within()); err != nil {
+	already := rq.Ready(ctx) == nil
+	rq.checkKey(j.Peers)
+	rq.state.Membership.Call(j.Peers)
+	if err := rq.AwaitReady(ctx, j.Within()); err != nil {
 		return api.Joined{}, err
 	}
-	c, err := p.Cluster(ctx)
+	c, err := rq.Cluster(ctx)
 	return api.Joined{Already: already, Cluster: c}, err
 }
 
 // rejoin has a member meet its own cluster at other addresses than those it knows.
-func (p *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
-	if p.View().Known <= 1 {
-		e := api.Errorf(api.Invalid, "node %s knows no other member, so it needs a token to join", p.Config.Name)
+func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
+	if rq.View().Known <= 1 {
+		e := api.Errorf(api.Invalid, "node %s knows no other member, so it needs a token to join", rq.cfg.Name)
 		e.Fields = []api.FieldError{{Pointer: "#/token", Detail: "is needed"}}
 		return api.Joined{}, e
 	}
-	if err := p.IfCloned(); err != nil {
+	if err := rq.state.CloneError(); err != nil {
 		return api.Joined{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.Within())
 	defer cancel()
-	switch err := p.Membership.Join(ctx, j.Peers); {
+	switch err := rq.state.Membership.Join(ctx, j.Peers); {
 	case errors.Is(err, presence.ErrWrongToken):
-		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "), p.Config.Name).
+		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "), rq.cfg.Name).
 			WithHint("give the token that orch token prints there, with --token-file")
 	case err != nil:
 		return api.Joined{}, api.Errorf(api.JoinFailed, "%v", err)
 	}
-	if err := p.AwaitReady(ctx, j.Within()); err != nil {
+	if err := rq.AwaitReady(ctx, j.Within()); err != nil {
 		return api.Joined{}, err
 	}
-	c, err := p.Cluster(ctx)
+	c, err := rq.Cluster(ctx)
 	return api.Joined{Already: true, Cluster: c}, err
 }
 
 // checkKey has a node that is the only member of its cluster find out whether it is a clone, before it meets peers that have its
 // secret. They have that from a clone of its data directory, or it from theirs.
-func (p *Requests) checkKey(peers []string) {
-	p.Lock()
-	defer p.Unlock()
-	if is, _ := p.Core.Standing(); is != members.Clone && len(peers) > 0 && p.Core.Alone() {
-		p.Core.Check(peers, time.Now())
-		p.Membership.SetStanding(members.Checking)
-	}
+func (rq *Requests) checkKey(peers []string) {
+	rq.state.Update(func(c *core.Core) {
+		if is, _ := c.Standing(); is != members.Clone && len(peers) > 0 && c.Alone() {
+			c.Check(peers, time.Now())
+			rq.state.Membership.SetStanding(members.Checking)
+		}
+	})
 }
 
 // checkJoining checks a request to join, and returns the secret in its token, if it has one. No error
@@ -172,14 +172,14 @@ func checkJoining(j api.Joining) (identity.Secret, error) {
 // Unbound returns nil if nothing would be lost with this node's cluster: the node is the only
 // member, and the cluster never had a job. Otherwise the error says what would be lost. It may also
 // be called after Run.
-func (p *Requests) Unbound() error {
+func (rq *Requests) Unbound() error {
 	nodes, jobs, removed := 0, 0, 0
-	for _, v := range p.World().Nodes {
+	for _, v := range rq.state.View().Nodes {
 		if !v.Left {
 			nodes++
 		}
 	}
-	p.Replica.Range("j/", func(r gossip.Record) bool {
+	rq.state.Table.Range("j/", func(r gossip.Record) bool {
 		if r.Removed {
 			removed++
 		} else {
@@ -187,7 +187,7 @@ func (p *Requests) Unbound() error {
 		}
 		return true
 	})
-	_, lost := p.Config.Dir.Lost()
+	_, lost := rq.cfg.Dir.Lost()
 	if nodes <= 1 && jobs+removed == 0 && !lost {
 		return nil
 	}
@@ -197,7 +197,7 @@ func (p *Requests) Unbound() error {
 	} else if jobs == 0 && removed > 0 {
 		had += ", but it had some"
 	}
-	return api.Errorf(api.OtherCluster, "this node belongs to cluster %s (%s, %s)", p.Config.Secret.ClusterID(), plural(nodes, "node"), had).
+	return api.Errorf(api.OtherCluster, "this node belongs to cluster %s (%s, %s)", rq.cfg.Secret.ClusterID(), plural(nodes, "node"), had).
 		WithHint("orch leave first: two clusters are never merged")
 }
 
@@ -210,23 +210,23 @@ func plural(n int, noun string) string {
 
 // AwaitReady waits until this node is ready. If that takes longer than within, it returns why the
 // node is not ready. A clone fails at once.
-func (p *Requests) AwaitReady(ctx context.Context, within time.Duration) error {
+func (rq *Requests) AwaitReady(ctx context.Context, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		err := p.Ready(ctx)
+		err := rq.Ready(ctx)
 		if err == nil {
 			return nil
 		}
-		if cloned := p.IfCloned(); cloned != nil {
+		if cloned := rq.state.CloneError(); cloned != nil {
 			return cloned
 		}
 		select {
 		case <-ctx.Done():
 			return err
-		case <-p.Ctx.Done():
+		case <-rq.state.Ctx.Done():
 			return errors.New("the node is stopping")
 		case <-tick.C:
 		}

@@ -14,36 +14,37 @@ import (
 // runtime.ComposeDriver takes.
 const composeWait = 4 * time.Second
 
-// composePerFrame is how many containers of docker compose one answer lists, so that it fits into a message.
+// composePerFrame is how many containers of docker compose one response lists, so that it fits into a frame.
 const composePerFrame = 50
 
 // NodeCompose lists the containers of docker compose on a node, see api.Service.
-func (p *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeContainer, error) {
-	out, err := listFrom(ctx, p, id, rpc.Question{Op: "compose", Work: composeWait}, func(a rpc.Answer) []api.ComposeContainer { return a.Compose })
-	if api.CodeOf(err) == api.BadRequest { // it does not know the question
+func (rq *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeContainer, error) {
+	list := func(resp rpc.ComposeResponse) []api.ComposeContainer { return resp.Containers }
+	out, err := listFrom(ctx, rq, id, rpc.Compose.Allow(composeWait), list)
+	if api.CodeOf(err) == api.BadRequest { // it does not know the operation
 		return nil, api.Errorf(api.NotSupported, "node %s runs an older orch, which cannot say what docker compose has there", id)
 	}
 	return out, err
 }
 
-// ownCompose sends what docker compose has on this machine.
-func (p *Requests) ownCompose(ctx context.Context, send func([]api.ComposeContainer) error) error {
+// serveCompose sends the containers that docker compose has on this machine.
+func (rq *Requests) serveCompose(ctx context.Context, _ rpc.Empty, send func(rpc.ComposeResponse) error) (last rpc.ComposeResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, composeWait)
 	defer cancel()
-	for _, driver := range p.Drivers {
+	for _, driver := range rq.state.Drivers {
 		d, ok := driver.(runtime.ComposeDriver)
 		if !ok {
 			continue
 		}
 		all, err := d.ComposeContainers(ctx)
 		if err != nil {
-			return api.Errorf(api.NodeUnreachable, "node %s: %v", p.Config.Name, err)
+			return last, api.Errorf(api.NodeUnreachable, "node %s: %v", rq.cfg.Name, err)
 		}
 		for some := range slices.Chunk(all, composePerFrame) {
-			if err := send(some); err != nil {
-				return err
+			if err := send(rpc.ComposeResponse{Containers: some}); err != nil {
+				return last, err
 			}
 		}
 	}
-	return nil
+	return last, nil
 }

@@ -29,8 +29,8 @@ var execLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: api.MaxExec + 64}
 // errSilent is the cause of a context if a node does not take a command in time.
 var errSilent = errors.New("it does not answer")
 
-// execRequest asks a node to run a command in one of its tasks. It begins a stream of talk.ExecProtocol, and package
-// attach describes the rest.
+// execRequest asks a node to run a command in one of its tasks. It begins a stream of [rpc.ExecProtocol], and package attach describes
+// the rest.
 type execRequest struct {
 	Job    string   `json:"job"`
 	Life   int64    `json:"life"`
@@ -45,11 +45,11 @@ func (q execRequest) task() api.TaskID {
 }
 
 // Exec runs a command in a task, see api.Service.
-func (p *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
+func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	if err := e.Validate(); err != nil {
 		return api.ExecEnd{}, err
 	}
-	t, epoch, err := p.taskToExec(ctx, name)
+	t, epoch, err := rq.taskToExec(ctx, name)
 	if err != nil {
 		return api.ExecEnd{}, err
 	}
@@ -67,32 +67,32 @@ func (p *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 		return api.ExecEnd{}, notRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
-		if err := p.World().MayEnter(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+		if err := rq.state.View().MayEnter(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
 			return api.ExecEnd{}, err
 		}
 	}
-	if node != p.ID {
-		return p.execThere(ctx, node, q, c)
+	if node != rq.state.ID {
+		return rq.execThere(ctx, node, q, c)
 	}
-	if !p.commands.Acquire(p.Host.ID()) {
-		return api.ExecEnd{}, tooManyCommands(p.Config.Name)
+	if !rq.commands.Acquire(rq.state.RPC.Host.ID()) {
+		return api.ExecEnd{}, tooManyCommands(rq.cfg.Name)
 	}
-	defer p.commands.Release(p.Host.ID())
-	return p.execHere(ctx, q, c)
+	defer rq.commands.Release(rq.state.RPC.Host.ID())
+	return rq.execHere(ctx, q, c)
 }
 
 // taskToExec returns the task that name means, and the epoch of the attempt if it names one. A job
 // stands for the only one of its tasks that runs, or for the only one that it has.
-func (p *Requests) taskToExec(ctx context.Context, name string) (api.Task, uint64, error) {
+func (rq *Requests) taskToExec(ctx context.Context, name string) (api.Task, uint64, error) {
 	if !api.ValidJobName(name) {
 		id, err := api.ParseTaskID(name)
 		if err != nil {
 			return api.Task{}, 0, err
 		}
-		t, err := p.Task(ctx, id.Slot())
+		t, err := rq.Task(ctx, id.Slot())
 		return t, id.Epoch, err
 	}
-	tasks, err := p.Tasks(ctx, api.TaskFilter{Job: name})
+	tasks, err := rq.Tasks(ctx, api.TaskFilter{Job: name})
 	if err != nil {
 		return api.Task{}, 0, err
 	}
@@ -134,18 +134,18 @@ func notRunning(t api.Task, epoch uint64) error {
 }
 
 // execHere runs a command in a task of this node.
-func (p *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
-	driver, container := p.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
-	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), p.Config.Name).WithHint("orch ps %s says how it stands", q.Job)
-	if p.Drivers[driver] == nil {
+func (rq *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+	driver, container := rq.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
+	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), rq.cfg.Name).WithHint("orch ps %s says how it stands", q.Job)
+	if rq.state.Drivers[driver] == nil {
 		return api.ExecEnd{}, gone
 	}
-	log := p.Log.WithFields(logrus.Fields{"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " "))})
+	log := rq.log.WithFields(logrus.Fields{"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " "))})
 	if q.Exec.User != "" || q.Exec.Privileged {
 		log = log.WithFields(logrus.Fields{"user": q.Exec.User, "privileged": q.Exec.Privileged})
 	}
 	log.Info("a client runs a command in a task")
-	end, err := p.Drivers[driver].Exec(ctx, container, q.Exec, c)
+	end, err := rq.state.Drivers[driver].Exec(ctx, container, q.Exec, c)
 	switch {
 	case errors.Is(err, runtime.ErrLeftRunning):
 		log.WithError(err).Warn("the command goes on without its client")
@@ -156,14 +156,14 @@ func (p *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient
 }
 
 // execThere has another node run a command.
-func (p *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+func (rq *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	unreachable := func(err error) error {
-		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v", p.NameNow(node), q.task().Slot(), err)
+		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v", rq.state.NameOf(node), q.task().Slot(), err)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	late := time.AfterFunc(execWait, func() { cancel(errSilent) })
-	s, err := p.Talk.Open(ctx, node, execLimits, rpc.ExecProtocol)
+	s, err := rq.state.RPC.Open(ctx, node, execLimits, rpc.ExecProtocol)
 	if err != nil {
 		return api.ExecEnd{}, unreachable(err)
 	}
@@ -177,34 +177,34 @@ func (p *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest
 	case errors.Is(context.Cause(ctx), errSilent), errors.Is(err, attach.ErrBroken) && late.Stop():
 		return end, unreachable(errSilent)
 	case errors.Is(err, attach.ErrBroken):
-		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", p.NameNow(node))
+		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", rq.state.NameOf(node))
 	}
 	return end, err
 }
 
 // serveExec runs commands that other nodes ask for.
-func (p *Requests) serveExec() {
-	p.Handle(rpc.ExecProtocol, p2p.Handler{
-		Streams: p.commands, Limits: execLimits,
+func (rq *Requests) serveExec() {
+	rq.state.RPC.HandleProtocol(rpc.ExecProtocol, p2p.Handler{
+		Streams: rq.commands, Limits: execLimits,
 		Answer: func(ctx context.Context, s *p2p.Stream) error {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
-			defer context.AfterFunc(p.Ctx, cancel)()
+			defer context.AfterFunc(rq.state.Ctx, cancel)()
 			var q execRequest
 			late := time.AfterFunc(execWait, func() { _ = s.Reset() })
 			err := s.Receive(&q)
 			if late.Stop(); err != nil {
 				return fmt.Errorf("read a command: %w", err)
 			}
-			q.Client += " through node " + p.NameNow(rpc.NodeID(s.Conn().RemotePeer()))
+			q.Client += " through node " + rq.state.NameOf(rpc.NodeID(s.Conn().RemotePeer()))
 			return attach.Serve(ctx, execConn{s, late}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
 				if err := q.Exec.Validate(); err != nil {
 					return api.ExecEnd{}, err
 				}
-				return p.execHere(ctx, q, c)
+				return rq.execHere(ctx, q, c)
 			})
 		},
-		Refusal: attach.Note{Error: tooManyCommands(p.Config.Name)}, RefusalStreams: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
+		Refusal: attach.Note{Error: tooManyCommands(rq.cfg.Name)}, RefusalStreams: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
 	})
 }
 

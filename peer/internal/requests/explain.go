@@ -9,43 +9,44 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
 // Limits of what is explained at once.
 const (
-	maxStories   = 100  // tasks
-	maxSheets    = 16   // auctions whose sheets are asked for
-	maxGroups    = 50   // reasons of refusals
-	wholeSheet   = 2000 // slots and awards of a sheet that fits into a message
-	sheetsListed = 100  // auctions of one slot in one answer
+	maxStories        = 100  // tasks
+	maxAuctionRecords = 16   // auctions whose records are fetched
+	maxGroups         = 50   // reasons of refusals
+	maxWholeRecord    = 2000 // slots and awards of an auction record that still fits into a frame
+	maxAuctionsListed = 100  // auctions of one slot in one response
 )
 
-// Explain tells why tasks are where they are, see api.Service. If the nodes that have the sheets of
-// the auctions do not answer in time, it leaves out the bids. The records alone say which node has
-// a task, since when and why.
-func (p *Requests) Explain(ctx context.Context, name string) (api.Explanation, error) {
+// Explain tells why tasks are where they are, see api.Service. If the nodes that have the auction records do not respond in time, it
+// leaves out the bids. The table alone says which node has a task, since when and why.
+func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, error) {
 	e := api.Explanation{Tasks: []api.TaskStory{}, Refusals: []api.RefusalGroup{}}
 	var tasks []api.Task
 	id, err := api.ParseTaskID(name)
 	if api.ValidJobName(name) {
 		id.Job = name
-		tasks, err = p.Tasks(ctx, api.TaskFilter{Job: name})
+		tasks, err = rq.Tasks(ctx, api.TaskFilter{Job: name})
 	} else if err == nil {
 		tasks = make([]api.Task, 1)
-		tasks[0], err = p.Task(ctx, name)
+		tasks[0], err = rq.Task(ctx, name)
 	}
 	if err != nil {
 		return e, err
 	}
-	if e.Job, err = p.Job(ctx, id.Job); err != nil {
+	if e.Job, err = rq.Job(ctx, id.Job); err != nil {
 		return e, err
 	}
-	e.Service = p.serviceOf(ctx, id.Job)
+	e.Service = rq.serviceOf(ctx, id.Job)
 	slices.SortStableFunc(tasks, func(a, b api.Task) int {
 		if waits(a) == waits(b) {
 			return 0
@@ -56,22 +57,22 @@ func (p *Requests) Explain(ctx context.Context, name string) (api.Explanation, e
 	})
 	n := min(len(tasks), maxStories)
 	tasks, e.Omitted = tasks[:n], len(tasks)-n
-	sheets := p.sheetsOf(ctx, tasks)
+	sheets := rq.auctionRecordsOf(ctx, tasks)
 	slices.SortStableFunc(tasks, func(a, b api.Task) int { return cmp.Compare(a.Index, b.Index) })
 	e.Refusals = refusalGroups(tasks, sheets)
-	p.Lock()
-	defer p.Unlock()
-	w := p.Core.World(time.Now())
-	for _, t := range tasks {
-		e.Tasks = append(e.Tasks, p.taskStory(w, t, sheets[t.Auction]))
-	}
+	rq.state.Read(func(c *core.Core) {
+		w := c.World(time.Now())
+		for _, t := range tasks {
+			e.Tasks = append(e.Tasks, taskStory(w, rq.state.Tracker(c), t, sheets[t.Auction]))
+		}
+	})
 	return e, nil
 }
 
-// taskStory returns what the records say about a task, and how its node won it. Lock held.
-func (p *Requests) taskStory(w *world.World, t api.Task, sheet *api.Sheet) api.TaskStory {
+// taskStory returns what the table and the tracker say about a task, and how its node won it. The auction record may be nil.
+func taskStory(w *world.World, tracker *events.Tracker, t api.Task, sheet *api.Sheet) api.TaskStory {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
-	s := api.TaskStory{Task: t, History: p.Attempts(w, k, t.State == api.Lost)}
+	s := api.TaskStory{Task: t, History: tracker.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
 	case waits(t) && j != nil && w.Condition(j, k) != world.Spent:
@@ -93,22 +94,22 @@ func (p *Requests) taskStory(w *world.World, t api.Task, sheet *api.Sheet) api.T
 	return s
 }
 
-// sheetsOf fetches the sheets of the tasks' auctions, at most maxSheets of them. It leaves out
-// those that do not come in time.
-func (p *Requests) sheetsOf(ctx context.Context, tasks []api.Task) map[string]*api.Sheet {
-	ctx, cancel := context.WithTimeout(ctx, rpc.Wait)
+// auctionRecordsOf fetches the records of the tasks' auctions by id, at most maxAuctionRecords of them. It leaves out those that do not
+// come in time.
+func (rq *Requests) auctionRecordsOf(ctx context.Context, tasks []api.Task) map[string]*api.Sheet {
+	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout)
 	defer cancel()
 	out := map[string]*api.Sheet{}
 	var mu sync.Mutex // guards out
 	var asking sync.WaitGroup
 	asked := map[string]bool{}
 	for _, t := range tasks {
-		if t.Auction == "" || asked[t.Auction] || len(asked) == maxSheets {
+		if t.Auction == "" || asked[t.Auction] || len(asked) == maxAuctionRecords {
 			continue
 		}
 		asked[t.Auction] = true
 		asking.Go(func() {
-			sheet, err := p.lastSheet(ctx, t)
+			sheet, err := rq.lastAuctionRecord(ctx, t)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -159,81 +160,82 @@ func refusalGroups(tasks []api.Task, sheets map[string]*api.Sheet) []api.Refusal
 	return out
 }
 
-// Auction returns the sheet of a task's auction, or of an earlier one of its slot, see api.Service.
-func (p *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet, error) {
-	t, err := p.Task(ctx, id)
+// Auction returns the record of a task's auction, or of an earlier one of its slot, see api.Service.
+func (rq *Requests) Auction(ctx context.Context, id string, back int) (api.Sheet, error) {
+	t, err := rq.Task(ctx, id)
 	if err != nil {
 		return api.Sheet{}, err
 	}
 	if back > 0 {
-		return p.earlierSheet(ctx, t, back)
+		return rq.earlierAuctionRecord(ctx, t, back)
 	}
 	if t.Auction == "" {
 		return api.Sheet{}, api.Errorf(api.AuctionExpired, "task %s has not been auctioned yet", id)
 	}
-	return p.lastSheet(ctx, t)
+	return rq.lastAuctionRecord(ctx, t)
 }
 
-// lastSheet returns the sheet of the auction that t names. The auctioneer of the last attempt has
-// it or, if no node took the slot, the job's coordinator.
-func (p *Requests) lastSheet(ctx context.Context, t api.Task) (api.Sheet, error) {
+// lastAuctionRecord returns the record of the auction that t names. The auctioneer of the last attempt has it or, if no node took the
+// slot, the job's coordinator.
+func (rq *Requests) lastAuctionRecord(ctx context.Context, t api.Task) (api.Sheet, error) {
 	k := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
-	w, keeper := p.World(), p.ID
+	w, keeper := rq.state.View(), rq.state.ID
 	if a := w.Slots(k); a != nil && a.Auction == t.Auction {
 		keeper = a.Auctioneer
 	} else if first := w.Coordinator(w.Job(t.Job)); first != "" && status.AuctionID(w, k) != t.Auction {
 		keeper = first
 	}
-	sheet, err := p.sheetAt(ctx, keeper, t.Auction, t.Index)
+	sheet, err := rq.fetchAuctionRecord(ctx, keeper, t.Auction, t.Index)
 	if api.CodeOf(err) == api.NodeUnreachable {
 		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone with node %s, which held it", t.Auction, w.NameOf(keeper))
 	}
 	return sheet, err
 }
 
-// sheetAt asks a node for a sheet.
-func (p *Requests) sheetAt(ctx context.Context, keeper api.NodeID, id string, slot int) (api.Sheet, error) {
-	sheet, err := oneFrom(ctx, p, keeper, rpc.Question{Op: "sheet", ID: id, Slot: slot}, func(a rpc.Answer) *api.Sheet { return a.Sheet })
+// fetchAuctionRecord asks the node that held an auction for its record, which has at least the given slot.
+func (rq *Requests) fetchAuctionRecord(ctx context.Context, auctioneer api.NodeID, id string, slot int) (api.Sheet, error) {
+	resp, err := rpc.AuctionRecord.Call(ctx, rq.state.RPC, auctioneer, rpc.AuctionRequest{ID: id, Slot: slot})
+	sheet := orZero(resp.Record)
 	if err == nil && sheet.ID == "" {
 		err = api.Errorf(api.AuctionExpired, "the sheet of auction %s is gone", id)
 	}
 	return sheet, err
 }
 
-// serveSheet answers with a sheet. If that is too large for a message, the answer has only the slot
-// of the question.
-func (p *Requests) serveSheet(q rpc.Question) rpc.Answer {
-	s, ok := p.auctioneer.Sheets().Get(q.ID)
+// serveAuctionRecord returns the record of an auction that this node has held. If that is too large for a frame, the response has only
+// the slot of the request.
+func (rq *Requests) serveAuctionRecord(_ context.Context, req rpc.AuctionRequest) (rpc.AuctionResponse, error) {
+	s, ok := rq.auctioneer.Sheets().Get(req.ID)
 	if !ok {
-		return rpc.Answer{Error: api.Errorf(api.AuctionExpired, "node %s no longer has the sheet of auction %s", p.Config.Name, q.ID)}
+		return rpc.AuctionResponse{}, api.Errorf(api.AuctionExpired, "node %s no longer has the sheet of auction %s", rq.cfg.Name, req.ID)
 	}
-	if len(s.Slots)+len(s.Awards) > wholeSheet {
-		s = bidding.SheetForSlot(s, q.Slot)
+	if len(s.Slots)+len(s.Awards) > maxWholeRecord {
+		s = bidding.SheetForSlot(s, req.Slot)
 	}
-	return rpc.Answer{Sheet: &s}
+	return rpc.AuctionResponse{Record: &s}, nil
 }
 
-// serveAuctions lists the auctions of a slot whose sheets this node has.
-func (p *Requests) serveAuctions(q rpc.Question) rpc.Answer {
-	var out []rpc.HeldAuction
-	for _, s := range p.auctioneer.Sheets().Of(q.Job, q.Life, q.Slot) {
-		if len(out) < sheetsListed {
-			out = append(out, rpc.HeldAuction{ID: s.ID, At: s.StartedAt, Node: p.ID})
+// serveAuctions lists the auctions of a slot whose records this node has.
+func (rq *Requests) serveAuctions(_ context.Context, req rpc.SlotRequest) (resp rpc.AuctionsResponse, _ error) {
+	for _, s := range rq.auctioneer.Sheets().Of(req.Job, req.Incarnation, req.Slot) {
+		if len(resp.Auctions) < maxAuctionsListed {
+			resp.Auctions = append(resp.Auctions, rpc.AuctionRef{ID: s.ID, At: s.StartedAt, Node: rq.state.ID})
 		}
 	}
-	return rpc.Answer{Auctions: out}
+	return resp, nil
 }
 
-// earlierSheet returns the sheet of an earlier auction of t's slot. It counts back from the last
-// auction, and only counts those whose sheets live nodes still have.
-func (p *Requests) earlierSheet(ctx context.Context, t api.Task, back int) (api.Sheet, error) {
-	all := listFromAll(ctx, p, rpc.Question{Op: "auctions", Job: t.Job, Life: t.Life, Slot: t.Index}, func(a rpc.Answer) []rpc.HeldAuction { return a.Auctions })
-	slices.SortFunc(all, func(a, b rpc.HeldAuction) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID)) })
-	// If that sheet is gone, last is -1, since all others are earlier.
-	last := slices.IndexFunc(all, func(h rpc.HeldAuction) bool { return h.ID == t.Auction })
+// earlierAuctionRecord returns the record of an earlier auction of t's slot. It counts back from the last auction, and only counts
+// those whose records live nodes still have.
+func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back int) (api.Sheet, error) {
+	req := rpc.SlotRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
+	all := listFromAll(ctx, rq, rpc.Auctions, req, func(resp rpc.AuctionsResponse) []rpc.AuctionRef { return resp.Auctions })
+	slices.SortFunc(all, func(a, b rpc.AuctionRef) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID)) })
+	// If the record of the last auction is gone, last is -1, since all others are earlier.
+	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })
 	if last+back >= len(all) {
 		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the sheet of the auction of %s that was %d before the last", t.ID, back)
 	}
 	h := all[last+back]
-	return p.sheetAt(ctx, h.Node, h.ID, t.Index)
+	return rq.fetchAuctionRecord(ctx, h.Node, h.ID, t.Index)
 }

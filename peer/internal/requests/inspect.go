@@ -13,74 +13,76 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// How many containers and nodes one answer lists, so that it fits into a message. The labels of a
-// node may take some ten thousand bytes.
+// How many containers and nodes one response lists, so that it fits into a frame. The labels of a node may take some ten thousand bytes.
 const (
-	heldPerFrame  = 500
-	nodesPerFrame = 20
+	containersPerFrame = 500
+	nodesPerFrame      = 20
 )
 
 // NodeContainers lists the containers of a node, see api.Service.
-func (p *Requests) NodeContainers(ctx context.Context, id string) ([]api.Container, error) {
-	return listFrom(ctx, p, id, rpc.Question{Op: "containers", Work: state.EngineWait}, func(a rpc.Answer) []api.Container { return a.Held })
+func (rq *Requests) NodeContainers(ctx context.Context, id string) ([]api.Container, error) {
+	list := func(resp rpc.ContainersResponse) []api.Container { return resp.Containers }
+	return listFrom(ctx, rq, id, rpc.Containers.Allow(state.EngineWait), list)
 }
 
 // NodeDigest returns the digest of a node's table, see api.Service.
-func (p *Requests) NodeDigest(ctx context.Context, id string) (api.Digest, error) {
-	n, err := p.Node(ctx, id)
+func (rq *Requests) NodeDigest(ctx context.Context, id string) (api.Digest, error) {
+	n, err := rq.Node(ctx, id)
 	if err != nil {
 		return api.Digest{}, err
 	}
-	return oneFrom(ctx, p, n.ID, rpc.Question{Op: "digest"}, func(a rpc.Answer) *api.Digest { return a.Digest })
+	resp, err := rpc.Digest.Call(ctx, rq.state.RPC, n.ID, rpc.Empty{})
+	return orZero(resp.Digest), err
 }
 
 // NodeView lists the nodes as one of them sees them, see api.Service.
-func (p *Requests) NodeView(ctx context.Context, id string) ([]api.Node, error) {
-	return listFrom(ctx, p, id, rpc.Question{Op: "nodes"}, func(a rpc.Answer) []api.Node { return a.Nodes })
+func (rq *Requests) NodeView(ctx context.Context, id string) ([]api.Node, error) {
+	return listFrom(ctx, rq, id, rpc.Nodes, func(resp rpc.NodesResponse) []api.Node { return resp.Nodes })
 }
 
-// ownView sends the nodes as this one sees them.
-func (p *Requests) ownView(ctx context.Context, send func([]api.Node) error) error {
-	nodes, err := p.Nodes(ctx)
+// serveNodes sends the nodes as this one sees them.
+func (rq *Requests) serveNodes(ctx context.Context, _ rpc.Empty, send func(rpc.NodesResponse) error) (last rpc.NodesResponse, _ error) {
+	nodes, err := rq.Nodes(ctx)
 	if err != nil {
-		return err
+		return last, err
 	}
 	for some := range slices.Chunk(nodes, nodesPerFrame) {
-		if err := send(some); err != nil {
-			return err
+		if err := send(rpc.NodesResponse{Nodes: some}); err != nil {
+			return last, err
 		}
 	}
-	return nil
+	return last, nil
 }
 
-func (p *Requests) ownDigest() *api.Digest {
-	return &api.Digest{Node: p.ID, Name: p.Config.Name, Digest: p.Replica.Digest(), Records: p.Replica.Len()}
+func (rq *Requests) serveDigest(context.Context, rpc.Empty) (rpc.DigestResponse, error) {
+	d := api.Digest{Node: rq.state.ID, Name: rq.cfg.Name, Digest: rq.state.Table.Digest(), Records: rq.state.Table.Len()}
+	return rpc.DigestResponse{Digest: &d}, nil
 }
 
-// ownContainers sends this node's containers. It asks the drivers, since the last list may be old.
-func (p *Requests) ownContainers(ctx context.Context, send func([]api.Container) error) error {
-	for _, name := range slices.Sorted(maps.Keys(p.Drivers)) {
+// serveContainers sends this node's containers. It asks the drivers, since the last list may be old.
+func (rq *Requests) serveContainers(
+	ctx context.Context, _ rpc.Empty, send func(rpc.ContainersResponse) error,
+) (last rpc.ContainersResponse, _ error) {
+	for _, name := range slices.Sorted(maps.Keys(rq.state.Drivers)) {
 		lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
-		list, err := p.Drivers[name].List(lctx)
+		list, err := rq.state.Drivers[name].List(lctx)
 		cancel()
 		if err != nil {
-			return api.Errorf(api.NodeUnreachable, "node %s cannot list the containers of its driver %s: %v", p.Config.Name, name, err)
+			return last, api.Errorf(api.NodeUnreachable, "node %s cannot list the containers of its driver %s: %v", rq.cfg.Name, name, err)
 		}
-		p.Lock()
-		list = p.Own(name, list)
-		p.Unlock()
-		w := p.World()
+		list = rq.state.OwnContainers(name, list)
+		w := rq.state.View()
 		for i := range list {
 			list[i].Labels.TemplateHash = w.TemplateOf(&list[i])
 		}
 		slices.SortFunc(list, func(a, b runtime.Container) int { return cmp.Compare(a.ID, b.ID) })
-		for some := range slices.Chunk(list, heldPerFrame) {
-			if err := send(containers(name, some)); err != nil {
-				return err
+		for some := range slices.Chunk(list, containersPerFrame) {
+			if err := send(rpc.ContainersResponse{Containers: containers(name, some)}); err != nil {
+				return last, err
 			}
 		}
 	}
-	return nil
+	return last, nil
 }
 
 // containers returns the containers of one driver as users see them.

@@ -15,7 +15,7 @@ import (
 
 // Timing and limits of logs.
 const (
-	sourceWait   = rpc.Wait               // how long a line waits for lines of other sources
+	sourceWait   = rpc.Timeout            // how long a line waits for lines of other sources
 	followLag    = 250 * time.Millisecond // the same while following, once a source has answered
 	newRuns      = 500 * time.Millisecond // how often to check for new attempts
 	newRunsMost  = 10                     // checks without a change before it looks anyway
@@ -27,11 +27,11 @@ const (
 
 // logReader reads the logs that one caller asked for.
 type logReader struct {
-	p       *Requests
-	project string       // names are its jobs at the last look, unless it is ""
-	names   []api.TaskID // Index -1 is a whole job
-	options api.LogOptions
-	each    func(api.LogLine) error
+	requests *Requests
+	project  string       // names are its jobs as of the last resolve, unless it is ""
+	names    []api.TaskID // Index -1 is a whole job
+	options  api.LogOptions
+	each     func(api.LogLine) error
 
 	events  chan logEvent
 	readers sync.WaitGroup
@@ -45,8 +45,7 @@ type logReader struct {
 	faults  []api.LogLine         // not sent yet: if no source can be read, they are the error
 }
 
-// A logEvent is a line of a source, or its end. If it is neither, the node of the source has
-// AskRegistry.
+// A logEvent is a line of a source, or its end. If it is neither, it says that the node of the source has responded.
 type logEvent struct {
 	source *logSource
 	line   *api.LogLine
@@ -55,8 +54,8 @@ type logEvent struct {
 }
 
 // Logs streams what tasks wrote, see api.Service.
-func (p *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
-	r := &logReader{p: p, options: o, each: each, events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{}}
+func (rq *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+	r := &logReader{requests: rq, options: o, each: each, events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{}}
 	for _, name := range names {
 		id, err := api.ParseTaskID(name)
 		if api.ValidJobName(name) {
@@ -69,7 +68,7 @@ func (p *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, e
 	}
 	r.options.Project, r.project = "", o.Project
 	r.seen = r.revision()
-	tasks, err := r.look(true)
+	tasks, err := r.resolve(true)
 	if err != nil {
 		return err
 	}
@@ -205,7 +204,7 @@ func (r *logReader) follows(t logTask) bool {
 // startNext reads the run that has followed that of s, whose container has gone since the caller asked. If there
 // is none yet, there is nothing to read.
 func (r *logReader) startNext(ctx context.Context, s *logSource) error {
-	tasks, err := r.look(false)
+	tasks, err := r.resolve(false)
 	if err != nil {
 		return err
 	}
@@ -232,7 +231,7 @@ func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
 	if n := len(tasks) - len(waiting); n > maxSources {
 		r.anyRead = true
 		err := api.Errorf(api.TooLarge, "only %d of %d tasks can be read at once: name fewer tasks", maxSources, n)
-		if err := r.fault(logTask{id: tasks[0].id, name: r.p.Config.Name}, err); err != nil {
+		if err := r.fault(logTask{id: tasks[0].id, name: r.requests.cfg.Name}, err); err != nil {
 			return err
 		}
 	}
@@ -256,7 +255,7 @@ func (r *logReader) startNew(ctx context.Context) error {
 		return nil // a thousand readers should not take the node's lock for nothing
 	}
 	r.seen, r.skipped = now, 0
-	tasks, err := r.look(false)
+	tasks, err := r.resolve(false)
 	if err != nil {
 		return err
 	}
@@ -288,11 +287,11 @@ func (r *logReader) startNew(ctx context.Context) error {
 // revision returns a string that changes whenever the named tasks do.
 func (r *logReader) revision() string {
 	if r.project != "" {
-		return r.p.Revisions.Of("") // jobs may be added to it
+		return r.requests.state.Revisions.Of("") // jobs may be added to it
 	}
 	var b strings.Builder
 	for _, id := range r.names {
-		b.WriteString(r.p.Revisions.Of(id.Job))
+		b.WriteString(r.requests.state.Revisions.Of(id.Job))
 	}
 	return b.String()
 }
@@ -315,7 +314,7 @@ func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) erro
 	}
 	r.merge.open = append(r.merge.open, s)
 	r.readers.Go(func() {
-		err := r.p.readLog(ctx, t, o, func(l *api.LogLine) error {
+		err := r.requests.readLog(ctx, t, o, func(l *api.LogLine) error {
 			if l != nil && s.read.Add(1) > 1 {
 				if err := s.awaitTaken(ctx); err != nil {
 					return err

@@ -8,22 +8,22 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// readLogOf calls each with the lines of one attempt that a node has, and with nil for each empty
-// answer. The node searches for o.Grep itself. If it does not know how, this node asks for all lines.
-func (p *Requests) readLogOf(ctx context.Context, node api.NodeID, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
-	read := func(op string, o api.LogOptions, each func(*api.LogLine) error) error {
-		q := rpc.Question{Op: op, Job: t.id.Job, Life: t.life, Slot: t.id.Index, Epoch: t.id.Epoch, Logs: o}
-		return p.Ask(ctx, node, q, func(a rpc.Answer) error {
-			if a.Line == nil && a.Last {
+// readLogOf calls each with the lines of one attempt that a node has, and with nil for each heartbeat. The node searches for o.Grep
+// itself. If it does not know how, this node asks for all lines and searches them.
+func (rq *Requests) readLogOf(ctx context.Context, node api.NodeID, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
+	read := func(op rpc.Op[rpc.LogsRequest, rpc.LogsResponse], o api.LogOptions, each func(*api.LogLine) error) error {
+		req := rpc.LogsRequest{Job: t.id.Job, Incarnation: t.incarnation, Slot: t.id.Index, Epoch: t.id.Epoch, Options: o}
+		return op.Stream(ctx, rq.state.RPC, node, req, func(resp rpc.LogsResponse) error {
+			if resp.Line == nil && resp.Last {
 				return nil
 			}
-			return each(a.Line)
+			return each(resp.Line)
 		})
 	}
 	if o.Grep == "" {
 		return read(rpc.Logs, o, each)
 	}
-	err := read(rpc.Grep, o, each)
+	err := read(rpc.GrepLogs, o, each)
 	if api.CodeOf(err) != api.BadRequest {
 		return err
 	}

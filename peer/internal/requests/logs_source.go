@@ -9,42 +9,46 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// logPulse is how often a node sends an empty answer while it has no line to send.
-const logPulse = rpc.Wait / 4
+// logHeartbeat is how often a node that serves a log sends an empty response, to show that it is alive.
+const logHeartbeat = rpc.Timeout / 4
 
-// searchPulses is how many empty answers the lines of other nodes wait for a node that searches: 30 s.
-const searchPulses = int(30 * time.Second / logPulse)
+// searchHeartbeats is for how many heartbeats of a node that searches its log the lines of other nodes wait: 30 s.
+const searchHeartbeats = int(30 * time.Second / logHeartbeat)
 
 // logTask is an attempt whose logs are asked for.
 type logTask struct {
-	id      api.TaskID
-	life    int64
-	state   api.TaskState
-	run     string       // see runOf; "" if there is nothing to read
-	log     string       // see logOf; "" if it is not known
-	started time.Time    // when the run began, if log is set
-	nodes   []api.NodeID // that may have its logs
-	name    string       // of the node, if it is known
-	alive   bool         // one of them is alive
-	spare   bool         // it is no fault if its logs are gone: it is not wanted any more, or the next attempt is about to run
-	soon    bool         // it is about to run for the first time
+	id          api.TaskID
+	incarnation int64
+	state       api.TaskState
+	run         string       // see runOf; "" if there is nothing to read
+	log         string       // see logOf; "" if it is not known
+	started     time.Time    // when the run began, if log is set
+	nodes       []api.NodeID // that may have its logs
+	name        string       // of the node, if it is known
+	alive       bool         // one of them is alive
+	spare       bool         // it is no fault if its logs are gone: it is not wanted any more, or the next attempt is about to run
+	soon        bool         // it is about to run for the first time
 }
 
-// look finds the attempts that the caller has named, and notes whether there may be more later. If
-// strict, it fails if a named job or task does not exist. Otherwise it leaves it out, since it has
-// been removed meanwhile.
-func (r *logReader) look(strict bool) ([]logTask, error) {
-	p := r.p
-	p.Lock()
-	defer p.Unlock()
-	w := p.Core.World(time.Now())
+// resolve finds the attempts that the caller has named, and notes whether there may be more later. If strict, it fails if a named job or
+// task does not exist. Otherwise it leaves it out, since it has been removed meanwhile.
+func (r *logReader) resolve(strict bool) (tasks []logTask, err error) {
+	s := r.requests.state
+	s.Read(func(c *core.Core) { tasks, err = r.resolveIn(c.World(time.Now()), s.Tracker(c), strict) })
+	return tasks, err
+}
+
+// resolveIn is resolve with a snapshot, and the earlier attempts of slots that belong to it.
+func (r *logReader) resolveIn(w *world.World, tracker *events.Tracker, strict bool) ([]logTask, error) {
 	if r.project != "" {
 		if r.names = jobsOf(w, r.project); len(r.names) == 0 && strict {
 			return nil, api.Errorf(api.JobNotFound, "there is no project %.80q", r.project).WithHint("orch projects lists them")
@@ -58,7 +62,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 			return nil, err
 		}
 		for _, k := range keys {
-			t, err := p.logTask(w, j, k, id.Epoch)
+			t, err := findLogTask(w, tracker, j, k, id.Epoch)
 			if err != nil {
 				return nil, err
 			}
@@ -69,7 +73,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 				continue
 			}
 			if t.run == "" && id.Epoch == 0 {
-				if t, err = p.logTaskBefore(w, j, k, t); err != nil {
+				if t, err = logTaskBefore(w, tracker, j, k, t); err != nil {
 					return nil, err
 				}
 			}
@@ -86,7 +90,7 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 				}
 			}
 			if strict && id.Epoch == 0 { // whoever follows the logs has read the attempts that fail later
-				failed = append(failed, p.failedLogs(w, j, k, r.options)...)
+				failed = append(failed, failedLogs(w, tracker, j, k, r.options)...)
 			}
 		}
 	}
@@ -99,18 +103,17 @@ func (r *logReader) look(strict bool) ([]logTask, error) {
 }
 
 // same reports whether t and o are the same attempt.
-func (t logTask) same(o logTask) bool { return o.id == t.id && o.life == t.life }
+func (t logTask) same(o logTask) bool { return o.id == t.id && o.incarnation == t.incarnation }
 
-// failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this
-// node remembers. Otherwise it is only the latest, and only if the job has gone back to its earlier form: then what
-// runs does not show what went wrong. Lock held.
-func (p *Requests) failedLogs(w *world.World, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
+// failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this node remembers.
+// Otherwise it is only the latest, and only if the job was rolled back: then what runs does not show what went wrong.
+func failedLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
 	a := w.Slots(k)
 	if a == nil || o.Tail == 0 || o.Grep == "" && j.Rollback == nil {
 		return nil
 	}
 	var epochs []uint64
-	for _, earlier := range p.EarlierAttempts(k) {
+	for _, earlier := range tracker.EarlierAttempts(k) {
 		if earlier.Ended == string(api.Failed) {
 			epochs = append(epochs, earlier.Epoch)
 		}
@@ -123,7 +126,7 @@ func (p *Requests) failedLogs(w *world.World, j *record.Job, k record.SlotKey, o
 		epochs = append(epochs, a.Ran()-1)
 	}
 	for _, epoch := range epochs {
-		if t, err := p.logTask(w, j, k, epoch); err == nil && t.run != "" {
+		if t, err := findLogTask(w, tracker, j, k, epoch); err == nil && t.run != "" {
 			t.spare = true
 			out = append(out, t)
 		}
@@ -161,10 +164,9 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 	return j, keys, nil
 }
 
-// logTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch. Lock
-// held.
-func (p *Requests) logTask(w *world.World, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
-	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, life: k.Incarnation, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
+// findLogTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch.
+func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
+	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
 	a := w.Slots(k)
 	switch {
 	case epoch != 0 && (a == nil || a.Ran() < epoch):
@@ -177,7 +179,7 @@ func (p *Requests) logTask(w *world.World, j *record.Job, k record.SlotKey, epoc
 			t.run, t.log, t.started = runOf(a.Owner(), a.ContainerID, a.StartedAt), logOf(a.Owner(), a.ContainerID), a.StartedAt
 		}
 	default:
-		t.run, t.nodes = t.id.String(), p.whoHad(w, k, epoch)
+		t.run, t.nodes = t.id.String(), whoHad(w, tracker, k, epoch)
 	}
 	if len(t.nodes) == 1 {
 		t.name = w.NameOf(t.nodes[0])
@@ -186,23 +188,23 @@ func (p *Requests) logTask(w *world.World, j *record.Job, k record.SlotKey, epoc
 	return t, nil
 }
 
-// logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be
-// read at any time. If there was none, it returns t. Lock held.
-func (p *Requests) logTaskBefore(w *world.World, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
+// logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be read at any time. If
+// there was none, it returns t.
+func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
 	a := w.Slots(k)
 	if a == nil {
 		t.soon = w.Wants(j, k.Slot) && status.WhyWaits(w, j, k) == nil
 		return t, nil
 	}
 	last := a.Ran() - 1
-	if all := p.EarlierAttempts(k); len(all) > 0 {
+	if all := tracker.EarlierAttempts(k); len(all) > 0 {
 		last = all[len(all)-1].Epoch
 	}
 	if last == 0 || last >= a.Ran() {
 		t.soon = a.State.Live()
 		return t, nil
 	}
-	before, err := p.logTask(w, j, k, last)
+	before, err := findLogTask(w, tracker, j, k, last)
 	before.spare = true
 	return before, err
 }
@@ -210,7 +212,7 @@ func (p *Requests) logTaskBefore(w *world.World, j *record.Job, k record.SlotKey
 // earlierLog returns the earlier attempt that still serves a slot.
 func earlierLog(w *world.World, k record.SlotKey, e *record.Earlier) logTask {
 	return logTask{
-		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, life: k.Incarnation, state: api.Running,
+		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, incarnation: k.Incarnation, state: api.Running,
 		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,
 		nodes: []api.NodeID{e.Node}, name: w.NameOf(e.Node), alive: w.Node(e.Node).Alive,
 	}
@@ -224,10 +226,9 @@ func runOf(node api.NodeID, container string, started time.Time) string {
 // logOf returns a name for the log of a container. All runs of the container write to it.
 func logOf(node api.NodeID, container string) string { return fmt.Sprint(node, " ", container) }
 
-// whoHad returns the node of an earlier attempt or, if this node does not remember it, every live
-// node. Lock held.
-func (p *Requests) whoHad(w *world.World, k record.SlotKey, epoch uint64) []api.NodeID {
-	for _, a := range p.EarlierAttempts(k) {
+// whoHad returns the node of an earlier attempt or, if this node does not remember it, every live node.
+func whoHad(w *world.World, tracker *events.Tracker, k record.SlotKey, epoch uint64) []api.NodeID {
+	for _, a := range tracker.EarlierAttempts(k) {
 		if a.Epoch == epoch {
 			return []api.NodeID{a.Node}
 		}
@@ -245,13 +246,13 @@ func (p *Requests) whoHad(w *world.World, k record.SlotKey, epoch uint64) []api.
 // readLog calls each with the lines of one attempt, from the first of its nodes that has them. It
 // calls each with nil if that node answers before it has a line, and while it searches what there is:
 // then the lines of other nodes should wait, as they may be later ones.
-func (p *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
+func (rq *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
 	for _, node := range t.nodes {
 		begun, silent := false, 0
-		err := p.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
+		err := rq.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
 			if silent++; l != nil {
 				silent = 0
-			} else if begun && (o.Grep == "" || o.Follow || silent > searchPulses) {
+			} else if begun && (o.Grep == "" || o.Follow || silent > searchHeartbeats) {
 				return nil
 			}
 			begun = true
@@ -264,76 +265,76 @@ func (p *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, eac
 	return api.Errorf(api.TaskNotFound, "no node that is alive has logs of %s", t.id)
 }
 
-// serveLogs answers with the logs of one of this node's own attempts. While there are no lines, it
-// sends empty answers, to show that it is alive.
-func (p *Requests) serveLogs(ctx context.Context, q rpc.Question, send func(rpc.Answer) error) error {
+// serveLogs sends the log of one of this node's own attempts, with a heartbeat every logHeartbeat.
+func (rq *Requests) serveLogs(ctx context.Context, req rpc.LogsRequest, send func(rpc.LogsResponse) error) (rpc.LogsResponse, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	// Turn is full while an answer is sent, and pulsed is closed after the last empty one.
-	turn, pulsed := make(chan struct{}, 1), make(chan struct{})
+	// Sending is full while a response is sent, and stopped is closed after the last heartbeat.
+	sending, stopped := make(chan struct{}, 1), make(chan struct{})
 	defer func() {
 		cancel()
-		<-pulsed
+		<-stopped
 	}()
-	inTurn := func(a rpc.Answer) error {
+	sendOne := func(resp rpc.LogsResponse) error {
 		select {
-		case turn <- struct{}{}:
+		case sending <- struct{}{}:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		defer func() { <-turn }()
-		return send(a)
+		defer func() { <-sending }()
+		return send(resp)
 	}
 	go func() {
-		defer close(pulsed)
-		tick := time.NewTicker(logPulse)
+		defer close(stopped)
+		tick := time.NewTicker(logHeartbeat)
 		defer tick.Stop()
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
 			case <-tick.C:
-				_ = inTurn(rpc.Answer{}) // if this fails, the next line does too
+				_ = sendOne(rpc.LogsResponse{}) // if this fails, the next line does too
 			}
 		}
 	}()
-	return p.localLogs(ctx, q, func(l api.LogLine) error { return inTurn(rpc.Answer{Line: &l}) })
+	return rpc.LogsResponse{}, rq.localLogs(ctx, req, func(l api.LogLine) error { return sendOne(rpc.LogsResponse{Line: &l}) })
 }
 
 // localLogs reads the logs of one of this node's own containers.
-func (p *Requests) localLogs(ctx context.Context, q rpc.Question, each func(api.LogLine) error) error {
-	id := api.TaskID{Job: q.Job, Index: q.Slot, Epoch: q.Epoch}
-	driver, container := p.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
-	if p.Drivers[driver] == nil {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", p.Config.Name, id)
+func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
+	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
+	driver, container := rq.logContainer(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
+	if rq.state.Drivers[driver] == nil {
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}
-	err := p.Drivers[driver].Logs(ctx, container, q.Logs, func(l api.LogLine) error {
-		l.Task, l.Epoch, l.Node = id.Slot(), id.Epoch, p.Config.Name
+	err := rq.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
+		l.Task, l.Epoch, l.Node = id.Slot(), id.Epoch, rq.cfg.Name
 		return each(l)
 	})
 	if errors.Is(err, runtime.ErrNotFound) {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", p.Config.Name, id)
+		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}
 	return err
 }
 
-// logContainer returns the container of an attempt and its driver. The record of the slot names it
+// logContainer returns the container of an attempt on this node and its driver, or two empty strings. The record of the slot names it
 // or, if another attempt has followed, the labels of the container do.
-func (p *Requests) logContainer(k record.SlotKey, epoch uint64) (driver, container string) {
-	p.Lock()
-	defer p.Unlock()
-	if a, j := p.Core.Slot(k), p.Core.Job(k.Job); a != nil && j != nil {
-		if e := a.Earlier; a.Owner() == p.ID && a.Ran() == epoch {
-			driver, container = j.Spec.Driver, a.ContainerID
-		} else if e != nil && e.Node == p.ID && e.Epoch == epoch {
-			driver, container = j.Spec.Driver, e.ContainerID
+func (rq *Requests) logContainer(k record.SlotKey, epoch uint64) (driver, container string) {
+	rq.state.Read(func(c *core.Core) {
+		if a, j := c.Slot(k), c.Job(k.Job); a != nil && j != nil {
+			if e := a.Earlier; a.Owner() == rq.state.ID && a.Ran() == epoch {
+				driver, container = j.Spec.Driver, a.ContainerID
+			} else if e != nil && e.Node == rq.state.ID && e.Epoch == epoch {
+				driver, container = j.Spec.Driver, e.ContainerID
+			}
 		}
-	}
-	for _, h := range p.Core.Listing().Containers {
-		if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
-			return h.Driver, h.ID
+		for _, h := range c.Listing().Containers {
+			if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
+				driver, container = h.Driver, h.ID
+				return
+			}
 		}
-	}
-	if container == "" {
-		return "", ""
-	}
-	return driver, container // it is not listed yet
+		if container == "" { // otherwise it is not listed yet
+			driver = ""
+		}
+	})
+	return driver, container
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -17,39 +18,39 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// MoveTask gives a task with data another home, see api.Service.
-func (p *Requests) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task, error) {
-	if err := p.Ready(ctx); err != nil {
+// MoveTask moves a task with data to another node, see api.Service.
+func (rq *Requests) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task, error) {
+	if err := rq.Ready(ctx); err != nil {
 		return api.Task{}, err
 	}
-	t, err := p.Task(ctx, id)
+	t, err := rq.Task(ctx, id)
 	if err != nil {
 		return api.Task{}, err
 	}
 	var to api.Node
 	if m.Node != "" {
-		if to, err = p.Node(ctx, m.Node); err != nil {
+		if to, err = rq.Node(ctx, m.Node); err != nil {
 			return api.Task{}, err
 		}
 		if away(to.Status) {
 			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", to.Name, to.Status, t.ID)
 		}
 	}
-	mv := &move{Requests: p, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: m.WithoutData}
+	mv := &move{Requests: rq, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: m.WithoutData}
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
 	}
 	if mv.follows {
 		t.Home = to.ID
 	} else {
-		t, err = p.Task(ctx, id)
+		t, err = rq.Task(ctx, id)
 	}
 	t.Moves = mv.note
 	return t, err
 }
 
-// copyIsDamaged is what a person is told who moves a task to a damaged copy.
-const copyIsDamaged = "files of that copy are damaged or missing, and orch events names them"
+// replicaIsDamaged is what a person is told who moves a task to a damaged replica.
+const replicaIsDamaged = "files of that copy are damaged or missing, and orch events names them"
 
 // move is the wish of a person that a task with data runs on another node.
 type move struct {
@@ -62,89 +63,92 @@ type move struct {
 	note    string // what the person should know about them
 }
 
+// run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
 func (m *move) run(ctx context.Context) error {
-	w := m.World()
-	copies := w.ReplicasOf(m.slot)
+	w := m.state.View()
+	replicas := w.ReplicasOf(m.slot)
 	switch {
-	case w.AwaitsDisk(m.slot, m.to.ID), copies == nil && m.withoutData, copies != nil && copies.Primary != "" && m.to.ID == "":
+	case w.AwaitsDisk(m.slot, m.to.ID), replicas == nil && m.withoutData, replicas != nil && replicas.Primary != "" && m.to.ID == "":
 		return m.record(ctx, m.to, volumes.Promoted{})
-	case m.withoutData && (copies.Primary == "" || !volumes.OnEngineOf(w, m.to.ID, copies.Nodes...) || m.homeHasLost(ctx, copies)):
-		return m.startWithout(ctx, copies)
-	case copies != nil && copies.Primary == "":
-		return m.startWithCopy(ctx, copies)
+	case m.withoutData && (replicas.Primary == "" || !volumes.OnEngineOf(w, m.to.ID, replicas.Nodes...) || m.primaryHasLost(ctx, replicas)):
+		return m.startWithout(ctx, replicas)
+	case replicas != nil && replicas.Primary == "":
+		return m.startWithReplica(ctx, replicas)
 	}
-	s, err := m.sendTask(ctx, m.slot, m.to, copies != nil)
+	s, err := m.migrateTask(ctx, m.slot, m.to, replicas != nil)
 	switch m.follows, m.note = s.sent, s.note; {
 	case err != nil || s.sent:
 		return err
-	case copies == nil || s.byHand:
+	case replicas == nil || s.byHand:
 		m.note = cmp.Or(m.note, volumes.LeftBehind(w, m.slot, m.to.ID))
 		return m.record(ctx, m.to, volumes.Promoted{})
-	case volumes.OnEngineOf(w, m.to.ID, copies.Primary):
-		return m.stay(ctx, copies)
+	case volumes.OnEngineOf(w, m.to.ID, replicas.Primary):
+		return m.stay(ctx, replicas)
 	}
 	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", m.slot, m.to.Name).
 		WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", m.slot)
 }
 
-// homeHasLost reports whether the home of volumes says that it has lost one of them.
-func (m *move) homeHasLost(ctx context.Context, copies *world.Replicas) bool {
-	lost, _, err := m.askVolumes(ctx, copies.Primary, rpc.Question{Names: copies.Volumes, On: true})
+// primaryHasLost reports whether the primary of the volumes says that it has lost one of them.
+func (m *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bool {
+	lost, _, err := m.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
 	return err == nil && len(lost) > 0
 }
 
-// record has the task use what a node has.
+// record writes the records that tie the task to the node on, and have it use the volumes that are there.
 func (m *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
 	taken.Written = map[string]int{}
-	_, err := m.WriteData(ctx, "the home of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) {
-		return m.Core.Volumes().MoveToReplica(m.slot, on, taken, now)
+	_, err := m.state.WriteRecords(ctx, "the home of "+m.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().MoveToReplica(m.slot, on, taken, now)
 	})
 	return err
 }
 
-// stay has the task go on with what its home has now, whatever the copies have.
-func (m *move) stay(ctx context.Context, copies *world.Replicas) error {
-	lost, _, err := m.askVolumes(ctx, copies.Primary, rpc.Question{Names: copies.Volumes, On: true})
+// stay has the task go on with the data that its primary has now, whatever the replicas have.
+func (m *move) stay(ctx context.Context, replicas *world.Replicas) error {
+	lost, _, err := m.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
 	if err != nil {
 		return err
 	}
 	if len(lost) > 0 {
-		return volumes.LostAtPrimary(m.World(), m.slot, copies.Primary, lost)
+		return volumes.LostAtPrimary(m.state.View(), m.slot, replicas.Primary, lost)
 	}
 	m.note = "stays on " + m.to.Name + " with the data that are there; a copy with other data sets these aside"
-	_, err = m.WriteData(ctx, "the volumes of "+m.slot.String(), func(now time.Time) ([]gossip.Record, error) { return m.Core.Volumes().StayWith(copies.Volumes, now) })
+	_, err = m.state.WriteRecords(ctx, "the volumes of "+m.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().StayWith(replicas.Volumes, now)
+	})
 	return err
 }
 
-// startWithCopy has the task go on with the best copy of its data, whose home is away.
-func (m *move) startWithCopy(ctx context.Context, copies *world.Replicas) error {
-	found := m.findCopies(ctx, copies.Nodes, copies.Volumes)
-	w := m.World()
-	id, err := volumes.PickReplica(w, m.slot, copies, found, m.to.ID)
+// startWithReplica has the task go on with the best replica of its volumes, whose primary is away.
+func (m *move) startWithReplica(ctx context.Context, replicas *world.Replicas) error {
+	found := m.askReplicas(ctx, replicas.Nodes, replicas.Volumes)
+	w := m.state.View()
+	id, err := volumes.PickReplica(w, m.slot, replicas, found, m.to.ID)
 	if err != nil {
 		return err
 	}
 	on, taken := api.Node{ID: id, Name: w.NameOf(id)}, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
-	if err := m.take(ctx, on, copies.Volumes, found[id].Damaged, taken); err != nil {
+	if err := m.promote(ctx, on, replicas.Volumes, found[id].Damaged, taken); err != nil {
 		return err
 	}
 	if m.follows = m.to.ID != "" && id != m.to.ID; m.follows {
 		then := "copies them to " + m.to.Name
-		if there, _, _ := m.askVolumes(ctx, m.to.ID, rpc.Question{Names: copies.Volumes}); len(there) > 0 { // the home says if it fails
+		if there, _, _ := m.checkVolumes(ctx, m.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 { // the primary says if it fails
 			then = m.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
 		}
 		taken.Then, m.note = m.to.ID, reason.Join(m.note, then)
 	}
 	if found[id].Damaged {
-		m.note = reason.Join(m.note, copyIsDamaged)
+		m.note = reason.Join(m.note, replicaIsDamaged)
 	}
 	m.note = reason.Join(m.note, volumes.LeftOutOf(w, m.slot))
 	return m.record(ctx, on, taken)
 }
 
-// startWithout has the task start with those copies that its new node has, and with empty volumes for the rest.
-func (m *move) startWithout(ctx context.Context, copies *world.Replicas) error {
-	w, on, taken := m.World(), m.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+// startWithout has the task start with those replicas that its new node has, and with empty volumes for the rest.
+func (m *move) startWithout(ctx context.Context, replicas *world.Replicas) error {
+	w, on, taken := m.state.View(), m.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if on.ID == "" {
 		id, err := volumes.NodeWithout(w, m.slot)
 		if err != nil {
@@ -153,72 +157,69 @@ func (m *move) startWithout(ctx context.Context, copies *world.Replicas) error {
 		on = api.Node{ID: id, Name: w.NameOf(id)}
 	}
 	m.note = "starts with what " + on.Name + " has, or with empty volumes; the data of the copies are set aside"
-	if !volumes.OnEngineOf(w, on.ID, copies.Nodes...) {
+	if !volumes.OnEngineOf(w, on.ID, replicas.Nodes...) {
 		return m.record(ctx, on, taken)
 	}
 	damaged := false
-	for _, name := range copies.Volumes {
-		has, answered := m.findCopies(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
+	for _, name := range replicas.Volumes {
+		has, answered := m.askReplicas(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
 		if !answered {
 			return api.Errorf(api.NodeUnreachable, "node %s does not say whether its copy of %s is whole", on.Name, name)
 		}
 		if has.Moment.IsZero() {
 			continue
 		}
-		if err := m.take(ctx, on, []string{name}, true, taken); err != nil {
+		if err := m.promote(ctx, on, []string{name}, true, taken); err != nil {
 			return err
 		}
 		damaged = damaged || has.Damaged
 	}
 	if damaged {
-		m.note = reason.Join(m.note, copyIsDamaged)
+		m.note = reason.Join(m.note, replicaIsDamaged)
 	}
 	return m.record(ctx, on, taken)
 }
 
-// findCopy fails if there are copies of the data of slot k, and it could go on with none of those of the lost volumes on the node `to`.
-// It reports whether the best of them is damaged.
-func (p *Requests) findCopy(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
-	copies := p.World().ReplicasOf(k)
-	if copies == nil {
+// checkReplica fails if the volumes of slot k have replicas, and none of those of the lost volumes would let the task go on at the node
+// to. It reports whether the best of them is damaged.
+func (rq *Requests) checkReplica(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
+	replicas := rq.state.View().ReplicasOf(k)
+	if replicas == nil {
 		return false, nil
 	}
-	copies.Volumes = lost
-	found := p.findCopies(ctx, copies.Nodes, lost)
-	id, err := volumes.PickReplica(p.World(), k, copies, found, to)
+	replicas.Volumes = lost
+	found := rq.askReplicas(ctx, replicas.Nodes, lost)
+	id, err := volumes.PickReplica(rq.state.View(), k, replicas, found, to)
 	return found[id].Damaged, err
 }
 
-// findCopies asks nodes how good their copies of volumes are. Those that do not answer are left out.
-func (p *Requests) findCopies(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
-	found, w := map[api.NodeID]effect.ReplicaState{}, p.World()
+// askReplicas asks nodes, one after the other, how recent their replicas of volumes are. Those that do not respond are left out.
+func (rq *Requests) askReplicas(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
+	found, w := map[api.NodeID]effect.ReplicaState{}, rq.state.View()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
 			continue
 		}
-		err := p.Ask(ctx, id, rpc.Question{Op: "copied", Names: volumes, Work: state.EngineWait}, func(a rpc.Answer) error {
-			found[id] = a.Copied()
-			return nil
-		})
+		resp, err := rpc.ReplicaState.Allow(state.EngineWait).Call(ctx, rq.state.RPC, id, rpc.VolumesRequest{Volumes: volumes})
 		if err != nil {
-			p.Log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
-			delete(found, id)
+			rq.log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
+			continue
 		}
+		found[id] = resp.Decode()
 	}
 	return found
 }
 
-// take has a node use its copies of volumes as its own, and adds their moment to taken.
-func (m *move) take(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
-	return m.Ask(ctx, on.ID, rpc.Question{Op: "take copies", Names: names, Damaged: damaged, Work: volumes.PromoteLimit}, func(a rpc.Answer) error {
-		for _, v := range a.Volumes {
-			for _, name := range names {
-				taken.SnapshotTimes[name] = *v.Shows
-			}
-			m.note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+// promote has a node make its replicas of volumes the primaries, and adds their snapshot time to taken.
+func (m *move) promote(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
+	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, m.state.RPC, on.ID, rpc.PromoteRequest{Volumes: names, Damaged: damaged})
+	for _, v := range resp.Volumes {
+		for _, name := range names {
+			taken.SnapshotTimes[name] = *v.Shows
 		}
-		return nil
-	})
+		m.note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+	}
+	return err
 }
 
 // away reports whether a node cannot be asked for anything.

@@ -8,17 +8,18 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // Nodes lists the nodes, see api.Service.
-func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
-	w := p.World()
+func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
+	w := rq.state.View()
 	out := []api.Node{}
 	for _, n := range w.Nodes {
 		if !n.Left {
-			out = append(out, p.showNode(w, n))
+			out = append(out, rq.showNode(w, n))
 		}
 	}
 	slices.SortFunc(out, func(a, b api.Node) int {
@@ -28,7 +29,7 @@ func (p *Requests) Nodes(context.Context) ([]api.Node, error) {
 }
 
 // showNode returns a node as users see it.
-func (p *Requests) showNode(w *world.World, n *world.Node) api.Node {
+func (rq *Requests) showNode(w *world.World, n *world.Node) api.Node {
 	out := status.Node(w, n)
 	out.Alarms, out.Disk = status.Alarms(w, n), status.Disk(n)
 	if out.Self {
@@ -37,7 +38,7 @@ func (p *Requests) showNode(w *world.World, n *world.Node) api.Node {
 			out.Reason = w.NotReady.String()
 		}
 	} else {
-		out.Reachable = p.Connected(n.ID)
+		out.Reachable = rq.state.RPC.Connected(n.ID)
 	}
 	return out
 }
@@ -45,24 +46,23 @@ func (p *Requests) showNode(w *world.World, n *world.Node) api.Node {
 // Node returns one node, see api.Service. An exact name or id wins over the beginning of another
 // node's id, a member over a node that has left or was removed, and a live node over a dead one, as
 // after a machine was installed anew.
-func (p *Requests) Node(_ context.Context, id string) (api.Node, error) {
-	return p.findNode(id, func(n *world.Node) bool { return n.Alive })
+func (rq *Requests) Node(_ context.Context, id string) (api.Node, error) {
+	return rq.findNode(id, func(n *world.Node) bool { return n.Alive })
 }
 
 // onlyNode is like Node, but fails if a live and a dead member have the name. It is for requests that
 // can mean either, and do harm to the wrong one.
-func (p *Requests) onlyNode(id string) (api.Node, error) {
-	return p.findNode(id, func(*world.Node) bool { return true })
+func (rq *Requests) onlyNode(id string) (api.Node, error) {
+	return rq.findNode(id, func(*world.Node) bool { return true })
 }
 
-// findNode returns the node that id names. If several members have that very name, only those count
-// that are meant, unless none is.
-func (p *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, error) {
-	w := p.World()
+// findNode returns the node that id names. If several members have exactly that name, those for which meant is true are preferred.
+func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, error) {
+	w := rq.state.View()
 	var exact, begins []*world.Node
 	for _, n := range w.Nodes {
 		switch {
-		case status.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == p.ID:
+		case status.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == rq.state.ID:
 			exact = append(exact, n)
 		case status.NamesNode(id, n.ID, n.Name):
 			begins = append(begins, n)
@@ -76,7 +76,7 @@ func (p *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, 
 	case 0:
 		return api.Node{}, api.Errorf(api.NodeNotFound, "no node is named %.80q", id).WithHint("orch nodes lists them")
 	case 1:
-		return p.showNode(w, exact[0]), nil
+		return rq.showNode(w, exact[0]), nil
 	}
 	ids := make([]string, len(exact))
 	for i, n := range exact {
@@ -96,15 +96,15 @@ func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
 }
 
 // RemoveNode forgets a dead node, see api.Service.
-func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	n, err := p.findNode(id, func(n *world.Node) bool { return !n.Alive })
+func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
+	n, err := rq.findNode(id, func(n *world.Node) bool { return !n.Alive })
 	if err != nil {
 		return n, err
 	}
 	if n.Status != api.NodeFailed && n.Status != api.NodeLeft {
 		return n, api.Errorf(api.NodeAlive, "node %s is %s: only a failed node can be forgotten", n.Name, n.Status)
 	}
-	removed, err := p.WriteOne(ctx, "the removal of node "+n.Name, func(now time.Time) (*gossip.Record, error) { return p.Core.Removal(n.ID, now) })
+	removed, err := rq.state.WriteRecord(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) { return c.Removal(n.ID, now) })
 	switch {
 	case err != nil:
 		return n, err
@@ -116,10 +116,10 @@ func (p *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) 
 }
 
 // View returns how much of the cluster this node sees.
-func (p *Requests) View() api.View { return p.viewOf(p.World()) }
+func (rq *Requests) View() api.View { return rq.viewOf(rq.state.View()) }
 
-func (p *Requests) viewOf(w *world.World) api.View {
-	v := api.View{Node: p.ID, Name: p.Config.Name}
+func (rq *Requests) viewOf(w *world.World) api.View {
+	v := api.View{Node: rq.state.ID, Name: rq.cfg.Name}
 	for _, n := range w.Nodes {
 		if n.Alive {
 			v.Alive++
@@ -128,7 +128,7 @@ func (p *Requests) viewOf(w *world.World) api.View {
 			v.Known++
 		}
 	}
-	v.Synced = p.Replica.EverSynced() || w.NotReady == nil && v.Known == 1
-	v.Isolated = v.Known > 1 && (v.Alive == 1 || p.Membership.Isolated())
+	v.Synced = rq.state.Table.EverSynced() || w.NotReady == nil && v.Known == 1
+	v.Isolated = v.Known > 1 && (v.Alive == 1 || rq.state.Membership.Isolated())
 	return v
 }

@@ -16,27 +16,27 @@ import (
 const maxCoordinators = 64
 
 // Version describes this program, see api.Service.
-func (p *Requests) Version(context.Context) (api.Version, error) { return p.Config.Version, nil }
+func (rq *Requests) Version(context.Context) (api.Version, error) { return rq.cfg.Version, nil }
 
 // Jobs lists the jobs, see api.Service.
-func (p *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
-	w, out := p.World(), []api.Job{}
+func (rq *Requests) Jobs(ctx context.Context) ([]api.Job, error) {
+	w, out := rq.state.View(), []api.Job{}
 	for _, j := range w.CurrentJobs() {
 		out = append(out, status.Job(w, j))
 	}
-	p.explainJobs(ctx, out)
+	rq.explainJobs(ctx, out)
 	return out, nil
 }
 
 // Job returns one job, see api.Service.
-func (p *Requests) Job(ctx context.Context, name string) (api.Job, error) {
-	w := p.World()
+func (rq *Requests) Job(ctx context.Context, name string) (api.Job, error) {
+	w := rq.state.View()
 	j, err := findJob(w, name, false)
 	if err != nil {
 		return api.Job{}, err
 	}
 	one := []api.Job{status.Job(w, j)}
-	p.explainJobs(ctx, one)
+	rq.explainJobs(ctx, one)
 	return one[0], nil
 }
 
@@ -54,28 +54,28 @@ func findJob(w *world.World, name string, removed bool) (*record.Job, error) {
 
 // explainJobs adds the reasons why jobs are not as wanted. If this node does not know them, it asks
 // the coordinators of the jobs.
-func (p *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
-	ctx, cancel := context.WithTimeout(ctx, rpc.Wait)
+func (rq *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
+	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout)
 	defer cancel()
 	asked := 0
 	for _, j := range jobs {
 		s := j.Status
-		if s == nil || s.Reason != "" || s.Pending == 0 && s.State != api.JobUpdating || j.Coordinator == "" || j.Coordinator == p.ID {
+		if s == nil || s.Reason != "" || s.Pending == 0 && s.State != api.JobUpdating || j.Coordinator == "" || j.Coordinator == rq.state.ID {
 			continue
 		}
 		if asked++; asked > maxCoordinators {
 			return
 		}
-		_ = p.Ask(ctx, j.Coordinator, rpc.Question{Op: "pending", Job: j.Name, Life: j.CreatedAt.UnixMilli()}, func(a rpc.Answer) error {
-			s.Reason = status.TaskReason(j.Name, a.Pending)
-			return nil
-		}) // without an answer, only the reasons are missing
+		resp, err := rpc.Pending.Call(ctx, rq.state.RPC, j.Coordinator, rpc.JobRequest{Job: j.Name, Incarnation: j.CreatedAt.UnixMilli()})
+		if err == nil { // otherwise only the reason is missing
+			s.Reason = status.TaskReason(j.Name, resp.Slots)
+		}
 	}
 }
 
 // Tasks lists tasks, see api.Service.
-func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
-	w := p.World()
+func (rq *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
+	w := rq.state.View()
 	jobs, err := jobsFor(w, f)
 	if err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func (p *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, err
 			coordinators[j.Spec.Name] = w.Coordinator(j)
 		}
 	}
-	p.explainTasks(ctx, tasks, shouldGo, coordinators)
+	rq.explainTasks(ctx, tasks, shouldGo, coordinators)
 	return tasks, nil
 }
 
@@ -113,12 +113,12 @@ func jobsFor(w *world.World, f api.TaskFilter) ([]*record.Job, error) {
 }
 
 // Task returns one task, see api.Service.
-func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
+func (rq *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	tid, err := api.ParseTaskID(id)
 	if err != nil {
 		return api.Task{}, err
 	}
-	w := p.World()
+	w := rq.state.View()
 	j, k, err := findSlot(w, tid, id)
 	if err != nil {
 		return api.Task{}, err
@@ -128,7 +128,7 @@ func (p *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
-	p.explainTasks(ctx, one, shouldGo, coordinators)
+	rq.explainTasks(ctx, one, shouldGo, coordinators)
 	return one[0], nil
 }
 
@@ -154,43 +154,38 @@ func waits(t api.Task) bool {
 
 // explainTasks adds the reasons why tasks wait, or stay where they should not. Only the
 // coordinators of their jobs know them. If one does not answer in time, its reasons are missing.
-func (p *Requests) explainTasks(ctx context.Context, tasks []api.Task, shouldGo map[string]bool, coordinators map[string]api.NodeID) {
-	type job struct {
-		name string
-		life int64
-	}
-	open := map[job][]*api.Task{}
+func (rq *Requests) explainTasks(ctx context.Context, tasks []api.Task, shouldGo map[string]bool, coordinators map[string]api.NodeID) {
+	open := map[rpc.JobRequest][]*api.Task{}
 	for i := range tasks {
 		if t := &tasks[i]; waits(*t) || shouldGo[t.ID] {
-			open[job{t.Job, t.Life}] = append(open[job{t.Job, t.Life}], t)
+			j := rpc.JobRequest{Job: t.Job, Incarnation: t.Life}
+			open[j] = append(open[j], t)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, rpc.Wait)
+	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout)
 	defer cancel()
 	asked := 0
 	for j, open := range open {
-		coordinator := coordinators[j.name]
-		if coordinator == "" || coordinator == p.ID {
+		coordinator := coordinators[j.Job]
+		if coordinator == "" || coordinator == rq.state.ID {
 			continue
 		}
 		if asked++; asked > maxCoordinators {
 			return
 		}
-		_ = p.Ask(ctx, coordinator, rpc.Question{Op: "pending", Job: j.name, Life: j.life}, func(a rpc.Answer) error {
-			for _, t := range open {
-				if known, ok := a.Pending[t.Index]; ok {
-					explain(t, known)
-				}
+		resp, _ := rpc.Pending.Call(ctx, rq.state.RPC, coordinator, j) // if it fails, only the reasons are missing
+		for _, t := range open {
+			if known, ok := resp.Slots[t.Index]; ok {
+				explain(t, known)
 			}
-			return nil
-		}) // without an answer, only the reasons are missing
+		}
 	}
 }
 
 // explain adds to a task what its job's coordinator says.
 func explain(t *api.Task, known status.Pending) {
 	switch {
-	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another copy
+	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt
 	case known.Epoch != 0:
 		t.Stays, t.Reason = known.Why, cmp.Or(known.Soon, t.Reason)
 	default:
@@ -202,8 +197,8 @@ func explain(t *api.Task, known status.Pending) {
 }
 
 // History lists the versions of a job, see api.Service.
-func (p *Requests) History(_ context.Context, name string) ([]api.Generation, error) {
-	w := p.World()
+func (rq *Requests) History(_ context.Context, name string) ([]api.Generation, error) {
+	w := rq.state.View()
 	j := w.Job(name)
 	if j == nil || j.Removed {
 		return nil, world.JobNotFound(name)
@@ -212,16 +207,21 @@ func (p *Requests) History(_ context.Context, name string) ([]api.Generation, er
 }
 
 // Generation returns one version of a job, see api.Service.
-func (p *Requests) Generation(_ context.Context, name, which string) (api.Job, error) {
-	w := p.World()
+func (rq *Requests) Generation(_ context.Context, name, which string) (api.Job, error) {
+	w := rq.state.View()
 	j := w.Job(name)
 	if j == nil || j.Removed {
 		return api.Job{}, world.JobNotFound(name)
 	}
 	spec := status.Version(w, j, which)
 	if spec == nil {
-		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, p.Config.Name).
+		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, rq.cfg.Name).
 			WithHint("orch history %s lists those that are; other nodes may know others", name)
 	}
 	return *spec, nil
+}
+
+// servePending says why slots of a job wait or stay, as far as this node knows from coordinating the job.
+func (rq *Requests) servePending(_ context.Context, req rpc.JobRequest) (rpc.PendingResponse, error) {
+	return rpc.PendingResponse{Slots: status.PendingOf(rq.state.View(), req.Job, req.Incarnation)}, nil
 }

@@ -1,12 +1,14 @@
 // Package requests does what users ask of a node: it implements [api.Service].
 //
 // Most requests read or change the state of this node. What only another node has, such as logs, they ask that node
-// for. [Requests.Reply] answers there.
+// for, through package rpc. The handlers in this package serve them there.
 package requests
 
 import (
 	"sync"
 	"time"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
@@ -16,26 +18,31 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// Requests answers users, and other nodes that ask on behalf of their users. Open has to be called before most requests.
+// Requests serves users, and other nodes that call on behalf of their users. Open has to be called before most requests.
 type Requests struct {
-	*state.State
-	auctioneer *auctions.Auctioneer
-	names      *mesh.Names
-	images     *images.Images   // nil if this node copies none
-	commands   *p2p.StreamLimit // those that run in tasks of this node
-	asides     sync.Mutex       // held while files of what was set aside are read and written
-	meter      meter            // of what this machine uses
-	nextSecret sync.Mutex       // held while the next secret of the cluster is read or written
+	state *state.State
+	cfg   *state.Config      // that of state
+	log   logrus.FieldLogger // that of state
+
+	auctioneer   *auctions.Auctioneer
+	mesh         *mesh.Names
+	images       *images.Images   // nil if this node transfers no images
+	commands     *p2p.StreamLimit // limits the commands that users run in tasks of this node
+	meter        meter            // measures what this machine uses
+	quarantineMu sync.Mutex       // held while the files of quarantined jobs are read and written
+	nextSecretMu sync.Mutex       // held while the next secret of the cluster is read or written
 }
 
-// New returns what answers the requests to a node.
+// New returns the api.Service of the node with that state.
 func New(s *state.State) *Requests {
-	return &Requests{State: s, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
+	return &Requests{state: s, cfg: &s.Config, log: s.Log, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
 }
 
-// Open makes the parts of the node known that only some requests need. Copies is nil if the node copies no images.
-func (p *Requests) Open(auctioneer *auctions.Auctioneer, names *mesh.Names, copies *images.Images) {
-	p.auctioneer, p.names, p.images = auctioneer, names, copies
-	_, _ = p.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
-	p.serveExec()
+// Open hands over the parts of the node that only some requests need, and registers the RPC handlers. Transfers is nil if the node
+// transfers no images.
+func (rq *Requests) Open(auctioneer *auctions.Auctioneer, services *mesh.Names, transfers *images.Images) {
+	rq.auctioneer, rq.mesh, rq.images = auctioneer, services, transfers
+	_, _ = rq.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
+	rq.registerHandlers()
+	rq.serveExec()
 }

@@ -13,49 +13,50 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// may asks a question of package rights about the caller and a name, unless the caller is an admin.
-func may(ctx context.Context, world func() *world.World, question func(*rights.Cluster, api.Token, string) error, name string) error {
+// may applies a check of package rights to the caller and a name, unless the caller is an admin. View is called only then.
+func may(ctx context.Context, view func() *world.World, check func(*rights.Cluster, api.Token, string) error, name string) error {
 	who := api.CallerOf(ctx)
 	if who.Role == api.AdminRole {
 		return nil
 	}
-	return question(world().Rights(), who, name)
+	return check(view().Rights(), who, name)
 }
 
-// withFound returns ch, which stores spec, with the volumes that engines have although the table does not know them. They
-// matter only for tokens that do not allow files of nodes.
-func (p *Requests) withFound(ctx context.Context, ch change.Change, spec api.Job) change.Change {
+// withFound adds to ch, which stores spec, those of the job's volumes that engines have although the table does not know them. They
+// matter only for API tokens that do not allow mounts of the nodes' files.
+func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Job) change.Change {
 	who := api.CallerOf(ctx)
-	if who.Role == api.AdminRole || slices.Contains(who.Allow, api.AllowHostMounts) || !who.Has(spec) || p.Ready(ctx) != nil {
+	if who.Role == api.AdminRole || slices.Contains(who.Allow, api.AllowHostMounts) || !who.Has(spec) || rq.Ready(ctx) != nil {
 		return ch
 	}
-	if names := p.World().UnknownVolumes(spec); len(names) > 0 {
-		for _, v := range listFromAll(ctx, p, rpc.Question{Op: "find volumes", Names: names}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes }) {
+	if names := rq.state.View().UnknownVolumes(spec); len(names) > 0 {
+		for _, v := range listFromAll(ctx, rq, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
 			ch.Found = append(ch.Found, v.Name)
 		}
 	}
 	return ch
 }
 
-// findOwnVolumes says which of these volumes tasks would find on the engine of this node.
-func (p *Requests) findOwnVolumes(ctx context.Context, names []string) (a rpc.Answer) {
-	d := state.DriverWith[runtime.VolumeDriver](p.State)
+// serveFindVolumes lists those of the named volumes that tasks would find on the engine of this node.
+func (rq *Requests) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
+	d := state.DriverWith[runtime.VolumeDriver](rq.state)
 	if d == nil {
-		return a
+		return resp, nil
 	}
-	lost, err := d.LostVolumes(ctx, names)
+	lost, err := d.LostVolumes(ctx, req.Volumes)
 	if err != nil {
-		return rpc.Answer{Error: rpc.AsError(err)}
+		return resp, err
 	}
-	for _, name := range names {
+	for _, name := range req.Volumes {
 		if !slices.Contains(lost, name) {
-			a.Volumes = append(a.Volumes, api.VolumeCopy{Name: name})
+			resp.Volumes = append(resp.Volumes, api.VolumeCopy{Name: name})
 		}
 	}
-	return a
+	return resp, nil
 }
 
-// ownsVolume is the question for may about a volume. The unnamed volume of a task has no record, and belongs to its job.
+// ownsVolume fails if a named volume belongs to another project than those of an API token. The anonymous volume of a task has no
+// record, and belongs to its job.
 func ownsVolume(all *rights.Cluster, who api.Token, name string) error {
 	if _, named := all.Volumes[name]; !named {
 		return nil

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,47 +26,47 @@ const (
 	useAfter   = time.Second      // from the order to use the next secret until a node does, so that all have heard of it
 	nextAlone  = 15 * time.Second // how long a node with a next secret takes no other one
 	nextFor    = 10 * time.Minute // how long a node remembers a next secret that nobody uses
-	watchEvery = 2 * time.Second  // between two looks whether the others use it
+	watchEvery = 2 * time.Second  // between two checks whether the others use it
 )
 
 // Rotate gives the cluster another secret, see api.Service.
-func (p *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, error) {
-	if err := p.Ready(ctx); err != nil {
+func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, error) {
+	if err := rq.Ready(ctx); err != nil {
 		return api.Rotated{}, err
 	}
-	if p.Config.Rekey == nil {
-		return api.Rotated{}, api.Errorf(api.NotSupported, "this program cannot change the secret of node %s while it runs", p.Config.Name)
+	if rq.cfg.Rekey == nil {
+		return api.Rotated{}, api.Errorf(api.NotSupported, "this program cannot change the secret of node %s while it runs", rq.cfg.Name)
 	}
-	out, err := p.whoStays(ctx, r)
+	out, err := rq.whoStays(ctx, r)
 	if err == nil {
-		err = p.checkTokens(ctx, r)
+		err = rq.checkTokens(ctx, r)
 	}
 	if err != nil {
 		return out, err
 	}
-	next := p.Config.Secret.Next()
-	err = p.tell(ctx, out.Stay, rpc.Question{Op: "secret", Secret: next.Token()})
+	next := rq.cfg.Secret.Next()
+	err = rq.sendSecret(ctx, rpc.StoreSecret, out.Stay, next)
 	if err == nil {
-		err = p.revoke(ctx, r.Revoke)
+		err = rq.revoke(ctx, r.Revoke)
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 		defer cancel()
-		_ = p.tell(ctx, out.Stay, rpc.Question{Op: "no secret", Secret: next.Token()}) // those that do not hear it forget it later
+		_ = rq.sendSecret(ctx, rpc.ForgetSecret, out.Stay, next) // those that do not hear it forget it later
 		return out, err
 	}
-	p.Log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
-	if err := p.tell(context.WithoutCancel(ctx), out.Stay, rpc.Question{Op: "use secret", Secret: next.Token()}); err != nil {
-		p.Log.WithError(err).Warn("a member was not told to use the new secret, and will find out")
+	rq.log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
+	if err := rq.sendSecret(context.WithoutCancel(ctx), rpc.UseSecret, out.Stay, next); err != nil {
+		rq.log.WithError(err).Warn("a member was not told to use the new secret, and will find out")
 	}
 	return out, nil
 }
 
-// whoStays finds out which members r is about.
-func (p *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotated, err error) {
+// whoStays sorts the members into those that get the new secret now, those that are away, and those that r puts out.
+func (rq *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotated, err error) {
 	out = api.Rotated{Stay: []api.NodeID{}, Away: []api.NodeID{}, Out: []api.NodeID{}}
 	for _, name := range r.Without {
-		n, err := p.onlyNode(name)
+		n, err := rq.onlyNode(name)
 		if err != nil {
 			return out, err
 		}
@@ -74,7 +75,7 @@ func (p *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotate
 		}
 		out.Out = append(out.Out, n.ID)
 	}
-	nodes, err := p.Nodes(ctx)
+	nodes, err := rq.Nodes(ctx)
 	for _, n := range nodes {
 		switch {
 		case slices.Contains(out.Out, n.ID):
@@ -91,8 +92,8 @@ func (p *Requests) whoStays(ctx context.Context, r api.Rotation) (out api.Rotate
 }
 
 // checkTokens returns an error unless r names only tokens that there are and, if r.Keep is not nil, all of them.
-func (p *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
-	tokens, err := p.Tokens(ctx)
+func (rq *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
+	tokens, err := rq.Tokens(ctx)
 	if err != nil {
 		return err
 	}
@@ -113,72 +114,55 @@ func (p *Requests) checkTokens(ctx context.Context, r api.Rotation) error {
 }
 
 // revoke removes tokens for the API. It may be one of these with which ctx came.
-func (p *Requests) revoke(ctx context.Context, names []string) error {
+func (rq *Requests) revoke(ctx context.Context, names []string) error {
 	for _, name := range names {
-		if _, err := p.RemoveToken(context.WithoutCancel(ctx), name); err != nil && api.CodeOf(err) != api.TokenNotFound {
+		if _, err := rq.RemoveToken(context.WithoutCancel(ctx), name); err != nil && api.CodeOf(err) != api.TokenNotFound {
 			return err
 		}
 	}
 	return nil
 }
 
-// tell asks nodes the same question, all at the same time, and returns what went wrong.
-func (p *Requests) tell(ctx context.Context, nodes []api.NodeID, q rpc.Question) error {
-	errs := make([]error, len(nodes))
-	var asking sync.WaitGroup
-	for i, id := range nodes {
-		asking.Go(func() {
-			errs[i] = p.Tell(ctx, id, q)
+// sendSecret sends nodes a request about the next secret of the cluster, all at the same time, and returns the first error.
+func (rq *Requests) sendSecret(ctx context.Context, op rpc.Op[rpc.SecretRequest, rpc.Empty], to []api.NodeID, next identity.Secret) error {
+	errs := make([]error, len(to))
+	var calls sync.WaitGroup
+	for i, id := range to {
+		calls.Go(func() {
+			_, errs[i] = op.Call(ctx, rq.state.RPC, id, rpc.SecretRequest{Token: next.Token()})
 			if api.CodeOf(errs[i]) == api.BadRequest {
-				errs[i] = api.Errorf(api.NotSupported, "node %s runs a release that cannot change its secret", p.NameNow(id)).WithHint("upgrade it first")
+				errs[i] = api.Errorf(api.NotSupported, "node %s runs a release that cannot change its secret", rq.state.NameOf(id)).
+					WithHint("upgrade it first")
 			}
 		})
 	}
-	asking.Wait()
-	i := slices.IndexFunc(errs, func(err error) bool { return err != nil })
-	if i < 0 {
-		return nil
-	}
-	return errs[i]
+	calls.Wait()
+	return cmp.Or(errs...)
 }
 
-// serveSecret answers a question about the next secret of the cluster.
-func (p *Requests) serveSecret(q rpc.Question) error {
-	next, err := identity.ParseToken(q.Secret)
-	if err == nil && (next.ClusterID() != p.Config.Secret.ClusterID() || p.Config.Rekey == nil) {
-		err = api.Errorf(api.NotSupported, "node %s cannot take that secret", p.Config.Name)
-	}
-	if err != nil {
-		return err
-	}
-	p.nextSecret.Lock()
-	defer p.nextSecret.Unlock()
-	has, at, ok := p.Config.Dir.Next()
-	switch q.Op {
-	case "secret":
-		if ok && has != next && time.Since(at) < nextAlone {
-			return api.Errorf(api.Stale, "somebody else changes the secret of the cluster too").WithHint("try again in %s", nextAlone)
+// serveSecret returns the handler for one step of changing the cluster's secret. It checks the secret in the request, and calls step
+// with nextSecretMu held.
+func (rq *Requests) serveSecret(step func(next identity.Secret) error) func(context.Context, rpc.SecretRequest) (rpc.Empty, error) {
+	return func(_ context.Context, req rpc.SecretRequest) (none rpc.Empty, _ error) {
+		next, err := identity.ParseToken(req.Token)
+		if err == nil && (next.ClusterID() != rq.cfg.Secret.ClusterID() || rq.cfg.Rekey == nil) {
+			err = api.Errorf(api.NotSupported, "node %s cannot take that secret", rq.cfg.Name)
 		}
-		err = p.Config.Dir.SetNext(next, time.Now())
-	case "no secret":
-		if ok && has == next {
-			err = p.Config.Dir.ForgetNext()
+		if err != nil {
+			return none, err
 		}
-	case "use secret":
-		if !ok || has != next {
-			err = errors.New("the node does not have that secret")
-		} else {
-			time.AfterFunc(useAfter, func() { p.Config.Rekey(next) })
+		rq.nextSecretMu.Lock()
+		defer rq.nextSecretMu.Unlock()
+		if err := step(next); err != nil {
+			return none, fmt.Errorf("node %s: %w", rq.cfg.Name, err)
 		}
+		return none, nil
 	}
-	if err != nil {
-		return fmt.Errorf("node %s: %w", p.Config.Name, err)
-	}
-	return nil
 }
 
-// WatchSecret uses the next secret if the others do, and forgets it if nobody has for long, until ctx ends.
-func (p *Requests) WatchSecret(ctx context.Context) error {
+// WatchSecret looks after a next secret of the cluster that this node has stored but was not told to use, until ctx ends. The node uses
+// it if the others seem to, and forgets it if nobody has for nextFor.
+func (rq *Requests) WatchSecret(ctx context.Context) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
@@ -187,17 +171,42 @@ func (p *Requests) WatchSecret(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		p.nextSecret.Lock()
-		next, at, ok := p.Config.Dir.Next()
+		rq.nextSecretMu.Lock()
+		next, at, ok := rq.cfg.Dir.Next()
 		switch {
 		case !ok:
-		case next == p.Config.Secret, time.Since(at) > nextFor:
-			if err := p.Config.Dir.ForgetNext(); err != nil {
-				p.Log.WithError(err).Warn("the next secret of the cluster cannot be removed")
+		case next == rq.cfg.Secret, time.Since(at) > nextFor:
+			if err := rq.cfg.Dir.ForgetNext(); err != nil {
+				rq.log.WithError(err).Warn("the next secret of the cluster cannot be removed")
 			}
-		case time.Since(at) > useAfter && p.Membership.Strangers():
-			p.Config.Rekey(next)
+		case time.Since(at) > useAfter && rq.state.Membership.Strangers():
+			rq.cfg.Rekey(next)
 		}
-		p.nextSecret.Unlock()
+		rq.nextSecretMu.Unlock()
 	}
+}
+
+// storeSecret stores the next secret of the cluster on disk, unless somebody has just had another one stored.
+func (rq *Requests) storeSecret(next identity.Secret) error {
+	if has, at, ok := rq.cfg.Dir.Next(); ok && has != next && time.Since(at) < nextAlone {
+		return api.Errorf(api.Stale, "somebody else changes the secret of the cluster too").WithHint("try again in %s", nextAlone)
+	}
+	return rq.cfg.Dir.SetNext(next, time.Now())
+}
+
+// forgetSecret removes the next secret of the cluster from disk, if it is that one.
+func (rq *Requests) forgetSecret(next identity.Secret) error {
+	if has, _, ok := rq.cfg.Dir.Next(); ok && has == next {
+		return rq.cfg.Dir.ForgetNext()
+	}
+	return nil
+}
+
+// useSecret has this node start again with the next secret of the cluster after useAfter. It fails if that is not the stored one.
+func (rq *Requests) useSecret(next identity.Secret) error {
+	if has, _, ok := rq.cfg.Dir.Next(); !ok || has != next {
+		return errors.New("the node does not have that secret")
+	}
+	time.AfterFunc(useAfter, func() { rq.cfg.Rekey(next) })
+	return nil
 }

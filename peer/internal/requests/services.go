@@ -16,44 +16,44 @@ import (
 )
 
 // Services lists the services, see api.Service.
-func (p *Requests) Services(ctx context.Context) ([]api.NamedService, error) {
-	all := status.Services(p.World())
-	p.addFaults(ctx, all)
+func (rq *Requests) Services(ctx context.Context) ([]api.NamedService, error) {
+	all := status.Services(rq.state.View())
+	rq.addFaults(ctx, all)
 	return all, nil
 }
 
 // NamedService returns one service, see api.Service.
-func (p *Requests) NamedService(ctx context.Context, name string) (api.NamedService, error) {
-	s, err := api.FindService(status.Services(p.World()), name)
+func (rq *Requests) NamedService(ctx context.Context, name string) (api.NamedService, error) {
+	s, err := api.FindService(status.Services(rq.state.View()), name)
 	if err != nil {
 		return s, err
 	}
-	return *p.withFaults(ctx, s), nil
+	return *rq.withFaults(ctx, s), nil
 }
 
 // serviceOf returns how others reach a job, or nil if it is no service.
-func (p *Requests) serviceOf(ctx context.Context, job string) *api.NamedService {
-	all := status.Services(p.World())
+func (rq *Requests) serviceOf(ctx context.Context, job string) *api.NamedService {
+	all := status.Services(rq.state.View())
 	if at := slices.IndexFunc(all, func(s api.NamedService) bool { return s.Job == job }); at >= 0 {
-		return p.withFaults(ctx, all[at])
+		return rq.withFaults(ctx, all[at])
 	}
 	return nil
 }
 
 // withFaults is addFaults for one service.
-func (p *Requests) withFaults(ctx context.Context, s api.NamedService) *api.NamedService {
+func (rq *Requests) withFaults(ctx context.Context, s api.NamedService) *api.NamedService {
 	one := []api.NamedService{s}
-	p.addFaults(ctx, one)
+	rq.addFaults(ctx, one)
 	return &one[0]
 }
 
 // refusalTold is for how long users are told of a refused connection.
 const refusalTold = 10 * time.Minute
 
-// addFaults adds to services the ingress ports that any node cannot open, and the other ports that this one cannot. It also adds
-// what this node has refused to carry to them, unless it has since carried something to the same port.
-func (p *Requests) addFaults(ctx context.Context, services []api.NamedService) {
-	closed, stats := p.closedPorts(ctx, services), p.names.Stats()
+// addFaults adds to services the ingress ports that any node cannot open, and the other ports that this one cannot. It also adds the last
+// connection that this node has refused to proxy to them, unless it has since proxied one to the same port.
+func (rq *Requests) addFaults(ctx context.Context, services []api.NamedService) {
+	closed, stats := rq.closedPorts(ctx, services), rq.mesh.Stats()
 	for i := range services {
 		s := &services[i]
 		own := stats[s.Job]
@@ -64,25 +64,26 @@ func (p *Requests) addFaults(ctx context.Context, services []api.NamedService) {
 		}
 		told := slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerFaults)
 		if own.Refusal != "" && !own.Answers && time.Since(own.RefusedAt) < refusalTold {
-			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", p.Config.Name, own.RefusedAt.UTC().Format(time.TimeOnly), own.Refusal))
+			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", rq.cfg.Name, own.RefusedAt.UTC().Format(time.TimeOnly), own.Refusal))
 		}
 		s.Reason = reason.Join(told...)
 	}
 }
 
-// portsPerQuestion is how many ports fit into one question.
-const portsPerQuestion = 128
+// portsPerRequest is how many ports fit into one request of rpc.ClosedPorts.
+const portsPerRequest = 128
 
 // closedPorts asks all live nodes which ingress ports of the services they cannot open. The result is sorted by port and node.
-func (p *Requests) closedPorts(ctx context.Context, services []api.NamedService) (closed []api.ClosedPort) {
+func (rq *Requests) closedPorts(ctx context.Context, services []api.NamedService) (closed []api.ClosedPort) {
 	var ports []string
 	for _, s := range services {
 		for _, port := range s.Ingress {
 			ports = append(ports, net.JoinHostPort(port.HostIP, strconv.Itoa(port.Published)))
 		}
 	}
-	for some := range slices.Chunk(ports, portsPerQuestion) {
-		closed = append(closed, listFromAll(ctx, p, rpc.Question{Op: rpc.ClosedPorts, Names: some}, func(a rpc.Answer) []api.ClosedPort { return a.Closed })...)
+	for some := range slices.Chunk(ports, portsPerRequest) {
+		list := func(resp rpc.PortsResponse) []api.ClosedPort { return resp.Closed }
+		closed = append(closed, listFromAll(ctx, rq, rpc.ClosedPorts, rpc.PortsRequest{Ports: some}, list)...)
 	}
 	slices.SortFunc(closed, func(a, b api.ClosedPort) int {
 		return cmp.Or(cmp.Compare(a.Port, b.Port), cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Node, b.Node))
@@ -90,17 +91,17 @@ func (p *Requests) closedPorts(ctx context.Context, services []api.NamedService)
 	return closed
 }
 
-// ownClosedPorts answers the question talk.ClosedPorts. It leaves out what is no port.
-func (p *Requests) ownClosedPorts(asked []string) (closed []api.ClosedPort) {
+// serveClosedPorts lists those of the ingress ports in the request that this node cannot open. It leaves out what is no port.
+func (rq *Requests) serveClosedPorts(_ context.Context, req rpc.PortsRequest) (resp rpc.PortsResponse, _ error) {
 	var ports []api.Port
-	for _, at := range asked {
+	for _, at := range req.Ports {
 		host, port, _ := net.SplitHostPort(at) // after an error, port is empty
 		if number, err := strconv.ParseUint(port, 10, 16); err == nil {
 			ports = append(ports, api.Port{HostIP: host, Published: int(number)})
 		}
 	}
-	for port, why := range p.names.Closed(ports) {
-		closed = append(closed, api.ClosedPort{Port: port, Node: p.ID, NodeName: p.Config.Name, Reason: why})
+	for port, why := range rq.mesh.Closed(ports) {
+		resp.Closed = append(resp.Closed, api.ClosedPort{Port: port, Node: rq.state.ID, NodeName: rq.cfg.Name, Reason: why})
 	}
-	return closed
+	return resp, nil
 }

@@ -9,11 +9,11 @@ import (
 
 // RestartTask asks the owner of a task to stop it and start it again, see api.Service. It returns
 // the task as its owner then shows it.
-func (p *Requests) RestartTask(ctx context.Context, id string) (api.Task, error) {
-	if err := p.Ready(ctx); err != nil {
+func (rq *Requests) RestartTask(ctx context.Context, id string) (api.Task, error) {
+	if err := rq.Ready(ctx); err != nil {
 		return api.Task{}, err
 	}
-	t, err := p.Task(ctx, id)
+	t, err := rq.Task(ctx, id)
 	switch {
 	case err != nil:
 		return api.Task{}, err
@@ -22,6 +22,7 @@ func (p *Requests) RestartTask(ctx context.Context, id string) (api.Task, error)
 	case t.Node == "":
 		return api.Task{}, api.Errorf(api.NotRunning, "task %s is %s: there is nothing to restart", id, t.State)
 	}
-	q := rpc.Question{Op: "restart", Job: t.Job, Life: t.Life, Slot: t.Index, Epoch: t.Epoch}
-	return oneFrom(ctx, p, t.Node, q, func(a rpc.Answer) *api.Task { return a.Task })
+	req := rpc.AttemptRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index, Epoch: t.Epoch}
+	resp, err := rpc.RestartTask.Call(ctx, rq.state.RPC, t.Node, req)
+	return orZero(resp.Task), err
 }

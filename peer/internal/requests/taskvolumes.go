@@ -13,72 +13,74 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// The volumes in which images keep data have no records in the table. Each node asks its engine for them.
+// Anonymous volumes, which the engine makes for the VOLUME lines of images, have no records in the table. Each node asks its engine for them.
 
 // endWait is how long a node waits for the end of a task whose volume it is to delete.
 const endWait = time.Minute
 
-// taskVolumes asks all nodes for the unnamed volumes of their tasks, or with a name for that one. Nodes that do not
-// answer, and those of earlier releases, have none.
-func (p *Requests) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
-	out := listFromAll(ctx, p, rpc.Question{Op: "volumes"}, func(a rpc.Answer) []api.VolumeCopy {
-		return slices.DeleteFunc(a.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
+// taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
+// of earlier releases, have none.
+func (rq *Requests) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
+	out := listFromAll(ctx, rq, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
+		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
 	})
 	slices.SortFunc(out, func(a, b api.VolumeCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return out
 }
 
-// ownTaskVolumes lists the unnamed volumes of this node's own tasks.
-func (p *Requests) ownTaskVolumes(ctx context.Context) rpc.Answer {
-	d := state.DriverWith[runtime.VolumeDriver](p.State)
+// serveTaskVolumes lists the anonymous volumes of this node's own tasks.
+func (rq *Requests) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
+	d := state.DriverWith[runtime.VolumeDriver](rq.state)
 	if d == nil {
-		return rpc.Answer{}
+		return resp, nil
 	}
 	all, err := d.TaskVolumes(ctx)
 	if err != nil {
-		return rpc.Answer{Error: rpc.AsError(err)}
+		return resp, err
 	}
-	w, out := p.World(), []api.VolumeCopy{}
+	w := rq.state.View()
 	for _, v := range all {
-		out = append(out, status.TaskVolume(w, v))
+		resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
 	}
-	return rpc.Answer{Volumes: out}
+	return resp, nil
 }
 
-// removeTaskVolume has the node of an unnamed volume delete it.
-func (p *Requests) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
-	all := slices.DeleteFunc(p.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
+// removeTaskVolume has the nodes with an anonymous volume of that name delete it, or only the node from unless that is "". It returns
+// what was deleted.
+func (rq *Requests) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
+	all := slices.DeleteFunc(rq.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
 	for _, v := range all {
-		if err := p.Tell(ctx, v.Node, rpc.Question{Op: "remove volume", ID: name, Work: endWait}); err != nil {
+		if _, err := rpc.RemoveTaskVolume.Allow(endWait).Call(ctx, rq.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-// removeOwnTaskVolume deletes an unnamed volume of this node, unless a task uses it. A task that is being stopped may have
-// it for another moment.
-func (p *Requests) removeOwnTaskVolume(ctx context.Context, name string) rpc.Answer {
-	own := p.ownTaskVolumes(ctx)
-	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == name })
+// serveRemoveTaskVolume deletes an anonymous volume of this node, unless a task uses it. A task that is being stopped may still have it
+// mounted, so it tries for endWait.
+func (rq *Requests) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
+	own, err := rq.serveTaskVolumes(ctx, none)
+	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })
 	switch {
-	case own.Error != nil:
-		return own
+	case err != nil:
+		return none, err
 	case i < 0:
-		return rpc.Answer{Error: api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", p.Config.Name, name)}
+		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", rq.cfg.Name, req.Name)
 	case own.Volumes[i].Used:
-		return rpc.Answer{Error: api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, own.Volumes[i].Jobs[0]).WithHint("orch rm --volumes JOB removes a job with its volumes")}
+		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
+			WithHint("orch rm --volumes JOB removes a job with its volumes")
 	}
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()
 	for {
-		err := state.DriverWith[runtime.VolumeDriver](p.State).RemoveTaskVolume(ctx, name)
+		err := state.DriverWith[runtime.VolumeDriver](rq.state).RemoveTaskVolume(ctx, req.Name)
 		if err == nil {
-			return rpc.Answer{}
+			return none, nil
 		}
 		select {
 		case <-ctx.Done():
-			return rpc.Answer{Error: rpc.AsError(err)}
+			return none, err
 		case <-time.After(time.Second):
 		}
 	}

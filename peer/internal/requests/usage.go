@@ -18,14 +18,14 @@ import (
 const usageWait = 500 * time.Millisecond
 
 // Usage says what the machines of all live nodes use, see api.Service.
-func (p *Requests) Usage(ctx context.Context) ([]api.Usage, error) {
+func (rq *Requests) Usage(ctx context.Context) ([]api.Usage, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageWait)
 	defer cancel()
-	all := listFromAll(ctx, p, rpc.Question{Op: "usage"}, func(a rpc.Answer) []api.Usage {
-		if a.Usage == nil {
+	all := listFromAll(ctx, rq, rpc.Usage, rpc.Empty{}, func(resp rpc.UsageResponse) []api.Usage {
+		if resp.Usage == nil {
 			return nil
 		}
-		return []api.Usage{*a.Usage}
+		return []api.Usage{*resp.Usage}
 	})
 	slices.SortFunc(all, func(a, b api.Usage) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return append([]api.Usage{}, all...), nil
@@ -80,12 +80,12 @@ func kibibytes(n *uint64) api.Bytes {
 	return api.Bytes(*n) << 10
 }
 
-// ownUsage says what this machine uses.
-func (p *Requests) ownUsage() (*api.Usage, error) {
-	u, err := p.meter.read(time.Now())
+// serveUsage says how much processor time and memory this machine uses.
+func (rq *Requests) serveUsage(context.Context, rpc.Empty) (rpc.UsageResponse, error) {
+	u, err := rq.meter.read(time.Now())
 	if err != nil {
-		return nil, api.Errorf(api.NotSupported, "node %s cannot tell what its machine uses: %v", p.Config.Name, err)
+		return rpc.UsageResponse{}, api.Errorf(api.NotSupported, "node %s cannot tell what its machine uses: %v", rq.cfg.Name, err)
 	}
-	u.Node, u.Name = p.ID, p.Config.Name
-	return &u, nil
+	u.Node, u.Name = rq.state.ID, rq.cfg.Name
+	return rpc.UsageResponse{Usage: &u}, nil
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// VerifyVolume has nodes read their copies of a volume against the checksums, see api.VolumeVerifier.
-func (p *Requests) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
-	copies, err := p.copiesToVerify(ctx, name, node)
+// VerifyVolume has nodes read their replicas of a volume against the checksums, see api.VolumeVerifier.
+func (rq *Requests) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
+	copies, err := rq.replicasToVerify(ctx, name, node)
 	if err != nil {
 		return err
 	}
@@ -29,23 +29,23 @@ func (p *Requests) VerifyVolume(ctx context.Context, name, node string, each fun
 			v.Volume, v.Node, v.NodeName = name, c.Node, c.NodeName
 			return each(v)
 		}
-		work.Go(func() error { return p.verifyCopy(ctx, c, tell) })
+		work.Go(func() error { return rq.verifyReplica(ctx, c, tell) })
 	}
 	return work.Wait()
 }
 
-// copiesToVerify returns the copies of a volume, or with a node the one there. It fails if there is none.
-func (p *Requests) copiesToVerify(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
-	if err := p.Ready(ctx); err != nil {
+// replicasToVerify returns the replicas of a volume or, if a node is named, the one there. It fails if there is none.
+func (rq *Requests) replicasToVerify(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	if err := rq.Ready(ctx); err != nil {
 		return nil, err
 	}
 	if !api.ValidVolumeName(name) {
 		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
 	}
-	if err := may(ctx, p.World, ownsVolume, name); err != nil {
+	if err := may(ctx, rq.state.View, ownsVolume, name); err != nil {
 		return nil, err
 	}
-	all, err := status.Volumes(p.World(), name)
+	all, err := status.Volumes(rq.state.View(), name)
 	if err != nil {
 		return nil, err
 	}
@@ -60,28 +60,30 @@ func (p *Requests) copiesToVerify(ctx context.Context, name, node string) ([]api
 	if node == "" {
 		return all, nil
 	}
-	on, err := p.Node(ctx, node)
+	on, err := rq.Node(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	engine := p.World().Node(on.ID).Engine()
+	engine := rq.state.View().Node(on.ID).Engine()
 	if all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine }); len(all) == 0 {
 		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint("orch volume ls")
 	}
 	return all, nil
 }
 
-// verifyCopy has a node verify and repair its copy. What goes wrong there is in the last report. The error is that of tell.
-func (p *Requests) verifyCopy(ctx context.Context, c api.VolumeCopy, tell func(api.Verification) error) error {
+// verifyReplica has a node verify and repair its replica, and passes the reports to tell. What goes wrong on that node is in the last
+// report. The error is that of tell.
+func (rq *Requests) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func(api.Verification) error) error {
 	last := api.Verification{State: api.CopyReading}
 	if err := tell(last); err != nil {
 		return err
 	}
-	err := p.Ask(ctx, c.Node, rpc.Question{Op: rpc.Verify, Names: []string{c.Name}, On: true}, func(a rpc.Answer) error {
-		if a.Verified == nil {
+	req := rpc.VerifyRequest{Volumes: []string{c.Name}, Repair: true}
+	err := rpc.Verify.Stream(ctx, rq.state.RPC, c.Node, req, func(resp rpc.VerifyResponse) error {
+		if resp.Verification == nil {
 			return nil
 		}
-		if last = *a.Verified; last.State.Final() {
+		if last = *resp.Verification; last.State.Final() {
 			return nil
 		}
 		return tell(last)
@@ -97,16 +99,16 @@ func (p *Requests) verifyCopy(ctx context.Context, c api.VolumeCopy, tell func(a
 	return tell(last)
 }
 
-// notVerified returns what a user should know if a move from one node to the copy on another one goes without verification, since
-// one of them runs an earlier release. Otherwise it returns "".
-func (p *Requests) notVerified(ctx context.Context, s *volumes.Migration) string {
-	all, _ := status.Volumes(p.World(), s.Volumes[0]) // without the volume, there is no copy either
-	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == p.World().Node(s.To).Engine() }) {
+// notVerified returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
+// two nodes runs an earlier release. Otherwise it returns "".
+func (rq *Requests) notVerified(ctx context.Context, s *volumes.Migration) string {
+	all, _ := status.Volumes(rq.state.View(), s.Volumes[0]) // without the volume, there is no copy either
+	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == rq.state.View().Node(s.To).Engine() }) {
 		return ""
 	}
 	for _, id := range []api.NodeID{s.To, s.From} {
-		if rpc.IsUnknown(p.Tell(ctx, id, rpc.Question{Op: rpc.Verify})) {
-			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", p.World().NameOf(id))
+		if _, err := rpc.Verify.Call(ctx, rq.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
+			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", rq.state.View().NameOf(id))
 		}
 	}
 	return ""

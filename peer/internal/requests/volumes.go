@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -16,27 +17,29 @@ import (
 )
 
 // Volumes lists named volumes, see api.Service.
-func (p *Requests) Volumes(ctx context.Context) ([]api.VolumeCopy, error) { return p.volumes(ctx, "") }
+func (rq *Requests) Volumes(ctx context.Context) ([]api.VolumeCopy, error) {
+	return rq.volumes(ctx, "")
+}
 
-// Volume lists the copies of one named volume, see api.Service.
-func (p *Requests) Volume(ctx context.Context, name string) ([]api.VolumeCopy, error) {
+// Volume lists the primary and the replicas of one named volume, see api.Service.
+func (rq *Requests) Volume(ctx context.Context, name string) ([]api.VolumeCopy, error) {
 	if !api.ValidVolumeName(name) {
 		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
 	}
-	return p.volumes(ctx, name)
+	return rq.volumes(ctx, name)
 }
 
-func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-	if err := p.Ready(ctx); err != nil {
+func (rq *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, error) {
+	if err := rq.Ready(ctx); err != nil {
 		return nil, err
 	}
-	unnamed := p.taskVolumes(ctx, name)
-	named, err := status.Volumes(p.World(), name)
-	p.dateCopies(ctx, named)
-	p.findAsides(ctx, named)
-	status.Remark(p.World(), named)
+	unnamed := rq.taskVolumes(ctx, name)
+	named, err := status.Volumes(rq.state.View(), name)
+	rq.addSnapshotTimes(ctx, named)
+	rq.checkDiverged(ctx, named)
+	status.Remark(rq.state.View(), named)
 	if name != "" {
-		p.askPast(ctx, name, named)
+		rq.addSnapshots(ctx, name, named)
 	}
 	if len(unnamed) > 0 && api.CodeOf(err) == api.VolumeNotFound {
 		err = nil
@@ -45,39 +48,40 @@ func (p *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy, 
 }
 
 // CreateVolume makes a named volume, see api.Service.
-func (p *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+func (rq *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
 	if err := v.Validate(); err != nil {
 		return nil, err
 	}
-	if err := p.Ready(ctx); err != nil {
+	if err := rq.Ready(ctx); err != nil {
 		return nil, err
 	}
 	if v.From != "" {
-		return p.restoreVolume(ctx, v)
+		return rq.restoreVolume(ctx, v)
 	}
-	on, err := p.Node(ctx, cmp.Or(v.Node, "self"))
+	on, err := rq.Node(ctx, cmp.Or(v.Node, "self"))
 	if err != nil {
 		return nil, err
 	}
 	volume := v.Volume()
-	if err := p.Tell(ctx, on.ID, rpc.Question{Op: "create volume", Volume: &volume, Project: v.Project, Work: state.EngineWait}); err != nil {
+	req := rpc.CreateVolumeRequest{Volume: &volume, Project: v.Project}
+	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, rq.state.RPC, on.ID, req); err != nil {
 		return nil, err
 	}
-	return p.Volume(ctx, v.Name)
+	return rq.Volume(ctx, v.Name)
 }
 
 // RemoveVolume removes a named volume, see api.Service.
-func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
-	all, err := p.Volume(ctx, name)
+func (rq *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	all, err := rq.Volume(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	if err := may(ctx, p.World, ownsVolume, name); err != nil {
+	if err := may(ctx, rq.state.View, ownsVolume, name); err != nil {
 		return nil, err
 	}
 	var from api.Node
 	if node != "" {
-		from, err = p.onlyNode(node)
+		from, err = rq.onlyNode(node)
 		gone := slices.IndexFunc(all, func(c api.VolumeCopy) bool { return node == string(c.Node) || node == c.Node.Short() })
 		if api.CodeOf(err) == api.NodeNotFound && gone >= 0 { // the list of volumes outlasts that of the members
 			from.ID = all[gone].Node
@@ -85,12 +89,12 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 			return nil, err
 		}
 	}
-	if removed, err := p.removeTaskVolume(ctx, name, from.ID); len(removed) > 0 || err != nil {
+	if removed, err := rq.removeTaskVolume(ctx, name, from.ID); len(removed) > 0 || err != nil {
 		return removed, err
 	}
 	var recs []gossip.Record // of all tries
-	_, err = p.WriteData(ctx, "volume "+name, func(now time.Time) ([]gossip.Record, error) {
-		next, err := p.Core.Volumes().RemoveVolume(name, from.ID, now)
+	_, err = rq.state.WriteRecords(ctx, "volume "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		next, err := c.Volumes().RemoveVolume(name, from.ID, now)
 		if len(recs) > 0 && api.CodeOf(err) == api.VolumeNotFound { // the write that got in first says that a node has deleted it
 			return nil, nil
 		}
@@ -105,12 +109,12 @@ func (p *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.V
 	}), nil
 }
 
-// dateCopies asks the nodes with copies that are kept for the case that a volume is lost, which moment these show.
-func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
+// addSnapshotTimes asks the nodes for the snapshot times of their replicas, and adds them to the replicas among all.
+func (rq *Requests) addSnapshotTimes(ctx context.Context, all []api.VolumeCopy) {
 	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
 		return
 	}
-	told := listFromAll(ctx, p, rpc.Question{Op: "copies"}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes })
+	told := listFromAll(ctx, rq, rpc.ListReplicas, rpc.VolumesRequest{}, volumesIn)
 	for i := range all {
 		v := &all[i]
 		if !v.Copy {
@@ -124,12 +128,12 @@ func (p *Requests) dateCopies(ctx context.Context, all []api.VolumeCopy) {
 	}
 }
 
-// findAsides asks the nodes whether they still have the volumes in which they have set data aside.
-func (p *Requests) findAsides(ctx context.Context, all []api.VolumeCopy) {
-	if w := p.World(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return status.IsAside(w, v) }) {
+// checkDiverged asks the nodes whether their volumes with diverged data are as the table says, and puts what differs into all.
+func (rq *Requests) checkDiverged(ctx context.Context, all []api.VolumeCopy) {
+	if w := rq.state.View(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return status.IsAside(w, v) }) {
 		return
 	}
-	for _, told := range listFromAll(ctx, p, rpc.Question{Op: "aside"}, func(a rpc.Answer) []api.VolumeCopy { return a.Volumes }) {
+	for _, told := range listFromAll(ctx, rq, rpc.CheckDiverged, rpc.Empty{}, volumesIn) {
 		if i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node }); i >= 0 && len(all[i].Jobs) == 0 {
 			all[i].Reason = told.Reason
 		}

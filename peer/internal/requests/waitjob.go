@@ -9,18 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// waitPerTen is the pause between two looks at a job, for every ten of its tasks. A large job changes all the time while it starts, and
-// each look goes over all of its tasks.
+// waitPerTen is the pause between two checks of a job that is waited for, for every ten of its tasks. A large job changes all the time
+// while it starts, and each check goes over all of its tasks.
 const waitPerTen = time.Millisecond
 
 // WaitJob waits until a job has reached the goal, see api.Service.
-func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
+func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
 	known, failed := "", true
 	job = api.NewJob() // if the job is gone before it was seen, only its name is known
 	job.Name = name
 	for {
-		known = p.Revision(ctx, name, known)
-		fresh, there := p.JobIfThere(name)
+		known = rq.Revision(ctx, name, known)
+		fresh, there := rq.state.FindJob(name)
 		if there {
 			job = fresh
 		}
@@ -28,7 +28,7 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 		case !there && goal != api.GoalGone:
 			return job, false, world.JobNotFound(name)
 		case !there:
-			reached = !p.hasTasks(ctx, name)
+			reached = !rq.hasTasks(ctx, name)
 		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
 			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).WithHint("wait for running or gone")
 		default:
@@ -43,8 +43,8 @@ func (p *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job
 		select {
 		case <-ctx.Done():
 			return job, false, nil
-		case <-p.Ctx.Done():
-			return job, false, api.Errorf(api.NotReady, "node %s is stopping", p.Config.Name)
+		case <-rq.state.Ctx.Done():
+			return job, false, api.Errorf(api.NotReady, "node %s is stopping", rq.cfg.Name)
 		case <-time.After(time.Duration(job.Replicas/10) * waitPerTen):
 		}
 	}
@@ -60,8 +60,8 @@ func isReached(j api.Job, goal api.Goal) bool {
 
 // hasTasks reports whether tasks of a removed job may still run. Those of a dead node cannot be
 // stopped, and do not count.
-func (p *Requests) hasTasks(ctx context.Context, name string) bool {
-	tasks, err := p.Tasks(ctx, api.TaskFilter{Job: name, All: true})
+func (rq *Requests) hasTasks(ctx context.Context, name string) bool {
+	tasks, err := rq.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 	if err != nil {
 		return false // the table has forgotten even the removal
 	}

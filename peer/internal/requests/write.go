@@ -9,21 +9,23 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Submit creates a job, see api.Service.
-func (p *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions) (api.Written, error) {
+func (rq *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions) (api.Written, error) {
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.create(ctx, p.withFound(ctx, change.Create(spec.Spec(), o), spec))
+	return rq.create(ctx, rq.withFound(ctx, change.Create(spec.Spec(), o), spec))
 }
 
 // create writes a job that must not exist yet.
-func (p *Requests) create(ctx context.Context, ch change.Change) (api.Written, error) {
-	w, err := p.Write(ctx, ch)
+func (rq *Requests) create(ctx context.Context, ch change.Change) (api.Written, error) {
+	w, err := rq.state.WriteJob(ctx, ch)
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Stale && e.Current != nil && ch.Options.Meets(e.Current.ETag) {
 		return w, &api.Error{
@@ -34,17 +36,17 @@ func (p *Requests) create(ctx context.Context, ch change.Change) (api.Written, e
 }
 
 // Put creates a job or replaces its specification, see api.Service.
-func (p *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (api.Written, error) {
+func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (api.Written, error) {
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
-	return p.Write(ctx, p.withFound(ctx, change.Replace(spec.Spec(), o), spec))
+	return rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
 }
 
 // Remove removes a job for good, see api.Service.
-func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	was := p.World().Job(name)
-	w, err := p.Write(ctx, change.Remove(name, o))
+func (rq *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	was := rq.state.View().Job(name)
+	w, err := rq.state.WriteJob(ctx, change.Remove(name, o))
 	if err == nil && was != nil && was.Incarnation() == w.Job.CreatedAt.UnixMilli() {
 		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
 	}
@@ -52,22 +54,22 @@ func (p *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) 
 }
 
 // Scale sets the number of replicas, see api.Service.
-func (p *Requests) Scale(ctx context.Context, name string, replicas int, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, change.Scale(name, replicas, o))
+func (rq *Requests) Scale(ctx context.Context, name string, replicas int, o api.WriteOptions) (api.Written, error) {
+	return rq.state.WriteJob(ctx, change.Scale(name, replicas, o))
 }
 
 // Stop stops the tasks of a job and keeps the job, see api.Service.
-func (p *Requests) Stop(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, change.Stop(name, o))
+func (rq *Requests) Stop(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	return rq.state.WriteJob(ctx, change.Stop(name, o))
 }
 
 // Restart starts a stopped job again, or replaces the tasks of a running one, see api.Service.
-func (p *Requests) Restart(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	return p.Write(ctx, change.Restart(name, o))
+func (rq *Requests) Restart(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	return rq.state.WriteJob(ctx, change.Restart(name, o))
 }
 
 // Plan says what a write would do, see api.Service.
-func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.WriteOptions) (api.Job, error) {
+func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.WriteOptions) (api.Job, error) {
 	if err := spec.Validate(); err != nil {
 		return api.Job{}, err
 	}
@@ -79,29 +81,24 @@ func (p *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.Wr
 	if create {
 		ch = change.Create(spec.Spec(), o)
 	}
-	ch = p.withFound(ctx, ch, spec)
+	ch = rq.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanAsk = &who, true
-	dryRun := func() (api.Job, bidding.Lot, error) {
-		p.Lock()
-		defer p.Unlock()
-		return p.Core.DryRun(ch, time.Now())
+	dryRun := func() (job api.Job, lot bidding.Lot, err error) {
+		rq.state.Read(func(c *core.Core) { job, lot, err = c.DryRun(ch, time.Now()) })
+		return job, lot, err
 	}
 	job, lot, err := dryRun()
-	if p.AskRegistry(ctx, &ch, err, new(string)) {
+	if rq.state.AskRegistry(ctx, &ch, err, new(string)) {
 		job, lot, err = dryRun()
 	}
 	if err != nil || len(lot.Slots) == 0 {
 		return job, err
 	}
-	result, _ := p.auctioneer.Hold(ctx, lot)
-	status.FillIn(p.World(), job, result)
+	result, _ := rq.auctioneer.Hold(ctx, lot)
+	status.FillIn(rq.state.View(), job, result)
 	return job, nil
 }
 
 // Ready returns nil once this node may act.
-func (p *Requests) Ready(context.Context) error {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Ready()
-}
+func (rq *Requests) Ready(context.Context) error { return state.Get(rq.state, (*core.Core).Ready) }

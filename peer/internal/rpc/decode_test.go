@@ -2,15 +2,11 @@ package rpc_test
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
-	"io"
 	"strings"
 	"testing"
 	"time"
 	"unicode"
-
-	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
@@ -73,42 +69,37 @@ func addJSON(f *testing.F, values ...any) {
 	}
 }
 
-// saying is a stream that delivers the contents of what, and then ends.
-type saying struct {
-	network.Stream
-	what io.Reader
-}
-
-func (s saying) Read(b []byte) (int, error) { return s.what.Read(b) }
-
-func FuzzQuestion(f *testing.F) {
-	later := aMoment.Add(time.Hour)
-	zone := "a"
-	addJSON(f, rpc.Question{Op: "time"}, rpc.Question{Op: "bye", Boot: "b1", For: time.Minute},
-		rpc.Question{Op: "logs", Job: "web", Life: 7, Slot: 1, Epoch: 2, Logs: api.LogOptions{Tail: -1, Follow: true, Since: later}},
-		rpc.Question{Op: "release", Job: "web", Life: 7, Stamp: gossip.Stamp{Major: 7, Minor: 2, Writer: "n.b"}},
-		rpc.Question{Op: rpc.Verify, Names: []string{"pgdata"}, On: true},
-		rpc.Question{Op: "label", Labels: api.LabelChange{"zone": &zone, "disk": nil}},
-		rpc.Question{Op: "restore", Restoring: &api.Restoring{Job: "web", File: "aside-1.json"}, Options: api.WriteOptions{Key: "k"}})
+func FuzzRequest(f *testing.F) {
+	for _, s := range samples() {
+		addJSON(f, s.request)
+	}
+	addJSON(f, rpc.Logs.Request(rpc.LogsRequest{Job: "web", Options: api.LogOptions{Tail: -1, Follow: true, Since: aMoment.Add(time.Hour)}}),
+		rpc.RestoreJob.Request(rpc.RestoreJobRequest{Restoring: &api.Restoring{Job: "web", File: "aside-1.json"}}))
 	f.Add([]byte(`{"op":1}`))
+	e := servesAll()
 	f.Fuzz(func(t *testing.T, b []byte) {
-		passedOn(t, b, func(b []byte) (rpc.Question, error) {
-			frame := append(binary.AppendUvarint(nil, uint64(len(b))), b...)
-			return rpc.ReadQuestion(saying{what: bytes.NewReader(frame)})
-		})
+		passedOn(t, b, func(b []byte) (any, error) { return readRequest(e, b) })
 	})
 }
 
-func FuzzAnswer(f *testing.F) {
+// FuzzResponse decodes each frame as a response to every operation.
+func FuzzResponse(f *testing.F) {
 	code := 137
 	job := api.NewJob()
-	addJSON(f, rpc.Answer{Last: true, Error: &api.Error{Code: api.Stale, Detail: "changed", Hint: "read it", Current: &job}},
-		rpc.Answer{Line: &api.LogLine{Time: aMoment, Task: "web.1", Line: "a\xff"}}, rpc.Answer{Line: &api.LogLine{Fault: api.Errorf(api.NodeUnreachable, "gone")}},
-		rpc.Answer{Nodes: []api.Node{{ID: somebody, Capacity: api.Resources{CPUs: 1500, Memory: 1 << 30}, SeenAt: aMoment}}},
-		rpc.Answer{Task: &api.Task{State: api.Failed, ExitCode: &code}, Labels: map[string]string{"zone": "a"}, Time: 1763842000000})
+	node := api.Node{ID: somebody, Capacity: api.Resources{CPUs: 1500, Memory: 1 << 30}, SeenAt: aMoment}
+	addJSON(f, rpc.Release.Response(rpc.Empty{}, &api.Error{Code: api.Stale, Detail: "changed", Hint: "read it", Current: &job}, true),
+		rpc.LogsResponse{Line: &api.LogLine{Time: aMoment, Task: "web.1", Line: "a\xff"}},
+		rpc.LogsResponse{Line: &api.LogLine{Fault: api.Errorf(api.NodeUnreachable, "gone")}},
+		rpc.NodesResponse{Nodes: []api.Node{node}}, rpc.TaskResponse{Task: &api.Task{State: api.Failed, ExitCode: &code}})
 	f.Add([]byte(`{"pending":{"1":{"why":"no room"},"x":{}}}`))
+	all := samples()
+	for _, s := range all {
+		addJSON(f, s.response)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		passedOn(t, b, rpc.DecodeAnswer)
+		for _, s := range all {
+			passedOn(t, b, s.readResponse)
+		}
 	})
 }
 
@@ -116,7 +107,8 @@ func FuzzAnswer(f *testing.F) {
 func FuzzAwardRecord(f *testing.F) {
 	addJSON(f, gossip.Record{Key: "j/web", Value: []byte(`{"name":"web"}`), Stamp: gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}, Time: 1},
 		gossip.Record{Key: "a/web/7/0", Stamp: gossip.Stamp{Major: 3, Mid: somebody, Writer: "w"}, Removed: true, Time: -1})
-	for _, b := range []string{"null", `{"k":"j/\u001b[2J","s":{"a":1}}`, `{"k":"\ud800","v":"","s":{"w":"w"}}`, `{"k":"x","t":` + strings.Repeat("1", 1000) + `}`} {
+	long := `{"k":"x","t":` + strings.Repeat("1", 1000) + `}`
+	for _, b := range []string{"null", `{"k":"j/\u001b[2J","s":{"a":1}}`, `{"k":"\ud800","v":"","s":{"w":"w"}}`, long} {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -9,134 +9,293 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// The questions for logs. Nodes of the second release do not know the one for lines with a text, and say
-// so: they would answer the other one with all lines.
-const (
-	Logs = "logs"
-	Grep = "grep logs"
-)
+// Empty is a request or a response without fields.
+type Empty struct{}
 
-// Verify asks a node to read its copy of the one volume in Names against the checksums. With On, it has the copy repaired too.
-// That can take hours, in which it keeps saying how far it is.
-const Verify = "verify copy"
+// JobRequest names one incarnation of a job.
+type JobRequest struct {
+	Job         string `json:"job,omitempty"`
+	Incarnation int64  `json:"life,omitempty"`
+}
 
-// ClosedPorts asks a node which of the ingress ports in Names it cannot open. They are written as ":80" or "127.0.0.1:80".
-const ClosedPorts = "closed ports"
+// SlotRequest names a slot of one incarnation of a job.
+type SlotRequest struct {
+	Job         string `json:"job,omitempty"`
+	Incarnation int64  `json:"life,omitempty"`
+	Slot        int    `json:"slot,omitempty"`
+}
 
-// Question is what one node asks another.
-type Question struct {
-	Op   string         `json:"op"`
-	Job  string         `json:"job,omitempty"`
-	Life int64          `json:"life,omitempty"`
-	Slot int            `json:"slot,omitempty"`
-	ID   string         `json:"id,omitempty"` // of an auction
-	Logs api.LogOptions `json:"logs,omitzero"`
-	// Epoch selects an attempt.
-	Epoch uint64 `json:"epoch,omitempty"`
-	// Owner is the node to pass a release on to, or "" if the asked node is the owner.
-	Owner api.NodeID `json:"owner,omitempty"`
-	// Stamp is the asking node's version of the job.
-	Stamp gossip.Stamp `json:"stamp,omitzero"`
-	// For is how long the others should wait for a node that says goodbye.
-	For time.Duration `json:"for,omitempty"`
-	// On says whether a drain begins or ends.
-	On bool `json:"on,omitempty"`
-	// Draining says how the asked node should drain.
+// AttemptRequest names one attempt at a slot.
+type AttemptRequest struct {
+	Job         string `json:"job,omitempty"`
+	Incarnation int64  `json:"life,omitempty"`
+	Slot        int    `json:"slot,omitempty"`
+	Epoch       uint64 `json:"epoch,omitempty"`
+}
+
+// TimeResponse is the response to [Time].
+type TimeResponse struct {
+	Time int64 `json:"time,omitempty"` // in Unix milliseconds
+}
+
+// GoodbyeRequest is the request of [Goodbye].
+type GoodbyeRequest struct {
+	For  time.Duration `json:"for,omitempty"`  // how long the others should wait for the caller
+	Boot string        `json:"boot,omitempty"` // the caller's boot, which ends
+}
+
+// ReleaseRequest is the request of [Release].
+type ReleaseRequest struct {
+	Job         string       `json:"job,omitempty"`
+	Incarnation int64        `json:"life,omitempty"`
+	Slot        int          `json:"slot,omitempty"`
+	Epoch       uint64       `json:"epoch,omitempty"`
+	Owner       api.NodeID   `json:"owner,omitempty"` // to which the request is passed on, or "" if the called node is the owner
+	Stamp       gossip.Stamp `json:"stamp,omitzero"`  // of the job as the caller knows it
+}
+
+// CoordinatesResponse is the response to [Coordinates].
+type CoordinatesResponse struct {
+	Coordinates bool `json:"on,omitempty"`
+}
+
+// AnnounceRequest is the request of [Announce].
+type AnnounceRequest struct {
+	Event *api.Event `json:"event,omitempty"`
+}
+
+// EngineRequest is the request of [CompareEngine].
+type EngineRequest struct {
+	Engine  string   `json:"id,omitempty"` // the id that both engines have
+	Volumes []string `json:"names,omitempty"`
+}
+
+// VolumesRequest names volumes.
+type VolumesRequest struct {
+	Volumes []string `json:"names,omitempty"`
+}
+
+// VolumesResponse describes volumes on the node that responds. The operation decides which of their fields are set.
+type VolumesResponse struct {
+	Volumes []api.VolumeCopy `json:"volumes,omitempty"`
+}
+
+// LeasesRequest is the request of [RequestLeases].
+type LeasesRequest struct {
+	Requests []effect.LeaseRequest `json:"pleas,omitempty"`
+}
+
+// LeasesResponse is the response to [RequestLeases].
+type LeasesResponse struct {
+	Granted []string `json:"names,omitempty"` // the volumes on which the voter grants a lease
+}
+
+// ReplicaStateResponse is the response to [ReplicaState]: an [effect.ReplicaState] as it is sent.
+type ReplicaStateResponse struct {
+	Room         bool  `json:"on,omitempty"`
+	SnapshotTime int64 `json:"time,omitempty"` // in Unix milliseconds, or 0 if the replicas have none
+	Damaged      bool  `json:"damaged,omitempty"`
+	Promoting    bool  `json:"taking,omitempty"`
+}
+
+// EncodeReplicaState returns the response that carries s.
+func EncodeReplicaState(s effect.ReplicaState) ReplicaStateResponse {
+	r := ReplicaStateResponse{Room: s.Room, Damaged: s.Damaged, Promoting: s.Taking}
+	if !s.Moment.IsZero() {
+		r.SnapshotTime = s.Moment.UnixMilli()
+	}
+	return r
+}
+
+// Decode is the reverse of [EncodeReplicaState].
+func (r ReplicaStateResponse) Decode() effect.ReplicaState {
+	s := effect.ReplicaState{Room: r.Room, Damaged: r.Damaged, Taking: r.Promoting}
+	if r.SnapshotTime != 0 {
+		s.Moment = time.UnixMilli(r.SnapshotTime)
+	}
+	return s
+}
+
+// ReplicateNowResponse is the response to [ReplicateNow].
+type ReplicateNowResponse struct {
+	Busy  bool   `json:"on,omitempty"`    // an update is under way or due
+	Fault string `json:"fault,omitempty"` // why the caller's replica is not up to date
+}
+
+// PromoteRequest is the request of [Promote].
+type PromoteRequest struct {
+	Planned bool     `json:"on,omitempty"` // the primary hands the volumes over in a migration
+	Volumes []string `json:"names,omitempty"`
+	Damaged bool     `json:"damaged,omitempty"` // promote the replicas even if they are damaged
+}
+
+// VerifyRequest is the request of [Verify].
+type VerifyRequest struct {
+	Repair  bool     `json:"on,omitempty"`    // have the primary send damaged files again
+	Volumes []string `json:"names,omitempty"` // exactly one
+}
+
+// VerifyResponse is a response to [Verify]: its progress or, in the last one, its result.
+type VerifyResponse struct {
+	Verification *api.Verification `json:"verified,omitempty"`
+}
+
+// CheckVolumesRequest is the request of [CheckVolumes].
+type CheckVolumesRequest struct {
+	Send    bool     `json:"on,omitempty"` // the node is to send the volumes, not to receive them
+	Volumes []string `json:"names,omitempty"`
+}
+
+// CheckVolumesResponse is the response to [CheckVolumes].
+type CheckVolumesResponse struct {
+	Volumes []api.VolumeCopy `json:"volumes,omitempty"` // those that a sender has lost, or that a receiver has with other data
+	Mounts  []string         `json:"names,omitempty"`   // the mount points below the volumes of a sender
+}
+
+// CreateVolumeRequest is the request of [CreateVolume].
+type CreateVolumeRequest struct {
+	Volume  *api.Volume `json:"volume,omitempty"`
+	Project string      `json:"project,omitempty"` // to which the new volume belongs
+}
+
+// RestoreVolumeRequest is the request of [RestoreVolume].
+type RestoreVolumeRequest struct {
+	From   []string    `json:"names,omitempty"`  // exactly one volume, of which the node has a replica
+	Volume *api.Volume `json:"volume,omitempty"` // the volume to make
+	At     time.Time   `json:"at,omitzero"`      // the snapshot time
+}
+
+// RemoveVolumeRequest is the request of [RemoveTaskVolume].
+type RemoveVolumeRequest struct {
+	Name string `json:"id,omitempty"`
+}
+
+// TaskResponse is the response to [RestartTask]: the task as its owner shows it.
+type TaskResponse struct {
+	Task *api.Task `json:"task,omitempty"`
+}
+
+// DrainRequest is the request of [Drain].
+type DrainRequest struct {
+	Drain    bool         `json:"on,omitempty"` // false has the node take tasks again
 	Draining api.Draining `json:"draining,omitzero"`
-	// Labels says which labels of the asked node change.
-	Labels api.LabelChange `json:"labels,omitempty"`
-	// Restoring names the job that the asked node should restore. Options are those of the write.
+	By       string       `json:"by,omitempty"` // the name of the token with which the user asks
+}
+
+// CordonRequest is the request of [Cordon].
+type CordonRequest struct {
+	By string `json:"by,omitempty"` // the name of the token with which the user asks
+}
+
+// LabelRequest is the request of [Label].
+type LabelRequest struct {
+	Change api.LabelChange `json:"labels,omitempty"`
+	By     string          `json:"by,omitempty"` // the name of the token with which the user asks
+}
+
+// MemberResponse has the labels of a node after it has changed its member record.
+type MemberResponse struct {
+	Labels map[string]string `json:"labels,omitempty"`
+}
+
+// SecretRequest names the next secret of the cluster.
+type SecretRequest struct {
+	Token string `json:"secret,omitempty"` // the secret, written as a join token
+}
+
+// RestoreJobRequest is the request of [RestoreJob].
+type RestoreJobRequest struct {
 	Restoring *api.Restoring   `json:"restoring,omitempty"`
 	Options   api.WriteOptions `json:"options,omitzero"`
-	// Names are those of volumes.
-	Names []string `json:"names,omitempty"`
-	// Volume is what the asked node should make. If there are Names, it gets what the copy of that volume had At a moment.
-	Volume *api.Volume `json:"volume,omitempty"`
-	At     time.Time   `json:"at,omitzero"`
-	// Project is the one that a new Volume notes.
-	Project string `json:"project,omitempty"`
-	// Damaged says that the asked node should use its copies of volumes even if they are damaged.
-	Damaged bool `json:"damaged,omitempty"`
-	// Event has happened to a volume of the asking node, and no record shows it.
-	Event *api.Event `json:"event,omitempty"`
-	// Pleas say which volumes the asked node should promise.
-	Pleas []effect.LeaseRequest `json:"pleas,omitempty"`
-	// Boot is the id of the asking node's run.
-	Boot string `json:"boot,omitempty"`
-	// By is the name of the token with which a user asks for a change.
-	By string `json:"by,omitempty"`
-	// Secret is the join token of a secret that the cluster is about to get.
-	Secret string `json:"secret,omitempty"`
-	// Work is how long the asked node may take to find the first answer, beside the way there.
-	Work time.Duration `json:"-"`
+	By        string           `json:"by,omitempty"` // the name of the token with which the user asks
 }
 
-// patience is how long the first answer may take.
-func (q Question) patience() time.Duration {
-	if q.lasts() {
-		return followWait
-	}
-	return q.Work + Wait
+// WrittenResponse is the response to [RestoreJob].
+type WrittenResponse struct {
+	Written *api.Written `json:"written,omitempty"`
 }
 
-// lasts reports whether the answers to q go on for so long that the node will be busy at times.
-func (q Question) lasts() bool { return q.Logs.Follow || q.Op == Verify }
+// QuarantinedResponse is a response to [ListQuarantined].
+type QuarantinedResponse struct {
+	Jobs []api.Aside `json:"asides,omitempty"`
+}
 
-// Answer is one frame back.
-type Answer struct {
-	Error   *api.Error             `json:"error,omitempty"`
-	Last    bool                   `json:"last,omitempty"`
-	Line    *api.LogLine           `json:"line,omitempty"`
-	Sheet   *api.Sheet             `json:"sheet,omitempty"`
-	Pending map[int]status.Pending `json:"pending,omitempty"`
-	On      bool                   `json:"on,omitempty"`
-	Time    int64                  `json:"time,omitempty"` // unix ms
-	Held    []api.Container        `json:"held,omitempty"`
-	Compose []api.ComposeContainer `json:"compose,omitempty"`
-	Volumes []api.VolumeCopy       `json:"volumes,omitempty"`
-	Digest  *api.Digest            `json:"digest,omitempty"`
-	Usage   *api.Usage             `json:"usage,omitempty"`
-	Names   []string               `json:"names,omitempty"` // of the volumes that the node promises
-	Nodes   []api.Node             `json:"nodes,omitempty"` // as the node that answers sees them
+// DigestResponse is the response to [Digest].
+type DigestResponse struct {
+	Digest *api.Digest `json:"digest,omitempty"`
+}
 
-	// These are of core.Copied, see CopiedAnswer.
-	Damaged bool `json:"damaged,omitempty"`
-	Taking  bool `json:"taking,omitempty"`
+// NodesResponse is a response to [Nodes].
+type NodesResponse struct {
+	Nodes []api.Node `json:"nodes,omitempty"`
+}
 
-	Auctions []HeldAuction `json:"auctions,omitempty"`
-	Task     *api.Task     `json:"task,omitempty"`
-	Asides   []api.Aside   `json:"asides,omitempty"`
-	Written  *api.Written  `json:"written,omitempty"`
+// ContainersResponse is a response to [Containers].
+type ContainersResponse struct {
+	Containers []api.Container `json:"held,omitempty"`
+}
 
-	Labels map[string]string `json:"labels,omitempty"` // of the node that answers
+// ComposeResponse is a response to [Compose].
+type ComposeResponse struct {
+	Containers []api.ComposeContainer `json:"compose,omitempty"`
+}
 
+// UsageResponse is the response to [Usage].
+type UsageResponse struct {
+	Usage *api.Usage `json:"usage,omitempty"`
+}
+
+// PortsRequest is the request of [ClosedPorts].
+type PortsRequest struct {
+	Ports []string `json:"names,omitempty"` // as ":80" or "127.0.0.1:80"
+}
+
+// PortsResponse is the response to [ClosedPorts].
+type PortsResponse struct {
 	Closed []api.ClosedPort `json:"closed,omitempty"`
-
-	Verified *api.Verification `json:"verified,omitempty"`
-	Fault    string            `json:"fault,omitempty"` // why the copy on the node that asks is not up to date
 }
 
-// CopiedAnswer returns the answer to the question how good the copies of volumes on a node are.
-func CopiedAnswer(c effect.ReplicaState) Answer {
-	a := Answer{On: c.Room, Damaged: c.Damaged, Taking: c.Taking}
-	if !c.Moment.IsZero() {
-		a.Time = c.Moment.UnixMilli()
-	}
-	return a
+// PendingResponse is the response to [Pending].
+type PendingResponse struct {
+	Slots map[int]status.Pending `json:"pending,omitempty"`
 }
 
-// Copied returns what CopiedAnswer was told.
-func (a Answer) Copied() effect.ReplicaState {
-	c := effect.ReplicaState{Room: a.On, Damaged: a.Damaged, Taking: a.Taking}
-	if a.Time != 0 {
-		c.Moment = time.UnixMilli(a.Time)
-	}
-	return c
+// AuctionRequest is the request of [AuctionRecord].
+type AuctionRequest struct {
+	Slot int    `json:"slot,omitempty"` // the part that is sent if the whole record is too large
+	ID   string `json:"id,omitempty"`
 }
 
-// HeldAuction is an auction of a slot, and the node that has its sheet.
-type HeldAuction struct {
+// AuctionResponse is the response to [AuctionRecord].
+type AuctionResponse struct {
+	Record *api.Sheet `json:"sheet,omitempty"`
+}
+
+// AuctionsResponse is the response to [Auctions].
+type AuctionsResponse struct {
+	Auctions []AuctionRef `json:"auctions,omitempty"`
+}
+
+// AuctionRef names an auction, and the node that has its record.
+type AuctionRef struct {
 	ID   string     `json:"id"`
-	At   time.Time  `json:"at"`
+	At   time.Time  `json:"at"` // when the auction began
 	Node api.NodeID `json:"node"`
+}
+
+// LogsRequest is the request of [Logs] and [GrepLogs].
+type LogsRequest struct {
+	Job         string         `json:"job,omitempty"`
+	Incarnation int64          `json:"life,omitempty"`
+	Slot        int            `json:"slot,omitempty"`
+	Options     api.LogOptions `json:"logs,omitzero"`
+	Epoch       uint64         `json:"epoch,omitempty"`
+}
+
+func (r LogsRequest) follows() bool { return r.Options.Follow }
+
+// LogsResponse is a response to [Logs] or [GrepLogs]. One without a line shows that the node is alive.
+type LogsResponse struct {
+	Last bool         `json:"last,omitempty"` // read from the head of the last frame: handlers do not set it
+	Line *api.LogLine `json:"line,omitempty"`
 }

@@ -25,16 +25,16 @@ import (
 // listed, and again if such an agent has run here since. A container that only counts because a
 // record names it is noted too, since it has to be stopped once the record names another.
 
-// claims is what a node knows of containers beyond their labels, by driver.
+// claims says which containers count as this node's although their labels do not prove it, by driver.
 type claims struct {
-	noted  map[string][]string        // ids, nil if never listed; replaced, never changed
-	others map[string]map[string]bool // ids of the last list that do not count
+	noted  map[string][]string        // ids that count, as stored on disk; nil if the driver was never listed; replaced, never changed
+	others map[string]map[string]bool // ids in the last list that do not count, so that each is logged once
 }
 
-// openClaims reads what was noted. A directory of the first release has nothing.
-func (p *State) openClaims() {
-	p.claims = claims{noted: map[string][]string{}, others: map[string]map[string]bool{}}
-	b, err := os.ReadFile(p.Config.Dir.File(identity.Containers))
+// openClaims reads the ids of the containers that count as this node's. A data directory of the first release has none.
+func (s *State) openClaims() {
+	s.claims = claims{noted: map[string][]string{}, others: map[string]map[string]bool{}}
+	b, err := os.ReadFile(s.Config.Dir.File(identity.Containers))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -43,16 +43,16 @@ func (p *State) openClaims() {
 		err = json.Unmarshal(b, &noted)
 	}
 	if err != nil || noted == nil {
-		p.Log.WithError(err).Warn("the list of this node's containers cannot be read; all containers with its labels count as its own")
+		s.Log.WithError(err).Warn("the list of this node's containers cannot be read; all containers with its labels count as its own")
 		return
 	}
-	p.claims.noted = noted
+	s.claims.noted = noted
 }
 
-func (p *State) writeClaims(noted map[string][]string) error {
+func (s *State) writeClaims(noted map[string][]string) error {
 	b, err := json.Marshal(noted)
 	if err == nil {
-		err = atomicfile.Save(p.Config.Dir.File(identity.Containers), b)
+		err = atomicfile.Save(s.Config.Dir.File(identity.Containers), b)
 	}
 	if err != nil {
 		return fmt.Errorf("note which containers are this node's: %w", err)
@@ -63,7 +63,9 @@ func (p *State) writeClaims(noted map[string][]string) error {
 // SplitClaimed splits containers with a node's labels into those that are its own and others. Noted lists
 // the ids noted for the driver, and is nil if the driver was never listed; note lists the ids to
 // add. Named reports whether a record of the node names a container.
-func SplitClaimed(list []runtime.Container, noted []string, named func(runtime.Container) bool) (own, others []runtime.Container, note []string) {
+func SplitClaimed(
+	list []runtime.Container, noted []string, named func(runtime.Container) bool,
+) (own, others []runtime.Container, note []string) {
 	counts := func(c runtime.Container) bool { return c.Proof == runtime.Proven || slices.Contains(noted, c.ID) }
 	own = slices.Grow(own, len(list))
 	first := noted == nil
@@ -82,44 +84,47 @@ func SplitClaimed(list []runtime.Container, noted []string, named func(runtime.C
 	return own, others, note
 }
 
-// named reports whether a record of this node names the container. Lock held.
-func (p *State) named(c runtime.Container) bool {
-	a := p.Core.Slot(action.Container{Container: c}.Key())
-	return a != nil && a.Owner() == p.ID && a.ContainerID == c.ID
+// named reports whether the record of a slot that this node owns names the container. The caller holds the lock.
+func (s *State) named(c runtime.Container) bool {
+	a := s.core.Slot(action.Container{Container: c}.Key())
+	return a != nil && a.Owner() == s.ID && a.ContainerID == c.ID
 }
 
-// Claim returns those of a driver's containers that are this node's own, and notes the ids that
-// need it. It is called for one list at a time.
-func (p *State) Claim(driver string, list []runtime.Container) []runtime.Container {
-	p.Lock()
-	before := p.claims.noted[driver]
-	own, others, note := SplitClaimed(list, before, p.named)
+// Claim returns those of a driver's containers that are this node's own, and stores on disk the ids of those whose labels do not prove
+// it. It must be called for one list at a time.
+func (s *State) Claim(driver string, list []runtime.Container) []runtime.Container {
+	s.lock()
+	before := s.claims.noted[driver]
+	own, others, note := SplitClaimed(list, before, s.named)
 	changed := before == nil || len(note) > 0
 	if changed {
-		p.claims.noted = maps.Clone(p.claims.noted)
-		p.claims.noted[driver] = append(append([]string{}, before...), note...) // never nil
+		s.claims.noted = maps.Clone(s.claims.noted)
+		s.claims.noted[driver] = append(append([]string{}, before...), note...) // never nil
 	}
-	noted, seen, now := p.claims.noted, p.claims.others[driver], map[string]bool{}
+	noted, seen, now := s.claims.noted, s.claims.others[driver], map[string]bool{}
 	for _, c := range others {
 		now[c.ID] = true
 	}
-	p.claims.others[driver] = now
-	p.Unlock()
+	s.claims.others[driver] = now
+	s.unlock()
 	if changed {
-		if err := p.writeClaims(noted); err != nil {
-			p.Log.WithError(err).Warn("after a restart this node may count other containers as its own")
+		if err := s.writeClaims(noted); err != nil {
+			s.Log.WithError(err).Warn("after a restart this node may count other containers as its own")
 		}
 	}
 	for _, c := range others {
 		if !seen[c.ID] {
-			p.Log.WithField("container", c.ID).WithField("task", c.Labels.Task().String()).Warn("a container has the labels of a task, but this node did not start it; it is left alone")
+			s.Log.WithField("container", c.ID).WithField("task", c.Labels.Task().String()).
+				Warn("a container has the labels of a task, but this node did not start it; it is left alone")
 		}
 	}
 	return own
 }
 
-// Own returns those of a driver's containers that are this node's own, without a note. Lock held.
-func (p *State) Own(driver string, list []runtime.Container) []runtime.Container {
-	own, _, _ := SplitClaimed(list, p.claims.noted[driver], p.named)
+// OwnContainers returns those of a driver's containers that are this node's own. Unlike Claim it stores no ids.
+func (s *State) OwnContainers(driver string, list []runtime.Container) []runtime.Container {
+	s.lock()
+	defer s.unlock()
+	own, _, _ := SplitClaimed(list, s.claims.noted[driver], s.named)
 	return own
 }

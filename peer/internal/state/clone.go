@@ -13,54 +13,56 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// firstStanding tells the core where this agent starts, and returns whether it counts as its node at first. The table has to be open.
-func (p *State) firstStanding() members.Standing {
-	cfg := p.Config
+// firstStanding tells the core on which address and data directory this agent starts, and returns whether the agent counts as its node,
+// as a clone of it, or has to find out. The table has to be open.
+func (s *State) firstStanding() members.Standing {
+	cfg := s.Config
 	o := core.Origin{
 		Address: net.JoinHostPort(cfg.Advertise.String(), strconv.Itoa(cmp.Or(cfg.AdvertisePort, cfg.GossipPort))),
-		Dir:     cfg.Dir.Path, Foreign: p.foreign(),
+		Dir:     cfg.Dir.Path, Foreign: s.foreign(),
 	}
 	o.Original, o.Clone = cfg.Dir.CloneOf()
-	p.Lock()
-	defer p.Unlock()
-	p.Core.SetOrigin(o)
-	is, _ := p.Core.Standing()
+	s.lock()
+	defer s.unlock()
+	s.core.SetOrigin(o)
+	is, _ := s.core.Standing()
 	return is
 }
 
 // foreign reports whether the node may have last acted on another machine. Earlier releases have not noted the hardware: then it
 // is enough that this machine does not have the recorded address.
-func (p *State) foreign() bool {
-	now, before := p.Config.Hardware, p.Config.Dir.Hardware()
+func (s *State) foreign() bool {
+	now, before := s.Config.Hardware, s.Config.Dir.Hardware()
 	if before.Known() || !now.Known() {
 		return now.Differs(before)
 	}
-	at, err := netip.ParseAddrPort(p.recorded(string(p.ID)))
+	at, err := netip.ParseAddrPort(s.recordedAddress(string(s.ID)))
 	return err == nil && !at.Addr().IsLoopback() && !presence.OwnAddress(at.Addr())
 }
 
-// recorded returns the address in the member record of a node, or "".
-func (p *State) recorded(id string) string {
-	return record.AddressIn(p.Replica.Get(record.MemberKey(api.NodeID(id))))
+// recordedAddress returns the address in the member record of a node, or "".
+func (s *State) recordedAddress(id string) string {
+	return record.AddressIn(s.Table.Get(record.MemberKey(api.NodeID(id))))
 }
 
-// IfCloned returns an error with the steps to go on if this agent is known to be a clone, and nil otherwise.
-func (p *State) IfCloned() error {
-	p.Lock()
-	defer p.Unlock()
-	if is, original := p.Core.Standing(); is == members.Clone {
-		return p.Core.CloneError(original)
+// CloneError returns an error that says what to do if this agent is known to run on a clone of another node's data directory, and nil
+// otherwise.
+func (s *State) CloneError() error {
+	s.lock()
+	defer s.unlock()
+	if is, original := s.core.Standing(); is == members.Clone {
+		return s.core.CloneError(original)
 	}
 	return nil
 }
 
-// IfTwinned returns the same error if another agent with this node's key answers now.
-func (p *State) IfTwinned() error {
-	for _, t := range p.Membership.Twins() {
+// TwinError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
+func (s *State) TwinError() error {
+	for _, t := range s.Membership.Twins() {
 		if t.Answers && !t.Standing.Apart() {
-			p.Lock()
-			defer p.Unlock()
-			return p.Core.CloneError(t.GossipAddr().String())
+			s.lock()
+			defer s.unlock()
+			return s.core.CloneError(t.GossipAddr().String())
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ type Config struct {
 
 	// These are for tests in virtual time. Zero values mean the defaults.
 	Retention  time.Duration    // how long removals are kept
-	Now        func() time.Time // the wall clock by which copies of volumes are dated
+	Now        func() time.Time // the wall clock that gives replicas of volumes their snapshot times
 	MaxRecords int              // in the table
 	Host       host.Host
 	Transport  memberlist.Transport

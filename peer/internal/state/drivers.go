@@ -1,8 +1,8 @@
 package state
 
-// DriverWith returns the driver of a node that has what D asks for, or nil.
-func DriverWith[D any](p *State) (found D) {
-	for _, driver := range p.Drivers {
+// DriverWith returns a driver of the node that implements the interface D, or nil.
+func DriverWith[D any](s *State) (found D) {
+	for _, driver := range s.Drivers {
 		if d, ok := driver.(D); ok {
 			return d
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -16,9 +17,9 @@ import (
 // maxTries is how often a write is tried at most, if other writes get in first.
 const maxTries = 100
 
-// Write makes and stores the next version of a job, unless its conditions do not hold, nothing
-// changes, or the request was carried out before.
-func (p *State) Write(ctx context.Context, ch change.Change) (w api.Written, err error) {
+// WriteJob applies a change to a job and stores the result, unless the conditions of the change do not hold, nothing changes, or
+// the same request was executed before. It returns when the record is on enough disks, or WriteWait is over.
+func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, err error) {
 	refused := ""
 	defer func() { w.Refused = refused }()
 	if err := ch.Options.Validate(); err != nil {
@@ -28,50 +29,52 @@ func (p *State) Write(ctx context.Context, ch change.Change) (w api.Written, err
 	ch.By, ch.CanAsk = &who, true
 	for range maxTries {
 		now := time.Now()
-		p.Lock()
-		old := p.Core.Job(ch.Name)
-		next, err := p.Core.Editor().Next(ch, now)
-		p.Unlock()
+		s.lock()
+		old := s.core.Job(ch.Name)
+		next, err := s.core.Editor().Next(ch, now)
+		s.unlock()
 		switch {
-		case p.AskRegistry(ctx, &ch, err, &refused):
+		case s.AskRegistry(ctx, &ch, err, &refused):
 			continue
 		case err != nil:
 			return api.Written{}, err
 		case next == nil:
-			return p.confirm(ctx, ch.Name)
+			return s.confirm(ctx, ch.Name)
 		}
 		recs, err := next.Records(now)
 		if err != nil {
 			return api.Written{}, err
 		}
-		wanted := p.Disks()
-		ack, stale, err := p.store(ctx, wanted, recs)
-		if err != nil && !errors.Is(err, replica.ErrDiskFull) { // a job that fills all disks has to be removable; the answer counts the disks
+		wanted := s.Disks()
+		ack, stale, err := s.store(ctx, wanted, recs)
+		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
+		if err != nil && !errors.Is(err, replica.ErrDiskFull) {
 			return api.Written{}, fmt.Errorf("store job %s: %w", ch.Name, err)
 		}
 		if len(ack.Greater) == 0 {
-			w, err := p.written(recs[0], ack.Disks, wanted)
+			w, err := s.written(recs[0], ack.Disks, wanted)
 			w.Created = old == nil || old.Removed
 			return w, err
 		}
-		if ctx.Err() != nil || !stale && !p.done(ch) {
+		if ctx.Err() != nil || !stale && !s.wasDone(ch) {
 			break
 		}
 	}
-	return api.Written{}, p.overtaken(ch.Name)
+	return api.Written{}, s.conflictError(ch.Name)
 }
 
-// done reports whether the core knows that a request was carried out.
-func (p *State) done(ch change.Change) bool {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Editor().Done(ch)
+// wasDone reports whether the table shows that the request behind ch was executed already.
+func (s *State) wasDone(ch change.Change) bool {
+	s.lock()
+	defer s.unlock()
+	return s.core.Editor().Done(ch)
 }
 
-// overtaken returns the error of a write that another node's write at the same time has replaced.
-func (p *State) overtaken(name string) error {
-	e := api.Errorf(api.Stale, "job %s was changed elsewhere at the same time", name).WithHint("look at it again, and repeat what is still wanted")
-	if job, there := p.JobIfThere(name); there {
+// conflictError returns the error for a write of a job that has lost against another node's write at the same time.
+func (s *State) conflictError(name string) error {
+	e := api.Errorf(api.Stale, "job %s was changed elsewhere at the same time", name).
+		WithHint("look at it again, and repeat what is still wanted")
+	if job, there := s.FindJob(name); there {
 		e.Current = &job
 	}
 	return e
@@ -79,44 +82,45 @@ func (p *State) overtaken(name string) error {
 
 // confirm answers a write that changes nothing. It sends the job to other nodes again, to find out
 // on how many disks it is.
-func (p *State) confirm(ctx context.Context, name string) (api.Written, error) {
-	wanted := p.Disks()
+func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
+	wanted := s.Disks()
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)
 	defer cancel()
-	ack, err := p.Replica.CountDisks(ctx, wanted, record.JobKey(name))
+	ack, err := s.Table.CountDisks(ctx, wanted, record.JobKey(name))
 	if err != nil && !errors.Is(err, replica.ErrDiskFull) {
 		return api.Written{}, fmt.Errorf("store job %s: %w", name, err)
 	}
-	r, _ := p.Replica.Get(record.JobKey(name))
-	w, err := p.written(r, ack.Disks, wanted)
+	r, _ := s.Table.Get(record.JobKey(name))
+	w, err := s.written(r, ack.Disks, wanted)
 	w.Existed = true
 	return w, err
 }
 
-// written returns the answer to a write of r, which the table has.
-func (p *State) written(r gossip.Record, disks, wanted int) (api.Written, error) {
+// written returns what a user is told after a write of the job record r, which the table has.
+func (s *State) written(r gossip.Record, disks, wanted int) (api.Written, error) {
 	j, err := record.DecodeJob(r, Zone)
 	if err != nil {
 		return api.Written{}, err
 	}
-	now := time.Now()
-	p.Lock()
-	defer p.Unlock()
-	p.Core.Apply(now, []gossip.Record{r}, nil)
-	if len(j.Spec.Secrets) > 0 {
-		p.Core.NoteSecrets(j.Spec, now)
-		p.Wake()
-	}
-	return api.Written{Job: p.Core.ShowJob(j, now), Disks: disks, Wanted: wanted}, nil
+	now, w := time.Now(), api.Written{Disks: disks, Wanted: wanted}
+	s.Update(func(c *core.Core) {
+		c.Apply(now, []gossip.Record{r}, nil)
+		if len(j.Spec.Secrets) > 0 {
+			c.NoteSecrets(j.Spec, now)
+			s.Wake()
+		}
+		w.Job = c.ShowJob(j, now)
+	})
+	return w, nil
 }
 
-// JobIfThere returns a job as users see it, if there is one that is not removed.
-func (p *State) JobIfThere(name string) (api.Job, bool) {
-	p.Lock()
-	defer p.Unlock()
-	j := p.Core.Job(name)
+// FindJob returns a job as users see it. It returns false if there is none of that name, or it was removed.
+func (s *State) FindJob(name string) (api.Job, bool) {
+	s.lock()
+	defer s.unlock()
+	j := s.core.Job(name)
 	if j == nil || j.Removed {
 		return api.Job{}, false
 	}
-	return p.Core.ShowJob(j, time.Now()), true
+	return s.core.ShowJob(j, time.Now()), true
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// lossEvery is how often a node whose table is lost looks whether that is over.
+// lossEvery is how often a node that has lost its table checks whether it has one again.
 const lossEvery = time.Second
 
-// loss returns what the data directory says about a lost table, or nil.
-func (p *State) loss() *world.TableLoss {
-	dir := p.Config.Dir
+// loss returns what the data directory says about a table file that was missing or damaged, or nil if none was.
+func (s *State) loss() *world.TableLoss {
+	dir := s.Config.Dir
 	at, lost := dir.Lost()
 	if !lost {
 		return nil
@@ -24,27 +24,27 @@ func (p *State) loss() *world.TableLoss {
 	return l
 }
 
-// WatchLoss ends the state of a lost table when another member has given it back, or a person has deleted the file that notes
-// it. It returns when ctx ends.
-func (p *State) WatchLoss(ctx context.Context) error {
+// WatchLoss tells the core when a table that was missing or damaged no longer counts as lost: another member has sent its records, or a
+// person has deleted the file that notes the loss. It returns when ctx ends.
+func (s *State) WatchLoss(ctx context.Context) error {
 	for {
-		p.Lock()
-		lost, back := p.Core.Loss() != nil, p.Core.TableIsBack(time.Now())
-		p.Unlock()
+		s.lock()
+		lost, back := s.core.Loss() != nil, s.core.TableIsBack(time.Now())
+		s.unlock()
 		if !lost {
 			<-ctx.Done()
 			return nil
 		}
 		if back {
-			if err := p.tableIsBack(ctx); err != nil && ctx.Err() == nil {
-				p.Log.WithError(err).Warn("the table is back, but that cannot be noted")
+			if err := s.tableIsBack(ctx); err != nil && ctx.Err() == nil {
+				s.Log.WithError(err).Warn("the table is back, but that cannot be noted")
 			}
 		}
-		if _, still := p.Config.Dir.Lost(); !still {
-			p.Lock()
-			p.Core.SetLoss(nil)
-			p.Unlock()
-			p.Wake()
+		if _, still := s.Config.Dir.Lost(); !still {
+			s.lock()
+			s.core.SetLoss(nil)
+			s.unlock()
+			s.Wake()
 		}
 		select {
 		case <-ctx.Done():
@@ -54,11 +54,11 @@ func (p *State) WatchLoss(ctx context.Context) error {
 	}
 }
 
-// tableIsBack removes the note once the records that have come back are on disk.
-func (p *State) tableIsBack(ctx context.Context) error {
-	if err := p.Replica.Flush(ctx); err != nil {
+// tableIsBack removes the file that notes the loss of the table, once the records that another member has sent are on disk.
+func (s *State) tableIsBack(ctx context.Context) error {
+	if err := s.Table.Flush(ctx); err != nil {
 		return err
 	}
-	p.Log.Info("another member has given the table back")
-	return p.Config.Dir.ForgetLost()
+	s.Log.Info("another member has given the table back")
+	return s.Config.Dir.ForgetLost()
 }

@@ -19,8 +19,8 @@ var (
 	slowBuckets = []float64{.01, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300}
 )
 
-// Metrics are the figures that a node counts as things happen. Those that it computes when asked
-// are gauges.
+// Metrics are the counters and histograms that a node updates as things happen. Its gauges are computed when they are collected, in
+// package peer.
 type Metrics struct {
 	Auctions     prometheus.Histogram
 	Slots        *prometheus.CounterVec // result
@@ -50,23 +50,31 @@ func newMetrics(drivers []string) *Metrics {
 	}
 	return &Metrics{
 		Auctions: histogram("orch_auction_duration_seconds", "Auctions held by this node, and how long each took.", quickBuckets),
-		Slots:    counter("orch_auction_slots_total", "Slots put up for auction by this node, by what became of them.", "result", "placed", "left"),
-		Bids:     prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_bids_total", Help: "Calls for bids answered by this node."}),
+		Slots: counter("orch_auction_slots_total", "Slots put up for auction by this node, by what became of them.",
+			"result", "placed", "left"),
+		Bids: prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_bids_total", Help: "Calls for bids answered by this node."}),
 		Awards: counter("orch_awards_total", "Slots awarded to this node: accepted, or the reason of the refusal.", "result",
 			"accepted", "no_room", "cordoned", "draining", "excluded", "not_wanted", "not_synced", "stale_epoch", "malformed"),
-		Detect:       histogram("orch_repair_detect_seconds", "From the break of the connection to a node until this node took it for dead.", slowBuckets),
-		Repair:       histogram("orch_repair_duration_seconds", "From the death of a node until a slot that it had ran elsewhere, for slots auctioned by this node.", slowBuckets),
-		Starts:       counter("orch_task_starts_total", "Tasks started by this node.", "driver", drivers...),
-		Stops:        counter("orch_task_stops_total", "Tasks stopped by this node.", "driver", drivers...),
-		Failures:     counter("orch_task_failures_total", "Attempts at tasks that failed on this node.", "driver", drivers...),
-		Syncs:        histogram("orch_sync_duration_seconds", "Comparisons of the table with another node's, begun by this node.", quickBuckets),
-		SyncFailures: prometheus.NewCounter(prometheus.CounterOpts{Name: "orch_sync_failures_total", Help: "Comparisons of the table that broke off."}),
+		Detect: histogram("orch_repair_detect_seconds", "From the break of the connection to a node until this node took it for dead.",
+			slowBuckets),
+		Repair: histogram("orch_repair_duration_seconds",
+			"From the death of a node until a slot that it had ran elsewhere, for slots auctioned by this node.", slowBuckets),
+		Starts:   counter("orch_task_starts_total", "Tasks started by this node.", "driver", drivers...),
+		Stops:    counter("orch_task_stops_total", "Tasks stopped by this node.", "driver", drivers...),
+		Failures: counter("orch_task_failures_total", "Attempts at tasks that failed on this node.", "driver", drivers...),
+		Syncs: histogram("orch_sync_duration_seconds", "Comparisons of the table with another node's, begun by this node.",
+			quickBuckets),
+		SyncFailures: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "orch_sync_failures_total", Help: "Comparisons of the table that broke off.",
+		}),
 	}
 }
 
-// All returns all metrics but the gauges.
+// All returns the collectors of all counters and histograms.
 func (m *Metrics) All() []prometheus.Collector {
-	return []prometheus.Collector{m.Auctions, m.Slots, m.Bids, m.Awards, m.Detect, m.Repair, m.Starts, m.Stops, m.Failures, m.Syncs, m.SyncFailures}
+	return []prometheus.Collector{
+		m.Auctions, m.Slots, m.Bids, m.Awards, m.Detect, m.Repair, m.Starts, m.Stops, m.Failures, m.Syncs, m.SyncFailures,
+	}
 }
 
 // Auctioned counts an auction.
@@ -87,7 +95,7 @@ func (m *Metrics) Awarded(refusals []*api.Refusal) {
 	}
 }
 
-// Synced counts a sync that this node began.
+// Synced counts a comparison of tables with another node, which this node began.
 func (m *Metrics) Synced(took time.Duration, err error) {
 	if err != nil {
 		m.SyncFailures.Inc()
@@ -96,13 +104,13 @@ func (m *Metrics) Synced(took time.Duration, err error) {
 	m.Syncs.Observe(took.Seconds())
 }
 
-// watchBreaks notes when connections break, to measure how long it takes to notice a death.
-func (p *State) watchBreaks() {
-	p.Host.Network().Notify(&network.NotifyBundle{DisconnectedF: func(n network.Network, c network.Conn) {
+// watchBreaks tells the tracker when the last connection to a node breaks, to measure how long it takes to notice a death.
+func (s *State) watchBreaks() {
+	s.RPC.Host.Network().Notify(&network.NotifyBundle{DisconnectedF: func(n network.Network, c network.Conn) {
 		if n.Connectedness(c.RemotePeer()) != network.Connected && !p2p.IsData(c.RemotePeer()) {
-			p.Lock()
-			p.broke[rpc.NodeID(c.RemotePeer())] = time.Now()
-			p.Unlock()
+			s.lock()
+			s.tracker.Disconnected(rpc.NodeID(c.RemotePeer()), time.Now())
+			s.unlock()
 		}
 	}})
 }

@@ -30,102 +30,110 @@ import (
 )
 
 // newCore returns the core of a node that starts now.
-func (p *State) newCore(now time.Time) *core.Core {
+func (s *State) newCore(now time.Time) *core.Core {
+	cfg := &s.Config
 	settle, leftover := 10*time.Second, time.Duration(0)
-	if p.Config.Profile == presence.ProfileFast {
+	if cfg.Profile == presence.ProfileFast {
 		settle, leftover = 3*time.Second, 20*time.Second
 	}
-	engine := DriverWith[runtime.SnapDriver](p)
+	engine := DriverWith[runtime.SnapDriver](s)
 	snap := engine != nil && engine.FromSnap()
 	if snap {
-		p.Log.Warn(status.SnapWarning(p.Config.Name))
+		s.Log.Warn(status.SnapWarning(cfg.Name))
 	}
 	return core.New(core.Config{
-		ID: p.ID, Boot: p.Boot, ClusterID: p.Config.Secret.ClusterID(), Lock: p.Config.Dir.LockPath(), Name: p.Config.Name, OS: p.Config.OS, Arch: p.Config.Arch, GPUs: p.Config.GPUs,
-		Version: p.Config.Version.Version, Capacity: p.Config.Capacity, Labels: p.Config.Labels, Drivers: slices.Collect(maps.Keys(p.Drivers)), Allow: p.Config.Allow,
-		OwnPorts:  append([]int{p.Config.GossipPort, p.Config.PeerPort}, p.Config.APIPorts...),
-		PublishOn: p.Config.PublishOn, Snap: snap, MaxStarts: MaxStarts(), Started: now, Fresh: p.Config.Fresh, Probation: p.Config.Probation, Ended: p.Config.Ended, Settle: settle, Leftover: leftover,
-		Cluster: around{p}, Random: rand.Float64, NewID: newBoot, Log: p.Log, Zones: Zone,
-		ChecksMounts: DriverWith[runtime.MountDriver](p) != nil,
-		Changed:      p.changed, Failed: func(driver string) { p.Metrics.Failures.WithLabelValues(driver).Inc() }, Retried: p.Revisions.Bump,
+		ID: s.ID, Boot: s.Boot, ClusterID: cfg.Secret.ClusterID(), Lock: cfg.Dir.LockPath(), Name: cfg.Name, Version: cfg.Version.Version,
+		OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
+		Drivers: slices.Collect(maps.Keys(s.Drivers)), Snap: snap, ChecksMounts: DriverWith[runtime.MountDriver](s) != nil,
+		OwnPorts: append([]int{cfg.GossipPort, cfg.PeerPort}, cfg.APIPorts...), PublishOn: cfg.PublishOn, MaxStarts: MaxStarts(),
+		Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, Ended: cfg.Ended, Settle: settle, Leftover: leftover,
+		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,
+		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
+		Failed:  func(driver string) { s.Metrics.Failures.WithLabelValues(driver).Inc() },
+		Retried: s.Revisions.Bump,
 	})
 }
 
-// OpenGossip makes the node known to others.
-func (p *State) OpenGossip(ctx context.Context) (err error) {
-	if p.Membership, err = presence.New(presence.Config{
-		ID: string(p.ID), Boot: p.Boot, Started: p.Core.Started(),
-		Bind: p.Config.Bind, Advertise: p.Config.Advertise, AdvertisePort: p.Config.AdvertisePort, Port: p.Config.GossipPort, PeerPort: p.Config.PeerPort,
-		Key: p.Config.Secret.GossipKey(), Profile: p.Config.Profile, Tags: p.Core.Tags(),
-		BookPath: p.Config.Dir.File(identity.Peers), Seeds: p.Config.Seeds,
-		Standing: p.firstStanding(), Recorded: p.recorded,
-		Outdated: world.IsFirstRelease, HasLeft: p.leftForGood, OnChange: p.Wake, Transport: p.Config.Transport, Dial: p.Config.Dial, Host: p.Host, Log: p.Log,
+// OpenGossip binds the gossip port and makes the node known to others. The table has to be open.
+func (s *State) OpenGossip(ctx context.Context) (err error) {
+	if s.Membership, err = presence.New(presence.Config{
+		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
+		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
+		Port: s.Config.GossipPort, PeerPort: s.Config.PeerPort,
+		Key: s.Config.Secret.GossipKey(), Profile: s.Config.Profile, Tags: s.core.Tags(),
+		BookPath: s.Config.Dir.File(identity.Peers), Seeds: s.Config.Seeds,
+		Standing: s.firstStanding(), Recorded: s.recordedAddress,
+		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake,
+		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Log: s.Log,
 	}); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}
-	if err = p.Membership.Open(ctx); err != nil {
+	if err = s.Membership.Open(ctx); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}
-	if p.Core.Alone() && len(p.Config.Seeds) == 0 && p.Membership.BookEmpty() {
-		p.Core.WaitForNobody() // this node is all that is left of its cluster
+	if s.core.Alone() && len(s.Config.Seeds) == 0 && s.Membership.BookEmpty() {
+		s.core.WaitForNobody() // this node is all that is left of its cluster
 	}
-	p.watchBreaks()
+	s.watchBreaks()
 	return nil
 }
 
-// OpenTable reads the table from disk. Other nodes are asked through h.
-func (p *State) OpenTable(h host.Host) (err error) {
-	p.Talk = rpc.New(rpc.Config{Host: h, Self: p.ID, Name: p.Config.Name, NameOf: p.NameNow, Ctx: p.Ctx, Log: p.Log})
-	if err := p.Config.Dir.CheckTable(p.Log); err != nil {
+// OpenTable reads the table from disk into the core. Other nodes are reached through h.
+func (s *State) OpenTable(h host.Host) (err error) {
+	cfg := &s.Config
+	s.RPC = rpc.New(rpc.Config{Host: h, Self: s.ID, Name: cfg.Name, NameOf: s.NameOf, Ctx: s.Ctx, Log: s.Log})
+	if err := cfg.Dir.CheckTable(s.Log); err != nil {
 		return err
 	}
-	p.Replica, err = replica.New(replica.Config{
-		Host: p.Host, Boot: p.Boot, Path: p.Config.Dir.File(identity.Table), AsideDir: p.Config.Dir.File(identity.Asides),
-		Retention: p.Config.Retention, MaxRecords: p.Config.MaxRecords, Rules: record.Rules(), DiskCounts: p.diskCounts, Reserve: p.reserve(), Members: p.tableMembers, Alive: p.AlivePeers, Admits: p.admits, Name: func(id peer.ID) string { return p.Membership.NameOf(id.String()) }, OnChange: p.tableChanged, OnSync: p.Metrics.Synced, OnAside: p.addAsideEvents, Log: p.Log,
+	s.Table, err = replica.New(replica.Config{
+		Host: h, Boot: s.Boot, Path: cfg.Dir.File(identity.Table), AsideDir: cfg.Dir.File(identity.Asides),
+		Retention: cfg.Retention, MaxRecords: cfg.MaxRecords, Rules: record.Rules(), DiskCounts: s.diskCounts, Reserve: s.reserve(),
+		Members: s.tableMembers, Alive: s.AlivePeers, Admits: s.admits, Name: s.PeerName,
+		OnChange: s.tableChanged, OnSync: s.Metrics.Synced, OnAside: s.noteQuarantine, Log: s.Log,
 	})
 	if err != nil {
 		return err
 	}
-	p.lookAtDisk()
-	p.Lock()
-	defer p.Unlock()
-	p.Replica.Range("", func(r gossip.Record) bool {
-		p.Core.Load(r)
+	s.updateDisk()
+	s.lock()
+	defer s.unlock()
+	s.Table.Range("", func(r gossip.Record) bool {
+		s.core.Load(r)
 		return true
 	})
-	p.openClaims()
-	p.Core.SetLoss(p.loss())
+	s.openClaims()
+	s.core.SetLoss(s.loss())
 	return nil
 }
 
-// around implements core.Surroundings.
-type around struct{ p *State }
+// cluster implements [core.Cluster] with gossip and the table. The core calls it with the lock held.
+type cluster struct{ state *State }
 
-func (a around) Members() []members.Member { return a.p.Membership.Members() }
+func (c cluster) Members() []members.Member { return c.state.Membership.Members() }
 
-func (a around) Dead(id string) (bool, string, time.Time) { return a.p.Membership.Dead(id) }
+func (c cluster) Dead(id string) (bool, string, time.Time) { return c.state.Membership.Dead(id) }
 
-func (a around) Get(key string) (gossip.Record, bool) { return a.p.Replica.Get(key) }
+func (c cluster) Get(key string) (gossip.Record, bool) { return c.state.Table.Get(key) }
 
-func (a around) EverSynced() bool { return a.p.Replica.EverSynced() }
+func (c cluster) EverSynced() bool { return c.state.Table.EverSynced() }
 
-func (a around) Apart() []members.VersionConflict { return a.p.Membership.VersionConflicts() }
+func (c cluster) Apart() []members.VersionConflict { return c.state.Membership.VersionConflicts() }
 
-func (a around) Synced(id api.NodeID) bool {
-	pid, err := a.p.PeerID(id)
-	return err == nil && a.p.Replica.Synced(pid)
+func (c cluster) Synced(id api.NodeID) bool {
+	pid, err := c.state.RPC.PeerID(id)
+	return err == nil && c.state.Table.Synced(pid)
 }
 
-func (a around) Address() string {
-	address, _ := a.p.Addresses()
+func (c cluster) Address() string {
+	address, _ := c.state.Addresses()
 	return address
 }
 
 // AlivePeers returns the libp2p IDs of the other nodes that are alive.
-func (p *State) AlivePeers() []peer.ID {
+func (s *State) AlivePeers() []peer.ID {
 	var out []peer.ID
-	for _, id := range p.Core.Alive() {
-		if pid, err := p.PeerID(api.NodeID(id)); err == nil {
+	for _, id := range s.core.Alive() {
+		if pid, err := s.RPC.PeerID(api.NodeID(id)); err == nil {
 			out = append(out, pid)
 		}
 	}
@@ -135,57 +143,57 @@ func (p *State) AlivePeers() []peer.ID {
 // admits reports whether this node compares tables with that boot of another one. Nodes of the first release,
 // which gossip keeps out, connect to this node all the same. Before such a node has said its boot, it is known by
 // the protocols that it lacks.
-func (p *State) admits(id peer.ID, boot string) bool {
-	if p.Membership.Apart() {
+func (s *State) admits(id peer.ID, boot string) bool {
+	if s.Membership.Apart() {
 		return false
 	}
 	if boot != "" {
-		return p.Membership.Knows(id.String(), boot)
+		return s.Membership.Knows(id.String(), boot)
 	}
-	return p.Reads(id)
+	return s.RPC.ServesUsers(id)
 }
 
 // tableMembers lists the members that must know of a removal before it is forgotten.
-func (p *State) tableMembers() []gossip.Member {
-	heard := p.Replica.Meta().Heard
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Members(heard, time.Now())
+func (s *State) tableMembers() []gossip.Member {
+	heard := s.Table.Meta().Heard
+	s.lock()
+	defer s.unlock()
+	return s.core.Members(heard, time.Now())
 }
 
-// Disks returns how many disks make a write safe.
-func (p *State) Disks() int {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.Disks(time.Now())
+// Disks returns on how many nodes' disks a write has to be before it counts as safe: three, or all if there are fewer.
+func (s *State) Disks() int {
+	s.lock()
+	defer s.unlock()
+	return s.core.Disks(time.Now())
 }
 
-// leftForGood reports whether a node that has left gossip is no member any more, or never was one.
-// A node that leaves for good writes that into the table first.
-func (p *State) leftForGood(id string) bool {
-	r, known := p.Replica.Get(record.MemberKey(api.NodeID(id)))
+// leftForGood reports whether a node that has left gossip is no member any more, or never was one. A node that leaves for good
+// writes the removal of its member record first.
+func (s *State) leftForGood(id string) bool {
+	r, known := s.Table.Get(record.MemberKey(api.NodeID(id)))
 	return !known || r.Removed
 }
 
 // Addresses returns the addresses at which others reach this node's gossip and its streams.
-func (p *State) Addresses() (gossipAddr, peerAddr string) {
-	return net.JoinHostPort(p.Config.Advertise.String(), strconv.Itoa(p.Membership.GossipPort())),
-		net.JoinHostPort(p.Config.Advertise.String(), strconv.Itoa(p.Config.PeerPort))
+func (s *State) Addresses() (gossipAddr, peerAddr string) {
+	return net.JoinHostPort(s.Config.Advertise.String(), strconv.Itoa(s.Membership.GossipPort())),
+		net.JoinHostPort(s.Config.Advertise.String(), strconv.Itoa(s.Config.PeerPort))
 }
 
 // StoreMembership stores the cluster's secret before the node begins to act. From then on, the data
 // directory belongs to the cluster. Without the secret, the next agent would take its contents for
 // the remains of a failed join.
-func (p *State) StoreMembership() error {
-	time.AfterFunc(core.NewFor+time.Millisecond, p.Wake) // from then on it coordinates its jobs
-	if err := p.Config.Dir.SetHardware(p.Config.Hardware); err != nil {
-		p.Log.WithError(err).Warn("a clone of this machine may take its place while its agent restarts")
+func (s *State) StoreMembership() error {
+	time.AfterFunc(core.NewFor+time.Millisecond, s.Wake) // from then on it coordinates its jobs
+	if err := s.Config.Dir.SetHardware(s.Config.Hardware); err != nil {
+		s.Log.WithError(err).Warn("a clone of this machine may take its place while its agent restarts")
 	}
-	if p.member.Load() {
+	if s.isMember.Load() {
 		return nil
 	}
-	err := p.Config.Dir.SetSecret(p.Config.Secret)
-	p.member.Store(err == nil)
+	err := s.Config.Dir.SetSecret(s.Config.Secret)
+	s.isMember.Store(err == nil)
 	return err
 }
 
@@ -194,25 +202,28 @@ func (p *State) StoreMembership() error {
 func MaxStarts() int { return 4 * stdruntime.NumCPU() }
 
 // Close releases what was opened. It may be called again.
-func (p *State) Close() {
-	p.End()
-	if p.Membership != nil {
-		if err := p.Membership.Close(); err != nil {
-			p.Log.WithError(err).Warn("gossip could not be closed")
+func (s *State) Close() {
+	s.End()
+	if s.Membership != nil {
+		if err := s.Membership.Close(); err != nil {
+			s.Log.WithError(err).Warn("gossip could not be closed")
 		}
 	}
-	if p.Talk != nil {
+	if s.RPC != nil {
 		var conns sync.WaitGroup
 		// Otherwise the host waits for nodes that do not answer any more.
-		for _, c := range p.Host.Network().Conns() {
+		for _, c := range s.RPC.Host.Network().Conns() {
 			conns.Go(func() { _ = c.Close() })
 		}
 		conns.Wait()
-		_ = p.Host.Close() // nothing can be done about it, and nothing is lost
+		_ = s.RPC.Host.Close() // nothing can be done about it, and nothing is lost
 	}
-	if p.Replica != nil {
-		if err := p.Replica.Close(); err != nil {
-			p.Log.WithError(err).Warn("the table could not be closed")
+	if s.Table != nil {
+		if err := s.Table.Close(); err != nil {
+			s.Log.WithError(err).Warn("the table could not be closed")
 		}
 	}
 }
+
+// PeerName returns the name that a node has in gossip.
+func (s *State) PeerName(id peer.ID) string { return s.Membership.NameOf(id.String()) }

@@ -12,22 +12,22 @@ import (
 // registryWait is how long a write waits for a registry. A job can do without its answer.
 const registryWait = 3 * time.Second
 
-// AskRegistry reports whether ch has to be tried again, since it has failed with err because the core
-// does not know what a registry has. Then it has asked the registry. If that refuses this
-// node, refused gets its words.
-func (p *State) AskRegistry(ctx context.Context, ch *change.Change, err error, refused *string) bool {
+// AskRegistry reports whether a change of a job has to be tried again: it has failed with err because the core does not know the
+// digest of its image. AskRegistry has then asked the registry, and put the digest into ch if it got one. If the registry refuses this
+// node, refused gets its message.
+func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, refused *string) bool {
 	var ask *change.AskRegistry
 	if !errors.As(err, &ask) {
 		return false
 	}
 	ch.CanAsk = false
-	d, ok := p.Drivers[ask.Driver].(runtime.RegistryDriver)
+	d, ok := s.Drivers[ask.Driver].(runtime.RegistryDriver)
 	if !ok {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, registryWait)
 	defer cancel()
-	log := p.Log.WithField("job", ch.Name).WithField("image", ask.Image)
+	log := s.Log.WithField("job", ch.Name).WithField("image", ask.Image)
 	if ch.Digest, err = d.Digest(ctx, ask.Image); err != nil {
 		log.WithError(err).Info("no registry says which image this is now, so its tag decides on each node, or the digest that the job has")
 		if errors.Is(err, runtime.ErrRefused) {

@@ -1,5 +1,7 @@
-// Package state is what a node knows, and what its other rooms share: the core under one lock, the table and the members
-// that it stands on, and the way to write to them.
+// Package state holds what a node knows: its core, its replica of the table, and gossip about the other nodes.
+//
+// The core is not safe for concurrent use, and only this package has its lock. Others get a snapshot from [State.View], ask the core
+// something in [State.Read], and change it in [State.Update]. [State.WriteJob] and [State.WriteRecords] store what users ask for.
 package state
 
 import (
@@ -18,11 +20,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -32,38 +32,41 @@ import (
 // WriteWait is how long a write may take to reach the disks of other nodes.
 const WriteWait = 3 * time.Second
 
-// EngineWait is how long an engine may take to answer a question.
+// EngineWait is how long a container engine may take to answer a request.
 const EngineWait = 10 * time.Second
 
-// State is what one node knows. Use New, OpenTable and OpenGossip, in this order.
+// State is what one node knows, and what its loop and its requests share. Use New, OpenTable and OpenGossip, in this order.
 type State struct {
-	*rpc.Talk  // nil until OpenTable is called
 	Config     Config
 	ID         api.NodeID
-	Boot       string            // the id of this run of the node
-	earlier    []identity.Secret // of the cluster, see [identity.Dir.Earlier]
+	Boot       string // the id of this run of the agent
 	Log        logrus.FieldLogger
-	Drivers    map[string]runtime.Driver
-	Replica    *replica.Replica     // the table
-	Membership *presence.Membership // gossip
+	Drivers    map[string]runtime.Driver // by name
+	RPC        *rpc.Endpoint             // nil until OpenTable is called
+	Table      *replica.Replica          // this node's replica of the table; nil until OpenTable is called
+	Membership *presence.Membership      // gossip about which nodes are alive; nil until OpenGossip is called
 	EventLog   *events.Log
-	Journal    *events.Journal // of EventLog
+	Journal    *events.Journal // keeps EventLog on disk
 	Revisions  *events.Revisions
 	Metrics    *Metrics
-	Woken      chan struct{}      // the loop should look
-	Nudged     chan struct{}      // the loop should look, but need not hurry
+	Woken      chan struct{}      // has a value if the loop should tick at once
+	Nudged     chan struct{}      // has a value if the loop should tick soon
 	Ctx        context.Context    // ends when the node begins to stop
-	End        context.CancelFunc // begins to stop the node
+	End        context.CancelFunc // ends Ctx
 
-	member atomic.Bool // the secret is stored, so the next agent here is a member too
-	full   atomic.Bool // the disk counts as full, see [core.Core.DiskFull]
+	// Quarantined counts the jobs that this node has quarantined and nobody has restored. Only an alarm reads it, so it need not
+	// change together with the core.
+	Quarantined atomic.Int64
 
-	guard     // guards all below
-	Core      *core.Core
-	AsideLeft int                      // jobs that this node has set aside and nobody has restored
-	broke     map[api.NodeID]time.Time // when the connection to a node broke last
-	told      told
-	claims    claims // which containers count as this node's
+	earlierSecrets []identity.Secret // former secrets of the cluster, with which values in the table may still be sealed
+	isMember       atomic.Bool       // the cluster's secret is stored, so the next agent on this data directory is a member too
+	diskFull       atomic.Bool       // mirrors [core.Core.DiskFull] for readers without mu
+	locks          atomic.Uint64     // how often mu was taken, see LockCount
+
+	mu      sync.Mutex // guards the fields below; it is taken with lock, and in TryRead
+	core    *core.Core
+	tracker *events.Tracker
+	claims  claims
 }
 
 // New checks cfg and returns the state of a node that does nothing yet.
@@ -77,28 +80,29 @@ func New(cfg Config) (*State, error) {
 		return nil, errors.New("a node needs cpus and memory to offer: give --cpus and --memory")
 	}
 	now := time.Now()
-	p := &State{
+	s := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
-		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1), broke: map[api.NodeID]time.Time{}, told: newTold(),
+		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1),
 	}
 	for _, d := range cfg.Drivers {
-		p.Drivers[d.Name()] = d
+		s.Drivers[d.Name()] = d
 	}
-	p.Journal = events.NewJournal(cfg.Dir.File(identity.Events), p.Log)
-	p.EventLog, p.Revisions = events.NewLog(p.Boot, now, p.Journal), events.NewRevisions(p.Boot)
-	p.Ctx, p.End = context.WithCancel(context.Background())
-	p.Metrics = newMetrics(slices.Sorted(maps.Keys(p.Drivers)))
-	p.Core = p.newCore(now)
-	p.Core.SetEngine(cfg.Dir.Engine(p.Log))
+	s.Journal = events.NewJournal(cfg.Dir.File(identity.Events), s.Log)
+	s.EventLog, s.Revisions = events.NewLog(s.Boot, now, s.Journal), events.NewRevisions(s.Boot)
+	s.Ctx, s.End = context.WithCancel(context.Background())
+	s.Metrics = newMetrics(slices.Sorted(maps.Keys(s.Drivers)))
+	s.core = s.newCore(now)
+	s.tracker = s.newTracker()
+	s.core.SetEngine(cfg.Dir.Engine(s.Log))
 	stored, ok, err := cfg.Dir.Secret()
-	p.member.Store(ok && stored == cfg.Secret)
+	s.isMember.Store(ok && stored == cfg.Secret)
 	if err == nil {
-		p.earlier, err = cfg.Dir.Earlier()
+		s.earlierSecrets, err = cfg.Dir.Earlier()
 	}
 	if ok && stored != cfg.Secret {
-		p.earlier = append(p.earlier, stored)
+		s.earlierSecrets = append(s.earlierSecrets, stored)
 	}
-	return p, err
+	return s, err
 }
 
 // newBoot makes an id for one run of the agent.
@@ -108,98 +112,13 @@ func newBoot() string {
 	return strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]))
 }
 
-// guard is a mutex that counts how often it was taken.
-type guard struct {
-	mu    sync.Mutex
-	Taken atomic.Uint64
-}
+// Wake has the loop tick at once. It never blocks.
+func (s *State) Wake() { Signal(s.Woken) }
 
-// Lock locks the core, and all that says so.
-func (g *guard) Lock() {
-	g.mu.Lock()
-	g.Taken.Add(1)
-}
-
-// TryLock locks the core if nobody has it.
-func (g *guard) TryLock() bool { return g.mu.TryLock() }
-
-// Unlock unlocks the core. If the core may have written records, call UnlockAndPut instead.
-func (g *guard) Unlock() { g.mu.Unlock() }
-
-// World returns what this node knows now. It can be read without the lock.
-func (p *State) World() *world.World {
-	p.Lock()
-	defer p.Unlock()
-	return p.Core.World(time.Now())
-}
-
-// Wake wakes the loop. It never blocks.
-func (p *State) Wake() { Poke(p.Woken) }
-
-// Poke puts a value into a channel that has room for one, unless it has one already.
-func Poke(c chan<- struct{}) {
+// Signal puts a value into a channel that has room for one, unless it has one already. It never blocks.
+func Signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-// tableChanged tells the core about changes of the table, in their order.
-func (p *State) tableChanged(changed []gossip.Record, dropped []string) {
-	p.Lock()
-	p.Core.Apply(time.Now(), changed, dropped)
-	wake := p.Nudged
-	if len(dropped) > 0 || slices.ContainsFunc(changed, p.Core.IsUrgent) {
-		wake = p.Woken
-	}
-	p.Unlock()
-	Poke(wake)
-}
-
-// CatchUp tells the core at once about records that were just merged. Calls of tableChanged for
-// earlier changes may still be waiting.
-func (p *State) CatchUp(recs []gossip.Record) {
-	p.Lock()
-	defer p.Unlock()
-	p.Core.Apply(time.Now(), p.Replica.Current(recs), nil)
-}
-
-// UnlockAndPut unlocks the node, and then puts the records that the core has written into the
-// table. The order matters, since the table calls tableChanged. It does not wait for the disk.
-func (p *State) UnlockAndPut() {
-	recs := p.Core.Outbox()
-	delays := make([]time.Duration, len(recs))
-	for i := range recs {
-		delays[i] = p.Core.Delay(recs[i])
-	}
-	p.Unlock()
-	for i, r := range recs { // one by one, so that a stale record does not hold up the others
-		_, err := p.Replica.Post(delays[i], r)
-		p.PutFailed(r, err)
-	}
-}
-
-// PutFailed handles the error for a record that the table did not take: the core goes back to the
-// record that the table has. If the record was overtaken, there is nothing to do, since the core
-// has the greater one or is about to get it.
-func (p *State) PutFailed(r gossip.Record, err error) {
-	switch {
-	case err == nil:
-		return
-	case errors.Is(err, gossip.ErrFull):
-		p.Log.WithError(err).Warn("a record has no room in the table")
-	case !errors.Is(err, gossip.ErrNotKept): // ErrNotKept: the life of the record has just ended
-		p.Log.WithError(err).Debug("a record was overtaken")
-		return
-	}
-	p.Lock()
-	defer p.Unlock()
-	p.Core.Correct(r.Key)
-}
-
-// NameNow is NameOf for callers that do not hold the lock.
-func (p *State) NameNow(id api.NodeID) string {
-	p.Lock()
-	defer p.Unlock()
-	return p.NameOf(id)
 }

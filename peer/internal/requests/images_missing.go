@@ -21,17 +21,17 @@ const searchesAtOnce = 8
 var _ api.ImageChecker = (*Requests)(nil) // the server of the API looks for it
 
 // MissingImages lists the images of jobs that cannot be had any more, see api.ImageChecker.
-func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
-	w := p.World()
+func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
+	w := rq.state.View()
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
-	d := state.DriverWith[runtime.ImageDriver](p.State)
-	if d == nil || p.images == nil {
-		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", p.Config.Name)
+	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	if d == nil || rq.images == nil {
+		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
 	type need struct{ image, pull string }
-	others, missing := p.withDriver(w, d.Name()), map[need]*bool{}
+	others, missing := rq.withDriver(w, d.Name()), map[need]*bool{}
 	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *record.Job) bool {
 		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
 	})
@@ -43,7 +43,7 @@ func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error
 				result := new(bool)
 				missing[n] = result
 				searches.Go(func() error {
-					*result = p.images.Missing(ctx, n.image, n.pull, others)
+					*result = rq.images.Missing(ctx, n.image, n.pull, others)
 					return ctx.Err()
 				})
 			}
@@ -63,11 +63,11 @@ func (p *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error
 	return out, nil
 }
 
-// withDriver returns the other nodes that are alive and can use a driver, each with its processor.
-func (p *Requests) withDriver(w *world.World, driver string) map[peer.ID]string {
+// withDriver returns the other nodes that are alive and can use a driver, each with its processor architecture.
+func (rq *Requests) withDriver(w *world.World, driver string) map[peer.ID]string {
 	out := map[peer.ID]string{}
 	for id, n := range w.Nodes {
-		if pid, err := p.PeerID(id); err == nil && id != p.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
+		if pid, err := rq.state.RPC.PeerID(id); err == nil && id != rq.state.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
 			out[pid] = n.Record.Arch
 		}
 	}

@@ -76,12 +76,12 @@ func (l *Log) number(id string) (n uint64, own bool) {
 	return n, err == nil
 }
 
-// past passes on the events that f selects on disk, if f asks for any that are no longer in memory. Then begun
-// is true, and those in memory go on after number at.
+// readJournal passes to each the events on disk that f selects, if f asks for any that are no longer in memory. Then begun is true, and
+// the reader goes on in memory after event number at.
 //
-// After an event of an earlier run, only pages go on. Others have to list again what there is, since this node
-// does not know all that happened while it was away.
-func (l *Log) past(f api.EventFilter, selects func(*api.Event) bool, each func(api.Event) error) (at uint64, begun bool, err error) {
+// Only a reader with a limit, which reads page by page, may go on after an event of an earlier boot. Others have to list again what
+// there is, since this node does not know all that happened while it was away.
+func (l *Log) readJournal(f api.EventFilter, selects func(*api.Event) bool, each func(api.Event) error) (at uint64, begun bool, err error) {
 	_, missed := l.begin(f)
 	_, own := l.number(f.After)
 	switch {
@@ -97,7 +97,7 @@ func (l *Log) past(f api.EventFilter, selects func(*api.Event) bool, each func(a
 		from := last
 		found, err := l.journal.read(last, f.Since, func(e api.Event) error {
 			if !begun && f.Follow {
-				mark := l.about(api.EventMark, 0, "")
+				mark := l.streamEvent(api.EventMark, 0, "")
 				mark.ID = idBefore(e.ID)
 				if err := each(mark); err != nil {
 					return err

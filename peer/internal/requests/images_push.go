@@ -20,21 +20,21 @@ import (
 const pushesAtOnce = 4
 
 // PushImage hands an image of this node to others, see api.Service.
-func (p *Requests) PushImage(ctx context.Context, push api.ImagePush, each func(api.ImageCopy) error) error {
-	if err := p.Ready(ctx); err != nil {
+func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func(api.ImageCopy) error) error {
+	if err := rq.Ready(ctx); err != nil {
 		return err
 	}
-	d := state.DriverWith[runtime.ImageDriver](p.State)
-	if d == nil || p.images == nil {
-		return api.Errorf(api.NotSupported, "node %s runs no containers", p.Config.Name)
+	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	if d == nil || rq.images == nil {
+		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
-	to, err := p.nodesToPushTo(ctx, d, push.Nodes)
+	to, err := rq.nodesToPushTo(ctx, d, push.Nodes)
 	if err != nil {
 		return err
 	}
 	image, err := d.FindImage(ctx, push.Image)
 	if errors.Is(err, runtime.ErrNoImage) {
-		return api.Errorf(api.ImageNotFound, "node %s has no image %s", p.Config.Name, push.Image).WithHint("build it there, or ask the node that has it")
+		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).WithHint("build it there, or ask the node that has it")
 	}
 	if err == nil {
 		err = d.NameImage(ctx, image, push.Image) // from now on, jobs name this image by its ID too
@@ -56,7 +56,7 @@ func (p *Requests) PushImage(ctx context.Context, push api.ImagePush, each func(
 			return each(c)
 		}
 		work.Go(func() error {
-			err := p.pushTo(ctx, n, push.Image, image, func(detail string) { _ = tell(api.ImageCopy{Progress: detail}) }) // the last call tells whether anybody listens
+			err := rq.pushTo(ctx, n, push.Image, image, func(detail string) { _ = tell(api.ImageCopy{Progress: detail}) }) // the last call tells whether anybody listens
 			if err != nil {
 				return tell(api.ImageCopy{Error: err.Error()})
 			}
@@ -69,30 +69,30 @@ func (p *Requests) PushImage(ctx context.Context, push api.ImagePush, each func(
 var _ api.ImageLoader = (*Requests)(nil) // the server of the API looks for it
 
 // LoadImage gives the engine of this node an image of a client, see api.ImageLoader.
-func (p *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
+func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
 	if err := load.Validate(); err != nil {
 		return err
 	}
-	if err := p.Ready(ctx); err != nil {
+	if err := rq.Ready(ctx); err != nil {
 		return err
 	}
-	if state.DriverWith[runtime.ImageDriver](p.State) == nil || p.images == nil {
-		return api.Errorf(api.NotSupported, "node %s runs no containers", p.Config.Name).WithHint("ask a node that does")
+	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.images == nil {
+		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name).WithHint("ask a node that does")
 	}
-	return p.images.Load(ctx, load, archive)
+	return rq.images.Load(ctx, load, archive)
 }
 
 // nodesToPushTo returns the other nodes of those names, or all that are alive and can run containers.
-func (p *Requests) nodesToPushTo(ctx context.Context, d runtime.Driver, names []string) (to []api.Node, err error) {
+func (rq *Requests) nodesToPushTo(ctx context.Context, d runtime.Driver, names []string) (to []api.Node, err error) {
 	for _, name := range names {
-		n, err := p.Node(ctx, name)
+		n, err := rq.Node(ctx, name)
 		if err != nil {
 			return nil, err
 		}
 		to = append(to, n)
 	}
 	if len(names) == 0 {
-		all, err := p.Nodes(ctx)
+		all, err := rq.Nodes(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -101,13 +101,13 @@ func (p *Requests) nodesToPushTo(ctx context.Context, d runtime.Driver, names []
 	return slices.DeleteFunc(to, func(n api.Node) bool { return n.Self }), nil
 }
 
-func (p *Requests) pushTo(ctx context.Context, n api.Node, name string, image runtime.Image, tell func(string)) error {
-	pid, err := p.PeerID(n.ID)
+func (rq *Requests) pushTo(ctx context.Context, n api.Node, name string, image runtime.Image, tell func(string)) error {
+	pid, err := rq.state.RPC.PeerID(n.ID)
 	if err != nil || n.Status == api.NodeFailed {
 		return fmt.Errorf("node %s is not alive", n.Name)
 	}
-	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](p.State).Name()) {
+	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](rq.state).Name()) {
 		return fmt.Errorf("node %s has no container engine that works", n.Name)
 	}
-	return p.images.Push(ctx, pid, name, image, tell)
+	return rq.images.Push(ctx, pid, name, image, tell)
 }

@@ -1,0 +1,80 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/volume/replicate"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot"
+)
+
+// This file executes the steps of a failover: a node promotes its replicas, and the old primary is demoted to a replica.
+
+// askReplicas asks other nodes how recent their replicas of volumes are, and whether they could promote them.
+func (l *Loop) askReplicas(ctx context.Context, e *effect.AskReplicas) error {
+	e.Found = map[api.NodeID]effect.ReplicaState{}
+	for from, resp := range callEach(ctx, l, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
+		e.Found[from] = resp.Decode()
+	}
+	return ctx.Err()
+}
+
+// readSnapshotTime finds the snapshot time that this node's replicas of volumes have in common, and whether they are damaged.
+func (l *Loop) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) (err error) {
+	if l.replicator == nil {
+		return nil
+	}
+	var bad []string
+	if e.SnapshotTime, err = l.replicator.Moment(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
+		bad, err = l.replicator.Damaged(ctx, e.Volumes)
+	}
+	if e.Damaged = len(bad) > 0; errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+		e.SnapshotTime, e.Damaged, err = time.Time{}, true, nil
+	}
+	return err
+}
+
+// serveReplicaState says how recent this node's replicas of volumes are, and whether it could promote them or is doing so.
+func (l *Loop) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (resp rpc.ReplicaStateResponse, _ error) {
+	if len(req.Volumes) == 0 {
+		return resp, nil
+	}
+	e := &effect.ReadSnapshotTime{Volumes: req.Volumes}
+	if err := l.readSnapshotTime(ctx, e); err != nil {
+		return resp, err
+	}
+	found := effect.ReplicaState{Moment: e.SnapshotTime, Damaged: e.Damaged}
+	l.state.Read(func(c *core.Core) {
+		now := time.Now()
+		found.Room, found.Taking = c.Volumes().HasRoom(req.Volumes, now), c.Volumes().Promoting(req.Volumes, now)
+	})
+	return rpc.EncodeReplicaState(found), nil
+}
+
+// promoteReplicas has this node, or the one that e names, make its replicas of volumes the primaries.
+func (l *Loop) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
+	if e.On != "" {
+		e.SnapshotTime, err = l.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})
+		return err
+	}
+	if l.replicator == nil {
+		return errNoVolumes
+	}
+	l.endReaders(ctx, e.Volumes)
+	e.SnapshotTime, err = l.replicator.Take(ctx, e.Volumes)
+	return err
+}
+
+// demote makes replicas of volumes whose primary this node was before a failover.
+func (l *Loop) demote(ctx context.Context, e *effect.DemoteVolumes) (err error) {
+	if l.replicator == nil {
+		return errNoVolumes
+	}
+	e.Demoted, err = l.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
+	return err
+}

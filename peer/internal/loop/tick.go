@@ -1,0 +1,182 @@
+package loop
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// Timing of the ticks.
+const (
+	tickEvery     = time.Second            // the loop ticks at least this often
+	tickDelay     = 100 * time.Millisecond // from a change that gives this node nothing to do until the next tick
+	tickPause     = 10 * time.Millisecond  // between two ticks, so that one sees many changes
+	tickShare     = 10                     // the pause grows by this many times the tick's duration
+	tickPauseMax  = 200 * time.Millisecond // but by no more than this
+	tickPauseMin  = time.Millisecond       // is never skipped, so that the work of the last tick can begin
+	tickCredit    = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
+	pausePerStart = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
+	crowdPauseMax = 400 * time.Millisecond // for all of them together
+	figuresEvery  = 10 * time.Second       // between two gossip updates about small changes of free resources
+)
+
+// runTicks ticks once a second, and soon after a change, until ctx ends.
+func (l *Loop) runTicks(ctx context.Context) error {
+	tick := time.NewTicker(tickEvery)
+	defer tick.Stop()
+	var next time.Time // when the next tick may begin
+	for l.awaitChange(ctx, tick.C) {
+		began := time.Now()
+		l.tick(ctx, began)
+		l.ticks.Add(1)
+		if earliest := began.Add(-tickCredit); next.Before(earliest) {
+			next = earliest
+		}
+		took := time.Since(began)
+		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.crowdPause())
+		pause(ctx, max(time.Until(next), tickPauseMin))
+	}
+	return nil
+}
+
+// crowdPause returns how much longer the node pauses between two ticks, and between two lists of containers or services. It grows
+// with the tasks that wait to start. Each start causes a tick and both lists, which would take processor time from the next starts.
+func (l *Loop) crowdPause() time.Duration {
+	return min(time.Duration(l.waiting.Load())*pausePerStart, crowdPauseMax)
+}
+
+// awaitChange waits until the next tick is due, and reports whether ctx goes on.
+func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
+	var late <-chan time.Time
+	for nudged := l.state.Nudged; ; {
+		select {
+		case <-nudged:
+			nudged, late = nil, time.After(tickDelay)
+			continue
+		case <-ctx.Done():
+		case <-tick:
+		case <-late:
+		case <-l.state.Woken:
+		}
+		select {
+		case <-l.state.Nudged: // this tick sees that change too
+		default:
+		}
+		return ctx.Err() == nil
+	}
+}
+
+// tick asks the core what to do, and begins that in other goroutines. It is one update of the core, except when the node is about
+// to become ready: then the membership is stored on disk between two updates.
+func (l *Loop) tick(ctx context.Context, now time.Time) {
+	var work []func(context.Context)
+	var becomesReady bool
+	l.update(func(c *core.Core) {
+		l.runObserved()
+		if becomesReady = c.Wake(now); !becomesReady {
+			work = l.decide(c, now)
+		}
+	})
+	if becomesReady {
+		stored := l.state.StoreMembership() // the disk may be slow, and others need the core
+		l.update(func(c *core.Core) {
+			now = time.Now()
+			c.Begin(now, stored)
+			work = l.decide(c, now)
+		})
+	}
+	for _, f := range work {
+		l.ops.Go(func() {
+			f(ctx)
+			l.state.Wake()
+		})
+	}
+}
+
+// begin turns the actions that follow from w into functions that run beside the loop, and tells the core what they work on.
+func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
+	var out []func(context.Context)
+	for _, a := range actions {
+		var f func(context.Context)
+		switch a := a.(type) {
+		case action.Auction:
+			f = l.beginAuction(c, w, a)
+		case action.Rewrite:
+			f = l.beginRewrite(c, a)
+		case action.Relist:
+			state.Signal(l.relist)
+		default:
+			if flow := c.Flow(a); flow != nil {
+				f = l.startFlow(flow)
+			}
+		}
+		if f != nil {
+			l.log.WithField("action", a.String()).Debug("begin")
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// publish gossips this node's tags if they have changed. Small changes of the free resources wait, so that a busy node does not gossip
+// without end.
+func (l *Loop) publish(c *core.Core, now time.Time) {
+	tags := c.Tags()
+	if !c.TagsAreUrgent(l.published, tags) && (now.Before(l.publishAt) || maps.Equal(l.published, tags)) {
+		return
+	}
+	l.published, l.publishAt = tags, now.Add(figuresEvery)
+	_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
+}
+
+// observe queues a function that tells the core something. The next tick calls the queued functions in order, with the core locked. If
+// each task locked the core itself, the loop would have to wait while hundreds of them start at once.
+func (l *Loop) observe(take func()) {
+	l.observedMu.Lock()
+	l.observed = append(l.observed, take)
+	l.observedMu.Unlock()
+	l.state.Wake()
+}
+
+// runObserved calls the functions that observe has queued. It has to be called inside [Loop.update].
+func (l *Loop) runObserved() {
+	l.observedMu.Lock()
+	all := l.observed
+	l.observed = nil
+	l.observedMu.Unlock()
+	for _, take := range all {
+		take()
+	}
+}
+
+// decide has the core decide one tick, and returns the work that follows from it.
+func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)) {
+	l.publish(c, now)
+	if w, actions := c.Tick(now); w != nil {
+		l.state.Tracker(c).Tick(w, l.serviceAlarms(now))
+		work = append(l.queued, l.begin(c, w, actions)...)
+		l.queued = nil
+		if c.HasLeft() {
+			state.Signal(l.Left)
+		}
+	}
+	if f := l.beginSaveReplaced(c); f != nil {
+		work = append(work, f)
+	}
+	return work
+}
+
+// update is [state.State.Update] for code that ticks, decides an award, or takes a step of a flow, also the first. The core decides
+// these by which disks are mounted, and does no I/O. So update asks the kernel before it locks the core, and tells the core first.
+func (l *Loop) update(f func(*core.Core)) {
+	unmounted := l.unmounted()
+	l.state.Update(func(c *core.Core) {
+		c.SetUnmounted(unmounted)
+		f(c)
+	})
+}

@@ -1,0 +1,92 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+)
+
+// The directory identity.Replaced has the earlier versions of jobs, one file for each job. The table has the last one of them too, so
+// little is lost if the agent crashes before it has written a file.
+
+func (l *Loop) replacedPath(job string) string {
+	return filepath.Join(l.cfg.Dir.Path, identity.Replaced, job+".json")
+}
+
+// loadReplaced reads from disk the earlier versions of all jobs of the table into the core. It deletes the other files, such as those of
+// jobs that were removed while this node was away. What it cannot read it only logs: a node needs none of it to run.
+func (l *Loop) loadReplaced(c *core.Core) {
+	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
+	files, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.log.WithError(err).Warn("the earlier generations of jobs cannot be read")
+	}
+	for _, f := range files {
+		path := filepath.Join(dir, f.Name())
+		log := l.log.WithField("file", path)
+		job, needed := strings.CutSuffix(f.Name(), ".json")
+		if needed = needed && api.ValidJobName(job); needed { // else a crash has left it
+			b, err := os.ReadFile(path)
+			if err == nil {
+				needed, err = c.LoadReplaced(job, b)
+			}
+			if err != nil {
+				log.WithError(err).Warn("some earlier generations of job " + job + " cannot be read")
+			}
+		}
+		if needed {
+			continue
+		}
+		if err := atomicfile.Wipe(path); err != nil {
+			log.WithError(err).Warn("a file that is not needed any more cannot be removed")
+		}
+	}
+}
+
+// beginSaveReplaced returns a function that writes the earlier versions of jobs to disk, or nil if there is nothing to write or the last
+// such function is still running.
+func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
+	if l.savesReplaced {
+		return nil
+	}
+	jobs := c.ReplacedOf()
+	if len(jobs) == 0 {
+		return nil
+	}
+	l.savesReplaced = true
+	return func(context.Context) {
+		for _, job := range jobs {
+			if err := l.saveReplaced(job); err != nil {
+				l.log.WithError(err).WithField("job", job).Warn("the earlier generations of the job cannot be stored, so this node may not know them after a restart")
+			}
+		}
+		l.state.Update(func(*core.Core) { l.savesReplaced = false })
+	}
+}
+
+// saveReplaced writes the earlier versions of one job to disk, or deletes its file if there are none.
+func (l *Loop) saveReplaced(job string) error {
+	all := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Replaced(job) })
+	path := l.replacedPath(job)
+	if len(all) == 0 {
+		return atomicfile.Wipe(path)
+	}
+	b, err := all.Encode(l.cfg.Secret.ClusterID())
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return atomicfile.Overwrite(path, b)
+}

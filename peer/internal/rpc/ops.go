@@ -1,0 +1,102 @@
+package rpc
+
+// Operations on tasks and nodes, which nodes call for their own work.
+var (
+	// Time returns the time of a node's wall clock.
+	Time = Op[Empty, TimeResponse]{name: "time", protocol: dataProtocol}
+	// Goodbye tells a node that the caller stops and means to be back.
+	Goodbye = Op[GoodbyeRequest, Empty]{name: "bye", protocol: dataProtocol}
+	// Release asks the owner of a slot to give it up.
+	Release = Op[ReleaseRequest, Empty]{name: "release", protocol: dataProtocol}
+	// Coordinates asks a node whether it acts as the coordinator of a job.
+	Coordinates = Op[JobRequest, CoordinatesResponse]{name: "on", protocol: dataProtocol}
+	// Announce hands a node an event about a volume of the caller, which no record shows.
+	Announce = Op[AnnounceRequest, Empty]{name: "event", protocol: dataProtocol}
+	// CompareEngine asks a node which of some volumes its container engine has, to tell apart engines that have the same id.
+	CompareEngine = Op[EngineRequest, VolumesResponse]{name: "engine", protocol: dataProtocol}
+)
+
+// Operations on replicas of volumes.
+var (
+	// RequestLeases asks a voter to grant the caller leases on volumes.
+	RequestLeases = Op[LeasesRequest, LeasesResponse]{name: "promise", protocol: dataProtocol}
+	// ReplicaState asks a node how recent its replicas of a volume group are, and whether it could promote them.
+	ReplicaState = Op[VolumesRequest, ReplicaStateResponse]{name: "copied", protocol: dataProtocol}
+	// ListReplicas returns the snapshot times of a node's replicas of a volume group, or of all its replicas if no volume is named.
+	ListReplicas = Op[VolumesRequest, VolumesResponse]{name: "copies", protocol: dataProtocol}
+	// ListSnapshots returns the earlier snapshots that a node's replica of one volume can restore.
+	ListSnapshots = Op[VolumesRequest, VolumesResponse]{name: "past", protocol: dataProtocol}
+	// ReplicateNow asks the primary of one volume to update the caller's replica at once.
+	ReplicateNow = Op[VolumesRequest, ReplicateNowResponse]{name: "copy now", protocol: dataProtocol}
+	// Promote has a node make its replicas of volumes the primaries. The response has one entry, with their snapshot time.
+	Promote = Op[PromoteRequest, VolumesResponse]{name: "take copies", protocol: dataProtocol}
+	// Verify has a node read its replica of one volume against the checksums. That can take hours, in which it reports its progress.
+	Verify = Op[VerifyRequest, VerifyResponse]{name: "verify copy", protocol: logsProtocol, lasts: func(VerifyRequest) bool { return true }}
+)
+
+// Operations on the volumes of a node's container engine.
+var (
+	// CheckVolumes asks a node whether it can receive, or send, volumes in a migration.
+	CheckVolumes = Op[CheckVolumesRequest, CheckVolumesResponse]{name: "own volumes", protocol: dataProtocol}
+	// CreateVolume has a node make a named volume, or adopt one that its engine has.
+	CreateVolume = Op[CreateVolumeRequest, Empty]{name: "create volume", protocol: dataProtocol}
+	// RestoreVolume has a node make a volume from a snapshot of its replica of another one.
+	RestoreVolume = Op[RestoreVolumeRequest, Empty]{name: "restore volume", protocol: dataProtocol}
+	// CheckDiverged lists those of a node's volumes with diverged data that are not as their records say.
+	CheckDiverged = Op[Empty, VolumesResponse]{name: "aside", protocol: dataProtocol}
+	// FindVolumes asks a node which of the named volumes its engine has.
+	FindVolumes = Op[VolumesRequest, VolumesResponse]{name: "find volumes", protocol: dataProtocol}
+	// TaskVolumes lists the anonymous volumes of a node's tasks.
+	TaskVolumes = Op[Empty, VolumesResponse]{name: "volumes", protocol: dataProtocol}
+	// RemoveTaskVolume has a node delete an anonymous volume.
+	RemoveTaskVolume = Op[RemoveVolumeRequest, Empty]{name: "remove volume", protocol: dataProtocol}
+)
+
+// Operations that change something for a user. The caller has checked the rights of the user.
+var (
+	// RestartTask has the owner of a task stop it and start it again.
+	RestartTask = Op[AttemptRequest, TaskResponse]{name: "restart", protocol: dataProtocol}
+	// Drain has a node begin to drain, or take tasks again after a drain or a cordon.
+	Drain = Op[DrainRequest, MemberResponse]{name: "drain", protocol: dataProtocol}
+	// Cordon has a node take no new tasks.
+	Cordon = Op[CordonRequest, MemberResponse]{name: "cordon", protocol: dataProtocol}
+	// Label changes the labels of a node.
+	Label = Op[LabelRequest, MemberResponse]{name: "label", protocol: dataProtocol}
+	// StoreSecret has a node store the secret that the cluster is about to get.
+	StoreSecret = Op[SecretRequest, Empty]{name: "secret", protocol: dataProtocol}
+	// ForgetSecret undoes StoreSecret.
+	ForgetSecret = Op[SecretRequest, Empty]{name: "no secret", protocol: dataProtocol}
+	// UseSecret has a node start again with the secret of StoreSecret.
+	UseSecret = Op[SecretRequest, Empty]{name: "use secret", protocol: dataProtocol}
+	// RestoreJob has a node create a job again that it has quarantined.
+	RestoreJob = Op[RestoreJobRequest, WrittenResponse]{name: "restore", protocol: dataProtocol}
+)
+
+// Operations that read something for a user. Lists that may not fit into a frame come in several responses.
+var (
+	// ListQuarantined lists the jobs that a node has quarantined.
+	ListQuarantined = Op[Empty, QuarantinedResponse]{name: "asides", protocol: readProtocol}
+	// Digest returns the digest of a node's table.
+	Digest = Op[Empty, DigestResponse]{name: "digest", protocol: readProtocol}
+	// Nodes lists the nodes as one of them sees them.
+	Nodes = Op[Empty, NodesResponse]{name: "nodes", protocol: readProtocol}
+	// Containers lists the containers of a node's tasks.
+	Containers = Op[Empty, ContainersResponse]{name: "containers", protocol: readProtocol}
+	// Compose lists the containers that docker compose has on a node's machine.
+	Compose = Op[Empty, ComposeResponse]{name: "compose", protocol: readProtocol}
+	// Usage returns the processor time and memory that a node's machine uses.
+	Usage = Op[Empty, UsageResponse]{name: "usage", protocol: readProtocol}
+	// ClosedPorts asks a node which ingress ports it cannot open.
+	ClosedPorts = Op[PortsRequest, PortsResponse]{name: "closed ports", protocol: readProtocol}
+	// Pending asks the coordinator of a job why slots have no node, or stay on one that they should leave.
+	Pending = Op[JobRequest, PendingResponse]{name: "pending", protocol: readProtocol}
+	// AuctionRecord returns the record of an auction from the node that held it.
+	AuctionRecord = Op[AuctionRequest, AuctionResponse]{name: "sheet", protocol: readProtocol}
+	// Auctions lists the auctions of a slot whose records a node has.
+	Auctions = Op[SlotRequest, AuctionsResponse]{name: "auctions", protocol: readProtocol}
+	// Logs streams the log of one attempt from the node that ran it.
+	Logs = Op[LogsRequest, LogsResponse]{name: "logs", protocol: logsProtocol, lasts: LogsRequest.follows}
+	// GrepLogs is Logs with a text to search for. It has a name of its own, since nodes of the second release would ignore the text
+	// in a request for Logs and send all lines. They refuse this operation.
+	GrepLogs = Op[LogsRequest, LogsResponse]{name: "grep logs", protocol: logsProtocol, lasts: LogsRequest.follows}
+)

@@ -1,0 +1,72 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+)
+
+// sealPause is how long a node waits at least before it seals secrets again. It waits up to twice as long.
+const sealPause = 5 * time.Second
+
+// Unseal decrypts the value of a secret, which was sealed with the present secret of the cluster or with an earlier one.
+func (s *State) Unseal(name string, v record.SealedValue) ([]byte, error) {
+	value, err := s.Config.Secret.Open(name, v)
+	for _, earlier := range s.earlierSecrets {
+		if err == nil {
+			break
+		}
+		if old, failed := earlier.Open(name, v); failed == nil {
+			return old, nil
+		}
+	}
+	return value, err
+}
+
+// Reseal seals with the present secret of the cluster the values that were sealed with an earlier one. It ends when that is done, or
+// when ctx ends. All nodes do this, after random pauses, so that one of them is enough.
+func (s *State) Reseal(ctx context.Context) error {
+	for len(s.earlierSecrets) > 0 {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(sealPause + rand.N(sealPause)):
+		}
+		all, err := status.Secrets(s.View(), "")
+		for _, secret := range all {
+			reseal := func(v record.SealedValue) (record.SealedValue, bool) { return s.resealed(secret.Name, v) }
+			_, failed := s.WriteRecord(ctx, "secret "+secret.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+				return c.Editor().SealAgain(secret.Name, reseal, now)
+			})
+			err = errors.Join(err, failed)
+		}
+		if err == nil {
+			err = s.Config.Dir.ForgetEarlier()
+		}
+		if err == nil {
+			return nil
+		}
+		s.Log.WithError(err).Debug("secrets are not yet sealed with the new secret of the cluster")
+	}
+	return nil
+}
+
+// resealed returns a value as the present secret of the cluster seals it, or false if it can stay as it is.
+func (s *State) resealed(name string, v record.SealedValue) (record.SealedValue, bool) {
+	if _, err := s.Config.Secret.Open(name, v); err == nil {
+		return v, false
+	}
+	value, err := s.Unseal(name, v)
+	if err != nil {
+		return v, false // nobody can open it
+	}
+	next := s.Config.Secret.Seal(name, value)
+	next.Version = v.Version
+	return next, true
+}

@@ -1,0 +1,93 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// store writes records to wanted disks, or to as many as can be reached. If ack.Greater is not empty, those records win over recs:
+// the table had them before if stale is set, and otherwise another node has written them since. With replica.ErrDiskFull the records
+// are in the table, and ack is valid.
+func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ack replica.Ack, stale bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, WriteWait)
+	defer cancel()
+	ack, err = s.Table.Replicate(ctx, wanted, recs...)
+	var before *gossip.StaleError
+	if stale = errors.As(err, &before); stale {
+		ack.Greater, err = before.Current, nil
+	} else if errors.Is(err, gossip.ErrFull) {
+		err = api.Errorf(api.TableFull, "node %s has no room for the record: %v", s.Config.Name, err).
+			WithHint("orch jobs lists the jobs, and orch rm removes those that are not needed; their records take up room for another day")
+	}
+	if err == nil || errors.Is(err, replica.ErrDiskFull) {
+		s.CatchUp(slices.Concat(recs, ack.Greater))
+	}
+	return ack, stale, err
+}
+
+// StoreRecords writes records that the core has made, such as pins and volume records, to as many disks as make them safe or can be
+// reached. If other nodes have written greater records meanwhile, it returns those. It fails if the records are not on this node's disk.
+func (s *State) StoreRecords(ctx context.Context, recs ...gossip.Record) (greater []gossip.Record, err error) {
+	if len(recs) == 0 {
+		return nil, nil
+	}
+	ack, _, err := s.store(ctx, s.Disks(), recs)
+	return ack.Greater, err
+}
+
+// WriteRecords stores the records that next returns, and returns them. If another node's write gets in first, it calls next again.
+// Next runs inside [State.Update], and what names the records in errors. The records get the name of the API token in ctx, see
+// api.CallerOf. If the disk of this node is full, that of another node will do.
+func (s *State) WriteRecords(
+	ctx context.Context, what string, next func(c *core.Core, now time.Time) ([]gossip.Record, error),
+) (recs []gossip.Record, err error) {
+	for range maxTries {
+		s.Update(func(c *core.Core) { recs, err = next(c, time.Now()) })
+		if err != nil {
+			return nil, err
+		}
+		for i, r := range recs {
+			recs[i] = record.Sign(r, api.CallerOf(ctx).Name)
+		}
+		if len(recs) == 0 {
+			return nil, nil
+		}
+		ack, _, err := s.store(ctx, s.Disks(), recs)
+		switch full := errors.Is(err, replica.ErrDiskFull); {
+		case err != nil && !full:
+			return nil, fmt.Errorf("store %s: %w", what, err)
+		case len(ack.Greater) > 0:
+		case ack.Disks == 0:
+			return nil, api.Errorf(api.Internal,
+				"the change of %s is only in memory, since the disk of node %s is full and no other node has stored it", what, s.Config.Name).
+				WithHint("make room on that disk before the agent restarts; the change is written then")
+		default:
+			return recs, nil
+		}
+	}
+	return nil, api.Errorf(api.Stale, "%s was changed elsewhere at the same time", what).
+		WithHint("look at it again, and repeat what is still wanted")
+}
+
+// WriteRecord is WriteRecords for one record, or none if next returns nil. It reports whether there was one.
+func (s *State) WriteRecord(
+	ctx context.Context, what string, next func(c *core.Core, now time.Time) (*gossip.Record, error),
+) (wrote bool, err error) {
+	recs, err := s.WriteRecords(ctx, what, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		r, err := next(c, now)
+		if r == nil {
+			return nil, err
+		}
+		return []gossip.Record{*r}, err
+	})
+	return len(recs) > 0, err
+}
