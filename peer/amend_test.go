@@ -31,7 +31,8 @@ func TestClusterCordon(t *testing.T) {
 		c.scale(asked, "web", 8)
 		c.settle(20*time.Second, c.nodes...)
 		if c.coordinator(asked, "web") != victim || last(t, asked, "web.7").Auctioneer != victim.id {
-			t.Errorf("%s held the auction of web.7; want %s, since a cordoned node still coordinates", last(t, asked, "web.7").AuctioneerName, victim.name)
+			t.Errorf("%s held the auction of web.7; want %s, since a cordoned node still coordinates", last(t, asked, "web.7").AuctioneerName,
+				victim.name)
 		}
 		sheet := last(t, asked, "api.0")
 		if !slices.ContainsFunc(sheet.NotAsked, func(n api.NotAsked) bool { return n.Node == victim.id && n.Reason == "is cordoned" }) {
@@ -41,8 +42,10 @@ func TestClusterCordon(t *testing.T) {
 		c.restart(victim)
 		c.settle(time.Minute, c.nodes...)
 		c.holds("after a restart", cordoned)
-		if got := runs("web", victim); got != had || runs("api", victim) != 0 || strings.Contains(fmt.Sprint(c.starts(begun)), "on "+victim.name) {
-			t.Errorf("%s runs %d tasks of web and %d of api, want the %d tasks of web that it had; tasks started: %v", victim.name, got, runs("api", victim), had, c.starts(begun))
+		if got := runs("web", victim); got != had || runs("api", victim) != 0 ||
+			strings.Contains(fmt.Sprint(c.starts(begun)), "on "+victim.name) {
+			t.Errorf("%s runs %d tasks of web and %d of api, want the %d tasks of web that it had; tasks started: %v", victim.name, got,
+				runs("api", victim), had, c.starts(begun))
 		}
 
 		for _, n := range c.rest(victim) {
@@ -50,7 +53,8 @@ func TestClusterCordon(t *testing.T) {
 		}
 		c.submit(asked, service("late", 1))
 		time.Sleep(time.Minute)
-		if task, err := asked.agent.Task(t.Context(), "late.0"); err != nil || task.State != api.Pending || !strings.Contains(task.Reason, "is cordoned") {
+		if task, err := asked.agent.Task(t.Context(), "late.0"); err != nil || task.State != api.Pending ||
+			!strings.Contains(task.Reason, "is cordoned") {
 			t.Errorf("late.0 is %s: %q, %v; want it pending, since all nodes are cordoned", task.State, task.Reason, err)
 		}
 		if n, err := asked.agent.ResumeNode(t.Context(), victim.name); err != nil || n.Cordoned {
@@ -73,7 +77,9 @@ func TestClusterLabels(t *testing.T) {
 		}
 		sees := func(want map[string]string) {
 			t.Helper()
-			c.within(10*time.Second, fmt.Sprintf("all nodes see the labels %v", want), c.seen(victim, func(n api.Node) bool { return maps.Equal(n.Labels, want) }))
+			c.within(10*time.Second, fmt.Sprintf("all nodes see the labels %v", want), c.seen(victim, func(n api.Node) bool {
+				return maps.Equal(n.Labels, want)
+			}))
 		}
 		given := func(change api.LabelChange, want map[string]string) {
 			t.Helper()
@@ -93,7 +99,8 @@ func TestClusterLabels(t *testing.T) {
 		c.scale(asked, "web", 2)
 		c.settle(20*time.Second, c.nodes...)
 		for _, bid := range last(t, asked, "web.1").Bids {
-			if i := slices.IndexFunc(bid.Terms, func(one api.Term) bool { return one.Name == "zone" }); i < 0 || bid.Terms[i].Value < 1 != (bid.Node == victim.id) {
+			if i := slices.IndexFunc(bid.Terms, func(one api.Term) bool { return one.Name == "zone" }); i < 0 ||
+				bid.Terms[i].Value < 1 != (bid.Node == victim.id) {
 				t.Errorf("%s bid %+v; want a lower bid only in the zone that already runs a task of the job", bid.NodeName, bid.Terms)
 			}
 		}
@@ -112,7 +119,8 @@ func TestClusterLabels(t *testing.T) {
 		}
 		c.did(asked.agent.LabelNode(t.Context(), victim.name, many))
 		for what, change := range map[string]api.LabelChange{
-			"one label too many": {"z": new("")}, "too many labels": {"a": nil, "b": nil}, "an empty key": {" ": nil}, "a value that is too long": {"k": new(strings.Repeat("x", 257))},
+			"one label too many": {"z": new("")}, "too many labels": {"a": nil, "b": nil}, "an empty key": {" ": nil},
+			"a value that is too long": {"k": new(strings.Repeat("x", 257))},
 		} {
 			if what == "too many labels" {
 				maps.Copy(change, many)

@@ -115,7 +115,8 @@ func (c *cluster) wrongContainers(n *node, held []runtime.Container) string {
 			return fmt.Sprintf("%s does not show the container of %s", n.name, l.Task())
 		}
 		if j, err := n.agent.Job(c.t.Context(), l.Job); err != nil || j.CreatedAt.UnixMilli() != l.Life || j.Template != shown[i].Hash {
-			return fmt.Sprintf("%s on %s has template %s of life %d, its job has template %s of life %d, %v", l.Task(), n.name, shown[i].Hash, l.Life, j.Template, j.CreatedAt.UnixMilli(), err)
+			return fmt.Sprintf("%s on %s has template %s of life %d, its job has template %s of life %d, %v", l.Task(), n.name, shown[i].Hash,
+				l.Life, j.Template, j.CreatedAt.UnixMilli(), err)
 		}
 	}
 	if used := self.Capacity.Sub(self.Free); used != sum {

@@ -46,21 +46,23 @@ func standsBack(n, original *node) func() string {
 }
 
 // A clone boots beside its original, with a container that its engine has started again. It stops that and stays apart, whichever
-// of the two agents restarts. All nodes name it, and no task is disturbed. It takes over when a person says so.
+// of the two agents restarts. All nodes name it, and no task is disturbed. It replaces the original when a person says so.
 func TestClusterClone(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		all, original := c.nodes, c.nodes[2]
 		c.run(time.Minute, service("web", 6))
 		clone, held := c.copyOf(original), original.containers()[0]
 		held.Labels.LockFile, c.twice = filepath.Join(clone.path, "lock"), true
-		_, err := clone.engine.Start(t.Context(), runtime.Spec{Labels: held.Labels, Command: service("web", 6).Command}, func(api.TaskState, string) {})
+		_, err := clone.engine.Start(t.Context(), runtime.Spec{Labels: held.Labels, Command: service("web", 6).Command},
+			func(api.TaskState, string) {})
 		testkit.Must(t, err)
 		begun := c.now()
 		clone.start(false)
 		c.within(15*time.Second, "the clone stands back", standsBack(clone, original))
 		named := allOf(alarmed(all, original, "clone", "the machine at "+clone.address()), hasEvent(c.nodes, api.EventAlarmClone))
 		c.within(15*time.Second, "all nodes name it", named)
-		c.refused(api.JoinFailed, "is a clone")(clone.agent.JoinCluster(t.Context(), api.Joining{Token: c.secret.Token(), Peers: []string{all[0].address()}}))
+		c.refused(api.JoinFailed, "is a clone")(clone.agent.JoinCluster(t.Context(),
+			api.Joining{Token: c.secret.Token(), Peers: []string{all[0].address()}}))
 
 		original.stop()
 		clone.stop()

@@ -41,7 +41,7 @@ type cluster struct {
 	engine   string // the name of the driver on all nodes
 	nodes    []*node
 	twice    bool            // two nodes may have started the same attempt
-	goesBack bool            // updates get stuck, so that nodes may start the earlier copy of a task again
+	goesBack bool            // updates get stuck, so that nodes may start the earlier instance of a task again
 	want     map[string]int  // how many tasks have to run, by job
 	frozen   map[string]bool // jobs that are not replaced during a partition
 	sights
@@ -96,7 +96,10 @@ func inClusterOf(t *testing.T, engine string, count int, room api.Resources, f f
 	}
 	dir := testkit.MemoryDir(t) // is removed after the agents have ended, since they write until then
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, dir: dir, engine: engine, net: memnet.New(1), secret: identity.NewSecret(), want: map[string]int{}, frozen: map[string]bool{}, sights: newSights()}
+		c := &cluster{
+			t: t, dir: dir, engine: engine, net: memnet.New(1), secret: identity.NewSecret(), want: map[string]int{}, frozen: map[string]bool{},
+			sights: newSights(),
+		}
 		t.Cleanup(c.end)
 		for range count {
 			c.add(room)
@@ -173,11 +176,16 @@ func (n *node) open(fresh bool) (*agent, error) {
 			seeds = append(seeds, other.address())
 		}
 	}
-	a := &agent{node: n, host: &muffled{Host: &dated{Host: h, node: n}}, driver: &handle{Driver: n.engine, name: n.c.engine, mood: &n.mood}, dir: dir, done: make(chan struct{})}
+	a := &agent{
+		node: n, host: &muffled{Host: &dated{Host: h, node: n}}, driver: &handle{Driver: n.engine, name: n.c.engine, mood: &n.mood}, dir: dir,
+		done: make(chan struct{}),
+	}
 	cfg := peer.Config{
 		Dir: dir, Secret: n.c.secret, Name: n.name, Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort,
-		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{a.driver}, Capacity: n.room, Labels: n.labels, Allow: api.Allowances(), Version: api.Version{Version: "test"},
-		Seeds: seeds, Fresh: fresh, Retention: n.c.retention, MaxRecords: n.c.maxRecords, Log: clusterLog(n.c.t), Host: a.host, Transport: tr, Dial: nd.Dial,
+		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{a.driver}, Capacity: n.room, Labels: n.labels, Allow: api.Allowances(),
+		Version: api.Version{Version: "test"},
+		Seeds:   seeds, Fresh: fresh, Retention: n.c.retention, MaxRecords: n.c.maxRecords, Log: clusterLog(n.c.t), Host: a.host, Transport: tr,
+		Dial:  nd.Dial,
 		Stuck: func() { n.c.t.Errorf("at %s the loop of %s is stuck", clock(time.Now()), n.name) },
 	}
 	if n.flags != nil {

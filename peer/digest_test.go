@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// All copies of a task run the image that the registry had when the job was written, also when they
+// All instances of a task run the image that the registry had when the job was written, also when they
 // start later. An update finds out whether there is a new one.
 func TestClusterSameTagNewImage(t *testing.T) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
@@ -59,7 +59,8 @@ func TestClusterSameTagNewImage(t *testing.T) {
 		before := c.nodes[0].agent.State().Table.Digest()
 		planned, err := c.nodes[1].agent.Plan(ctx, spec, false, api.WriteOptions{})
 		if err != nil || planned.Digest != digest("b") || planned.Plan.Action != "update" || c.nodes[0].agent.State().Table.Digest() != before {
-			t.Errorf("a dry run: got the digest %s and the action %s (%v), want an update to the new image that is not stored", planned.Digest, planned.Plan.Action, err)
+			t.Errorf("a dry run: got the digest %s and the action %s (%v), want an update to the new image that is not stored", planned.Digest,
+				planned.Plan.Action, err)
 		}
 		c.scale(c.nodes[1], "web", 4)
 		c.settle(30*time.Second, c.nodes...)

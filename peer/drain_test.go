@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// A drain moves all tasks off a node. Each task runs elsewhere before its old copy stops, so the
-// job never has fewer copies than it wants. The node stays drained after a restart, and gets tasks
+// A drain moves all tasks off a node. Each task runs elsewhere before its old instance stops, so the
+// job never has fewer instances than it wants. The node stays drained after a restart, and gets tasks
 // again only after a resume.
 func TestClusterDrain(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
@@ -31,7 +31,9 @@ func TestClusterDrain(t *testing.T) {
 		}
 		c.noStarts(time.Minute, "after the drain")
 		c.restart(victim)
-		c.within(30*time.Second, "the node is back, and all see it drained", nodeIs(c.nodes, victim.name, func(n api.Node) bool { return n.Status == api.NodeDrained }))
+		c.within(30*time.Second, "the node is back, and all see it drained", nodeIs(c.nodes, victim.name, func(n api.Node) bool {
+			return n.Status == api.NodeDrained
+		}))
 		c.submit(victim, service("api", 10))
 		c.within(30*time.Second, "twenty tasks run", c.exactly(20, c.nodes))
 		c.holds("the drained node gets no new tasks", empty)
@@ -57,10 +59,13 @@ func TestClusterDrainAndResumeAtOnce(t *testing.T) {
 			})
 		}
 		asked.Wait()
-		for _, do := range []func(context.Context, string) (api.Node, error){victim.agent.CordonNode, victim.agent.drain, victim.agent.ResumeNode} {
+		for _, do := range []func(context.Context, string) (api.Node, error){victim.agent.CordonNode, victim.agent.drain,
+			victim.agent.ResumeNode} {
 			c.did(do(t.Context(), "self"))
 		}
-		c.within(10*time.Second, "all nodes see it ready", c.seen(victim, func(n api.Node) bool { return n.Status == api.NodeReady && !n.Cordoned }))
+		c.within(10*time.Second, "all nodes see it ready", c.seen(victim, func(n api.Node) bool {
+			return n.Status == api.NodeReady && !n.Cordoned
+		}))
 	})
 }
 
@@ -81,7 +86,9 @@ func TestClusterDrainWithin(t *testing.T) {
 		if here, there := runs("web", victim), runs("web", other); here != 4 || there != 8 {
 			t.Errorf("%d tasks run on the draining node and %d on the other, want 4 and 8", here, there)
 		}
-		c.within(20*time.Second, "the node is drained", c.seen(victim, func(n api.Node) bool { return n.Status == api.NodeDrained && n.Tasks == 0 }))
+		c.within(20*time.Second, "the node is drained", c.seen(victim, func(n api.Node) bool {
+			return n.Status == api.NodeDrained && n.Tasks == 0
+		}))
 		if here, there := runs("web", victim), runs("web", other); here != 0 || there != 8 {
 			t.Errorf("after the timeout %d tasks run on the drained node and %d on the other, want 0 and 8", here, there)
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // A node whose container engine hangs soon gets no new tasks. After a while its tasks start
-// elsewhere too. When the engine answers again, the extra copies stop.
+// elsewhere too. When the engine answers again, the extra instances stop.
 func TestClusterEngineHangs(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.run(10*time.Second, service("web", 10))
@@ -104,7 +104,7 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 		c.settle(30*time.Second, c.nodes...)
 
 		owner.mood.set(true, 0, nil)
-		c.twice = true // the old copy of web goes on
+		c.twice = true // the old instance of web goes on
 		asked := c.nodes
 		if restarts {
 			c.kill(owner)
@@ -113,7 +113,8 @@ func clusterUnknownTasks(t *testing.T, restarts bool) {
 			asked = others // the other one is not ready before it knows its containers
 		}
 		c.says("pg.0", func(t api.Task) bool {
-			return t.State == api.Running && strings.Contains(t.Unknown, "Docker on "+owner.name+" has not answered for") && strings.Contains(t.Reason, t.Unknown)
+			return t.State == api.Running && strings.Contains(t.Unknown, "Docker on "+owner.name+" has not answered for") &&
+				strings.Contains(t.Reason, t.Unknown)
 		})
 		c.holds("pg is degraded, and says why", jobIs(asked, "pg", func(j api.Job) bool {
 			return j.Status.State == api.JobDegraded && strings.Contains(j.Status.Reason, "pg.0: Docker on "+owner.name)

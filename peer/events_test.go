@@ -109,7 +109,8 @@ func TestClusterEvents(t *testing.T) {
 			if open := len(r.has(api.EventTaskLost)); open > 0 {
 				left = fmt.Sprintf("; %d task", open)
 			}
-			if got := r.has(api.EventNodeFailed); len(got) != 1 || !strings.HasPrefix(got[0], "n3: connection refused") || !strings.Contains(got[0], left) {
+			if got := r.has(api.EventNodeFailed); len(got) != 1 || !strings.HasPrefix(got[0], "n3: connection refused") ||
+				!strings.Contains(got[0], left) {
 				t.Errorf("%s reports these failed nodes: %q, want n3 and how many tasks it had", c.nodes[i].name, got)
 			}
 		}
@@ -134,7 +135,8 @@ func TestClusterEvents(t *testing.T) {
 			if len(twice) > 0 {
 				t.Errorf("%s reports these events twice: %q", c.nodes[i].name, twice)
 			}
-			for _, kind := range []api.EventType{api.EventJobCreated, api.EventJobUpdated, api.EventTaskRunning, api.EventTaskStopped, api.EventTaskPlaced} {
+			for _, kind := range []api.EventType{api.EventJobCreated, api.EventJobUpdated, api.EventTaskRunning, api.EventTaskStopped,
+				api.EventTaskPlaced} {
 				if got, want := r.has(kind), all[0].has(kind); !slices.Equal(got, want) {
 					t.Errorf("%s: %s reports %q, %s reports %q", kind, c.nodes[i].name, got, c.nodes[0].name, want)
 				}

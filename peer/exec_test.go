@@ -14,7 +14,8 @@ import (
 // exec runs words in a task from n, with this input, and returns what they write to stdout.
 func (c *cluster) exec(n *node, name, input string, words ...string) (string, error) {
 	var out bytes.Buffer
-	_, err := n.agent.Exec(c.t.Context(), name, api.Exec{Command: words, Stdin: input != ""}, api.ExecClient{Stdin: strings.NewReader(input), Stdout: &out, Stderr: &out})
+	_, err := n.agent.Exec(c.t.Context(), name, api.Exec{Command: words, Stdin: input != ""},
+		api.ExecClient{Stdin: strings.NewReader(input), Stdout: &out, Stderr: &out})
 	return out.String(), err
 }
 

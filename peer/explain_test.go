@@ -25,7 +25,7 @@ func TestClusterExplainsAMove(t *testing.T) {
 		}
 		id := "web.1"
 		if c.ownerOf(id).id == first.Auctioneer {
-			id = "web.2" // so that the auctioneer survives, and still has the sheet
+			id = "web.2" // so that the auctioneer survives, and still has the auction record
 		}
 		victim := c.ownerOf(id)
 		asked := c.pick(func(n *node) bool { return n != victim && n.id != first.Auctioneer })
@@ -55,13 +55,14 @@ func TestClusterExplainsAMove(t *testing.T) {
 		c.crash(keeper)
 		c.settle(10*time.Second, c.rest(victim, keeper)...)
 		e, err = asked.agent.Explain(t.Context(), id)
-		if err != nil || len(e.Tasks) != 1 || !strings.HasPrefix(e.Tasks[0].Because, victim.name+" failed (") || e.Tasks[0].Award != nil || len(e.Tasks[0].History) != 2 {
+		if err != nil || len(e.Tasks) != 1 || !strings.HasPrefix(e.Tasks[0].Because, victim.name+" failed (") || e.Tasks[0].Award != nil ||
+			len(e.Tasks[0].History) != 2 {
 			t.Errorf("without the sheet: %+v, %v; want the reason and the history, but no award", e.Tasks, err)
 		}
 	})
 }
 
-// last returns the sheet of a task's last auction, from n.
+// last returns the record of a task's last auction, from n.
 func last(t *testing.T, n *node, id string) api.Sheet {
 	t.Helper()
 	sheet, err := n.agent.Auction(t.Context(), id, 0)
@@ -95,8 +96,8 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 	})
 }
 
-// A new version of a task cannot start. Every node then reports that the old copy still runs, and
-// where, until that copy ends too.
+// A new version of a task cannot start. Every node then reports that the old instance still runs, and
+// where, until that instance ends too.
 func TestClusterSaysWhatServes(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.play(func(s runtime.Spec) fake.Behaviour {
@@ -113,7 +114,8 @@ func TestClusterSaysWhatServes(t *testing.T) {
 					if s == nil {
 						return serves == ""
 					}
-					return s.Attempt+" on "+s.NodeName == serves && (task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
+					return s.Attempt+" on "+s.NodeName == serves &&
+						(task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
 				}),
 				jobIs(c.nodes, "web", func(j api.Job) bool {
 					return j.Status.State == want.State && j.Status.Running == want.Running && strings.Contains(j.Status.Reason, "no such program")
@@ -175,7 +177,8 @@ func TestClusterSaysWhatStays(t *testing.T) {
 		large.Resources.Memory = 64 << 30
 		c.did(owner.agent.Put(t.Context(), large, api.WriteOptions{}))
 		says("all nodes say that the task cannot be replaced", "cannot be replaced: needs ", "web.0 cannot be replaced: needs ")
-		if task, err := owner.agent.Task(t.Context(), "web.0"); err != nil || task.Epoch != 1 || task.State != api.Running || task.Resources != j.Resources {
+		if task, err := owner.agent.Task(t.Context(), "web.0"); err != nil || task.Epoch != 1 || task.State != api.Running ||
+			task.Resources != j.Resources {
 			t.Errorf("the task is %+v, %v; want the old version running", task, err)
 		}
 		c.did(owner.agent.Put(t.Context(), j, api.WriteOptions{}))

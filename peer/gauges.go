@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// taskStates lists the states that a wanted slot can be in.
+// taskStates lists the states for which the gauge orch_tasks is exported: those that a wanted slot can be in.
 var taskStates = []api.TaskState{
 	api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost,
 }
@@ -47,10 +47,14 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(oneIf(view.Isolated), "orch_isolated", "1 if this node knows others and sees none of them.")
 	gauge(float64(len(jobs)), "orch_jobs", "Jobs in the cluster that are not removed.")
 	for _, s := range taskStates {
-		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks", "Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an earlier copy serves.", prometheus.Labels{"state": string(s)})
+		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks",
+			"Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an earlier copy serves.",
+			prometheus.Labels{"state": string(s)})
 	}
 	for _, h := range []runtime.Health{runtime.HealthStarting, runtime.Healthy, runtime.Unhealthy} {
-		send(prometheus.GaugeValue, float64(health[h]), "orch_tasks_health", "Running tasks in the cluster that have health checks, by what these say: starting, healthy or unhealthy.", prometheus.Labels{"health": string(h)})
+		send(prometheus.GaugeValue, float64(health[h]), "orch_tasks_health",
+			"Running tasks in the cluster that have health checks, by what these say: starting, healthy or unhealthy.",
+			prometheus.Labels{"health": string(h)})
 	}
 	gauge(capacity.CPUs.Cores(), "orch_capacity_cpus", "Cores that this node offers.")
 	gauge(float64(capacity.Memory), "orch_capacity_memory_bytes", "Memory that this node offers.")
@@ -59,11 +63,13 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(float64(p.state.Table.Len()), "orch_table_records", "Records in this node's table, removals included.")
 	for job, s := range p.loop.Mesh.Stats() {
 		of := prometheus.Labels{"job": job}
-		send(prometheus.CounterValue, float64(s.Connections), "orch_service_connections_total", "Connections that this node has carried to a service.", of)
+		send(prometheus.CounterValue, float64(s.Connections), "orch_service_connections_total",
+			"Connections that this node has carried to a service.", of)
 		send(prometheus.GaugeValue, float64(s.Open), "orch_service_connections_open", "Connections that this node carries to a service now.", of)
 		send(prometheus.CounterValue, float64(s.Refused), "orch_service_refusals_total", "Connections to a service that reached no task.", of)
 		for direction, n := range map[string]int64{"to": s.Sent, "from": s.Received} {
-			send(prometheus.CounterValue, float64(n), "orch_service_bytes_total", "Bytes on connections to a service that have ended, to and from its tasks.",
+			send(prometheus.CounterValue, float64(n), "orch_service_bytes_total",
+				"Bytes on connections to a service that have ended, to and from its tasks.",
 				prometheus.Labels{"job": job, "direction": direction})
 		}
 	}

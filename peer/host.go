@@ -87,7 +87,8 @@ func openLimits() (network.ResourceManager, error) {
 	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(limits.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled(),
 		rcmgr.WithLimitPerSubnet(one(32), one(128)),
 		rcmgr.WithConnRateLimiters(&rate.Limiter{
-			NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}}, // none
+			// Loopback has no limit.
+			NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}},
 			SubnetRateLimiter:   rate.SubnetLimiter{IPv4SubnetLimits: calls(32), IPv6SubnetLimits: calls(128), GracePeriod: time.Minute},
 		}))
 	if err != nil {
@@ -125,5 +126,7 @@ func (p *Peer) openTunnels() (_ *tunnel.Links, err error) {
 			return nil, err
 		}
 	}
-	return tunnel.Open(tunnel.Config{Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.state.Log})
+	return tunnel.Open(tunnel.Config{
+		Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.state.Log,
+	})
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
-// stream opens a stream for questions from n to another node, on which the test can write anything.
+// stream opens a stream for RPCs from n to another node, on which the test can write anything.
 func (n *node) stream(to *node) network.Stream {
 	t := n.c.t
 	t.Helper()
@@ -47,7 +47,7 @@ func TestHostileNode(t *testing.T) {
 		}
 
 		said := make(chan string, 100)
-		for range 100 { // streams that never send a complete question
+		for range 100 { // streams that never send a complete request
 			s := evil.stream(asked)
 			c.did(s.Write([]byte{0x80}))
 			go func() {
@@ -248,6 +248,8 @@ func TestClusterLeaveForAnother(t *testing.T) {
 		c.settle(30*time.Second, c.nodes...)
 		testkit.Must(t, victim.agent.Leave(t.Context(), false))
 		c.left(time.Minute, victim)
-		c.within(10*time.Second, "all nodes know that the node left", nodeIs(c.rest(victim), string(victim.id), func(n api.Node) bool { return n.Status == api.NodeLeft }))
+		c.within(10*time.Second, "all nodes know that the node left", nodeIs(c.rest(victim), string(victim.id), func(n api.Node) bool {
+			return n.Status == api.NodeLeft
+		}))
 	})
 }

@@ -18,7 +18,8 @@ func TestClusterInspect(t *testing.T) {
 		c.run(30*time.Second, service("web", 6))
 		asked, other := c.nodes[1], c.nodes[2]
 		got, err := asked.agent.Cluster(t.Context())
-		if err != nil || got.ID != c.secret.ClusterID() || got.Nodes != (api.NodeCount{Known: 3, Alive: 3}) || got.Jobs != 1 || !got.Ready || !got.Synced ||
+		if err != nil || got.ID != c.secret.ClusterID() || got.Nodes != (api.NodeCount{Known: 3, Alive: 3}) || got.Jobs != 1 || !got.Ready ||
+			!got.Synced ||
 			got.Isolated || got.Profile != "lan" || got.Versions["test"] != 3 || len(got.Alarms) != 0 {
 			t.Errorf("the cluster is %+v, %v", got, err)
 		}
@@ -27,7 +28,8 @@ func TestClusterInspect(t *testing.T) {
 		if err != nil || len(list) != len(want) || len(list) == 0 {
 			t.Fatalf("%s has %d containers, %v, want %d", other.name, len(list), err, len(want))
 		}
-		if h := list[0]; h.Node != other.id || h.Job != "web" || h.State != "running" || h.Driver != "process" || h.ExitCode != nil || h.StartedAt == nil || h.Ports == nil {
+		if h := list[0]; h.Node != other.id || h.Job != "web" || h.State != "running" || h.Driver != "process" || h.ExitCode != nil ||
+			h.StartedAt == nil || h.Ports == nil {
 			t.Errorf("the first container is %+v", h)
 		}
 		c.within(time.Minute, "both nodes have the same digest", func() string {
@@ -76,7 +78,8 @@ func TestClusterJoinAgain(t *testing.T) {
 		}
 		strange := api.Joining{Token: identity.NewSecret().Token(), Peers: peers}
 		_, err = n.agent.JoinCluster(ctx, strange)
-		if want := "this node belongs to cluster " + c.secret.ClusterID() + " (2 nodes, 0 jobs)"; api.CodeOf(err) != api.OtherCluster || err.Error() != want {
+		if want := "this node belongs to cluster " + c.secret.ClusterID() + " (2 nodes, 0 jobs)"; api.CodeOf(err) != api.OtherCluster ||
+			err.Error() != want {
 			t.Errorf("joining another cluster: %v, want %s", err, want)
 		}
 		for _, bad := range []api.Joining{{Token: c.secret.Token()[:30], Peers: peers}, {Token: c.secret.Token(), Peers: []string{"a b"}}, {}} {
@@ -136,7 +139,8 @@ func TestClusterNamesOfNodes(t *testing.T) {
 				t.Errorf("tasks of %q: got %v, %v", tail[:unique], tasks, err)
 			}
 		}
-		for name, want := range map[string]api.Code{"": api.NodeNotFound, "12D3KooW": api.AmbiguousName, "n9": api.NodeNotFound, "-": api.NodeNotFound} {
+		for name, want := range map[string]api.Code{"": api.NodeNotFound, "12D3KooW": api.AmbiguousName, "n9": api.NodeNotFound,
+			"-": api.NodeNotFound} {
 			if _, err := ask.Node(t.Context(), name); api.CodeOf(err) != want {
 				t.Errorf("%q: got %v, want %s", name, err, want)
 			}
@@ -154,6 +158,8 @@ func TestClusterNameOfARemovedNode(t *testing.T) {
 		heir := c.add(eightCPUs)
 		heir.flags = func(cfg *peer.Config) { cfg.Name = dead.name }
 		heir.start(false)
-		c.within(time.Minute, "the name is that of the new node", nodeIs(c.nodes[:1], dead.name, func(n api.Node) bool { return n.ID == heir.id }))
+		c.within(time.Minute, "the name is that of the new node", nodeIs(c.nodes[:1], dead.name, func(n api.Node) bool {
+			return n.ID == heir.id
+		}))
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// Restarting a job replaces its tasks one by one. Each new copy runs before the old one stops, so
+// Restarting a job replaces its tasks one by one. Each new instance runs before the old one stops, so
 // the job is never short of tasks.
 func TestClusterUpdateRolls(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
@@ -22,7 +22,8 @@ func TestClusterUpdateRolls(t *testing.T) {
 		c.run(30*time.Second, service("web", 6))
 		begun := c.now()
 		c.did(c.nodes[1].agent.Restart(t.Context(), "web", api.WriteOptions{}))
-		took := c.within(2*time.Minute, "all tasks were replaced", allOf(c.startsReach(begun, 6), c.nodes[2].state("web", api.JobRunning), c.settled))
+		took := c.within(2*time.Minute, "all tasks were replaced",
+			allOf(c.startsReach(begun, 6), c.nodes[2].state("web", api.JobRunning), c.settled))
 		t.Logf("6 tasks updated in %v", took)
 		c.wantStarts(begun, 6, "during the update")
 		low, high, starting := c.extremes("web", begun)
@@ -33,7 +34,7 @@ func TestClusterUpdateRolls(t *testing.T) {
 	})
 }
 
-// extremes returns the lowest and the highest number of copies of job that ran at once since a
+// extremes returns the lowest and the highest number of instances of job that ran at once since a
 // time, and how many were being started at once at most.
 func (c *cluster) extremes(job string, since time.Time) (low, high, starting int) {
 	running, begun := map[string]bool{}, map[string]bool{}
@@ -171,17 +172,20 @@ func TestClusterRestartInPlace(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 		for _, at := range c.nodes {
 			task, err := at.agent.Task(t.Context(), h.Labels.Task().String())
-			if err != nil || task.State != api.Starting || task.PID != 0 || task.Restarts != 0 || task.FinishedAt == nil || !strings.HasSuffix(task.Reason, ", restarts in 1s (1 of 3)") {
+			if err != nil || task.State != api.Starting || task.PID != 0 || task.Restarts != 0 || task.FinishedAt == nil ||
+				!strings.HasSuffix(task.Reason, ", restarts in 1s (1 of 3)") {
 				t.Errorf("half a second after the exit, %s says about the task: %+v, %v", at.name, task, err)
 			}
 			job, err := at.agent.Job(t.Context(), "web")
-			if err != nil || job.Status.State != api.JobDegraded || job.Status.Running != 2 || job.Status.Reason != h.Labels.Task().Slot()+": "+task.Reason {
+			if err != nil || job.Status.State != api.JobDegraded || job.Status.Running != 2 ||
+				job.Status.Reason != h.Labels.Task().Slot()+": "+task.Reason {
 				t.Errorf("%s says about the job: %+v, %v", at.name, job.Status, err)
 			}
 		}
 		c.settle(10*time.Second, c.nodes...)
 		task, err := n.agent.Task(t.Context(), h.Labels.Task().String())
-		if err != nil || task.State != api.Running || task.Restarts != 1 || task.FinishedAt != nil || !strings.HasPrefix(task.Reason, "restarted in place: ") {
+		if err != nil || task.State != api.Running || task.Restarts != 1 || task.FinishedAt != nil ||
+			!strings.HasPrefix(task.Reason, "restarted in place: ") {
 			t.Errorf("after the restart the task is %+v, %v", task, err)
 		}
 		if got := c.starts(begun); len(got) != 1 || !strings.HasPrefix(got[0], h.Labels.Task().String()+" on "+n.name) {

@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
-// Join tries once to join the cluster through addresses of members, and asks one of them to check
+// Join tries once to join the cluster through the gossip addresses of members, and asks one of them to check
 // that it can reach this node. Run must be running. The errors say what to do.
 func (p *Peer) Join(ctx context.Context, addrs []string) error {
 	if err := p.state.Membership.Join(ctx, addrs); err != nil {
@@ -43,9 +43,9 @@ const (
 	admissionEvery    = 50 * time.Millisecond // between two searches for a member to ask
 )
 
-// AwaitAdmission waits until another node is connected, has it dial this one, and then ends the probation. If members do not
-// reach all ports, it returns the address of one, and an error that wraps presence.ErrUnreachable. Any other error is that
-// of ctx.
+// AwaitAdmission waits until another node is connected, has it dial this one, and then lets this node become ready. Until then a node
+// with Config.Probation is no member. If members do not reach all ports, it returns the address of one, and an error that wraps
+// presence.ErrUnreachable. Any other error is that of ctx.
 func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error) {
 	tick := time.NewTicker(admissionEvery)
 	defer tick.Stop()
@@ -108,7 +108,7 @@ func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, err error) {
 	return netip.Addr{}, errors.New("no member is connected")
 }
 
-// Withdraw tells the others that this node will not be back. It is for a join that has failed.
+// Withdraw says in gossip that this node will not be back. It is for a join that has failed.
 func (p *Peer) Withdraw(ctx context.Context) error { return p.state.Membership.Leave(ctx) }
 
 // portPatience is how long a connection to a member may take before its port is tested.
@@ -132,7 +132,8 @@ func (p *Peer) anyConnected(ctx context.Context) (peer.ID, error) {
 		}
 		select {
 		case <-ctx.Done():
-			return "", errors.New("no connection to the peer port of a member in time: is port 7072/tcp (or what they give as --peer-port) open there?")
+			return "", errors.New("no connection to the peer port of a member in time: " +
+				"is port 7072/tcp (or what they give as --peer-port) open there?")
 		case <-late.C:
 			if err := p.state.Membership.CheckPeerPorts(ctx); err != nil {
 				return "", err

@@ -38,7 +38,8 @@ func TestClusterKillOne(t *testing.T) {
 				}
 				for _, task := range tasks {
 					if moved, why := task.Epoch > 1, strings.HasPrefix(task.Reason, victim.name+" failed"); moved != why {
-						t.Errorf("the reason of %s is %q, want it to name the failure of %s exactly if the task moved", task.Attempt, task.Reason, victim.name)
+						t.Errorf("the reason of %s is %q, want it to name the failure of %s exactly if the task moved", task.Attempt, task.Reason,
+							victim.name)
 					}
 				}
 				back := c.now()
@@ -51,7 +52,7 @@ func TestClusterKillOne(t *testing.T) {
 	}
 }
 
-// After a coordinator dies, another node takes over its jobs, and for a moment after it returns the
+// After a coordinator dies, another node steps in for its jobs, and for a moment after it returns the
 // two must agree on who is responsible. If a third node dies in that moment, its tasks are replaced
 // as fast as usual.
 func TestClusterKillBesideANewcomer(t *testing.T) {
@@ -151,7 +152,7 @@ func TestClusterFailoverAfter(t *testing.T) {
 }
 
 // An agent dies, but its tasks go on running. The other nodes cannot know that, so they replace the
-// tasks at once. When the agent returns, the extra copies stop.
+// tasks at once. When the agent returns, the extra instances stop.
 func TestClusterAgentDiesTasksLive(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
 		c.run(10*time.Second, service("web", 6))

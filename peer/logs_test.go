@@ -67,7 +67,8 @@ func TestClusterLogsWithADeadNode(t *testing.T) {
 		if want := []string{dead.name + " web.1 node unreachable"}; !slices.Equal(faults, want) {
 			t.Errorf("the unreachable tasks are %q, want %q", faults, want)
 		}
-		if _, _, err = c.logs(asked, api.LogOptions{Tail: -1}, "web.1"); api.CodeOf(err) != api.NodeUnreachable || !strings.Contains(err.Error(), dead.name+": node unreachable") {
+		if _, _, err = c.logs(asked, api.LogOptions{Tail: -1}, "web.1"); api.CodeOf(err) != api.NodeUnreachable ||
+			!strings.Contains(err.Error(), dead.name+": node unreachable") {
 			t.Errorf("logs of the lost task: %v, want %s of %s", err, api.NodeUnreachable, dead.name)
 		}
 		if took := time.Since(begun); took > 0 {
@@ -289,7 +290,8 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 		}
 		synctest.Wait()
 		_, _, err := c.logs(asked, api.LogOptions{Tail: -1}, "web.0")
-		want := fmt.Sprintf("node %s answers too much already (at most 32 questions and %d logs of one node at once", owner.name, rpc.MaxLogStreamsPerNode)
+		want := fmt.Sprintf("node %s answers too much already (at most 32 questions and %d logs of one node at once", owner.name,
+			rpc.MaxLogStreamsPerNode)
 		if api.CodeOf(err) != api.TooMany || !strings.Contains(err.Error(), want) {
 			t.Errorf("one log more than allowed: got %v, want %s", err, want)
 		}
@@ -310,7 +312,9 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 func TestClusterLogsOfACrashingTask(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.play(func(s runtime.Spec) fake.Behaviour {
-			return fake.Behaviour{StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond, ExitCode: 1, Output: []string{s.Labels.Task().String()}}
+			return fake.Behaviour{
+				StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond, ExitCode: 1, Output: []string{s.Labels.Task().String()},
+			}
 		})
 		web := service("web", 1)
 		c.did(c.nodes[0].agent.Submit(t.Context(), web, api.WriteOptions{}))

@@ -78,9 +78,11 @@ func TestClusterAllTablesLost(t *testing.T) {
 					for range 2 {
 						c.restartAll()
 						c.pass(3 * time.Minute)
-						c.holds("the nodes are ready, and all containers run", allOf(ready(c.nodes), running(size, "web", c.nodes...), running(size, "old", c.nodes...)))
+						c.holds("the nodes are ready, and all containers run",
+							allOf(ready(c.nodes), running(size, "web", c.nodes...), running(size, "old", c.nodes...)))
 						for _, n := range c.nodes {
-							c.holds("all nodes say so", allOf(alarmed(c.nodes, n, "table_lost", "containers and volumes stay"), alarmed([]*node{n}, n, "table_lost", "delete "+n.path+"/table.lost")))
+							c.holds("all nodes say so", allOf(alarmed(c.nodes, n, "table_lost", "containers and volumes stay"),
+								alarmed([]*node{n}, n, "table_lost", "delete "+n.path+"/table.lost")))
 						}
 						c.holds("there is an event", hasEvent(c.nodes, api.EventAlarmTableLost))
 						for _, n := range c.nodes {
@@ -169,7 +171,8 @@ func TestClusterTableSalvaged(t *testing.T) {
 		n.damage(zeroHead)
 		n.start(false)
 		c.pass(2 * time.Minute)
-		c.holds("the job is back, and the node says that others may not be", allOf(c.settled, alarmed(c.nodes, n, "table_lost", "may be missing")))
+		c.holds("the job is back, and the node says that others may not be",
+			allOf(c.settled, alarmed(c.nodes, n, "table_lost", "may be missing")))
 		c.wantStarts(begun, 0, "since the damage")
 	})
 }

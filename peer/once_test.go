@@ -53,7 +53,8 @@ func TestClusterEarlierRuns(t *testing.T) {
 						return fmt.Sprintf("%s lists %d tasks of all runs, %v", n.name, len(all), err)
 					}
 					for i, task := range all {
-						if task.State != api.Failed || task.ExitCode == nil || *task.ExitCode != 3 || task.NodeName == "" || (task.Desired == "stopped") != (i%runs > 0) {
+						if task.State != api.Failed || task.ExitCode == nil || *task.ExitCode != 3 || task.NodeName == "" ||
+							(task.Desired == "stopped") != (i%runs > 0) {
 							return fmt.Sprintf("%s shows the task %+v", n.name, task)
 						}
 					}

@@ -71,7 +71,7 @@ func TestClusterTasksThatRanAllAlongStay(t *testing.T) {
 	})
 }
 
-// A person moves a task with data away from a node that is cut off. When that node is back, its copy stops.
+// A person moves a task with data away from a node that is cut off. When that node is back, its instance stops.
 func TestClusterMoveOutlastsPartition(t *testing.T) {
 	inClusterOf(t, "docker", 4, eightCPUs, func(t *testing.T, c *cluster) {
 		c.run(time.Minute, database(1))
@@ -169,7 +169,7 @@ func TestClusterSilentCoordinator(t *testing.T) {
 		mute := c.nodes[4]
 		name := c.nameFor(mute)
 		mute.agent.host.mute.Store(true)
-		// The last two nodes of the ranking are the first to take over, without a random delay.
+		// The last two nodes of the ranking are the first to step in, without a random delay.
 		for _, n := range c.ranked(name)[3:] {
 			n.agent.State().Update(func(c *core.Core) { c.SetRandom(func() float64 { return 0 }) })
 		}
@@ -200,7 +200,7 @@ func (c *cluster) nameFor(n *node) string {
 	}
 }
 
-// ranked returns the nodes in the order in which they coordinate a job: each takes over if those
+// ranked returns the nodes in the order in which they coordinate a job: each steps in if those
 // before it cannot.
 func (c *cluster) ranked(job string) (out []*node) {
 	nodes := map[api.NodeID]*world.Node{}

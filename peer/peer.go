@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
-// Config configures a node.
+// Config configures a node. Its fields are described in package state.
 type Config = state.Config
 
 // Peer is one node. It implements [api.Service] through the embedded Requests. Use New, Open and Run, in this order.
@@ -115,7 +115,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	return errors.Join(err, table.end())
 }
 
-// layer is a group of components that stop together.
+// A layer is a group of goroutines of the node that stop together.
 type layer struct {
 	ctx    context.Context // ends when one of them does
 	cancel context.CancelFunc

@@ -19,7 +19,7 @@ func database(replicas int) api.Job {
 	return j
 }
 
-// alone fails the test if two copies of a task of the job ever ran at once. If stays is true, it
+// alone fails the test if two instances of a task of the job ever ran at once. If stays is true, it
 // also fails if a task ever ran on two nodes.
 func (c *cluster) alone(job string, stays bool) {
 	c.t.Helper()
@@ -42,7 +42,7 @@ func (c *cluster) alone(job string, stays bool) {
 	}
 }
 
-// A task that writes to a directory of its node runs only there, one copy at a time, through
+// A task that writes to a directory of its node runs only there, one instance at a time, through
 // updates, a drain and restarts of the agent. When the node dies, the task waits for it.
 func TestClusterDataHasOneWriter(t *testing.T) {
 	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
@@ -58,7 +58,8 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 
 		c.did(asked.agent.DrainNode(t.Context(), owner.name, api.Draining{}))
 		c.says("pg.0", func(t api.Task) bool {
-			return t.State == api.Running && t.Home == owner.id && strings.Contains(t.Stays, owner.name+" has its data (/d/pg)") && strings.Contains(t.Stays, "orch move pg.0 NODE")
+			return t.State == api.Running && t.Home == owner.id && strings.Contains(t.Stays, owner.name+" has its data (/d/pg)") &&
+				strings.Contains(t.Stays, "orch move pg.0 NODE")
 		})
 		// A draining node still runs new versions of the tasks whose data it has.
 		next.Env = map[string]string{"X": "2"}
@@ -69,7 +70,8 @@ func TestClusterDataHasOneWriter(t *testing.T) {
 
 		c.crash(owner)
 		c.says("pg.0", func(t api.Task) bool {
-			return t.State == api.Lost && strings.Contains(t.Reason, owner.name+" has its data (/d/pg), and has been away since 2000-") && strings.Contains(t.Reason, "orch move pg.0 ")
+			return t.State == api.Lost && strings.Contains(t.Reason, owner.name+" has its data (/d/pg), and has been away since 2000-") &&
+				strings.Contains(t.Reason, "orch move pg.0 ")
 		})
 		c.noStarts(time.Minute, "while the node with its data is away")
 		owner.start(false)
@@ -103,7 +105,8 @@ func TestClusterFindsDataAgain(t *testing.T) {
 		c.says("pg.0", func(t api.Task) bool { return strings.Contains(t.Reason, "has been away since") })
 		there := c.rest(owner, other)[0]
 		refused := c.refused(api.NotMovable)(owner.agent.MoveTask(t.Context(), "pg.0", api.Moving{}))
-		for _, want := range []string{owner.name + " has an old copy of its data (/d/pg), last used ", "orch move pg.0 " + owner.name + " starts it with that copy", "orch move pg.0 " + there.name + " starts it without"} {
+		for _, want := range []string{owner.name + " has an old copy of its data (/d/pg), last used ",
+			"orch move pg.0 " + owner.name + " starts it with that copy", "orch move pg.0 " + there.name + " starts it without"} {
 			if !strings.Contains(refused.Detail+"; "+refused.Hint, want) {
 				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", refused, refused.Hint, want)
 			}
@@ -168,7 +171,7 @@ func TestClusterSharedMountsBindNothing(t *testing.T) {
 }
 
 // Some tasks cannot run beside their new version, since both need the same port or directory. The
-// old copy then stops only when the new image has been fetched, so a typo in the image's name does
+// old instance then stops only when the new image has been fetched, so a typo in the image's name does
 // not end the service.
 func TestClusterFetchesBeforeItStops(t *testing.T) {
 	inClusterOf(t, "docker", 2, eightCPUs, func(t *testing.T, c *cluster) {
@@ -222,7 +225,8 @@ func TestClusterWaitsForADisk(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			owner.start(false)
 			c.says("pg.0", func(t api.Task) bool {
-				return t.State != api.Running && strings.Contains(t.Reason, "nothing is mounted at /d") && strings.Contains(t.Reason, "orch move pg.0 "+owner.name)
+				return t.State != api.Running && strings.Contains(t.Reason, "nothing is mounted at /d") &&
+					strings.Contains(t.Reason, "orch move pg.0 "+owner.name)
 			})
 			c.noStarts(time.Minute, "while the disk is not mounted")
 		}

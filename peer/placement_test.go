@@ -97,7 +97,8 @@ func TestClusterGPUs(t *testing.T) {
 		j.Name, j.GPUs.Count = "llm", 2
 		c.submit(c.nodes[0], j)
 		c.says("llm.0", func(t api.Task) bool {
-			return t.State == api.Pending && strings.Contains(t.Reason, "has no GPU for containers") && strings.Contains(t.Reason, "has 1 GPU for containers, and the job needs 2")
+			return t.State == api.Pending && strings.Contains(t.Reason, "has no GPU for containers") &&
+				strings.Contains(t.Reason, "has 1 GPU for containers, and the job needs 2")
 		})
 	})
 }

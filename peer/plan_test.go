@@ -103,7 +103,9 @@ func TestClusterHistory(t *testing.T) {
 		left, right := c.cutOff(2)
 		a, b := service("web", 3), service("web", 3)
 		a.Env["SIDE"], b.Env["SIDE"] = "left", "right"
-		sides := map[string]*node{c.put(left[0], a, api.WriteOptions{}).Job.ETag: left[1], c.put(right[0], b, api.WriteOptions{}).Job.ETag: right[1]}
+		sides := map[string]*node{
+			c.put(left[0], a, api.WriteOptions{}).Job.ETag: left[1], c.put(right[0], b, api.WriteOptions{}).Job.ETag: right[1],
+		}
 		time.Sleep(10 * time.Second)
 		c.heal()
 		c.settle(2*time.Minute, c.nodes...)
@@ -139,7 +141,8 @@ func TestClusterHistory(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.nodes[4].start(false)
 		c.settle(2*time.Minute, c.nodes...)
-		if list := history(c.nodes[4]); !slices.EqualFunc(list, seen, func(a, b api.Generation) bool { return a.ETag == b.ETag && a.State == b.State }) {
+		if list := history(c.nodes[4]); !slices.EqualFunc(list, seen,
+			func(a, b api.Generation) bool { return a.ETag == b.ETag && a.State == b.State }) {
 			t.Errorf("after the node returned: got %+v, want %+v", list, seen)
 		}
 

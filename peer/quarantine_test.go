@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// asides asks n for the jobs that keeper has set aside.
+// asides asks n for the jobs that keeper has quarantined.
 func (c *cluster) asides(n, keeper *node) map[string]api.Aside {
 	c.t.Helper()
 	var list []api.Aside
@@ -45,8 +45,8 @@ func (n *node) alarms() string {
 }
 
 // Jobs are removed while two nodes are away for so long that the others forget the removal. When
-// the two come back, they set these jobs aside and raise an alarm, instead of running them again. A
-// user can restore a job; then it runs as a new job, and no node lists it as set aside.
+// the two come back, they quarantine these jobs and raise an alarm, instead of running them again. A
+// user can restore a job; then it runs as a new job, and no node lists it as quarantined.
 func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 	const retention = 3 * time.Minute
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
@@ -78,7 +78,8 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 		for _, n := range away {
 			got := c.asides(asked, n)
 			web := got["web"]
-			if len(got) != 3 || web.Node != n.id || web.Life != was.CreatedAt.UnixMilli() || web.Taken || web.Spec == nil || web.Spec.Replicas != 4 || web.Spec.ETag != was.ETag || web.Reason == "" || !got["idle"].Stopped {
+			if len(got) != 3 || web.Node != n.id || web.Life != was.CreatedAt.UnixMilli() || web.Taken || web.Spec == nil ||
+				web.Spec.Replicas != 4 || web.Spec.ETag != was.ETag || web.Reason == "" || !got["idle"].Stopped {
 				t.Fatalf("%s has set aside %+v, want old, idle, and web with its last specification", n.name, got)
 			}
 			if got := n.alarms(); got != "set_aside " {
@@ -120,7 +121,8 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 		// A job cannot be restored while another has its name. Once restored, it cannot be restored
 		// again, even after it was removed.
 		c.run(time.Minute, service("old", 1)) // so that all nodes know the new job
-		if e := c.refused(api.JobExists)(restore(away[1], api.Restoring{Job: "old"}, api.WriteOptions{})); e.Current == nil || e.Current.Replicas != 1 {
+		if e := c.refused(api.JobExists)(restore(away[1], api.Restoring{Job: "old"}, api.WriteOptions{})); e.Current == nil ||
+			e.Current.Replicas != 1 {
 			t.Errorf("the refusal names %+v as the current job, want the one with 1 replica", e.Current)
 		}
 		if got := c.asides(asked, away[1]); !got["old"].Taken {
@@ -147,7 +149,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 	})
 }
 
-// Nobody restores what a node has set aside. After 30 days it goes.
+// Nobody restores what a node has quarantined. After 30 days it goes.
 func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
 		n := c.nodes[0]
@@ -155,7 +157,9 @@ func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 		dir := filepath.Join(n.path, "aside")
 		testkit.Must(t, os.MkdirAll(dir, 0o700))
 		for name, until := range map[string]time.Time{"old": c.now().Add(30 * time.Minute), "new": {}} {
-			b, err := json.Marshal(replica.Aside{Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: record.JobPrefix + name}}})
+			b, err := json.Marshal(replica.Aside{
+				Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: record.JobPrefix + name}},
+			})
 			testkit.Must(t, err)
 			testkit.Must(t, os.WriteFile(filepath.Join(dir, "aside-"+name+".json"), b, 0o600))
 		}

@@ -340,8 +340,10 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("seed %d has %d steps and destroys %d disks, want 8 to 60 steps and few disks", seed, len(s.steps), lost)
 		}
 	}
-	for _, do := range []verb{doKill, doCrash, doPowerCut, doStop, doStart, doCopy, doStartOld, doStartBare, doDie, doVanish, doDrain, doResume, doLeave,
-		doLeaveNow, doSplit, doCut, doOneWay, doFlap, doHeal, doRain, doShine, doMute, doHang, doFail, doSlow, doMend, doSettle, doSubmit, doUpdate, doScale,
+	for _, do := range []verb{doKill, doCrash, doPowerCut, doStop, doStart, doCopy, doStartOld, doStartBare, doDie, doVanish, doDrain,
+		doResume, doLeave,
+		doLeaveNow, doSplit, doCut, doOneWay, doFlap, doHeal, doRain, doShine, doMute, doHang, doFail, doSlow, doMend, doSettle, doSubmit,
+		doUpdate, doScale,
 		doHalt, doRestart, doRemove} {
 		if count[do] < 20 {
 			t.Errorf("%q occurs %d times in 500 schedules, want at least 20", do, count[do])

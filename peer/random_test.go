@@ -62,7 +62,7 @@ type run struct {
 	env    int
 }
 
-// do carries out a step, or says why it is not possible now.
+// do executes a step, or says why it is not possible now.
 func (r *run) do(s step) string {
 	r.reapEnded()
 	var nodes []*node
@@ -115,7 +115,7 @@ func (r *run) clear() {
 	r.net.SetDelay(0, 0)
 }
 
-// doToMachine carries out a step that needs no agent.
+// doToMachine executes a step that needs no agent.
 func (r *run) doToMachine(do verb, n *node) string {
 	held := n.containers()
 	switch {
@@ -144,7 +144,7 @@ func (r *run) doToMachine(do verb, n *node) string {
 	return ""
 }
 
-// doToAgent carries out a step that needs an agent.
+// doToAgent executes a step that needs an agent.
 func (r *run) doToAgent(s step, n *node) string {
 	if n.agent == nil {
 		return " (its agent does not run)"

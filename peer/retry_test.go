@@ -22,7 +22,9 @@ func TestClusterWriteEndsThePauses(t *testing.T) {
 				})
 				web, asked := service("web", 1), c.nodes[0].agent
 				c.did(asked.Submit(t.Context(), web, api.WriteOptions{}))
-				c.within(20*time.Minute, "it has failed often", taskIs(c.nodes, "web.0", func(t api.Task) bool { return t.State == api.Failed && t.Failures >= 7 }))
+				c.within(20*time.Minute, "it has failed often", taskIs(c.nodes, "web.0", func(t api.Task) bool {
+					return t.State == api.Failed && t.Failures >= 7
+				}))
 				c.pass(time.Second)
 				mended.Store(true)
 				switch how {

@@ -40,7 +40,7 @@ func enter(ctx context.Context, n *node, task string) (api.ExecEnd, error) {
 	return n.agent.Exec(ctx, task, api.Exec{Command: []string{"id"}}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 }
 
-// A token neither replaces a job that has more than it allows, nor enters a task that still has such a form.
+// A token neither replaces a job that has more than it allows, nor enters a task that still has such a version.
 func TestClusterTokenAndTheFormThatRuns(t *testing.T) {
 	inClusterOf(t, "docker", 2, eightCPUs, func(t *testing.T, c *cluster) {
 		ci, n, o := deployer(t), c.nodes[1], api.WriteOptions{}
@@ -68,7 +68,7 @@ func TestClusterTokenAndTheFormThatRuns(t *testing.T) {
 	})
 }
 
-// A job with a schedule keeps its template hash while a run goes on in the earlier form.
+// A job with a schedule keeps its template hash while a run goes on in the earlier version.
 func TestClusterTokenAndARunInAnEarlierForm(t *testing.T) {
 	inClusterOf(t, "docker", 1, eightCPUs, func(t *testing.T, c *cluster) {
 		n, j := c.nodes[0], inProject("shop", "shop-nightly")
@@ -154,7 +154,8 @@ func TestClusterVolumesAndSecretsNoteTheirProject(t *testing.T) {
 		refused(n.agent.Submit(ci, inProject("shop", "shop-web", "shop_eu_db_data"), o))
 		refused(nil, n.agent.SetSecret(ci, "shop_eu_db_key", []byte("x")))
 		refused(n.agent.RemoveVolume(ci, "shop_eu_db_data", ""))
-		c.did(n.agent.CreateVolume(t.Context(), api.VolumeCreation{Name: "shop_us_data", Node: string(c.nodes[0].id), Project: "shop_us"})) // as deploy does for services that share it
+		// as deploy does for services that share it
+		c.did(n.agent.CreateVolume(t.Context(), api.VolumeCreation{Name: "shop_us_data", Node: string(c.nodes[0].id), Project: "shop_us"}))
 		c.refused(api.Forbidden, "belongs to project shop_us")(n.agent.RemoveVolume(ci, "shop_us_data", ""))
 		c.did(n.agent.RemoveVolume(t.Context(), "shop_eu_db_data", "")) // now only the secret knows of the project
 		refused(n.agent.RemoveSecret(ci, "shop_eu_db_key"))
@@ -241,10 +242,11 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 	}
 }
 
-// strongTasks returns those of the started tasks that have something of their node, and whose jobs n still has in that life.
+// strongTasks returns those of the started tasks that have something of their node, and whose jobs n still has in that incarnation.
 func strongTasks(n *node, started map[string]runtime.Spec) (out []runtime.Spec) {
 	for _, s := range started {
-		if j := n.agent.State().View().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Life && len(s.Access.Needs()) > 0 {
+		if j := n.agent.State().View().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Life &&
+			len(s.Access.Needs()) > 0 {
 			out = append(out, s)
 		}
 	}

@@ -195,7 +195,9 @@ func TestClusterScheduleAfterARunInTheFuture(t *testing.T) {
 		c.script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		spec := nightly("report", "*/10 * * * *")
 		job := c.submit(c.nodes[0], spec)
-		c.did(c.nodes[0].agent.State().WriteJob(t.Context(), change.Of(action.BeginRun{Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0)})))
+		c.did(c.nodes[0].agent.State().WriteJob(t.Context(), change.Of(action.BeginRun{
+			Job: "report", ETag: job.ETag, Due: job.Status.NextRun.AddDate(1, 0, 0),
+		})))
 		c.pass(time.Minute)
 		begun := c.now()
 		c.pass(20 * time.Minute)

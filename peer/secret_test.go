@@ -125,14 +125,18 @@ func TestClusterRotate(t *testing.T) {
 		before, err := c.nodes[0].agent.Secret(t.Context(), "pin")
 		testkit.Must(t, err)
 		// A rotation has to name all members and all tokens, and only tokens that exist.
-		c.refused(api.Stale)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Stay: []api.NodeID{stay[0].id, stay[1].id}, Without: []string{stolen.name}}))
+		c.refused(api.Stale)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{
+			Stay: []api.NodeID{stay[0].id, stay[1].id}, Without: []string{stolen.name},
+		}))
 		for _, name := range []string{"ci", "stolen"} {
 			c.did(c.nodes[0].agent.CreateToken(t.Context(), api.TokenRequest{Name: name, Role: api.ReadRole}))
 		}
 		c.refused(api.Stale)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Keep: []string{"ci"}}))
 		c.refused(api.TokenNotFound)(c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Revoke: []string{"c1"}}))
 		r.deaf = []*node{c.nodes[2]}
-		done, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{Without: []string{stolen.name}, Revoke: []string{"stolen"}, Keep: []string{"ci"}})
+		done, err := c.nodes[0].agent.Rotate(t.Context(), api.Rotation{
+			Without: []string{stolen.name}, Revoke: []string{"stolen"}, Keep: []string{"ci"},
+		})
 		if err != nil || len(done.Stay) != 3 || !slices.Equal(done.Out, []api.NodeID{stolen.id}) {
 			t.Fatalf("got %+v, %v, want three that stay", done, err)
 		}

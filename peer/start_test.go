@@ -113,7 +113,8 @@ func TestClusterRestartOfATask(t *testing.T) {
 		read, end := c.follow(t.Context(), asked, api.LogOptions{Tail: 0}, "web.1")
 		begun := c.now()
 		task, err := asked.agent.RestartTask(t.Context(), "web.1")
-		if err != nil || task.Attempt != "web.1@1" || task.State != api.Starting || task.Restarts != 1 || task.Reason != "restarted in place: asked to" {
+		if err != nil || task.Attempt != "web.1@1" || task.State != api.Starting || task.Restarts != 1 ||
+			task.Reason != "restarted in place: asked to" {
 			t.Fatalf("restarting web.1: %+v, %v", task, err)
 		}
 		c.refused(api.NotRunning)(asked.agent.RestartTask(t.Context(), "web.1@1"))

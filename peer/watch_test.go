@@ -166,7 +166,8 @@ func (c *cluster) checkFrozen() {
 			for other, ran := range running[slot] {
 				since, together := c.parted(other, h.node, h.At)
 				if other != h.node && h.At.Sub(since) > known/2 && since.Sub(together) > known && since.Sub(ran) > known {
-					c.t.Errorf("at %s %s started %s, which still runs on %s, unreachable since %s", clock(h.At), h.node.name, h.Labels.Task(), other.name, clock(since))
+					c.t.Errorf("at %s %s started %s, which still runs on %s, unreachable since %s", clock(h.At), h.node.name, h.Labels.Task(), other.name,
+						clock(since))
 				}
 			}
 		}

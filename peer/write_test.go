@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// A new specification replaces the tasks one by one, and each new copy runs before the old one
+// A new specification replaces the tasks one by one, and each new instance runs before the old one
 // stops. A change that does not concern running tasks, such as the job's labels, restarts none.
 func TestClusterPut(t *testing.T) {
 	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
@@ -49,7 +49,8 @@ func TestClusterPut(t *testing.T) {
 		t.Logf("7 tasks updated in %v", took)
 		low, high, starting := c.extremes("web", begun)
 		if got := c.starts(begun); len(got) != 7 || low < 7 || high > 8 || starting > 1 {
-			t.Errorf("started %v; %d to %d copies ran, %d were being started at once; want 7 or 8 copies, and one start at a time", got, low, high, starting)
+			t.Errorf("started %v; %d to %d copies ran, %d were being started at once; want 7 or 8 copies, and one start at a time", got, low, high,
+				starting)
 		}
 		for _, n := range c.nodes {
 			for _, h := range n.containers() {
@@ -100,7 +101,8 @@ func TestClusterETagsOfTwoSides(t *testing.T) {
 		a.Env["SIDE"], b.Env["SIDE"] = "left", "right"
 		read := []api.Job{c.put(left[0], a, api.WriteOptions{}).Job, c.put(right[0], b, api.WriteOptions{}).Job}
 		if read[0].Generation != read[1].Generation || read[0].ETag == read[1].ETag {
-			t.Fatalf("the sides made generation %d with ETag %s and generation %d with ETag %s, want one generation and two ETags", read[0].Generation, read[0].ETag, read[1].Generation, read[1].ETag)
+			t.Fatalf("the sides made generation %d with ETag %s and generation %d with ETag %s, want one generation and two ETags",
+				read[0].Generation, read[0].ETag, read[1].Generation, read[1].ETag)
 		}
 		time.Sleep(10 * time.Second)
 		c.heal()

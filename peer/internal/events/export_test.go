@@ -10,11 +10,11 @@ func (l *Log) Size() (events, bytes int) {
 	return len(l.kept), l.bytes
 }
 
-// Pulse is a pulse, for tests.
+// Pulse gives tests access to a notifier.
 type Pulse struct{ p notifier }
 
 // Beat says that something has changed.
 func (p *Pulse) Beat() { p.p.notify() }
 
-// Wait returns a channel that the next beat closes.
+// Wait returns a channel that is closed after the next change.
 func (p *Pulse) Wait() <-chan struct{} { return p.p.wait() }

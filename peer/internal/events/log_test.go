@@ -17,7 +17,10 @@ import (
 // fill adds count events of a job, one second apart.
 func fill(l *events.Log, count int, job string) {
 	for i := range count {
-		l.Add(time.Now(), api.Event{Type: api.EventTaskRunning, Job: job, Task: job + ".0", Epoch: 2, Node: "12D3KooWAAAAaaaa0001", NodeName: "n1", Time: dawn.Add(time.Duration(i) * time.Second)})
+		l.Add(time.Now(), api.Event{
+			Type: api.EventTaskRunning, Job: job, Task: job + ".0", Epoch: 2, Node: "12D3KooWAAAAaaaa0001", NodeName: "n1",
+			Time: dawn.Add(time.Duration(i) * time.Second),
+		})
 	}
 }
 
@@ -51,7 +54,8 @@ func TestEventLogReads(t *testing.T) {
 		{"after an event that has not happened yet", api.EventFilter{After: "boot.9"}, "reset boot.0 boot.1 boot.2 boot.3 boot.4"},
 		{"after an event of another node", api.EventFilter{After: "other.2"}, "reset boot.0 boot.1 boot.2 boot.3 boot.4"},
 		{"after something that is no event", api.EventFilter{After: "boot.x"}, "reset boot.0 boot.1 boot.2 boot.3 boot.4"},
-		{"since", api.EventFilter{Since: dawn.Add(time.Second)}, "boot.2 boot.3 boot.4"}, // events that came later are included, even if they happened earlier
+		// events that came later are included, even if they happened earlier
+		{"since", api.EventFilter{Since: dawn.Add(time.Second)}, "boot.2 boot.3 boot.4"},
 		{"since later", api.EventFilter{Since: dawn.Add(time.Hour)}, ""},
 		{"job", api.EventFilter{Job: "api"}, "boot.3 boot.4"},
 		{"task", api.EventFilter{Task: "web.0"}, "boot.1 boot.2"},
@@ -137,7 +141,7 @@ func TestSlowReaderIsCut(t *testing.T) {
 	}
 }
 
-// A pulse wakes its waiters at most twenty times a second while there are always changes, but often at first and
+// A notifier wakes its waiters at most twenty times a second while there are always changes, but often at first and
 // always after the last change.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -19,7 +19,7 @@ type Node struct {
 	Name     string
 	Boot     string
 	Status   api.NodeStatus
-	Since    time.Time // of the status; zero is now
+	Since    time.Time // when the node got its status; zero is now
 	Born     time.Time // when it became a member; zero if that is not known
 	Why      string    // the reason for the status
 	By       string    // the name of the token with which a user asked for the status, or ""
@@ -54,7 +54,8 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	if at.IsZero() || at.After(now) {
 		at = now
 	}
-	if t := typeOf[n.Status]; t != "" && (joined && n.Status != api.NodeLeft || !joined && (before.Status != n.Status || before.Boot != n.Boot)) {
+	if t := typeOf[n.Status]; t != "" &&
+		(joined && n.Status != api.NodeLeft || !joined && (before.Status != n.Status || before.Boot != n.Boot)) {
 		out = append(out, n.event(t, at, n.Why))
 	}
 	switch was := before != nil && before.Isolated; {
@@ -73,7 +74,9 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 func dead(s api.NodeStatus) bool { return s == api.NodeFailed || s == api.NodeRestarting }
 
 func (n Node) event(t api.EventType, at time.Time, why string) api.Event {
-	e := api.Event{Type: t, Time: at, UID: UID(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: reason.Cut(n.Name, maxName), Token: n.By}
+	e := api.Event{
+		Type: t, Time: at, UID: UID(t, n.ID, n.Boot, n.Flaps, n.Version), Node: n.ID, NodeName: reason.Cut(n.Name, maxName), Token: n.By,
+	}
 	e.Message = e.NodeName
 	if why != "" {
 		e.Message = reason.Cut(e.Message+": "+why, maxMessage)

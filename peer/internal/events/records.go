@@ -20,8 +20,7 @@ import (
 // maxMessage bounds the message of an event, in bytes: reasons come from other nodes.
 const maxMessage = 500
 
-// PendingAfter is how long a slot is unserved before there is an event about it. Most are placed at
-// once.
+// PendingAfter is how long a slot has no node before there is an event about it. Most are placed at once.
 const PendingAfter = time.Second
 
 // A Builder makes events from records. Name returns the name of a node.
@@ -65,8 +64,9 @@ func Job(before, after *record.Job, at time.Time) []api.Event {
 	}
 	var out []api.Event
 	if record.Conflicting(before, after) {
-		e := jobEvent(api.EventJobConflict, after, at, fmt.Sprintf("two writes were made beside each other: that of %s counts, that of %s is void",
-			WriterOf(after.Stamp), WriterOf(before.Stamp)))
+		e := jobEvent(api.EventJobConflict, after, at,
+			fmt.Sprintf("two writes were made beside each other: that of %s counts, that of %s is void",
+				WriterOf(after.Stamp), WriterOf(before.Stamp)))
 		e.UID = UID(e.Type, after.Spec.Name, after.Stamp, before.Stamp)
 		out = append(out, e)
 	}
@@ -167,7 +167,8 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 	}
 	if after.Restarts > restarts && !after.State.Final() {
 		why := strings.TrimPrefix(after.Reason, "restarted in place: ")
-		out = append(out, b.event(api.EventTaskExited, after, at, fmt.Sprintf("%s; started again in place (%d)", cmp.Or(why, "ended"), after.Restarts)))
+		out = append(out, b.event(api.EventTaskExited, after, at,
+			fmt.Sprintf("%s; started again in place (%d)", cmp.Or(why, "ended"), after.Restarts)))
 	}
 	changed := fresh || before.State != after.State
 	switch after.State {
@@ -203,8 +204,8 @@ func AttemptOf(a *record.Assignment) string {
 // event returns an event about an attempt on its node.
 func (b Builder) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
-		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(), NodeName: b.Name(a.Owner()),
-		UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
+		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.Ran(), Node: a.Owner(),
+		NodeName: b.Name(a.Owner()), UID: UID(t, a.Key, a.Ran(), a.Owner(), a.Restarts),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
 	if detail != "" {
@@ -258,7 +259,9 @@ func (b Builder) final(a *record.Assignment, at time.Time) api.Event {
 	if !a.FinishedAt.IsZero() {
 		at = a.FinishedAt
 	}
-	t := map[api.TaskState]api.EventType{api.Failed: api.EventTaskFailed, api.Stopped: api.EventTaskStopped, api.Complete: api.EventTaskComplete}[a.State]
+	t := map[api.TaskState]api.EventType{
+		api.Failed: api.EventTaskFailed, api.Stopped: api.EventTaskStopped, api.Complete: api.EventTaskComplete,
+	}[a.State]
 	detail := a.Reason
 	if a.State == api.Complete {
 		detail = ""
@@ -271,7 +274,7 @@ func (b Builder) final(a *record.Assignment, at time.Time) api.Event {
 	return e
 }
 
-// VacantSlot is a slot that is wanted and that nobody serves.
+// VacantSlot is a slot that is wanted and that no node serves.
 type VacantSlot struct {
 	Key        record.SlotKey
 	Record     *record.Assignment // nil if it was never placed

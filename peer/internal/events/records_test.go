@@ -28,7 +28,9 @@ func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.
 
 // open returns slot 0 of web, which is wanted but not served.
 func open(rec *record.Assignment, gone bool, since time.Time, flaps int) events.VacantSlot {
-	return events.VacantSlot{Key: record.SlotKey{Job: "web", Incarnation: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is"}
+	return events.VacantSlot{
+		Key: record.SlotKey{Job: "web", Incarnation: 1}, Record: rec, Gone: gone, Since: since, OwnerFlaps: flaps, Why: "so it is",
+	}
 }
 
 // lines returns each event in short: "task.placed web.0@1 → a".
@@ -89,30 +91,43 @@ func TestSlotEvents(t *testing.T) {
 	}{
 		{"accepted", nil, attemptOf(1, "a", 1, api.Accepted, func(a *record.Assignment) { a.WinReason = "0.871 before b 0.693" }), false,
 			[]string{"task.placed web.0@1 → a  0.871 before b 0.693"}},
-		{"accepted after a failure", nil, attemptOf(2, "a", 1, api.Accepted, func(a *record.Assignment) { a.WinReason, a.AuctionReason = "0.871 before b 0.693", "node c failed" }), false,
+		{"accepted after a failure", nil, attemptOf(2, "a", 1, api.Accepted,
+			func(a *record.Assignment) { a.WinReason, a.AuctionReason = "0.871 before b 0.693", "node c failed" }), false,
 			[]string{"task.placed web.0@2 → a  0.871 before b 0.693; node c failed"}},
-		{"the image is being pulled", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Pulling, reason("41% of 68MiB")), false, []string{"task.pulling web.0@1 on a: 41% of 68MiB"}},
+		{"the image is being pulled", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Pulling, reason("41% of 68MiB")), false,
+			[]string{"task.pulling web.0@1 on a: 41% of 68MiB"}},
 		{"the pull goes on", attemptOf(1, "a", 2, api.Pulling), attemptOf(1, "a", 3, api.Pulling), false, []string{}},
 		{"still starting", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Starting), false, []string{}},
-		{"running", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Running), false, []string{"task.running web.0@1 on a  after 1.5s"}},
-		{"running, and first seen now", nil, attemptOf(1, "a", 7, api.Running), false, []string{"task.placed web.0@1 → a", "task.running web.0@1 on a  after 1.5s"}},
-		{"restarted in place", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Starting, restarts(1), reason("restarted in place: exited with code 3")), false,
+		{"running", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Running), false,
+			[]string{"task.running web.0@1 on a  after 1.5s"}},
+		{"running, and first seen now", nil, attemptOf(1, "a", 7, api.Running), false,
+			[]string{"task.placed web.0@1 → a", "task.running web.0@1 on a  after 1.5s"}},
+		{"restarted in place", attemptOf(1, "a", 2, api.Running),
+			attemptOf(1, "a", 3, api.Starting, restarts(1), reason("restarted in place: exited with code 3")), false,
 			[]string{"task.exited web.0@1 on a: exited with code 3; started again in place (1)"}},
-		{"restarted in place, and running before it was seen", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 4, api.Running, restarts(1), reason("oom")), false,
+		{"restarted in place, and running before it was seen", attemptOf(1, "a", 2, api.Running),
+			attemptOf(1, "a", 4, api.Running, restarts(1), reason("oom")), false,
 			[]string{"task.exited web.0@1 on a: oom; started again in place (1)", "task.running web.0@1 on a"}},
-		{"the health checks begin", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false, []string{}},
-		{"healthy", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)), false, []string{"task.healthy web.0@1 on a"}},
-		{"still healthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)), false, []string{}},
-		{"unhealthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Unhealthy)), false,
+		{"the health checks begin", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false,
+			[]string{}},
+		{"healthy", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)), false,
+			[]string{"task.healthy web.0@1 on a"}},
+		{"still healthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)),
+			false, []string{}},
+		{"unhealthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Unhealthy)),
+			false,
 			[]string{"task.unhealthy web.0@1 on a: GET :80/: 503"}},
-		{"failed", attemptOf(2, "b", 2, api.Running), failed, false, []string{"task.failed web.0@2 on b: exited with code 3 (2 attempts in a row)"}},
+		{"failed", attemptOf(2, "b", 2, api.Running), failed, false,
+			[]string{"task.failed web.0@2 on b: exited with code 3 (2 attempts in a row)"}},
 		{"the same failure again", failed, failed, false, []string{}},
 		{"complete", attemptOf(1, "a", 2, api.Running), done, false, []string{"task.complete web.0@1 on a"}},
 		{"stopping", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Stopping), false, []string{}},
-		{"stopped", attemptOf(1, "a", 2, api.Stopping), attemptOf(1, "a", 3, api.Stopped, reason("not wanted")), false, []string{"task.stopped web.0@1 on a: not wanted"}},
+		{"stopped", attemptOf(1, "a", 2, api.Stopping), attemptOf(1, "a", 3, api.Stopped, reason("not wanted")), false,
+			[]string{"task.stopped web.0@1 on a: not wanted"}},
 		{"moved to another node", attemptOf(1, "a", 2, api.Running), attemptOf(2, "b", 1, api.Accepted), false,
 			[]string{"task.superseded web.0@1 on a: by web.0@2 on b", "task.placed web.0@2 → b"}},
-		{"moved from a dead node", attemptOf(1, "a", 2, api.Running), attemptOf(2, "b", 1, api.Accepted), true, []string{"task.placed web.0@2 → b"}},
+		{"moved from a dead node", attemptOf(1, "a", 2, api.Running), attemptOf(2, "b", 1, api.Accepted), true,
+			[]string{"task.placed web.0@2 → b"}},
 		{"placed after a failure", failed, attemptOf(3, "a", 1, api.Accepted), false, []string{"task.placed web.0@3 → a"}},
 		{"another copy wins after a partition", attemptOf(2, "a", 2, api.Running), attemptOf(2, "b", 1, api.Running), false,
 			[]string{"task.superseded web.0@2 on a: by web.0@2 on b", "task.placed web.0@2 → b", "task.running web.0@2 on b  after 1.5s"}},
@@ -120,7 +135,8 @@ func TestSlotEvents(t *testing.T) {
 		wantLines(t, c.name, teller.Slot(c.prev, c.next, c.lost, dawn.Add(time.Minute)), c.want...)
 	}
 	e := teller.Slot(attemptOf(2, "b", 2, api.Running), failed, false, dawn)[0]
-	if e.Task != "web.0" || e.Attempt() != "web.0@2" || e.Node != "b" || e.Life != 1 || *e.ExitCode != 3 || !e.Time.Equal(dawn.Add(time.Hour)) {
+	if e.Task != "web.0" || e.Attempt() != "web.0@2" || e.Node != "b" || e.Life != 1 || *e.ExitCode != 3 ||
+		!e.Time.Equal(dawn.Add(time.Hour)) {
 		t.Errorf("got event %+v of the failure", e)
 	}
 	long := teller.Slot(nil, attemptOf(1, "a", 1, api.Failed, reason(strings.Repeat("ü", 100_000))), false, dawn)[1]
@@ -166,9 +182,11 @@ func TestJobEvents(t *testing.T) {
 		{"not removed, but gone from the table", jobOf(7, 1), nil, []string{"job.removed web taken out of the table, see alarm.set_aside"}},
 		{"removed, and gone from the table", jobOf(7, 2, removed), nil, []string{}},
 		{"changed on both sides of a partition", jobOf(7, 2), jobOf(7, 2, other, five),
-			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void", "job.updated web scaled from 3 to 5"}},
+			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void",
+				"job.updated web scaled from 3 to 5"}},
 		{"created on both sides of a partition", jobOf(7, 2), jobOf(9, 1, other),
-			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void", "job.created web created with 3 replicas"}},
+			[]string{"job.conflict web two writes were made beside each other: that of node BBBBbbbb counts, that of node AAAAaaaa is void",
+				"job.created web created with 3 replicas"}},
 	} {
 		got := events.Job(c.prev, c.next, dawn)
 		wantLines(t, c.name, got, c.want...)
@@ -326,7 +344,8 @@ func TestEventsReplayToTheLastView(t *testing.T) {
 
 // The last event about a node says what its status is, and no event comes twice.
 func TestNodeEventsReplayToTheLastView(t *testing.T) {
-	types := map[api.NodeStatus]api.EventType{api.NodeReady: api.EventNodeReady, api.NodeDraining: api.EventNodeDraining, api.NodeDrained: api.EventNodeDrained,
+	types := map[api.NodeStatus]api.EventType{api.NodeReady: api.EventNodeReady, api.NodeDraining: api.EventNodeDraining,
+		api.NodeDrained:    api.EventNodeDrained,
 		api.NodeRestarting: api.EventNodeRestarting, api.NodeFailed: api.EventNodeFailed, api.NodeLeft: api.EventNodeLeft}
 	rapid.Check(t, func(t *rapid.T) {
 		var prev *events.Node

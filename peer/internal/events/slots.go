@@ -24,7 +24,7 @@ type slotHistory struct {
 	lost     *loss         // set when the slot was lost with its node, until it runs again
 }
 
-// loss is a slot that was lost with its node.
+// loss is what the tracker needs to time the repair of a slot that was lost with its node.
 type loss struct {
 	epoch uint64
 	since time.Time // when the node was declared dead

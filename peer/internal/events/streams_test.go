@@ -66,7 +66,8 @@ func TestAThousandStreams(t *testing.T) {
 		}
 		readers.Wait()
 		busy := heap()
-		t.Logf("%d streams: %d KiB each while idle, %d KiB with %d events", streams, (idle-before)/streams>>10, (busy-before)/streams>>10, events.MaxEvents)
+		t.Logf("%d streams: %d KiB each while idle, %d KiB with %d events", streams, (idle-before)/streams>>10, (busy-before)/streams>>10,
+			events.MaxEvents)
 		if grown := int64(busy) - int64(idle); grown > 4*events.MaxBytes {
 			t.Errorf("the events take %d bytes of memory, want at most %d", grown, 4*events.MaxBytes)
 		}
@@ -101,7 +102,9 @@ func serve(t testing.TB) *server {
 	l, err := s.machine.Listen(7070)
 	testkit.Must(t, err)
 	s.addr = l.Addr().String()
-	srv := rest.NewServer(rest.Config{Service: eventService{log: s.log}, View: func() api.View { return api.View{Name: "n1"} }, Log: testkit.Quiet()}).HTTP()
+	srv := rest.NewServer(rest.Config{Service: eventService{log: s.log}, View: func() api.View {
+		return api.View{Name: "n1"}
+	}, Log: testkit.Quiet()}).HTTP()
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
 	t.Cleanup(func() {

@@ -26,7 +26,8 @@ import (
 func (l *Loop) openAuctions() {
 	handlers := auctions.Handlers{Bid: l.bid, Award: l.award}
 	l.Auctioneer = auctions.New(auctions.Config{
-		Host: l.state.RPC.Host, Self: l.state.ID, Boot: l.state.Boot, Name: l.cfg.Name, Local: handlers, BeforeSend: l.beforeAward, Settle: l.settle, Alive: l.mayAnswer,
+		Host: l.state.RPC.Host, Self: l.state.ID, Boot: l.state.Boot, Name: l.cfg.Name, Local: handlers, BeforeSend: l.beforeAward,
+		Settle: l.settle, Alive: l.mayAnswer,
 		VersionsOf: l.protocolsOf, Log: l.log,
 	})
 	l.auctions = auctions.Serve(l.state.RPC.Host, handlers, l.log)
@@ -143,7 +144,9 @@ func (l *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
 	}
 	return &api.Refusal{
 		Code: bidding.CodeTooFewDisks, Retry: bidding.RetryAfter, After: api.Duration(time.Second),
-		Reason: fmt.Sprintf("it runs at most once, so %d nodes have to note its award, and %d did; orch exec runs a command in a task that runs already, and orch node rm forgets a node that is gone for good", wanted, ack.Disks),
+		Reason: fmt.Sprintf("it runs at most once, so %d nodes have to note its award, and %d did; "+
+			"orch exec runs a command in a task that runs already, and orch node rm forgets a node that is gone for good",
+			wanted, ack.Disks),
 	}
 }
 
@@ -164,7 +167,8 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 	// These facts may come from the engine, so they are found before the core is locked.
 	lacks := func(image string) bool { return !d.HasImage(image) }
 	here := core.LocalFacts{
-		Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: l.hasVolumes(ctx, d, call), Lacks: l.missingReplica(ctx, call),
+		Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: l.hasVolumes(ctx, d, call),
+		Lacks: l.missingReplica(ctx, call),
 	}
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
@@ -209,7 +213,7 @@ func awardedSlots(aw bidding.Award) (slots []int) {
 	return slots
 }
 
-// mergeAward puts the records of an award into the table before anything is decided. It accepts
+// mergeAward puts the records that come with an award into the table before anything is decided, and returns that of the job. It accepts
 // records only from nodes with which this one has compared tables.
 func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record, refusal *api.Refusal) {
 	recs, refusal := core.AwardRecords(aw, state.Zone)
@@ -227,8 +231,8 @@ func (l *Loop) mergeAward(from api.NodeID, aw bidding.Award) (job gossip.Record,
 	return recs[0], nil
 }
 
-// storeAccepted writes what was accepted to disk, in one write if possible. It does so even if the
-// auctioneer no longer waits, since this node will start the tasks.
+// storeAccepted writes the records of accepted slots to disk, in one write if possible. It does so even if the auctioneer no longer
+// waits, since this node will start the tasks.
 func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return

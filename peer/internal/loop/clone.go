@@ -94,7 +94,8 @@ func (l *Loop) noteClone(original string, acted bool) bool {
 	return true
 }
 
-// stopCloned stops the containers that must not run on a clone. They stay, with their logs and volumes.
+// stopCloned stops the containers that must not run because this agent is a clone: their tasks may also run on the original. The
+// containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
 	all := state.Get(l.state, (*core.Core).MustStop)
 	var stopping sync.WaitGroup
@@ -114,8 +115,8 @@ func (l *Loop) stopCloned(ctx context.Context) {
 	stopping.Wait()
 }
 
-// ofOriginal reports whether a container was started from another data directory that this machine has. Then only the directory
-// was copied, and the container is the original's own.
+// ofOriginal reports whether a container was started by an agent with another data directory on this machine. Then only the directory
+// was cloned, not the machine, and the container belongs to the original agent.
 func (l *Loop) ofOriginal(h action.Container) bool {
 	theirs, err := os.Stat(h.Labels.LockFile)
 	if err != nil {

@@ -167,7 +167,8 @@ func (w *worker) releaseStartSlot() {
 	}
 }
 
-// progress returns a function for drivers that tells the flow how far they are, though not at each call.
+// progress returns a function with which a driver reports how far an effect is. It passes that on to the flow at most once in
+// progressPause.
 func (w *worker) progress() func(api.TaskState, string) {
 	var told time.Time
 	return func(state api.TaskState, detail string) {
@@ -180,6 +181,7 @@ func (w *worker) progress() func(api.TaskState, string) {
 	}
 }
 
+// run fetches the images of a task and starts its container.
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.releaseStartSlot()
 	if err := w.dataRecorded(e.Spec); err != nil {
@@ -204,8 +206,8 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	return err
 }
 
-// dataRecorded returns an error if a full disk lacks a record that says where the data of a task are. The task must not write
-// to them then, since this node could forget that it has them.
+// dataRecorded returns an error if the disk is full and lacks a record that says where the data of a task are. The task must not write to
+// them then, since after a restart this node would not know that it has them.
 func (w *worker) dataRecorded(spec runtime.Spec) error {
 	full := w.state.Table.DiskFull()
 	if full == nil || w.state.Table.Unwritten(record.PinKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
@@ -219,6 +221,7 @@ func (w *worker) dataRecorded(spec runtime.Spec) error {
 	return nil
 }
 
+// end stops a container.
 func (w *worker) end(ctx context.Context, e effect.End) error {
 	err := w.state.Drivers[e.Container.Driver].Stop(ctx, e.Container.ID, e.Grace)
 	if err == nil {
@@ -227,6 +230,7 @@ func (w *worker) end(ctx context.Context, e effect.End) error {
 	return err
 }
 
+// fetch gets the images of a task, without starting it.
 func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 	d, tell := w.state.Drivers[e.Driver], w.progress()
 	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {

@@ -85,7 +85,8 @@ func (l *Loop) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *c
 	return l.splitEngine(ctx, d, c, id, keeper)
 }
 
-// probe makes a volume, and asks the other nodes whether their engines have it.
+// probe makes a temporary volume, and asks the other nodes of a comparison whether their engines have it: those that do share this node's
+// engine. It puts their responses into c, and fails if the first of them has given none.
 func (l *Loop) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Comparison) (err error) {
 	name := "orch-probe-" + l.state.ID.Short()
 	if _, err := d.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, probeMade); err != nil {

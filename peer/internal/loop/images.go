@@ -25,7 +25,9 @@ func (l *Loop) openImages() {
 }
 
 // fetchImages gets the images that a task needs which is about to start.
-func (l *Loop) fetchImages(ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
+func (l *Loop) fetchImages(
+	ctx context.Context, d runtime.Driver, job string, spec runtime.Spec, progress func(api.TaskState, string),
+) error {
 	if _, ok := d.(runtime.ImageDriver); !ok || l.Images == nil {
 		return nil
 	}

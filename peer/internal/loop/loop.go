@@ -27,7 +27,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-const restartGrace = 60 * time.Second // how long a node that stops asks the others to wait for it
+// restartGrace is how long a node that stops asks the others to wait for it before they move its tasks.
+const restartGrace = 60 * time.Second
 
 // Loop executes what the core decides. Use New, Open and Run, in this order.
 type Loop struct {

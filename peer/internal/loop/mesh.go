@@ -98,8 +98,8 @@ func (l *Loop) setMeshTasks(c *core.Core) {
 	l.Mesh.SetTasks(tasks)
 }
 
-// join lets an attempt that is about to start reach services: a container by name, and a process by
-// the variables of api.Job.Needs.
+// join lets an attempt that is about to start reach services: a container gets the mesh's DNS server in spec, and a process, or a
+// container on the node's network, gets environment variables for each of api.Job.Needs.
 func (l *Loop) join(ctx context.Context, job api.Job, spec *runtime.Spec) error {
 	project := job.Project()
 	if _, ok := l.state.Drivers[job.Driver].(runtime.NetworkDriver); ok && !slices.Contains(spec.Access.HostNamespaces, "network") {
@@ -226,7 +226,8 @@ func (l *Loop) serviceAlarms(now time.Time) map[string]events.Alarm {
 		}
 		alarms["service/"+job] = events.Alarm{
 			Kind: api.EventAlarmService, Node: l.state.ID, Name: l.cfg.Name, Since: since,
-			What: reason.Cut("connections to "+job+" are refused: "+why, 300), Over: "connections to " + job + " have not been refused for " + refusalAlarm.String(),
+			What: reason.Cut("connections to "+job+" are refused: "+why, 300),
+			Over: "connections to " + job + " have not been refused for " + refusalAlarm.String(),
 		}
 	}
 	return alarms

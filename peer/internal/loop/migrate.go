@@ -30,11 +30,13 @@ func (l *Loop) openVolumes() {
 	d := paths.Recovering{FilesDriver: driver}
 	turns, keeper := &paths.Turns{}, &aside.Keeper{Engine: d, Name: l.divergedName, Record: l.recordDiverged, Notify: l.announce}
 	l.replicator = replicate.Open(replicate.Config{
-		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Takes: l.acceptsReplica, Turns: turns, Log: l.log,
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Takes: l.acceptsReplica,
+		Turns: turns, Log: l.log,
 		Aside: keeper, Known: l.volumeFacts, Notify: l.announce, Fault: l.noteFault, Now: l.cfg.Now, Dir: filepath.Join(l.cfg.Dir.Path, "copies"),
 	})
 	l.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels, Prepare: l.prepareJob, Removed: l.isRemoved, Turns: turns, Aside: keeper, Log: l.log,
+		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels, Prepare: l.prepareJob, Removed: l.isRemoved, Turns: turns,
+		Aside: keeper, Log: l.log,
 		Vacate: l.replicator.Vacate, Left: func(name string) time.Time { return l.volumeFacts(name).Left },
 	})
 }
@@ -94,7 +96,8 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
 		s := w.migrations[name]
 		if s == nil {
-			if s, err = w.migrator.Begin(ctx, to, migrate.Volume{Name: name, Life: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}); err != nil {
+			v := migrate.Volume{Name: name, Life: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
+			if s, err = w.migrator.Begin(ctx, to, v); err != nil {
 				return err
 			}
 			w.migrations[name] = s

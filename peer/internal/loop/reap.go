@@ -39,7 +39,7 @@ func (l *Loop) watchSiblings(ctx context.Context) error {
 	return nil
 }
 
-// reap ends a container of another node on this machine, if that is due.
+// reap ends a container of another node on this machine, if the core takes it for a leftover and no agent holds that node's lock file.
 func (l *Loop) reap(ctx context.Context, r runtime.Reaper, c runtime.Container) {
 	labels := c.Labels
 	why := state.Get(l.state, func(node *core.Core) *reason.Reason { return node.WhyLeftover(c, time.Now()) })

@@ -125,7 +125,10 @@ func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) er
 // the last round, that node promotes them.
 func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes, to peer.ID) error {
 	tell := w.progress()
-	u := replicate.Update{Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last, Tell: func(detail string) { tell(api.Running, detail) }}
+	u := replicate.Update{
+		Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last,
+		Tell: func(detail string) { tell(api.Running, detail) },
+	}
 	if !e.Last {
 		if err := w.repairReplicas(ctx, e.To, u); err != nil {
 			return err
@@ -205,7 +208,8 @@ func (l *Loop) describeReplicas(ctx context.Context, names []string) api.VolumeC
 	case err != nil:
 		v.Reason = err.Error()
 	case found.Damaged:
-		v.Shows, v.Reason = record.TimeOrNil(found.SnapshotTime), "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+		v.Shows, v.Reason = record.TimeOrNil(found.SnapshotTime),
+			"damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
 	case found.SnapshotTime.IsZero():
 		v.Reason = "not whole yet"
 	default:

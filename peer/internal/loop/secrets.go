@@ -17,7 +17,9 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 		if err != nil {
 			return err
 		}
-		e.Opened = append(e.Opened, runtime.SecretFile{Path: f.Path, UID: f.UID, GID: f.GID, Mode: f.Permissions(), Writable: f.Writable, Value: value})
+		e.Opened = append(e.Opened, runtime.SecretFile{
+			Path: f.Path, UID: f.UID, GID: f.GID, Mode: f.Permissions(), Writable: f.Writable, Value: value,
+		})
 	}
 	return nil
 }

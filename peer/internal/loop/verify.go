@@ -128,7 +128,8 @@ func (w *worker) verifyAt(ctx context.Context, node api.NodeID, volume string, t
 	})
 	switch {
 	case rpc.IsUnknown(err):
-		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).Warn("a copy is not verified before a move, since its node runs an earlier release: upgrade that")
+		w.log.WithField("volume", volume).WithField("node", w.state.View().NameOf(node)).
+			Warn("a copy is not verified before a move, since its node runs an earlier release: upgrade that")
 		return api.Verification{}, nil
 	case api.CodeOf(err) == api.VolumeNotFound:
 		return api.Verification{}, nil

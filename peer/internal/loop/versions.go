@@ -67,7 +67,8 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 	return func(context.Context) {
 		for _, job := range jobs {
 			if err := l.saveReplaced(job); err != nil {
-				l.log.WithError(err).WithField("job", job).Warn("the earlier generations of the job cannot be stored, so this node may not know them after a restart")
+				l.log.WithError(err).WithField("job", job).
+					Warn("the earlier generations of the job cannot be stored, so this node may not know them after a restart")
 			}
 		}
 		l.state.Update(func(*core.Core) { l.savesReplaced = false })

@@ -30,7 +30,7 @@ type views struct {
 	cleared bool                 // no view is left on the disk
 }
 
-// viewOf names the views of an attempt. The nodes that share an engine have different ones.
+// viewOf returns the name under which the snapshots that an attempt reads are kept. It has the node's id, since nodes may share an engine.
 func viewOf(l runtime.Labels) string {
 	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Life, l.Slot, l.Epoch)
 }
@@ -58,14 +58,15 @@ func (l *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]s
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
-		if err := l.state.View().CanRead(record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}); err != nil {
+		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}
+		if err := l.state.View().CanRead(k); err != nil {
 			return nil, err
 		}
 		return l.replicator.View(ctx, name, names)
 	}, func() { note(time.Now()) }
 }
 
-// watchViews removes the views that no task reads any more, until ctx ends.
+// watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
 func (l *Loop) watchViews(ctx context.Context) error {
 	for pause(ctx, viewPause) {
 		l.dropViews(ctx)
@@ -73,7 +74,7 @@ func (l *Loop) watchViews(ctx context.Context) error {
 	return nil
 }
 
-// dropViews removes the views of tasks that have ended, also of those that an earlier agent has started.
+// dropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
 func (l *Loop) dropViews(ctx context.Context) {
 	list := state.Get(l.state, (*core.Core).Listing)
 	read := map[string]bool{}

@@ -36,7 +36,9 @@ func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 		}
 	}
 	if v.Isolated {
-		c.Alarms = append(c.Alarms, api.Alarm{Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", rq.cfg.Name, v.Known-1)})
+		c.Alarms = append(c.Alarms, api.Alarm{
+			Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", rq.cfg.Name, v.Known-1),
+		})
 	}
 	c.Alarms = append(c.Alarms, state.Get(rq.state, func(node *core.Core) []api.Alarm { return rq.alarms(node, w) })...)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
@@ -45,7 +47,7 @@ func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 	return c, nil
 }
 
-// alarms returns the alarms of this node itself.
+// alarms returns the alarms that only this node can know about itself, such as a wrong clock, a full table or a driver that fails.
 func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 	var out []api.Alarm
 	raise := func(code, format string, args ...any) {
@@ -67,7 +69,8 @@ func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 		raise("table_full", "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
 	}
 	if rq.state.Membership.Isolated() && rq.state.Membership.Strangers() {
-		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER", rq.cfg.Name)
+		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
+			rq.cfg.Name)
 	}
 	for name := range rq.state.Drivers {
 		if why := c.Fault(name); why != "" {
@@ -76,7 +79,8 @@ func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 	}
 	slices.SortFunc(out, func(a, b api.Alarm) int { return cmp.Compare(a.Code+a.Detail, b.Code+b.Detail) })
 	if jobs := int(rq.state.Quarantined.Load()); jobs > 0 {
-		raise("set_aside", "node %s set aside %s that the others did not know: orch recover lists and restores them", rq.cfg.Name, plural(jobs, "job"))
+		raise("set_aside", "node %s set aside %s that the others did not know: orch recover lists and restores them", rq.cfg.Name,
+			plural(jobs, "job"))
 	}
 	return out
 }
@@ -110,7 +114,7 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 	return api.Joined{Already: already, Cluster: c}, err
 }
 
-// rejoin has a member meet its own cluster at other addresses than those it knows.
+// rejoin has a member contact its own cluster at other addresses than those that it knows. It needs no token.
 func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
 	if rq.View().Known <= 1 {
 		e := api.Errorf(api.Invalid, "node %s knows no other member, so it needs a token to join", rq.cfg.Name)
@@ -124,7 +128,8 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 	defer cancel()
 	switch err := rq.state.Membership.Join(ctx, j.Peers); {
 	case errors.Is(err, presence.ErrWrongToken):
-		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "), rq.cfg.Name).
+		return api.Joined{}, api.Errorf(api.WrongToken, "the nodes at %s do not have the secret of node %s", strings.Join(j.Peers, ", "),
+			rq.cfg.Name).
 			WithHint("give the token that orch token prints there, with --token-file")
 	case err != nil:
 		return api.Joined{}, api.Errorf(api.JoinFailed, "%v", err)

@@ -28,7 +28,9 @@ func (rq *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeCo
 }
 
 // serveCompose sends the containers that docker compose has on this machine.
-func (rq *Requests) serveCompose(ctx context.Context, _ rpc.Empty, send func(rpc.ComposeResponse) error) (last rpc.ComposeResponse, _ error) {
+func (rq *Requests) serveCompose(
+	ctx context.Context, _ rpc.Empty, send func(rpc.ComposeResponse) error,
+) (last rpc.ComposeResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, composeWait)
 	defer cancel()
 	for _, driver := range rq.state.Drivers {

@@ -136,11 +136,14 @@ func notRunning(t api.Task, epoch uint64) error {
 // execHere runs a command in a task of this node.
 func (rq *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	driver, container := rq.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
-	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), rq.cfg.Name).WithHint("orch ps %s says how it stands", q.Job)
+	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), rq.cfg.Name).
+		WithHint("orch ps %s says how it stands", q.Job)
 	if rq.state.Drivers[driver] == nil {
 		return api.ExecEnd{}, gone
 	}
-	log := rq.log.WithFields(logrus.Fields{"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " "))})
+	log := rq.log.WithFields(logrus.Fields{
+		"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " ")),
+	})
 	if q.Exec.User != "" || q.Exec.Privileged {
 		log = log.WithFields(logrus.Fields{"user": q.Exec.User, "privileged": q.Exec.Privileged})
 	}
@@ -209,7 +212,8 @@ func (rq *Requests) serveExec() {
 }
 
 func tooManyCommands(node string) *api.Error {
-	return api.Errorf(api.TooMany, "node %s runs %d commands in its tasks already, and allows no more at once", node, rpc.MaxCommands).WithHint("end some of them")
+	return api.Errorf(api.TooMany, "node %s runs %d commands in its tasks already, and allows no more at once", node, rpc.MaxCommands).
+		WithHint("end some of them")
 }
 
 // execConn is a stream between nodes that carries the messages of package attach. Its calls fail when

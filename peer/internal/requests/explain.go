@@ -150,7 +150,8 @@ func refusalGroups(tasks []api.Task, sheets map[string]*api.Sheet) []api.Refusal
 		slots := waiting[id]
 		for _, b := range sheets[id].Bids {
 			if r := b.Refusal; r != nil {
-				add(api.RefusalGroup{Slots: slots, Asked: true, Code: r.Code, Reason: r.Reason, Retry: r.Retry, After: r.After}, cmp.Or(b.NodeName, b.Node.Short()))
+				add(api.RefusalGroup{Slots: slots, Asked: true, Code: r.Code, Reason: r.Reason, Retry: r.Retry, After: r.After},
+					cmp.Or(b.NodeName, b.Node.Short()))
 			}
 		}
 		for _, n := range sheets[id].NotAsked {
@@ -234,7 +235,8 @@ func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back i
 	// If the record of the last auction is gone, last is -1, since all others are earlier.
 	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })
 	if last+back >= len(all) {
-		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the sheet of the auction of %s that was %d before the last", t.ID, back)
+		return api.Sheet{}, api.Errorf(api.AuctionExpired, "no live node has the sheet of the auction of %s that was %d before the last", t.ID,
+			back)
 	}
 	h := all[last+back]
 	return rq.fetchAuctionRecord(ctx, h.Node, h.ID, t.Index)

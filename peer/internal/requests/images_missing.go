@@ -67,7 +67,8 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 func (rq *Requests) withDriver(w *world.World, driver string) map[peer.ID]string {
 	out := map[peer.ID]string{}
 	for id, n := range w.Nodes {
-		if pid, err := rq.state.RPC.PeerID(id); err == nil && id != rq.state.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
+		pid, err := rq.state.RPC.PeerID(id)
+		if err == nil && id != rq.state.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
 			out[pid] = n.Record.Arch
 		}
 	}

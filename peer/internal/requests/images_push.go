@@ -34,7 +34,8 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	}
 	image, err := d.FindImage(ctx, push.Image)
 	if errors.Is(err, runtime.ErrNoImage) {
-		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).WithHint("build it there, or ask the node that has it")
+		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).
+			WithHint("build it there, or ask the node that has it")
 	}
 	if err == nil {
 		err = d.NameImage(ctx, image, push.Image) // from now on, jobs name this image by its ID too
@@ -56,7 +57,8 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 			return each(c)
 		}
 		work.Go(func() error {
-			err := rq.pushTo(ctx, n, push.Image, image, func(detail string) { _ = tell(api.ImageCopy{Progress: detail}) }) // the last call tells whether anybody listens
+			// Errors of reports of progress are ignored: the last report shows whether anybody listens.
+			err := rq.pushTo(ctx, n, push.Image, image, func(detail string) { _ = tell(api.ImageCopy{Progress: detail}) })
 			if err != nil {
 				return tell(api.ImageCopy{Error: err.Error()})
 			}

@@ -55,7 +55,9 @@ type logEvent struct {
 
 // Logs streams what tasks wrote, see api.Service.
 func (rq *Requests) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
-	r := &logReader{requests: rq, options: o, each: each, events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{}}
+	r := &logReader{
+		requests: rq, options: o, each: each, events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{},
+	}
 	for _, name := range names {
 		id, err := api.ParseTaskID(name)
 		if api.ValidJobName(name) {
@@ -161,6 +163,7 @@ func (r *logReader) show(s *logSource) error {
 	return err
 }
 
+// lag returns how long the lines of other sources wait for the next line of a source that has responded.
 func (r *logReader) lag() time.Duration {
 	if r.options.Follow {
 		return followLag
@@ -168,7 +171,7 @@ func (r *logReader) lag() time.Duration {
 	return sourceWait
 }
 
-// take handles an event.
+// take handles a line, a heartbeat or the end of one source.
 func (r *logReader) take(ctx context.Context, e logEvent) error {
 	s := e.source
 	if !e.end {
@@ -196,7 +199,7 @@ func (r *logReader) take(ctx context.Context, e logEvent) error {
 	return r.fault(s.task, rpc.AsError(e.err))
 }
 
-// follows reports whether the caller asked for the last attempt at a task, whichever that is.
+// follows reports whether the caller asked for the last attempt at a task, whichever that is, and not for t by its epoch.
 func (r *logReader) follows(t logTask) bool {
 	return !slices.ContainsFunc(r.names, func(id api.TaskID) bool { return id == t.id })
 }

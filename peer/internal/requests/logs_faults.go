@@ -9,7 +9,7 @@ import (
 
 func unreachable() *api.Error { return api.Errorf(api.NodeUnreachable, "node unreachable") }
 
-// reached notes that a source can be read, so that faults can be sent.
+// reached notes that the log of some task can be read. From then on faults are lines between the others, and no error of the request.
 func (r *logReader) reached() error {
 	r.anyRead = true
 	return r.sendFaults()

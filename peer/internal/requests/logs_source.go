@@ -166,7 +166,10 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 
 // findLogTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch.
 func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
-	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending, spare: epoch == 0 && !w.Wants(j, k.Slot)}
+	t := logTask{
+		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending,
+		spare: epoch == 0 && !w.Wants(j, k.Slot),
+	}
 	a := w.Slots(k)
 	switch {
 	case epoch != 0 && (a == nil || a.Ran() < epoch):
@@ -209,7 +212,7 @@ func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k rec
 	return before, err
 }
 
-// earlierLog returns the earlier attempt that still serves a slot.
+// earlierLog returns the log of the old instance that still serves a slot while its next attempt starts.
 func earlierLog(w *world.World, k record.SlotKey, e *record.Earlier) logTask {
 	return logTask{
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, incarnation: k.Incarnation, state: api.Running,
@@ -218,7 +221,7 @@ func earlierLog(w *world.World, k record.SlotKey, e *record.Earlier) logTask {
 	}
 }
 
-// runOf returns a name for one run of a program. It stays the same when another attempt follows.
+// runOf returns a name for one run of a task's program: one start of one container. It stays the same when another attempt follows.
 func runOf(node api.NodeID, container string, started time.Time) string {
 	return fmt.Sprint(logOf(node, container), " ", started.UnixNano())
 }

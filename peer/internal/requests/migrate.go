@@ -44,7 +44,9 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 		}
 		switch {
 		case api.CodeOf(err) == api.NotMovable:
-			return out, rpc.AsError(err).WithHint("stop the job, copy the data by hand into a volume of that name on %s, and then move the task: it uses what it finds there", to.Name)
+			return out, rpc.AsError(err).
+				WithHint("stop the job, copy the data by hand into a volume of that name on %s, and then move the task: it uses what it finds there",
+					to.Name)
 		case err != nil:
 			return out, err
 		case len(lost) > 0 && !replicated:
@@ -53,7 +55,8 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 			return out, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", w.NameOf(s.From), lost[0]).
 				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
 		case len(lost) > 0:
-			if s.Damaged, err = rq.checkReplica(ctx, k, lost, to.ID); err != nil { // else the primary would try for ever, and nobody would hear of it
+			// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
+			if s.Damaged, err = rq.checkReplica(ctx, k, lost, to.ID); err != nil {
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
@@ -73,7 +76,9 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 			return out, nil
 		}
 	}
-	_, err = rq.state.WriteRecords(ctx, "the volumes of "+k.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) { return c.Volumes().Migrate(s, now) })
+	_, err = rq.state.WriteRecords(ctx, "the volumes of "+k.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().Migrate(s, now)
+	})
 	out.sent = err == nil
 	return out, err
 }

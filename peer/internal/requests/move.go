@@ -134,7 +134,8 @@ func (m *move) startWithReplica(ctx context.Context, replicas *world.Replicas) e
 	}
 	if m.follows = m.to.ID != "" && id != m.to.ID; m.follows {
 		then := "copies them to " + m.to.Name
-		if there, _, _ := m.checkVolumes(ctx, m.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 { // the primary says if it fails
+		// An error is ignored here: the new primary reports it if the migration fails.
+		if there, _, _ := m.checkVolumes(ctx, m.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 {
 			then = m.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
 		}
 		taken.Then, m.note = m.to.ID, reason.Join(m.note, then)

@@ -104,7 +104,9 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 	if n.Status != api.NodeFailed && n.Status != api.NodeLeft {
 		return n, api.Errorf(api.NodeAlive, "node %s is %s: only a failed node can be forgotten", n.Name, n.Status)
 	}
-	removed, err := rq.state.WriteRecord(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) { return c.Removal(n.ID, now) })
+	removed, err := rq.state.WriteRecord(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+		return c.Removal(n.ID, now)
+	})
 	switch {
 	case err != nil:
 		return n, err

@@ -179,7 +179,10 @@ func (rq *Requests) serveListQuarantined(
 
 // showQuarantined returns a quarantined job as users see it.
 func (rq *Requests) showQuarantined(h quarantinedJob) api.Aside {
-	a := api.Aside{Node: rq.state.ID, NodeName: rq.cfg.Name, Time: h.file.Time.UTC(), File: filepath.Base(h.file.File), Path: h.file.File, Complete: h.complete}
+	a := api.Aside{
+		Node: rq.state.ID, NodeName: rq.cfg.Name, Time: h.file.Time.UTC(), File: filepath.Base(h.file.File), Path: h.file.File,
+		Complete: h.complete,
+	}
 	if h.fault != nil {
 		a.Reason = h.fault.Error()
 		return a
@@ -191,7 +194,8 @@ func (rq *Requests) showQuarantined(h quarantinedJob) api.Aside {
 		a.Reason = "node " + rq.cfg.Name + " had it while the cluster got another secret, and the others did not know it"
 		return a
 	}
-	a.Reason = "node " + rq.state.NameOf(api.NodeID(h.file.Peer)) + " did not know it, and node " + rq.cfg.Name + " was away so long that the others may have forgotten that the job was removed"
+	a.Reason = "node " + rq.state.NameOf(api.NodeID(h.file.Peer)) + " did not know it, and node " + rq.cfg.Name +
+		" was away so long that the others may have forgotten that the job was removed"
 	return a
 }
 

@@ -140,7 +140,8 @@ func findSlot(w *world.World, id api.TaskID, typed string) (j *record.Job, k rec
 	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil:
 		k = j.Slot(id.Index)
 	case j.Lifecycle().Global:
-		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).WithHint("orch ps %s lists them", id.Job)
+		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).
+			WithHint("orch ps %s lists them", id.Job)
 	default:
 		err = api.Errorf(api.TaskNotFound, "job %s has no task %s (it has %d)", id.Job, api.IndexName(id.Index), j.Spec.Replicas)
 	}
@@ -182,7 +183,7 @@ func (rq *Requests) explainTasks(ctx context.Context, tasks []api.Task, shouldGo
 	}
 }
 
-// explain adds to a task what its job's coordinator says.
+// explain adds to a task what its job's coordinator says about why it waits, or stays on its node.
 func explain(t *api.Task, known status.Pending) {
 	switch {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt

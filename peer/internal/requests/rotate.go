@@ -55,7 +55,8 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		_ = rq.sendSecret(ctx, rpc.ForgetSecret, out.Stay, next) // those that do not hear it forget it later
 		return out, err
 	}
-	rq.log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
+	rq.log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).
+		Warn("the cluster gets another secret: all members that stay start again, and tasks go on")
 	if err := rq.sendSecret(context.WithoutCancel(ctx), rpc.UseSecret, out.Stay, next); err != nil {
 		rq.log.WithError(err).Warn("a member was not told to use the new secret, and will find out")
 	}

@@ -68,6 +68,8 @@ func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, 
 	if err := may(ctx, rq.state.View, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return api.Secret{}, err
 	}
-	_, err = rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) { return c.Editor().RemoveSecret(name, now) })
+	_, err = rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+		return c.Editor().RemoveSecret(name, now)
+	})
 	return was, err
 }

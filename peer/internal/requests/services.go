@@ -47,7 +47,7 @@ func (rq *Requests) withFaults(ctx context.Context, s api.NamedService) *api.Nam
 	return &one[0]
 }
 
-// refusalTold is for how long users are told of a refused connection.
+// refusalTold is for how long a service shows users that this node has refused a connection to it.
 const refusalTold = 10 * time.Minute
 
 // addFaults adds to services the ingress ports that any node cannot open, and the other ports that this one cannot. It also adds the last
@@ -64,7 +64,8 @@ func (rq *Requests) addFaults(ctx context.Context, services []api.NamedService) 
 		}
 		told := slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerFaults)
 		if own.Refusal != "" && !own.Answers && time.Since(own.RefusedAt) < refusalTold {
-			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", rq.cfg.Name, own.RefusedAt.UTC().Format(time.TimeOnly), own.Refusal))
+			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", rq.cfg.Name, own.RefusedAt.UTC().Format(time.TimeOnly),
+				own.Refusal))
 		}
 		s.Reason = reason.Join(told...)
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Anonymous volumes, which the engine makes for the VOLUME lines of images, have no records in the table. Each node asks its engine for them.
+// Anonymous volumes, which the engine makes for the VOLUME lines of images, have no records in the table.
+// Each node asks its engine for them.
 
 // endWait is how long a node waits for the end of a task whose volume it is to delete.
 const endWait = time.Minute

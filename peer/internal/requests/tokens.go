@@ -40,7 +40,9 @@ func (rq *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.Ne
 	}
 	value := api.TokenPrefix + rand.Text() + "-" + issuer.Fingerprint()
 	hash := sha256.Sum256([]byte(value))
-	_, err = rq.state.WriteRecord(ctx, "token "+r.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) { return c.Editor().CreateToken(r, hash, now) })
+	_, err = rq.state.WriteRecord(ctx, "token "+r.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+		return c.Editor().CreateToken(r, hash, now)
+	})
 	if err != nil {
 		return api.NewToken{}, err
 	}

@@ -31,7 +31,7 @@ func (rq *Requests) Usage(ctx context.Context) ([]api.Usage, error) {
 	return append([]api.Usage{}, all...), nil
 }
 
-// meterPause is the shortest time for which a meter takes a mean.
+// meterPause is the shortest time over which a meter averages the use of processors. Readings within it get the last result.
 const meterPause = time.Second
 
 // A meter measures what the programs of this machine use.

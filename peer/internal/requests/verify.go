@@ -90,7 +90,8 @@ func (rq *Requests) verifyReplica(ctx context.Context, c api.VolumeCopy, tell fu
 	})
 	switch {
 	case rpc.IsUnknown(err):
-		last.State, last.Reason = api.CopyUnverified, fmt.Sprintf("%s runs an earlier release, which keeps no checksums with a copy: upgrade orch on %[1]s", c.NodeName)
+		last.State, last.Reason = api.CopyUnverified,
+			fmt.Sprintf("%s runs an earlier release, which keeps no checksums with a copy: upgrade orch on %[1]s", c.NodeName)
 	case err != nil:
 		last.State, last.Reason = api.CopyUnverified, err.Error()
 	case !last.State.Final():
@@ -102,7 +103,7 @@ func (rq *Requests) verifyReplica(ctx context.Context, c api.VolumeCopy, tell fu
 // notVerified returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
 // two nodes runs an earlier release. Otherwise it returns "".
 func (rq *Requests) notVerified(ctx context.Context, s *volumes.Migration) string {
-	all, _ := status.Volumes(rq.state.View(), s.Volumes[0]) // without the volume, there is no copy either
+	all, _ := status.Volumes(rq.state.View(), s.Volumes[0]) // without the volume, there is no replica either
 	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == rq.state.View().Node(s.To).Engine() }) {
 		return ""
 	}

@@ -134,7 +134,8 @@ func (rq *Requests) checkDiverged(ctx context.Context, all []api.VolumeCopy) {
 		return
 	}
 	for _, told := range listFromAll(ctx, rq, rpc.CheckDiverged, rpc.Empty{}, volumesIn) {
-		if i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node }); i >= 0 && len(all[i].Jobs) == 0 {
+		i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node })
+		if i >= 0 && len(all[i].Jobs) == 0 {
 			all[i].Reason = told.Reason
 		}
 	}

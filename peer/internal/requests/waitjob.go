@@ -30,7 +30,8 @@ func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (jo
 		case !there:
 			reached = !rq.hasTasks(ctx, name)
 		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
-			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).WithHint("wait for running or gone")
+			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).
+				WithHint("wait for running or gone")
 		default:
 			reached = isReached(job, goal)
 		}

@@ -29,7 +29,8 @@ func (rq *Requests) create(ctx context.Context, ch change.Change) (api.Written, 
 	var e *api.Error
 	if errors.As(err, &e) && e.Code == api.Stale && e.Current != nil && ch.Options.Meets(e.Current.ETag) {
 		return w, &api.Error{
-			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created elsewhere at the same time", ch.Name), Current: e.Current, Hint: change.TakenHint(ch.Name),
+			Code: api.JobExists, Detail: fmt.Sprintf("job %s was created elsewhere at the same time", ch.Name), Current: e.Current,
+			Hint: change.TakenHint(ch.Name),
 		}
 	}
 	return w, err
@@ -76,7 +77,7 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	if err := o.Validate(); err != nil {
 		return api.Job{}, err
 	}
-	o.Key = "" // a plan writes nothing, so it cannot have been carried out before
+	o.Key = "" // a plan writes nothing, so it cannot have been executed before
 	ch := change.Replace(spec.Spec(), o)
 	if create {
 		ch = change.Create(spec.Spec(), o)

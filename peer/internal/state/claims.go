@@ -60,9 +60,9 @@ func (s *State) writeClaims(noted map[string][]string) error {
 	return nil
 }
 
-// SplitClaimed splits containers with a node's labels into those that are its own and others. Noted lists
-// the ids noted for the driver, and is nil if the driver was never listed; note lists the ids to
-// add. Named reports whether a record of the node names a container.
+// SplitClaimed splits containers with a node's labels into those that are its own and others. Noted lists the ids that the node has
+// stored as its own for the driver, and is nil if the driver was never listed; note lists the ids to add to them. Named reports whether
+// a record of the node names a container.
 func SplitClaimed(
 	list []runtime.Container, noted []string, named func(runtime.Container) bool,
 ) (own, others []runtime.Container, note []string) {

@@ -19,7 +19,8 @@ func TestClaim(t *testing.T) {
 		own   []string
 		note  []string
 	}{
-		{"the first list on data of the first release", nil, "unsigned", []string{"proven", "unsigned", "left", "copied"}, []string{"unsigned", "left", "copied"}},
+		{"the first list on data of the first release", nil, "unsigned", []string{"proven", "unsigned", "left", "copied"},
+			[]string{"unsigned", "left", "copied"}},
 		{"a later list", []string{"unsigned", "left"}, "unsigned", []string{"proven", "unsigned", "left"}, nil},
 		{"no records", []string{}, "", []string{"proven"}, nil},
 		{"an agent of the first release ran since", []string{}, "unsigned", []string{"proven", "unsigned", "left"}, []string{"unsigned", "left"}},

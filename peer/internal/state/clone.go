@@ -29,8 +29,8 @@ func (s *State) firstStanding() members.Standing {
 	return is
 }
 
-// foreign reports whether the node may have last acted on another machine. Earlier releases have not noted the hardware: then it
-// is enough that this machine does not have the recorded address.
+// foreign reports whether this data directory may have last been used on another machine. Earlier releases have not noted the hardware:
+// then it is enough that this machine does not have the address in the node's member record.
 func (s *State) foreign() bool {
 	now, before := s.Config.Hardware, s.Config.Dir.Hardware()
 	if before.Known() || !now.Known() {

@@ -28,17 +28,17 @@ type Config struct {
 	Profile       presence.Profile
 	Drivers       []runtime.Driver
 	Allow         []string   // the [api.Allowances] that tasks may use on this node
-	PublishOn     netip.Addr // for ports without an address; the zero Addr is all addresses
+	PublishOn     netip.Addr // where ports without an address are published; the zero Addr is all addresses
 	Capacity      api.Resources
 	Labels        map[string]string
 	OS, Arch      string
-	GPUs          int // that its containers can use
+	GPUs          int // how many the containers of this node can use
 	Version       api.Version
 	Hardware      identity.Hardware // of this machine; may be zero
 	Seeds         []string          // gossip addresses to join, tried for ever
 	Fresh         bool              // this is the first node of a new cluster, so it waits for no others
 	Ended         []string          // earlier boots of this node that this process has run and ended
-	Probation     bool              // not ready, and no member, before Join has succeeded
+	Probation     bool              // the node is not ready, and no member, until a member has dialled it back
 	Stuck         func()            // called when the node hangs, to end the process; may be nil
 	Log           logrus.FieldLogger
 
@@ -54,9 +54,9 @@ type Config struct {
 	Restart func()
 
 	// These are for tests in virtual time. Zero values mean the defaults.
-	Retention  time.Duration    // how long removals are kept
+	Retention  time.Duration    // how long the table keeps tombstones
 	Now        func() time.Time // the wall clock that gives replicas of volumes their snapshot times
-	MaxRecords int              // in the table
+	MaxRecords int              // how many records the table takes
 	Host       host.Host
 	Transport  memberlist.Transport
 	Dial       presence.DialFunc

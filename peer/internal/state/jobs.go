@@ -80,8 +80,8 @@ func (s *State) conflictError(name string) error {
 	return e
 }
 
-// confirm answers a write that changes nothing. It sends the job to other nodes again, to find out
-// on how many disks it is.
+// confirm returns the result of a write that changes nothing. It sends the job's record to other nodes again, to find out on how many
+// disks it is.
 func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
 	wanted := s.Disks()
 	ctx, cancel := context.WithTimeout(ctx, WriteWait)

@@ -140,9 +140,9 @@ func (s *State) AlivePeers() []peer.ID {
 	return out
 }
 
-// admits reports whether this node compares tables with that boot of another one. Nodes of the first release,
-// which gossip keeps out, connect to this node all the same. Before such a node has said its boot, it is known by
-// the protocols that it lacks.
+// admits reports whether this node compares tables with that boot of another one. A node that is, or may be, a clone admits nobody. Nodes
+// of the first release, which gossip keeps out, connect all the same. Before such a node has said its boot, it is known by the protocol
+// that it lacks.
 func (s *State) admits(id peer.ID, boot string) bool {
 	if s.Membership.Apart() {
 		return false
@@ -153,7 +153,7 @@ func (s *State) admits(id peer.ID, boot string) bool {
 	return s.RPC.ServesUsers(id)
 }
 
-// tableMembers lists the members that must know of a removal before it is forgotten.
+// tableMembers lists the members that must know of a removed record before the table may drop its tombstone.
 func (s *State) tableMembers() []gossip.Member {
 	heard := s.Table.Meta().Heard
 	s.lock()
@@ -181,11 +181,10 @@ func (s *State) Addresses() (gossipAddr, peerAddr string) {
 		net.JoinHostPort(s.Config.Advertise.String(), strconv.Itoa(s.Config.PeerPort))
 }
 
-// StoreMembership stores the cluster's secret before the node begins to act. From then on, the data
-// directory belongs to the cluster. Without the secret, the next agent would take its contents for
-// the remains of a failed join.
+// StoreMembership stores the cluster's secret and this machine's hardware before the node begins to act. From then on, the data directory
+// belongs to the cluster. Without the secret, the next agent would take its contents for the remains of a failed join.
 func (s *State) StoreMembership() error {
-	time.AfterFunc(core.NewFor+time.Millisecond, s.Wake) // from then on it coordinates its jobs
+	time.AfterFunc(core.NewFor+time.Millisecond, s.Wake) // a node that has acted for that long coordinates its jobs
 	if err := s.Config.Dir.SetHardware(s.Config.Hardware); err != nil {
 		s.Log.WithError(err).Warn("a clone of this machine may take its place while its agent restarts")
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// registryWait is how long a write waits for a registry. A job can do without its answer.
+// registryWait is how long the write of a job waits for a registry to name the digest of its image. The job can do without it.
 const registryWait = 3 * time.Second
 
 // AskRegistry reports whether a change of a job has to be tried again: it has failed with err because the core does not know the

@@ -12,7 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// sealPause is how long a node waits at least before it seals secrets again. It waits up to twice as long.
+// sealPause is how long a node waits at least before each try to seal values with a new secret of the cluster. It waits up to twice as
+// long.
 const sealPause = 5 * time.Second
 
 // Unseal decrypts the value of a secret, which was sealed with the present secret of the cluster or with an earlier one.
@@ -57,7 +58,8 @@ func (s *State) Reseal(ctx context.Context) error {
 	return nil
 }
 
-// resealed returns a value as the present secret of the cluster seals it, or false if it can stay as it is.
+// resealed returns the value of a secret as the present secret of the cluster seals it. It returns false if the value is sealed so
+// already, or cannot be decrypted.
 func (s *State) resealed(name string, v record.SealedValue) (record.SealedValue, bool) {
 	if _, err := s.Config.Secret.Open(name, v); err == nil {
 		return v, false
