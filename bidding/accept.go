@@ -14,8 +14,8 @@ const MaxEpoch = 1<<53 - 1
 // SlotView is what a bidder knows of an awarded slot. It is read under the lock that guards
 // the bidder's records and its ledger, after the records of the award were merged.
 type SlotView struct {
-	Job  api.Job // as in the bidder's own record of the job
-	Life int64   // the job's incarnation
+	Job         api.Job // as in the bidder's own record of the job
+	Incarnation int64   // the job's incarnation
 	// SameJob reports whether the award and the bidder have the same version of the job.
 	SameJob bool
 	// Wanted reports whether the job wants the slot: it was neither stopped nor removed, and has that many slots.
@@ -47,9 +47,9 @@ type SlotView struct {
 	NotPrepared *api.Refusal
 
 	// The remaining fields describe this node's containers of the slot.
-	LabelEpoch  uint64 // the highest epoch in the containers' labels; 0 if there are none
-	RunsOldCopy bool   // one of the containers has not exited
-	CanKeep     bool   // one of the containers runs and is up to date, so it can serve as the new instance
+	LabelEpoch      uint64 // the highest epoch in the containers' labels; 0 if there are none
+	RunsOldInstance bool   // one of the containers has not exited
+	CanKeep         bool   // one of the containers runs and is up to date, so it can serve as the new instance
 }
 
 // Verdict is a bidder's decision about one awarded slot.
@@ -150,11 +150,11 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 // does not count if it is kept as the new one, or stops before the new one starts.
 func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 	claim := Claim{
-		Job: st.Job.Name, Life: st.Life, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports,
-		Most: b.MaxPerNode,
+		Job: st.Job.Name, Incarnation: st.Incarnation, Slot: slot.Slot, Epoch: slot.Epoch, Resources: st.Job.Resources, Ports: st.Job.Ports,
+		MaxPerNode: b.MaxPerNode,
 	}
 	ledger := b.Ledger
-	without := ledger.Without(claim.Job, claim.Life, claim.Slot)
+	without := ledger.Without(claim.Job, claim.Incarnation, claim.Slot)
 	try := func(l Ledger, stopFirst bool) Verdict {
 		refusal := l.Fits(claim)
 		return Verdict{Accept: refusal == nil, StopFirst: stopFirst && refusal == nil, Refusal: refusal}
@@ -162,11 +162,11 @@ func decideByCapacity(slot AwardSlot, st SlotView, b Bidder) Verdict {
 	switch {
 	case st.CanKeep:
 		return try(without, false)
-	case st.RunsOldCopy && st.Job.StopFirst():
+	case st.RunsOldInstance && st.Job.StopFirst():
 		return try(without, true)
 	}
 	beside := try(ledger, false)
-	if beside.Accept || !st.RunsOldCopy || !slot.StopFirst {
+	if beside.Accept || !st.RunsOldInstance || !slot.StopFirst {
 		return beside
 	}
 	return try(without, true)

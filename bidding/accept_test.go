@@ -20,9 +20,9 @@ func TestConsider(t *testing.T) {
 	}
 	old := func(s *situation, r api.Resources) {
 		s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "me", true, true
-		s.st.RunsOldCopy, s.st.LabelEpoch = true, 4
+		s.st.RunsOldInstance, s.st.LabelEpoch = true, 4
 		s.b.Ledger = bidding.NewLedger(capacity, []bidding.Claim{claim(3, 4, r)})
-		s.b.OldCopies = map[int]uint64{3: 4}
+		s.b.OldInstances = map[int]uint64{3: 4}
 	}
 	elsewhere := func(s *situation) {
 		s.st.Known, s.st.Epoch, s.st.Owner, s.st.Served, s.st.OwnerAlive = true, 4, "other", true, true
@@ -127,7 +127,7 @@ func TestConsider(t *testing.T) {
 		{name: "no driver", change: func(s *situation) { s.b.Drivers = nil }, code: "no_driver"},
 		{name: "excluded", change: func(s *situation) { s.b.Excluded = &api.Refusal{Code: "excluded"} }, code: "excluded"},
 		{name: "full by now", change: func(s *situation) {
-			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Life: 1, Epoch: 1, Resources: most})
+			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Incarnation: 1, Epoch: 1, Resources: most})
 		}, code: "no_room"},
 		{name: "port taken by now", change: func(s *situation) {
 			s.st.Job.Ports = []api.Port{{Published: 80, Protocol: "tcp"}}
@@ -146,7 +146,7 @@ func TestConsider(t *testing.T) {
 		{name: "too large even without it", change: func(s *situation) {
 			old(s, half)
 			s.slot.StopFirst = true
-			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Life: 1, Epoch: 1, Resources: most})
+			s.b.Ledger = s.b.Ledger.With(bidding.Claim{Job: "x", Incarnation: 1, Epoch: 1, Resources: most})
 		}, code: "no_room"},
 		{
 			name:   "keeps its current copy, though two would not fit",
@@ -168,7 +168,7 @@ func TestConsider(t *testing.T) {
 			s := situation{
 				award: bidding.Award{Wire: wire.MaxVersion, Auction: "a1", Boot: "b1", Seq: 7},
 				slot:  bidding.AwardSlot{Slot: 3, Epoch: 5},
-				st:    bidding.SlotView{Job: process("web", half), Life: 1, SameJob: true, Wanted: true},
+				st:    bidding.SlotView{Job: process("web", half), Incarnation: 1, SameJob: true, Wanted: true},
 				b:     node("me", capacity),
 			}
 			test.change(&s)
@@ -188,7 +188,7 @@ func TestConsider(t *testing.T) {
 func TestHeard(t *testing.T) {
 	heard := bidding.NewLatestSeq(3)
 	key := func(slot int) bidding.SeqKey {
-		return bidding.SeqKey{Auctioneer: "n1", Boot: "b", Job: "web", Life: 1, Slot: slot}
+		return bidding.SeqKey{Auctioneer: "n1", Boot: "b", Job: "web", Incarnation: 1, Slot: slot}
 	}
 	if got := heard.Note(key(0), 5); got != 0 {
 		t.Errorf("before the first: %d, want 0", got)

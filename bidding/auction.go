@@ -17,7 +17,7 @@ const (
 	// [Lot.Deadline] is set.
 	BidDeadline = 250 * time.Millisecond
 	// AwardTimeout is how long an auction waits for the response to an award while the node is alive.
-	AwardPatience = 20 * time.Second
+	AwardTimeout = 20 * time.Second
 	// AwardResend is how long an auction waits before it repeats an award of a slot that must not run twice. The
 	// time doubles with each repeat up to maxResend, so that a slow response can arrive before the next repeat
 	// makes it void.

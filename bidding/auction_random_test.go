@@ -163,12 +163,12 @@ func (m *simulation) decide(n *simBidder, aw bidding.Award) []bidding.Outcome {
 	var out []bidding.Outcome
 	n.Ledger = n.Ledger.Without("other", 1, 0) // the other auction's task has ended
 	if m.rnd.IntN(100) < n.fillsUp {
-		n.Ledger = n.Ledger.With(bidding.Claim{Job: "other", Life: 1, Epoch: 1, Resources: n.Ledger.Free()})
+		n.Ledger = n.Ledger.With(bidding.Claim{Job: "other", Incarnation: 1, Epoch: 1, Resources: n.Ledger.Free()})
 	}
 	for _, s := range aw.Slots {
-		key := bidding.SeqKey{Auctioneer: m.lot.Auctioneer, Boot: aw.Boot, Job: "web", Life: 1, Slot: s.Slot}
+		key := bidding.SeqKey{Auctioneer: m.lot.Auctioneer, Boot: aw.Boot, Job: "web", Incarnation: 1, Slot: s.Slot}
 		st := bidding.SlotView{
-			Job: m.lot.Call.Job, Life: 1, SameJob: !n.newJob, Wanted: true, LastSeq: n.heard.Note(key, aw.Seq),
+			Job: m.lot.Call.Job, Incarnation: 1, SameJob: !n.newJob, Wanted: true, LastSeq: n.heard.Note(key, aw.Seq),
 			Known: n.epochs[s.Slot] > 0, Epoch: n.epochs[s.Slot], Owner: n.owners[s.Slot],
 		}
 		_, st.Served = n.held[s.Slot]
@@ -209,7 +209,7 @@ func (m *simulation) run() {
 		m.execute(m.auction.Tick(m.now))
 	}
 	took := m.now.Sub(start)
-	if limit := bidding.MaxDeadline + time.Duration(1+len(m.nodes))*bidding.AwardPatience; !m.lot.StopFirst && took > limit {
+	if limit := bidding.MaxDeadline + time.Duration(1+len(m.nodes))*bidding.AwardTimeout; !m.lot.StopFirst && took > limit {
 		m.t.Fatalf("a service's auction took %v, want at most a second for the bids and AwardPatience for each silent node", took)
 	}
 	for len(m.queue) > 0 { // deliver what is still on its way
@@ -265,7 +265,7 @@ func TestAuctionUnderFaults(t *testing.T) {
 		seen["placed"] += len(r.Placed)
 		seen["left"] += len(r.Unplaced)
 		seen["unanswered"] += len(r.Unanswered)
-		for _, row := range m.auction.Sheet(m.now).Awards {
+		for _, row := range m.auction.Record(m.now).Awards {
 			seen[row.Outcome]++
 		}
 	})

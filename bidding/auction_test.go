@@ -97,7 +97,7 @@ func TestAuctionAccepted(t *testing.T) {
 		r.Placed[0] != want || len(r.Unplaced)+len(r.Unanswered) != 0 {
 		t.Errorf("got %+v, want only %+v", r, want)
 	}
-	s := a.Sheet(after(time.Hour))
+	s := a.Record(after(time.Hour))
 	order := []api.NodeID{}
 	for _, b := range s.Bids {
 		order = append(order, b.Node)
@@ -136,22 +136,22 @@ func TestRefusalGoesToTheNextBestAtTheSameEpoch(t *testing.T) {
 
 func TestUnansweredServiceGetsTheNextEpochElsewhere(t *testing.T) {
 	a, first := wonByY(t, false)
-	if got := a.Tick(after(bidding.AwardPatience - time.Second)); len(got) != 0 {
+	if got := a.Tick(after(bidding.AwardTimeout - time.Second)); len(got) != 0 {
 		t.Fatalf("while a slow node is waited for: %+v", got)
 	}
-	if got, want := a.Next(), after(time.Millisecond+bidding.AwardPatience); !got.Equal(want) {
+	if got, want := a.Next(), after(time.Millisecond+bidding.AwardTimeout); !got.Equal(want) {
 		t.Errorf("next at %v, want %v", got, want)
 	}
 	second := only(t, a.Tick(a.Next()), "x", 6)
-	if got := a.Settled("y", first.Seq, refused(0, "no_room"), after(bidding.AwardPatience+time.Second)); len(got) != 0 || a.Done() {
+	if got := a.Settled("y", first.Seq, refused(0, "no_room"), after(bidding.AwardTimeout+time.Second)); len(got) != 0 || a.Done() {
 		t.Fatalf("a late answer changed something: %+v", got)
 	}
-	a.Settled("x", second.Seq, accepted(0), after(bidding.AwardPatience+time.Second))
+	a.Settled("x", second.Seq, accepted(0), after(bidding.AwardTimeout+time.Second))
 	r := a.Result()
 	if len(r.Placed) != 1 || r.Placed[0].Epoch != 6 || !slices.Equal(r.Unanswered, []bidding.SlotEpoch{{Slot: 0, Epoch: 5}}) {
 		t.Errorf("got %+v, want epoch 6 placed and epoch 5 remembered as unanswered", r)
 	}
-	if rows := a.Sheet(start).Awards; len(rows) != 2 || rows[0].Outcome != "silent" || rows[1].Outcome != "accepted" {
+	if rows := a.Record(start).Awards; len(rows) != 2 || rows[0].Outcome != "silent" || rows[1].Outcome != "accepted" {
 		t.Errorf("rows %+v, want silent, then accepted", rows)
 	}
 }
@@ -313,7 +313,7 @@ func TestBadBidsAreRefused(t *testing.T) {
 		"another wire":           {Wire: wire.MaxVersion + 1, Scores: []float64{.5}},
 	} {
 		a, effects := begin(t, lot(false, 1, "x"), map[api.NodeID]bidding.Bid{"x": bid})
-		if len(effects) != 0 || !a.Done() || a.Sheet(start).Bids[0].Refusal == nil {
+		if len(effects) != 0 || !a.Done() || a.Record(start).Bids[0].Refusal == nil {
 			t.Errorf("%s: %+v, done=%v; want no award and the reason on the sheet", name, effects, a.Done())
 		}
 	}
@@ -404,7 +404,7 @@ func TestAuctionAsksMore(t *testing.T) {
 	if want := []int{1, 1, 2}; !slices.Equal(asked, want) {
 		t.Errorf("it asked %v nodes at a time, want %v", asked, want)
 	}
-	if got := len(auction.Sheet(now).NotAsked); got != 4 {
+	if got := len(auction.Record(now).NotAsked); got != 4 {
 		t.Errorf("the sheet says that %d nodes were not asked, want 4", got)
 	}
 }

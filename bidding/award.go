@@ -143,7 +143,7 @@ func (a *Auction) award(now time.Time) []Effect {
 		}
 		return nil
 	}
-	timeout := AwardPatience
+	timeout := AwardTimeout
 	if a.lot.StopFirst {
 		timeout = AwardResend
 	}
@@ -163,7 +163,7 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 	for _, p := range s.slots {
 		of := a.slots[p.Slot]
 		aw.Slots = append(aw.Slots, AwardSlot{
-			Slot: p.Slot, Epoch: of.Epoch, Failures: of.Failures, Record: of.Record, Home: of.Home, Reason: of.Reason,
+			Slot: p.Slot, Epoch: of.Epoch, Failures: of.Failures, Record: of.Record, Pin: of.Pin, Reason: of.Reason,
 			Won: explainWin(a.rows[p.row]), StopFirst: p.StopFirst,
 		})
 	}

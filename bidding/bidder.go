@@ -37,11 +37,11 @@ type Bidder struct {
 	Excluded       *api.Refusal      // why the node refuses this job for now, since its tasks have failed here; nil if it does not
 	// Misfit says why the job does not fit the node: it does not meet a constraint, the image does not exist for
 	// its platform, or another job has the port on every node. It is nil if the job fits.
-	Misfit     *api.Refusal
-	MaxPerNode int            // how many tasks of the job the node may have; 0 is no limit
-	OldCopies  map[int]uint64 // by slot: the epoch of the instance that the node runs already
-	Taken      map[int]uint64 // as in [Bid]
-	Ledger     Ledger
+	Misfit       *api.Refusal
+	MaxPerNode   int            // how many tasks of the job the node may have; 0 is no limit
+	OldInstances map[int]uint64 // by slot: the epoch of the instance that the node runs already
+	Taken        map[int]uint64 // as in [Bid]
+	Ledger       Ledger
 }
 
 // MakeBid returns b's answer to call. It reserves nothing.
@@ -148,7 +148,7 @@ func (c *bidBuilder) addBeside() {
 		case len(claim.Ports) > 0:
 			c.bid.Refusal = refuse(CodePortTaken, RetryCapacity, "one copy a node: each wants port %s/%s",
 				claim.Ports[0].HostPort(), transport(claim.Ports[0]))
-		case claim.Most > 0 && had+c.instances >= claim.Most:
+		case claim.MaxPerNode > 0 && had+c.instances >= claim.MaxPerNode:
 			c.bid.Refusal = refuseMaxPerNode(claim)
 		default:
 			c.bid.Refusal = rest.fitsFree(claim.Resources)
@@ -170,7 +170,7 @@ func (c *bidBuilder) addStopFirst() {
 	ledger = ledger.With(added...)
 	for _, slot := range c.ownOldSlots() {
 		claim := c.claim(slot)
-		without := ledger.Without(job.Name, c.call.Life, slot)
+		without := ledger.Without(job.Name, c.call.Incarnation, slot)
 		if refusal := without.Fits(claim); refusal != nil {
 			if c.bid.Refusal == nil {
 				c.bid.Refusal = refusal
@@ -194,7 +194,7 @@ func (c *bidBuilder) addStopFirst() {
 func (c *bidBuilder) ownOldSlots() []int {
 	var slots []int
 	for _, slot := range c.call.Slots {
-		if _, ok := c.bidder.OldCopies[slot]; ok {
+		if _, ok := c.bidder.OldInstances[slot]; ok {
 			slots = append(slots, slot)
 		}
 	}
@@ -206,8 +206,8 @@ func (c *bidBuilder) ownOldSlots() []int {
 // has.
 func (c *bidBuilder) claim(slot int) Claim {
 	return Claim{
-		Job: c.call.Job.Name, Life: c.call.Life, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports,
-		Most: c.bidder.MaxPerNode,
+		Job: c.call.Job.Name, Incarnation: c.call.Incarnation, Slot: slot, Resources: c.call.Job.Resources, Ports: c.call.Job.Ports,
+		MaxPerNode: c.bidder.MaxPerNode,
 	}
 }
 

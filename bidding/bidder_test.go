@@ -21,7 +21,7 @@ func process(name string, r api.Resources) api.Job {
 }
 
 func call(j api.Job, slots ...int) bidding.Call {
-	return bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: j, Life: 1, Slots: slots}
+	return bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: j, Incarnation: 1, Slots: slots}
 }
 
 func node(id api.NodeID, capacity api.Resources, claims ...bidding.Claim) bidding.Bidder {
@@ -185,7 +185,7 @@ func TestMakeBidStopsOldCopyFirst(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			b := node("n1", capacity, test.claims...)
-			b.OldCopies = test.old
+			b.OldInstances = test.old
 			bid := bidding.MakeBid(call(test.job, test.slots...), b)
 			if len(bid.Scores) != test.scores || !slices.Equal(bid.StopFirst, test.stopFirst) {
 				t.Fatalf("got %d scores and stop first %v, want %d and %v (%+v)",
@@ -200,7 +200,7 @@ func TestMakeBidStopsOldCopyFirst(t *testing.T) {
 
 func TestPackingPrefersTheFullerNode(t *testing.T) {
 	j := process("web", api.Resources{CPUs: 100, Memory: 100})
-	other := bidding.Claim{Job: "other", Life: 1, Epoch: 1, Resources: api.Resources{CPUs: 300, Memory: 300}}
+	other := bidding.Claim{Job: "other", Incarnation: 1, Epoch: 1, Resources: api.Resources{CPUs: 300, Memory: 300}}
 	capacity := api.Resources{CPUs: 1000, Memory: 1000}
 	for _, pack := range []bool{false, true} {
 		j.Pack = pack
@@ -266,11 +266,11 @@ func TestMakeBidProperties(t *testing.T) {
 		b.Zone, b.HasImage = rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "zone"), rapid.Bool().Draw(t, "hasImage")
 		b.Starting, b.MaxStarts = rapid.IntRange(0, 9).Draw(t, "starting"), rapid.IntRange(0, 4).Draw(t, "max")
 		b.RecentFailures, b.MaxPerNode = rapid.IntRange(0, 4).Draw(t, "failures"), rapid.IntRange(0, 6).Draw(t, "most")
-		b.OldCopies = map[int]uint64{}
+		b.OldInstances = map[int]uint64{}
 		var claims []bidding.Claim
 		for _, slot := range slots {
 			if rapid.IntRange(0, 3).Draw(t, "old") == 0 {
-				b.OldCopies[slot] = 1
+				b.OldInstances[slot] = 1
 				claims = append(claims, claim(slot, 1, amount("old", 400)))
 			}
 		}
@@ -302,7 +302,7 @@ func checkCurve(t *rapid.T, c bidding.Call, b bidding.Bidder, bid bidding.Bid) {
 		t.Fatalf("%d scores for %d slots, refusal %+v", len(bid.Scores), len(c.Slots), bid.Refusal)
 	}
 	ledger := b.Ledger
-	fresh := bidding.Claim{Job: "web", Life: 1, Epoch: 9, Resources: c.Job.Resources, Ports: c.Job.Ports, Most: b.MaxPerNode}
+	fresh := bidding.Claim{Job: "web", Incarnation: 1, Epoch: 9, Resources: c.Job.Resources, Ports: c.Job.Ports, MaxPerNode: b.MaxPerNode}
 	for i := range beside {
 		fresh.Slot = 1000 + i
 		if refusal := ledger.Fits(fresh); refusal != nil {
@@ -311,7 +311,7 @@ func checkCurve(t *rapid.T, c bidding.Call, b bidding.Bidder, bid bidding.Bid) {
 		ledger = ledger.With(fresh)
 	}
 	for _, slot := range bid.StopFirst {
-		if b.OldCopies[slot] == 0 {
+		if b.OldInstances[slot] == 0 {
 			t.Fatalf("would stop a copy of slot %d, of which it runs none", slot)
 		}
 		fresh.Slot = slot

@@ -45,7 +45,7 @@
 // # A job can say where its tasks run
 //
 // A node that does not meet a constraint of the job is not asked, or refuses ([Bidder.Misfit]).
-// A maximum of tasks on a node is part of the ledger ([Claim.Most]): the node counts all its
+// A maximum of tasks on a node is part of the ledger ([Claim.MaxPerNode]): the node counts all its
 // instances, old ones too, so the maximum holds however many slots are awarded at once. If tasks
 // are to be spread over the values of a label, no score could do that, since a node does not
 // know what others in its zone will get. So the auctioneer gives each slot to the zone that has
@@ -80,7 +80,7 @@
 // Bidding closes when all have answered, or at a deadline of at most [MaxDeadline], so that
 // one silent node does not delay the others. An award is different: the node has bid a moment
 // ago, so it is probably busy. Placing its slots elsewhere would start them twice when the
-// cluster has the least room for it. So the auctioneer waits up to [AwardPatience] while the
+// cluster has the least room for it. So the auctioneer waits up to [AwardTimeout] while the
 // node is alive.
 //
 // # Some tasks must not run twice at once

@@ -5,11 +5,11 @@ import "github.com/exitae337/orchestergo/api"
 // SeqKey identifies the awards whose sequence numbers a bidder compares: those of one slot from one boot of an
 // auctioneer.
 type SeqKey struct {
-	Auctioneer api.NodeID
-	Boot       string
-	Job        string
-	Life       int64
-	Slot       int
+	Auctioneer  api.NodeID
+	Boot        string
+	Job         string
+	Incarnation int64
+	Slot        int
 }
 
 // LatestSeq remembers the highest [Award.Seq] that a bidder has received for each slot from each auctioneer, so

@@ -15,13 +15,13 @@ import (
 // Claim is the resources and host ports that one attempt of a task occupies on a node. Both an accepted award and
 // an existing container make a claim.
 type Claim struct {
-	Job       string
-	Life      int64
-	Slot      int
-	Epoch     uint64
-	Resources api.Resources
-	Ports     []api.Port
-	Most      int // the claim fits only if the node then has at most this many claims of the job; 0 is no limit
+	Job         string
+	Incarnation int64
+	Slot        int
+	Epoch       uint64
+	Resources   api.Resources
+	Ports       []api.Port
+	MaxPerNode  int // the claim fits only if the node then has at most this many claims of the job; 0 is no limit
 }
 
 // String returns the name of the attempt: "web.3@2".
@@ -30,7 +30,7 @@ func (c Claim) String() string {
 }
 
 func (c Claim) key() []byte {
-	return strconv.AppendUint(slotPrefix(c.Job, c.Life, c.Slot), c.Epoch, 10)
+	return strconv.AppendUint(slotPrefix(c.Job, c.Incarnation, c.Slot), c.Epoch, 10)
 }
 
 // slotPrefix begins the keys of all claims of a slot. It is unique, since job names have no
@@ -145,7 +145,7 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 	if refusal := l.fitsFree(need); refusal != nil {
 		return refusal
 	}
-	if c.Most > 0 && l.count(c) >= c.Most {
+	if c.MaxPerNode > 0 && l.count(c) >= c.MaxPerNode {
 		return refuseMaxPerNode(c)
 	}
 	for _, p := range c.Ports {
@@ -160,11 +160,11 @@ func (l Ledger) Fits(c Claim) *api.Refusal {
 // count returns how many other attempts of c's job have a claim in l. It returns 0 without counting if c has no
 // maximum for each node.
 func (l Ledger) count(c Claim) (n int) {
-	if c.Most == 0 {
+	if c.MaxPerNode == 0 {
 		return 0
 	}
 	own := c.key()
-	l.initialized().claims.Root().WalkPrefix(jobPrefix(c.Job, c.Life), func(key []byte, _ any) bool {
+	l.initialized().claims.Root().WalkPrefix(jobPrefix(c.Job, c.Incarnation), func(key []byte, _ any) bool {
 		if !bytes.Equal(key, own) {
 			n++
 		}
@@ -175,7 +175,7 @@ func (l Ledger) count(c Claim) (n int) {
 
 // refuseMaxPerNode returns the refusal for c on a node that has the maximum number of tasks of c's job.
 func refuseMaxPerNode(c Claim) *api.Refusal {
-	return refuse(CodeMaxPerNode, RetryCapacity, "may have only %d of %s", c.Most, c.Job)
+	return refuse(CodeMaxPerNode, RetryCapacity, "may have only %d of %s", c.MaxPerNode, c.Job)
 }
 
 // fitsFree returns nil if need fits into what is free.

@@ -15,7 +15,7 @@ import (
 func mem(n int) api.Resources { return api.Resources{CPUs: 100, Memory: api.Bytes(n) << 20} }
 
 func claim(slot int, epoch uint64, r api.Resources, ports ...int) bidding.Claim {
-	c := bidding.Claim{Job: "web", Life: 1, Slot: slot, Epoch: epoch, Resources: r}
+	c := bidding.Claim{Job: "web", Incarnation: 1, Slot: slot, Epoch: epoch, Resources: r}
 	for _, p := range ports {
 		c.Ports = append(c.Ports, api.Port{Published: p, Protocol: "tcp", Target: p})
 	}
@@ -136,7 +136,7 @@ func TestZeroLedgerRefuses(t *testing.T) {
 
 func drawClaim(t *rapid.T) bidding.Claim {
 	c := bidding.Claim{
-		Job: rapid.SampledFrom([]string{"a", "a1", "b"}).Draw(t, "job"), Life: rapid.Int64Range(1, 2).Draw(t, "life"),
+		Job: rapid.SampledFrom([]string{"a", "a1", "b"}).Draw(t, "job"), Incarnation: rapid.Int64Range(1, 2).Draw(t, "life"),
 		Slot: rapid.IntRange(0, 12).Draw(t, "slot"), Epoch: rapid.Uint64Range(1, 2).Draw(t, "epoch"),
 		Resources: api.Resources{
 			CPUs: api.CPUs(rapid.IntRange(0, 500).Draw(t, "cpus")), Memory: api.Bytes(rapid.IntRange(0, 500).Draw(t, "memory")),
@@ -160,10 +160,10 @@ func TestLedgerAgainstModel(t *testing.T) {
 		model := map[string]bidding.Claim{}
 		for range rapid.IntRange(1, 40).Draw(t, "steps") {
 			c := drawClaim(t)
-			slot := fmt.Sprintf("%s/%d/%d/", c.Job, c.Life, c.Slot)
+			slot := fmt.Sprintf("%s/%d/%d/", c.Job, c.Incarnation, c.Slot)
 			key := fmt.Sprintf("%s%d", slot, c.Epoch)
 			if rapid.IntRange(0, 3).Draw(t, "op") == 0 {
-				ledger = ledger.Without(c.Job, c.Life, c.Slot)
+				ledger = ledger.Without(c.Job, c.Incarnation, c.Slot)
 				for k := range model {
 					if strings.HasPrefix(k, slot) {
 						delete(model, k)

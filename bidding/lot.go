@@ -34,7 +34,7 @@ type LotSlot struct {
 	Epoch    uint64 // to award; above that of the record and of all awards without a response
 	Failures int    // failed attempts in a row before this one
 	Record   []byte // the slot's encoded record as the auctioneer knows it; nil if there is none
-	Home     []byte // the slot's encoded pin, as in [AwardSlot]
+	Pin      []byte // the slot's encoded pin, as in [AwardSlot]
 	Reason   string
 	Barred   []api.NodeID // nodes that must not get the slot now
 }

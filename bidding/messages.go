@@ -10,7 +10,7 @@ type Call struct {
 	Wire         int                `json:"wire"`
 	Auction      string             `json:"auction"`
 	Job          api.Job            `json:"job"`  // the specification
-	Life         int64              `json:"life"` // the job's incarnation
+	Incarnation  int64              `json:"life"` // the job's incarnation
 	TemplateHash string             `json:"template_hash"`
 	Slots        []int              `json:"slots"`    // on offer, ascending
 	Siblings     map[api.NodeID]int `json:"siblings"` // how many other slots of the job each node runs
@@ -65,7 +65,7 @@ type AwardSlot struct {
 	Epoch    uint64 `json:"epoch"`
 	Failures int    `json:"failures"`       // failed attempts in a row before this one
 	Record   []byte `json:"record"`         // the slot's record as the auctioneer knows it; nil if there is none
-	Home     []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
+	Pin      []byte `json:"home,omitempty"` // the slot's pin, the record that ties it to the node with its data; nil if there is none
 	Reason   string `json:"reason"`         // why the slot is placed, for people
 	Won      string `json:"won"`            // why this node has won: "0.871 before vps1 0.693"
 	// StopFirst allows the node to stop its own old instance of the slot before it starts the

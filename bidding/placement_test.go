@@ -42,7 +42,7 @@ func TestMakeBidKeepsToTheMaximum(t *testing.T) {
 		},
 	} {
 		b := node("n1", roomy, tt.claims...)
-		b.MaxPerNode, b.OldCopies = 2, tt.old
+		b.MaxPerNode, b.OldInstances = 2, tt.old
 		bid := bidding.MakeBid(call(process("web", small), 0, 1, 2), b)
 		if len(bid.Scores) != tt.scores || !slices.Equal(bid.StopFirst, tt.stopFirst) || bid.Refusal == nil ||
 			bid.Refusal.Reason != tt.why {

@@ -13,7 +13,7 @@ const maxRecordScores = 16
 
 // Record returns the auction record as of now: whom the auction asked, what they bid, and what it awarded. The
 // best bid comes first.
-func (a *Auction) Sheet(now time.Time) api.Sheet {
+func (a *Auction) Record(now time.Time) api.Sheet {
 	if a.Done() {
 		now = a.ended
 	}
@@ -24,7 +24,7 @@ func (a *Auction) Sheet(now time.Time) api.Sheet {
 	s := api.Sheet{
 		ID:             a.lot.ID,
 		Job:            a.lot.Call.Job.Name,
-		Life:           a.lot.Call.Life,
+		Life:           a.lot.Call.Incarnation,
 		Slots:          slices.Clone(a.lot.Call.Slots),
 		Reason:         a.lot.Reason,
 		Auctioneer:     a.lot.Auctioneer,

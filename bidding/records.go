@@ -14,21 +14,21 @@ const (
 	maxRows    = 200_000
 )
 
-// Sheets keeps the records of the latest auctions in memory. It is safe for concurrent use.
-type Sheets struct {
+// AuctionRecords keeps the records of the latest auctions in memory. It is safe for concurrent use.
+type AuctionRecords struct {
 	mu    sync.RWMutex // guards the fields below
 	order []string     // ids, oldest first
 	byID  map[string]api.Sheet
 	rows  int
 }
 
-// NewSheets returns an empty store.
-func NewSheets() *Sheets {
-	return &Sheets{byID: map[string]api.Sheet{}}
+// NewAuctionRecords returns an empty store.
+func NewAuctionRecords() *AuctionRecords {
+	return &AuctionRecords{byID: map[string]api.Sheet{}}
 }
 
 // Add stores s. It drops the oldest records if there are too many, but never s itself.
-func (k *Sheets) Add(s api.Sheet) {
+func (k *AuctionRecords) Add(s api.Sheet) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if _, ok := k.byID[s.ID]; ok {
@@ -47,7 +47,7 @@ func (k *Sheets) Add(s api.Sheet) {
 func recordSize(s api.Sheet) int { return len(s.Slots) + len(s.Awards) }
 
 // Get returns the record of an auction, if it is still stored. Its slices are shared and must not be changed.
-func (k *Sheets) Get(id string) (api.Sheet, bool) {
+func (k *AuctionRecords) Get(id string) (api.Sheet, bool) {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
 	s, ok := k.byID[id]
@@ -56,7 +56,7 @@ func (k *Sheets) Get(id string) (api.Sheet, bool) {
 
 // Of returns the records of all stored auctions of a slot, newest first. Their slices are shared and must not be
 // changed.
-func (k *Sheets) Of(job string, incarnation int64, slot int) []api.Sheet {
+func (k *AuctionRecords) Of(job string, incarnation int64, slot int) []api.Sheet {
 	k.mu.RLock()
 	defer k.mu.RUnlock()
 	var out []api.Sheet
@@ -68,8 +68,8 @@ func (k *Sheets) Of(job string, incarnation int64, slot int) []api.Sheet {
 	return out
 }
 
-// SheetForSlot returns the auction record s with only what concerns one slot, so that it fits into a message.
-func SheetForSlot(s api.Sheet, slot int) api.Sheet {
+// RecordForSlot returns the auction record s with only what concerns one slot, so that it fits into a message.
+func RecordForSlot(s api.Sheet, slot int) api.Sheet {
 	s.Slots = []int{slot}
 	rows := []api.SheetRow{}
 	for _, row := range s.Awards {

@@ -139,7 +139,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestSheets(t *testing.T) {
-	records := bidding.NewSheets()
+	records := bidding.NewAuctionRecords()
 	record := func(i int, slots ...int) api.Sheet {
 		return api.Sheet{ID: fmt.Sprint("a", i), Job: "web", Life: 1, Slots: slots, Awards: []api.SheetRow{{Slot: slots[0]}}}
 	}
@@ -168,7 +168,7 @@ func TestSheets(t *testing.T) {
 	if len(huge) != 1 {
 		t.Fatal("the last auction is not kept")
 	}
-	if about := bidding.SheetForSlot(huge[0], 3); len(about.Slots) != 1 || len(about.Awards) != 0 {
+	if about := bidding.RecordForSlot(huge[0], 3); len(about.Slots) != 1 || len(about.Awards) != 0 {
 		t.Errorf("about slot 3: %v %v, want its slot and no award", about.Slots, about.Awards)
 	}
 }

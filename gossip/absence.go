@@ -67,7 +67,7 @@ func (s *Session) quarantine(now time.Time, out *SyncOutput) error {
 		if err := s.adoptFloor(now); err != nil {
 			return err
 		}
-		out.Aside = s.t.removeKeys(s.maybeRemoved)
+		out.Quarantined = s.t.removeKeys(s.maybeRemoved)
 		s.generation = s.t.generation
 	}
 	return nil

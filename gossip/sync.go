@@ -88,9 +88,9 @@ const (
 
 // SyncOutput is what the caller has to do after a step.
 type SyncOutput struct {
-	Merged Merged   // what the step changed in the table
-	Aside  []Record // records taken out of the table after Merged; write them to a file
-	Before Meta     // the table's Meta before the quarantine; if writing the file fails, restore it and the records
+	Merged      Merged   // what the step changed in the table
+	Quarantined []Record // records taken out of the table after Merged; write them to a file
+	Before      Meta     // the table's Meta before the quarantine; if writing the file fails, restore it and the records
 	// BothMissed reports that there were records to quarantine, but that each side missed removals of the other.
 	// So everything was kept.
 	BothMissed bool

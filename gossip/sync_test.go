@@ -60,7 +60,7 @@ func runSyncWith(now time.Time, a, b *syncSide, between func(turn int)) (frames 
 			if err != nil {
 				return frames, err
 			}
-			side.aside = append(side.aside, out.Aside...)
+			side.aside = append(side.aside, out.Quarantined...)
 			next = append(next, out.Send...)
 			if out.Complete {
 				done++

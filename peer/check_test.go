@@ -114,9 +114,9 @@ func (c *cluster) wrongContainers(n *node, held []runtime.Container) string {
 		if i < 0 {
 			return fmt.Sprintf("%s does not show the container of %s", n.name, l.Task())
 		}
-		if j, err := n.agent.Job(c.t.Context(), l.Job); err != nil || j.CreatedAt.UnixMilli() != l.Life || j.Template != shown[i].Hash {
+		if j, err := n.agent.Job(c.t.Context(), l.Job); err != nil || j.CreatedAt.UnixMilli() != l.Incarnation || j.Template != shown[i].Hash {
 			return fmt.Sprintf("%s on %s has template %s of life %d, its job has template %s of life %d, %v", l.Task(), n.name, shown[i].Hash,
-				l.Life, j.Template, j.CreatedAt.UnixMilli(), err)
+				l.Incarnation, j.Template, j.CreatedAt.UnixMilli(), err)
 		}
 	}
 	if used := self.Capacity.Sub(self.Free); used != sum {
@@ -266,15 +266,15 @@ type started struct {
 
 func (c *cluster) checkStart(h happened, before started) {
 	n, l := h.node, h.Labels
-	slot := fmt.Sprintf("%s %s %d", n.name, l.Task().Slot(), l.Life)
+	slot := fmt.Sprintf("%s %s %d", n.name, l.Task().Slot(), l.Incarnation)
 	if l.Epoch < before.last[slot] && !c.goesBack {
 		c.t.Errorf("%s started %s after epoch %d", n.name, l.Task(), before.last[slot])
 	}
 	before.last[slot] = l.Epoch
-	if since := c.complete[n][record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}]; !since.IsZero() && h.At.After(since) {
+	if since := c.complete[n][record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}]; !since.IsZero() && h.At.After(since) {
 		c.t.Errorf("%s started %s at %s, though it knew since %s that it is complete", n.name, l.Task(), clock(h.At), clock(since))
 	}
-	attempt := fmt.Sprintf("%s %d", l.Task(), l.Life)
+	attempt := fmt.Sprintf("%s %d", l.Task(), l.Incarnation)
 	if other := before.where[attempt]; other != nil && other != n && !c.twice {
 		c.t.Errorf("%s was started on both %s and %s", l.Task(), other.name, n.name)
 	}

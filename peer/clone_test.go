@@ -139,7 +139,7 @@ func TestClusterCloneCutOff(t *testing.T) {
 				c.restart(original)
 				c.pass(2 * time.Minute)
 				c.heal()
-				clone.agent.State().Membership.Call([]string{original.address()})
+				clone.agent.State().Membership.AddSeeds([]string{original.address()})
 				c.within(2*time.Minute, "the original goes on", allOf(standsBack(clone, original), ready(all), running(3, "web", all...)))
 				c.pass(time.Minute)
 				c.holds("it stays so", allOf(standsBack(clone, original), ready(all), running(3, "web", all...)))

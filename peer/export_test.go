@@ -13,7 +13,7 @@ import (
 
 // LastAuction returns the id of the last auction that this node held for a slot, or "".
 func (p *Peer) LastAuction(k record.SlotKey) string {
-	if all := p.loop.Auctioneer.Sheets().Of(k.Job, k.Incarnation, k.Slot); len(all) > 0 {
+	if all := p.loop.Auctioneer.Records().Of(k.Job, k.Incarnation, k.Slot); len(all) > 0 {
 		return all[0].ID
 	}
 	return ""

@@ -33,7 +33,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	w := p.state.View()
 	jobs := w.CurrentJobs()
 	for _, j := range jobs {
-		status.Counts(w, j, states)
+		status.CountStates(w, j, states)
 		status.CountHealth(w, j, health)
 	}
 	free, capacity := w.Node(p.ID).Free, p.state.Config.Capacity

@@ -116,7 +116,7 @@ type virtualHost interface {
 }
 
 // openTunnels opens the tunnel: the node's second libp2p host, which proxies the connections between tasks of two nodes.
-func (p *Peer) openTunnels() (_ *tunnel.Links, err error) {
+func (p *Peer) openTunnels() (_ *tunnel.Tunnel, err error) {
 	data := p2p.Config{UserAgent: "orch/" + p.state.Config.Version.Version}
 	if h, ok := p.state.Config.Host.(virtualHost); ok {
 		data.Transport = h.HostTransport
@@ -127,6 +127,6 @@ func (p *Peer) openTunnels() (_ *tunnel.Links, err error) {
 		}
 	}
 	return tunnel.Open(tunnel.Config{
-		Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MostAccepted: mesh.MostConnections(), Log: p.state.Log,
+		Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MaxAccepted: mesh.MaxConnections(), Log: p.state.Log,
 	})
 }

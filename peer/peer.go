@@ -60,7 +60,7 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	if err = p.state.OpenGossip(ctx); err != nil {
 		return err
 	}
-	var tunnels *tunnel.Links // nodes in virtual time have none, unless their host says how
+	var tunnels *tunnel.Tunnel // nodes in virtual time have none, unless their host says how
 	if _, virtual := p.state.Config.Host.(virtualHost); virtual || p.state.Config.Host == nil {
 		if tunnels, err = p.openTunnels(); err != nil {
 			return err

@@ -157,7 +157,7 @@ func TestClusterForgetsWhatWasSetAside(t *testing.T) {
 		dir := filepath.Join(n.path, "aside")
 		testkit.Must(t, os.MkdirAll(dir, 0o700))
 		for name, until := range map[string]time.Time{"old": c.now().Add(30 * time.Minute), "new": {}} {
-			b, err := json.Marshal(replica.Aside{
+			b, err := json.Marshal(replica.Quarantine{
 				Time: c.now().Add(-100 * 24 * time.Hour), Until: until, Records: []gossip.Record{{Key: record.JobPrefix + name}},
 			})
 			testkit.Must(t, err)

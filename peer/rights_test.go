@@ -177,7 +177,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 				c.play(func(s runtime.Spec) fake.Behaviour {
 					mu.Lock()
 					defer mu.Unlock()
-					started[fmt.Sprint(s.Labels.Life, s.Labels.Task())] = s
+					started[fmt.Sprint(s.Labels.Incarnation, s.Labels.Task())] = s
 					if why := tooMuch(s, strongTasks(n, started)); why != "" {
 						t.Errorf("task %s %s", s.Labels.Task(), why)
 					}
@@ -208,7 +208,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 							task, _ := n.agent.Task(t.Context(), name+".0")
 							mu.Lock()
 							for _, s := range strongTasks(n, started) {
-								if s.Labels.Job == name && s.Labels.Life == task.Life && s.Labels.Slot == 0 {
+								if s.Labels.Job == name && s.Labels.Incarnation == task.Life && s.Labels.Slot == 0 {
 									t.Errorf("the token has entered task %s, which has %v", s.Labels.Task(), s.Access.Needs())
 								}
 							}
@@ -245,7 +245,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 // strongTasks returns those of the started tasks that have something of their node, and whose jobs n still has in that incarnation.
 func strongTasks(n *node, started map[string]runtime.Spec) (out []runtime.Spec) {
 	for _, s := range started {
-		if j := n.agent.State().View().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Life &&
+		if j := n.agent.State().View().Job(s.Labels.Job); j != nil && !j.Removed && j.Incarnation() == s.Labels.Incarnation &&
 			len(s.Access.Needs()) > 0 {
 			out = append(out, s)
 		}

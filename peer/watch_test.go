@@ -153,7 +153,7 @@ func (c *cluster) checkFrozen() {
 		if !c.frozen[h.Labels.Job] {
 			continue
 		}
-		slot := fmt.Sprintf("%s %d", h.Labels.Task().Slot(), h.Labels.Life)
+		slot := fmt.Sprintf("%s %d", h.Labels.Task().Slot(), h.Labels.Incarnation)
 		switch h.Event {
 		case fake.Ran:
 			if running[slot] == nil {
@@ -210,7 +210,7 @@ func (c *cluster) leftBehind() string {
 		}
 		for _, h := range all {
 			j, err := n.agent.Job(c.t.Context(), h.Labels.Job)
-			if api.CodeOf(err) == api.JobNotFound || err == nil && j.CreatedAt.UnixMilli() != h.Labels.Life {
+			if api.CodeOf(err) == api.JobNotFound || err == nil && j.CreatedAt.UnixMilli() != h.Labels.Incarnation {
 				out = append(out, fmt.Sprintf("%s has %s %s of a job that is gone", n.name, h.State, h.ID))
 			}
 		}

@@ -82,7 +82,7 @@ func TestClusterPutBatch(t *testing.T) {
 		lives := map[int64]int{}
 		for _, h := range c.history() {
 			if h.Event == fake.Starting {
-				lives[h.Labels.Life]++
+				lives[h.Labels.Incarnation]++
 			}
 		}
 		if got := slices.Collect(maps.Values(lives)); !slices.Equal(got, []int{2, 2}) {

@@ -32,7 +32,7 @@ import (
 type Labels struct {
 	Cluster      string        `json:"cluster"`
 	Job          string        `json:"job"`
-	Life         int64         `json:"life"` // tells apart jobs that had the same name
+	Incarnation  int64         `json:"life"` // tells apart jobs that had the same name
 	Slot         int           `json:"slot"`
 	Epoch        uint64        `json:"epoch"`
 	Node         api.NodeID    `json:"node"`
@@ -52,8 +52,8 @@ func (l Labels) Check() error {
 	if !api.ValidJobName(l.Job) {
 		return fmt.Errorf("%.80q is not a job name", l.Job)
 	}
-	if l.Slot < 0 || l.Life < 0 {
-		return fmt.Errorf("slot %d of life %d is not a task", l.Slot, l.Life)
+	if l.Slot < 0 || l.Incarnation < 0 {
+		return fmt.Errorf("slot %d of life %d is not a task", l.Slot, l.Incarnation)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ var ErrNotFound = errors.New("no such container")
 var ErrBusy = errors.New("a container of this attempt exists")
 
 // ErrNoNetworkOwner is returned by Start for a sidecar if the container whose network namespace it is to join does not run.
-var ErrNoLender = errors.New("the container whose network it uses does not run")
+var ErrNoNetworkOwner = errors.New("the container whose network it uses does not run")
 
 // ErrNoLease is returned by Start if Spec.Lease has returned it: the node has no lease from a quorum, so the task must not write.
 var ErrNoLease = errors.New("its node does not reach enough other machines")
@@ -274,14 +274,14 @@ type Volume struct {
 // TaskVolume is a volume that a driver has created for a VOLUME directory of a task's image. The task's next container on the node
 // inherits it; see Spec.Keep.
 type TaskVolume struct {
-	Name    string
-	Job     string
-	Life    int64
-	Slot    int
-	Since   uint64 // the epoch since which the task had been on this node when the volume was created
-	Path    string // where the task mounts it
-	Made    time.Time
-	Running bool // a running container mounts it
+	Name        string
+	Job         string
+	Incarnation int64
+	Slot        int
+	Since       uint64 // the epoch since which the task had been on this node when the volume was created
+	Path        string // where the task mounts it
+	Made        time.Time
+	Running     bool // a running container mounts it
 }
 
 // VolumeDriver is a Driver whose tasks can have named volumes.

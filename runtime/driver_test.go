@@ -116,7 +116,7 @@ func dockerRig(t *testing.T) func(t *testing.T) rig {
 func (r rig) spec(what string) runtime.Spec {
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: r.cluster, Node: node, Job: "web", Life: 1763842000000, Slot: 3, Epoch: 2, Boot: "b1", TemplateHash: "abc",
+			Cluster: r.cluster, Node: node, Job: "web", Incarnation: 1763842000000, Slot: 3, Epoch: 2, Boot: "b1", TemplateHash: "abc",
 			Resources: api.Resources{CPUs: 100, Memory: 64 << 20}, Ports: []api.Port{}, StopTimeout: api.Duration(time.Second),
 		},
 		Image: r.image, Command: r.commands[what],
@@ -175,7 +175,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		if !ok || got.State != runtime.Running || !got.FinishedAt.IsZero() {
 			t.Errorf("List has %+v (%v), want it running", got, ok)
 		}
-		if got.Labels.Task() != spec.Labels.Task() || got.Labels.Life != spec.Labels.Life || got.Labels.Boot != "b1" ||
+		if got.Labels.Task() != spec.Labels.Task() || got.Labels.Incarnation != spec.Labels.Incarnation || got.Labels.Boot != "b1" ||
 			got.Labels.TemplateHash != "abc" || got.Labels.Resources != spec.Labels.Resources || got.Labels.StopTimeout != spec.Labels.StopTimeout {
 			t.Errorf("labels came back as %+v, want %+v", got.Labels, spec.Labels)
 		}
@@ -226,7 +226,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 			func(*runtime.Labels) {},
 			func(l *runtime.Labels) { l.Epoch++ },
 			func(l *runtime.Labels) { l.Slot++ },
-			func(l *runtime.Labels) { l.Life++ },
+			func(l *runtime.Labels) { l.Incarnation++ },
 			func(l *runtime.Labels) { l.Job = "db" },
 		} {
 			spec := r.spec("run")
@@ -320,7 +320,7 @@ var behaviours = map[string]func(t *testing.T, r rig){
 			"hidden":     func(l *runtime.Labels) { l.Job = ".x" },
 			"newline":    func(l *runtime.Labels) { l.Job = "web\n" },
 			"slot":       func(l *runtime.Labels) { l.Slot = -1 },
-			"life":       func(l *runtime.Labels) { l.Life = -1 },
+			"life":       func(l *runtime.Labels) { l.Incarnation = -1 },
 			"other node": func(l *runtime.Labels) { l.Node = "12D3KooWOther" },
 			"cluster":    func(l *runtime.Labels) { l.Cluster = "other" },
 		} {

@@ -33,7 +33,7 @@ type VolumeFiles struct {
 }
 
 // BoundDir returns the host directory to which the volume's options bind it, or "" if the engine has chosen where its data are.
-func (v VolumeFiles) Stands() string {
+func (v VolumeFiles) BoundDir() string {
 	return api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
 }
 

@@ -93,7 +93,7 @@ func TestLabCommand(t *testing.T) {
 		}
 		return nil
 	}))
-	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
+	if _, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		t.Errorf("the lab says %v, want %v", err, daemon.ErrNoLab)
 	}
 }

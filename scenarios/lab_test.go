@@ -160,7 +160,7 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 	must(t, err)
 	procs, err := l.Procs()
 	must(t, err)
-	if got, err := l.Copies(t.Context()); err != nil || len(got) != 2 || got[0].Task != "web.0" || got[1].Task != "web.0" {
+	if got, err := l.Instances(t.Context()); err != nil || len(got) != 2 || got[0].Task != "web.0" || got[1].Task != "web.0" {
 		t.Errorf("Copies = %v, %v, want one of web.0 of each node", got, err)
 	}
 	for _, p := range procs {

@@ -24,7 +24,7 @@ const (
 	callTimeout = 3 * time.Second
 	// awardTimeout limits the RPC of one award. It is longer than bidding.AwardTimeout, so that the auction
 	// decides when to give up, and not the stream.
-	awardTimeout = bidding.AwardPatience + 5*time.Second
+	awardTimeout = bidding.AwardTimeout + 5*time.Second
 	// aliveInterval is how often the auctioneer checks that the nodes it waits for are alive.
 	aliveInterval = 200 * time.Millisecond
 )
@@ -56,16 +56,16 @@ type Auctioneer struct {
 	cfg     Config
 	calls   *p2p.Client
 	seq     bidding.Sequence
-	records *bidding.Sheets
+	records *bidding.AuctionRecords
 }
 
 // New returns an auctioneer that has held no auction yet.
 func New(cfg Config) *Auctioneer {
-	return &Auctioneer{cfg: cfg, calls: p2p.NewClient(cfg.Host, BidProtocol, frameLimits), records: bidding.NewSheets()}
+	return &Auctioneer{cfg: cfg, calls: p2p.NewClient(cfg.Host, BidProtocol, frameLimits), records: bidding.NewAuctionRecords()}
 }
 
-// Sheets returns the records of the latest auctions.
-func (a *Auctioneer) Sheets() *bidding.Sheets { return a.records }
+// Records returns the records of the latest auctions.
+func (a *Auctioneer) Records() *bidding.AuctionRecords { return a.records }
 
 // Hold runs one auction and returns its result and its auction record. It returns when every slot is placed or
 // given up, or soon after ctx ends. It can take long: the auctioneer waits for nodes that are slow to answer an
@@ -74,7 +74,7 @@ func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result,
 	lot.Auctioneer, lot.AuctioneerName, lot.Boot = a.cfg.Self, a.cfg.Name, a.cfg.Boot
 	auction := bidding.NewAuction(lot, &a.seq)
 	a.run(ctx, auction)
-	result, record := auction.Result(), auction.Sheet(time.Now())
+	result, record := auction.Result(), auction.Record(time.Now())
 	if !lot.Dry {
 		a.records.Add(record)
 	}
@@ -156,7 +156,7 @@ func (a *Auctioneer) call(ctx context.Context, to api.NodeID, call bidding.Call)
 	if to == a.cfg.Self {
 		return a.cfg.Local.handleCall(ctx, to, call), nil
 	}
-	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Ask, to, call)
+	return exchange[bidding.Call, bidding.Bid](ctx, a.calls.Request, to, call)
 }
 
 func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Award) ([]bidding.Outcome, error) {

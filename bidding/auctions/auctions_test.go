@@ -104,10 +104,10 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 	defer s.mu.Unlock()
 	ans := bidding.Answer{Wire: wire.MaxVersion}
 	for _, slot := range aw.Slots {
-		key := bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: "web", Life: 1, Slot: slot.Slot}
+		key := bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: "web", Incarnation: 1, Slot: slot.Slot}
 		epoch, known := s.held[slot.Slot]
 		st := bidding.SlotView{
-			Job: web(), Life: 1, SameJob: true, Wanted: true, LastSeq: s.heard.Note(key, aw.Seq),
+			Job: web(), Incarnation: 1, SameJob: true, Wanted: true, LastSeq: s.heard.Note(key, aw.Seq),
 			Known: known, Epoch: epoch, Owner: s.id, Served: known,
 		}
 		v := bidding.Verdict{Refusal: s.refuse}
@@ -118,7 +118,7 @@ func (s *testNode) award(_ context.Context, from api.NodeID, aw bidding.Award) b
 		if v.Accept {
 			s.held[slot.Slot] = slot.Epoch
 			s.bidder.Ledger = s.bidder.Ledger.With(bidding.Claim{
-				Job: "web", Life: 1, Slot: slot.Slot, Epoch: slot.Epoch, Resources: mem(1),
+				Job: "web", Incarnation: 1, Slot: slot.Slot, Epoch: slot.Epoch, Resources: mem(1),
 			})
 			as.Record = []byte("accepted")
 		}
@@ -166,7 +166,7 @@ func web() api.Job {
 // lotFor returns n slots of the job web, for which the nodes are to be asked.
 func lotFor(n int, stopFirst bool, asked ...*testNode) bidding.Lot {
 	l := bidding.Lot{
-		ID: "a1", Call: bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: web(), Life: 1}, JobRecord: []byte("job"),
+		ID: "a1", Call: bidding.Call{Wire: wire.MaxVersion, Auction: "a1", Job: web(), Incarnation: 1}, JobRecord: []byte("job"),
 		Known: len(asked), StopFirst: stopFirst,
 	}
 	for i := range n {
@@ -236,7 +236,7 @@ func TestAuctionOverStreams(t *testing.T) {
 		if outcomes["accepted"] != 9 || outcomes["refused"] == 0 || outcomes["silent"] < above {
 			t.Errorf("outcomes on the sheet: %v", outcomes)
 		}
-		if kept, ok := d.Sheets().Get("a1"); !ok || kept.AuctioneerName != "me" || len(kept.Bids) != 5 {
+		if kept, ok := d.Records().Get("a1"); !ok || kept.AuctioneerName != "me" || len(kept.Bids) != 5 {
 			t.Errorf("the sheet kept: %v %+v", ok, kept)
 		}
 		all[1].mu.Lock()

@@ -55,9 +55,9 @@ func exchange[Q, A bidding.Message](
 func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
 	s, limit := p2p.NewServer(h, log), p2p.NewStreamLimit(maxServed, maxServedPerPeer)
 	handler := p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: serveTimeout}
-	handler.Answer = respondWith(handlers.handleCall)
+	handler.Serve = respondWith(handlers.handleCall)
 	s.Handle(BidProtocol, handler)
-	handler.Answer = respondWith(handlers.handleAward)
+	handler.Serve = respondWith(handlers.handleAward)
 	s.Handle(AwardProtocol, handler)
 	return s
 }

@@ -67,7 +67,7 @@ func TestRecoverFromAnAgent(t *testing.T) {
 	job.Name, job.Driver, job.Command, job.Replicas = "web", "process", []string{"run"}, 2
 	value, err := json.Marshal(record.Job{Spec: job})
 	testkit.Must(t, err)
-	file, err := json.Marshal(replica.Aside{Time: time.Now(), Peer: "n2",
+	file, err := json.Marshal(replica.Quarantine{Time: time.Now(), Peer: "n2",
 		Records: []gossip.Record{{Key: "j/web", Value: value, Stamp: gossip.Stamp{Major: 7, Minor: 3, Writer: "w"}, Time: 7}}})
 	testkit.Must(t, err)
 	testkit.Must(t, os.Mkdir(filepath.Join(dir.Path, "aside"), 0o700))

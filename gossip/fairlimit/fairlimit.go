@@ -10,7 +10,7 @@ import (
 )
 
 // ErrOverLimit is the cause with which a context of [Limit.Begin] is canceled if its user is refused or evicted.
-var ErrMost = errors.New("no more can be open at once, and this user has most of them")
+var ErrOverLimit = errors.New("no more can be open at once, and this user has most of them")
 
 // Limit bounds the number of concurrent uses of a resource. It is safe for concurrent use.
 type Limit struct {
@@ -37,7 +37,7 @@ func NewRolling(most int) *Limit {
 }
 
 // Max returns how many uses the limit allows at once.
-func (l *Limit) Most() int { return l.limit }
+func (l *Limit) Max() int { return l.limit }
 
 // Begin counts one use for user until the caller calls end. At the limit, it evicts the oldest entry of the user
 // that holds the most, whose context is canceled with [ErrOverLimit]. If user itself would hold the most, the
@@ -55,10 +55,10 @@ func (l *Limit) Begin(ctx context.Context, user string) (_ context.Context, end 
 			}
 		}
 		if largest == user && (!l.evictOwn || len(l.users[user]) == 0) {
-			stop(ErrMost)
+			stop(ErrOverLimit)
 			return ctx, func() {}
 		}
-		l.remove(largest, l.users[largest][0], ErrMost)
+		l.remove(largest, l.users[largest][0], ErrOverLimit)
 	}
 	l.total++
 	l.users[user] = append(l.users[user], own)

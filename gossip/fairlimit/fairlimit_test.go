@@ -25,8 +25,8 @@ func goOn(t *testing.T, limit func(most int) *fairlimit.Limit, tests map[string]
 			switch {
 			case ctx.Err() == nil:
 				got = append(got, strconv.Itoa(i+1))
-			case !errors.Is(context.Cause(ctx), fairlimit.ErrMost):
-				t.Errorf("of %s, number %d ended with %v, want %v", order, i+1, context.Cause(ctx), fairlimit.ErrMost)
+			case !errors.Is(context.Cause(ctx), fairlimit.ErrOverLimit):
+				t.Errorf("of %s, number %d ended with %v, want %v", order, i+1, context.Cause(ctx), fairlimit.ErrOverLimit)
 			}
 		}
 		if open := strings.Join(got, " "); open != want {

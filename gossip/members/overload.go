@@ -19,7 +19,7 @@ const (
 // once.
 //
 // OverloadMonitor does no I/O. The zero value is ready to use. It is safe for concurrent use.
-type LatenessGuard struct {
+type OverloadMonitor struct {
 	mu          sync.Mutex    // guards the fields below
 	currentMax  time.Duration // greatest lateness since windowStart
 	previousMax time.Duration // greatest lateness in the window before
@@ -35,7 +35,7 @@ type suspicion struct {
 }
 
 // RecordLateness records how late a timer of this node fired.
-func (d *LatenessGuard) RecordLateness(now time.Time, late time.Duration) {
+func (d *OverloadMonitor) RecordLateness(now time.Time, late time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now.Sub(d.windowStart) > latenessWindow {
@@ -45,21 +45,21 @@ func (d *LatenessGuard) RecordLateness(now time.Time, late time.Duration) {
 }
 
 // Lateness returns the greatest lateness of the last ten to twenty seconds.
-func (d *LatenessGuard) Lateness() time.Duration {
+func (d *OverloadMonitor) Lateness() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return max(d.currentMax, d.previousMax)
 }
 
 // PingTimeout returns how long to wait for the answer to a ping.
-func (d *LatenessGuard) PingTimeout() time.Duration {
+func (d *OverloadMonitor) PingTimeout() time.Duration {
 	return min(pingTimeoutFactor*d.Lateness(), maxPingTimeout)
 }
 
 // Failed must be called when Serf declares a living member failed. spared reports that the member still counts as
 // alive. If round is not 0, the caller must ping the member and pass the result to PingDone. This node counts as
 // overloaded if a timer was recently late by more than from.
-func (d *LatenessGuard) Failed(name string, from time.Duration) (spared bool, round uint64) {
+func (d *OverloadMonitor) Failed(name string, from time.Duration) (spared bool, round uint64) {
 	late := d.Lateness() > from
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -79,7 +79,7 @@ func (d *LatenessGuard) Failed(name string, from time.Duration) (spared bool, ro
 
 // PingDone records the result of a ping that Failed asked for. It returns true if the member answered, and must be
 // pinged again after a while.
-func (d *LatenessGuard) PingDone(name string, round uint64, answered bool) (again bool) {
+func (d *OverloadMonitor) PingDone(name string, round uint64, answered bool) (again bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s := d.suspects[name]
@@ -91,7 +91,7 @@ func (d *LatenessGuard) PingDone(name string, round uint64, answered bool) (agai
 }
 
 // Forget must be called when Serf finds the member alive again, or when it counts as failed.
-func (d *LatenessGuard) Forget(name string) {
+func (d *OverloadMonitor) Forget(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.suspects, name)

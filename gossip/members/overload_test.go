@@ -12,7 +12,7 @@ import (
 func TestDoubts(t *testing.T) {
 	const from = 100 * time.Millisecond
 	now := time.Unix(1000, 0)
-	var d members.LatenessGuard
+	var d members.OverloadMonitor
 	failed := func(name string, spared, asks bool) uint64 {
 		t.Helper()
 		got, round := d.Failed(name, from)
@@ -54,7 +54,7 @@ func TestDoubts(t *testing.T) {
 
 func TestDoubtsPatience(t *testing.T) {
 	for late, want := range map[time.Duration]time.Duration{0: 0, 50 * time.Millisecond: time.Second, time.Second: 5 * time.Second} {
-		var d members.LatenessGuard
+		var d members.OverloadMonitor
 		if d.RecordLateness(time.Unix(1000, 0), late); d.PingTimeout() != want {
 			t.Errorf("late by %s: patience %s, want %s", late, d.PingTimeout(), want)
 		}

@@ -10,13 +10,13 @@ const (
 	Checking Standing = "w" // the boot has a new address, and does not know yet whether the node still runs elsewhere
 	Clone    Standing = "c" // the boot has found the original running elsewhere
 
-	Unsaid Standing = ""  // the boot runs a release that gossips no standing
-	Rival  Standing = "r" // such a boot that was seen alive together with one at the address in the node's member record
+	Unreported Standing = ""  // the boot runs a release that gossips no standing
+	Rival      Standing = "r" // such a boot that was seen alive together with one at the address in the node's member record
 )
 
 // Excluded reports whether a boot with this standing is excluded from the cluster because it is or may be a clone.
 // Such a boot takes part in Serf's gossip, and in nothing else.
-func (s Standing) Apart() bool { return s == Checking || s == Clone || s == Rival }
+func (s Standing) Excluded() bool { return s == Checking || s == Clone || s == Rival }
 
 // A Twin is another boot of this node that gossip takes for alive, at another address.
 type Twin struct {

@@ -48,7 +48,7 @@ func NewClient(h host.Host, id protocol.ID, limits wire.Limits) *Client {
 
 // Request sends a request to a peer, and reads the response. If a pooled stream fails, Request retries on another
 // one, so the request may arrive twice. It returns when ctx ends, at the latest.
-func (c *Client) Ask(ctx context.Context, to peer.ID, request, response any) error {
+func (c *Client) Request(ctx context.Context, to peer.ID, request, response any) error {
 	for {
 		s := c.take(to)
 		again := s != nil

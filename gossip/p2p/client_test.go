@@ -17,7 +17,7 @@ func TestClient(t *testing.T) {
 		s, of, client := pair(t)
 		var streams atomic.Int32
 		s.Handle("/greet",
-			p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(_ context.Context, s *p2p.Stream) error {
+			p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Serve: func(_ context.Context, s *p2p.Stream) error {
 				streams.Add(1)
 				for range tt.answers {
 					var name string
@@ -35,7 +35,7 @@ func TestClient(t *testing.T) {
 		c := p2p.NewClient(client, "/greet", limits)
 		for range 10 {
 			var got string
-			if err := c.Ask(t.Context(), of.ID(), "orch", &got); err != nil || got != "hello orch" {
+			if err := c.Request(t.Context(), of.ID(), "orch", &got); err != nil || got != "hello orch" {
 				t.Errorf("with %d answers on each stream: got %q, %v, want hello orch", tt.answers, got, err)
 			}
 		}
@@ -50,7 +50,7 @@ func TestClientEnds(t *testing.T) {
 	s, of, client := pair(t)
 	asked := make(chan struct{})
 	s.Handle("/greet",
-		p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(ctx context.Context, s *p2p.Stream) error {
+		p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Serve: func(ctx context.Context, s *p2p.Stream) error {
 			for {
 				var name string
 				if err := s.Receive(&name); err != nil {
@@ -67,16 +67,16 @@ func TestClientEnds(t *testing.T) {
 		}})
 	c := p2p.NewClient(client, "/greet", limits)
 	var got string
-	testkit.Must(t, c.Ask(t.Context(), of.ID(), "first", &got))
+	testkit.Must(t, c.Request(t.Context(), of.ID(), "first", &got))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		<-asked
 		cancel()
 	}()
-	if err := c.Ask(ctx, of.ID(), "nobody", &got); !errors.Is(err, context.Canceled) {
+	if err := c.Request(ctx, of.ID(), "nobody", &got); !errors.Is(err, context.Canceled) {
 		t.Errorf("a question without an answer: got %v, want that its context has ended", err)
 	}
-	if err := c.Ask(t.Context(), of.ID(), "second", &got); err != nil || got != "hello second" {
+	if err := c.Request(t.Context(), of.ID(), "second", &got); err != nil || got != "hello second" {
 		t.Errorf("the next question: got %q, %v, want hello second", got, err)
 	}
 }

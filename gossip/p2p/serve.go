@@ -40,7 +40,7 @@ type Handler struct {
 
 	// Serve handles one stream. When ctx ends, or if Serve returns an error, the stream is reset; otherwise the
 	// Server closes it.
-	Answer func(ctx context.Context, s *Stream) error
+	Serve func(ctx context.Context, s *Stream) error
 
 	// Refusal is the response to a stream that exceeds the limit Streams. If it is nil, such streams are reset.
 	// RefusalStreams limits the streams on which it is being sent.
@@ -113,7 +113,7 @@ func (h Handler) handle(ctx context.Context, st *Stream, log logrus.FieldLogger)
 		return ErrTooManyStreams
 	}
 	defer h.Streams.Release(from)
-	return h.Answer(ctx, st)
+	return h.Serve(ctx, st)
 }
 
 // Close ends the context of all streams, and waits for their handlers.

@@ -30,7 +30,7 @@ func pair(t *testing.T) (s *p2p.Server, of, client host.Host) {
 
 func TestAsk(t *testing.T) {
 	s, of, client := pair(t)
-	s.Handle("/greet", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Answer: func(_ context.Context, s *p2p.Stream) error {
+	s.Handle("/greet", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Serve: func(_ context.Context, s *p2p.Stream) error {
 		var name string
 		if err := s.Receive(&name); err != nil {
 			return err
@@ -60,7 +60,7 @@ func TestNoPlace(t *testing.T) {
 	s, of, client := pair(t)
 	entered := make(chan struct{})
 	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 1), Limits: limits, Refusal: "busy",
-		RefusalStreams: p2p.NewStreamLimit(4, 4), Answer: func(ctx context.Context, s *p2p.Stream) error {
+		RefusalStreams: p2p.NewStreamLimit(4, 4), Serve: func(ctx context.Context, s *p2p.Stream) error {
 			entered <- struct{}{}
 			var question string
 			return errors.Join(s.Receive(&question), s.Send("done"))
@@ -102,7 +102,7 @@ func TestCloseServer(t *testing.T) {
 	s, of, client := pair(t)
 	entered, left := make(chan struct{}), false
 	s.Handle("/wait", p2p.Handler{Streams: p2p.NewStreamLimit(4, 4), Limits: limits, Timeout: time.Hour,
-		Answer: func(ctx context.Context, s *p2p.Stream) error {
+		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			close(entered)
 			<-ctx.Done()
 			left = true

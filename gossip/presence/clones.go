@@ -30,15 +30,15 @@ func (m *Membership) SetStanding(s members.Standing) {
 }
 
 // Excluded reports whether this boot is excluded from the cluster because it is or may be a clone.
-func (m *Membership) Apart() bool {
+func (m *Membership) Excluded() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.standing.Apart()
+	return m.standing.Excluded()
 }
 
 // toConnect returns the members to which this boot keeps connections.
 func (m *Membership) toConnect() map[string]members.Member {
-	if m.Apart() {
+	if m.Excluded() {
 		return nil
 	}
 	return m.livingOthers()
@@ -46,7 +46,7 @@ func (m *Membership) toConnect() map[string]members.Member {
 
 // refuseIfExcluded closes a new libp2p connection while this boot is excluded as a possible clone.
 func (m *Membership) refuseIfExcluded(_ network.Network, c network.Conn) {
-	if m.Apart() {
+	if m.Excluded() {
 		go func() { _ = c.Close() }() // libp2p waits for this call before it closes a connection
 	}
 }
@@ -109,7 +109,7 @@ func (m *Membership) markRivals(fresh map[string]members.Member, now time.Time) 
 		if was.Standing == members.Rival {
 			mem.Standing = members.Rival
 			fresh[name] = mem
-		} else if mem.Status == members.Alive && was.Status == members.Alive && !mem.Standing.Apart() && now.Sub(was.Since) > long {
+		} else if mem.Status == members.Alive && was.Status == members.Alive && !mem.Standing.Excluded() && now.Sub(was.Since) > long {
 			old[mem.ID] = append(old[mem.ID], mem)
 		}
 	}
@@ -121,7 +121,7 @@ func (m *Membership) markRivals(fresh map[string]members.Member, now time.Time) 
 		at := m.cfg.Recorded(id)
 		recorded := func(mem members.Member) bool { return mem.GossipAddr().String() == at }
 		for _, mem := range boots {
-			if mem.Standing == members.Unsaid && !recorded(mem) && slices.ContainsFunc(boots, recorded) {
+			if mem.Standing == members.Unreported && !recorded(mem) && slices.ContainsFunc(boots, recorded) {
 				mem.Standing = members.Rival
 				fresh[serfName(id, mem.Boot)] = mem
 			}

@@ -30,7 +30,7 @@ type dialbackRequest struct {
 }
 
 // DialbackResponse is what a member found when it dialled the three ports of the node that asked for it.
-type DialbackAnswer struct {
+type DialbackResponse struct {
 	GossipTCP members.ProbeResult `json:"gossip_tcp"`
 	GossipUDP members.ProbeResult `json:"gossip_udp"`
 	PeerTCP   members.ProbeResult `json:"peer_tcp"`
@@ -92,7 +92,7 @@ func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 
 // askDialback asks helper to dial this node's ports, and retries until it responds or ctx ends: a busy helper may
 // not know this boot yet, or may refuse further requests.
-func (m *Membership) askDialback(ctx context.Context, helper peer.ID) (answer DialbackAnswer, err error) {
+func (m *Membership) askDialback(ctx context.Context, helper peer.ID) (answer DialbackResponse, err error) {
 	again := time.NewTicker(dialbackRetry)
 	defer again.Stop()
 	for {
@@ -113,7 +113,7 @@ func (m *Membership) askDialback(ctx context.Context, helper peer.ID) (answer Di
 
 // ExplainDialback returns an error that names the ports of self that the member at from could not
 // reach, or nil if it reached all.
-func ExplainDialback(from string, self members.Member, a DialbackAnswer) error {
+func ExplainDialback(from string, self members.Member, a DialbackResponse) error {
 	type port struct {
 		number int
 		proto  string
@@ -159,7 +159,7 @@ func (m *Membership) serveDialback(ctx context.Context, st *p2p.Stream) error {
 	if !ok {
 		return errors.New("the node that asks for a dialback is not a member")
 	}
-	var answer DialbackAnswer
+	var answer DialbackResponse
 	var probes sync.WaitGroup
 	probes.Go(func() { answer.GossipUDP = m.ping(ctx, asker) })
 	probes.Go(func() {

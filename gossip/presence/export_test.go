@@ -84,7 +84,7 @@ func ReadDialback(s network.Stream) (boot string, err error) {
 }
 
 // ReadDialbackAnswer reads the answer to it.
-func ReadDialbackAnswer(s network.Stream) (a DialbackAnswer, err error) {
+func ReadDialbackAnswer(s network.Stream) (a DialbackResponse, err error) {
 	return a, p2p.NewStream(s, frameLimits).Receive(&a)
 }
 

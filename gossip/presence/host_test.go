@@ -186,19 +186,19 @@ func TestExplainDialback(t *testing.T) {
 	self := members.Member{Addr: netip.MustParseAddr("192.168.1.9"), GossipPort: 7071, PeerPort: 7072}
 	const o, r, u = members.ProbeOpen, members.ProbeRefused, members.ProbeUnclear
 	tests := []struct {
-		answer presence.DialbackAnswer
+		answer presence.DialbackResponse
 		want   string
 	}{
-		{presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: o}, "<nil>"},
-		{presence.DialbackAnswer{GossipTCP: o, GossipUDP: u, PeerTCP: o},
+		{presence.DialbackResponse{GossipTCP: o, GossipUDP: o, PeerTCP: o}, "<nil>"},
+		{presence.DialbackResponse{GossipTCP: o, GossipUDP: u, PeerTCP: o},
 			"203.0.113.7 cannot reach this node at 192.168.1.9:7071/udp (tcp works): open UDP 7071 or give --advertise"},
 		{
-			presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: r},
+			presence.DialbackResponse{GossipTCP: o, GossipUDP: o, PeerTCP: r},
 			"(7072/tcp refuses; the rest works): open TCP 7072 or give --advertise",
 		},
-		{presence.DialbackAnswer{GossipTCP: u, GossipUDP: u, PeerTCP: u},
+		{presence.DialbackResponse{GossipTCP: u, GossipUDP: u, PeerTCP: u},
 			"(7071/tcp does not answer, 7071/udp does not answer, 7072/tcp does not answer): open TCP 7071, UDP 7071, TCP 7072"},
-		{presence.DialbackAnswer{}, "7071/tcp does not answer"},
+		{presence.DialbackResponse{}, "7071/tcp does not answer"},
 	}
 	for _, tt := range tests {
 		if got := fmt.Sprint(presence.ExplainDialback("203.0.113.7", self, tt.answer)); !strings.Contains(got, tt.want) {
@@ -218,7 +218,7 @@ func (s readStream) Read(b []byte) (int, error) { return s.r.Read(b) }
 // FuzzDialback checks any request for a dialback, and any answer.
 func FuzzDialback(f *testing.F) {
 	const o, r, u = members.ProbeOpen, members.ProbeRefused, members.ProbeUnclear
-	for _, answer := range []presence.DialbackAnswer{{GossipTCP: o, GossipUDP: o, PeerTCP: o}, {GossipTCP: o, GossipUDP: u, PeerTCP: r}} {
+	for _, answer := range []presence.DialbackResponse{{GossipTCP: o, GossipUDP: o, PeerTCP: o}, {GossipTCP: o, GossipUDP: u, PeerTCP: r}} {
 		b, err := json.Marshal(answer)
 		testkit.Must(f, err)
 		f.Add(frameOf(string(b)))
@@ -236,7 +236,7 @@ func FuzzDialback(f *testing.F) {
 			return
 		}
 		err = presence.ExplainDialback("203.0.113.7", self, a)
-		if well := a == (presence.DialbackAnswer{GossipTCP: o, GossipUDP: o, PeerTCP: o}); (err == nil) != well {
+		if well := a == (presence.DialbackResponse{GossipTCP: o, GossipUDP: o, PeerTCP: o}); (err == nil) != well {
 			t.Errorf("%+v: got %v", a, err)
 		}
 		if err != nil && (!errors.Is(err, presence.ErrUnreachable) || len(err.Error()) > 300) {

@@ -307,7 +307,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 
 // AddSeeds adds addresses to the seeds and has them dialled now, even those of removed nodes. The peer book
 // remembers the nodes that answer.
-func (m *Membership) Call(addrs []string) {
+func (m *Membership) AddSeeds(addrs []string) {
 	m.bookMu.Lock()
 	seeds := slices.Clone(m.seeds)
 	for _, addr := range addrs {
@@ -327,7 +327,7 @@ func (m *Membership) Call(addrs []string) {
 
 // SawOtherSecret reports whether the latest redial of absent nodes met a node with another cluster secret. The
 // secret may have been rotated while this node was away.
-func (m *Membership) Strangers() bool { return m.sawOtherSecret.Load() }
+func (m *Membership) SawOtherSecret() bool { return m.sawOtherSecret.Load() }
 
 func (m *Membership) updateBook() {
 	newest := members.Newest(m.Members())

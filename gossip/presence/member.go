@@ -48,7 +48,7 @@ func parseMember(s serf.Member) (m members.Member, ok bool) {
 	m.Addr, m.GossipPort = addr.Unmap(), int(s.Port)
 	started, err1 := strconv.ParseInt(s.Tags[tagStarted], 36, 64)
 	peerPort, err2 := strconv.ParseUint(s.Tags[tagPeerPort], 10, 16)
-	if m.Standing = members.Standing(s.Tags[tagStanding]); m.Standing.Apart() {
+	if m.Standing = members.Standing(s.Tags[tagStanding]); m.Standing.Excluded() {
 		peerPort, err2 = 0, nil
 	}
 	if m.Versions, ok = parseWire(s.Tags[tagWire]); err1 != nil || err2 != nil || !ok {

@@ -115,7 +115,7 @@ type Membership struct {
 	redialNow      chan struct{} // wakes redialLoop
 	resolveNow     chan struct{} // wakes resolveLoop
 	tasks          sync.WaitGroup
-	overload       members.LatenessGuard
+	overload       members.OverloadMonitor
 	closeCtx       context.Context // ends with Close
 	closeCancel    context.CancelFunc
 	sawOtherSecret atomic.Bool // the latest redial met a node with another cluster secret
@@ -243,9 +243,9 @@ func (m *Membership) Open(ctx context.Context) error {
 	if m.cfg.Host != nil {
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
-		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.detector.serve})
+		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.detector.serve})
 		m.server.Handle(dialbackProtocol, p2p.Handler{
-			Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Answer: m.serveDialback,
+			Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.serveDialback,
 		})
 	}
 	return nil

@@ -34,7 +34,7 @@ func (m *Membership) Members() []members.Member {
 // clones.
 func (m *Membership) counted(all map[string]members.Member) []members.Member {
 	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool {
-		return mem.Standing.Apart() && !m.isThisBoot(mem)
+		return mem.Standing.Excluded() && !m.isThisBoot(mem)
 	})
 }
 
@@ -102,7 +102,7 @@ func (m *Membership) Knows(id, boot string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	mem, ok := m.members[serfName(id, boot)]
-	return ok && !mem.Standing.Apart()
+	return ok && !mem.Standing.Excluded()
 }
 
 // newestBoot returns the current boot of a node: a living one if there is any, and among several the last to

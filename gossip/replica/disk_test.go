@@ -86,7 +86,7 @@ func FuzzDiskMeta(f *testing.F) {
 // it can be written again.
 func FuzzAsideFile(f *testing.F) {
 	dir := f.TempDir()
-	name, err := replica.WriteAside(dir, replica.Aside{
+	name, err := replica.WriteAside(dir, replica.Quarantine{
 		Time: testStart, Peer: "p", Records: []gossip.Record{jobRecord("a", 1, 1, "n")}, Settled: []string{"j/b"},
 	})
 	testkit.Must(f, err)
@@ -97,9 +97,9 @@ func FuzzAsideFile(f *testing.F) {
 		`{"time":"` + strings.Repeat("0", 1000) + `"}`} {
 		f.Add([]byte(b))
 	}
-	read := func(t *testing.T, b []byte) replica.Aside {
+	read := func(t *testing.T, b []byte) replica.Quarantine {
 		testkit.Write(t, name, b)
-		list, err := replica.ListAside(dir)
+		list, err := replica.ListQuarantines(dir)
 		if err != nil || len(list) != 1 || list[0].File != name {
 			t.Fatalf("got %v, %v, want one file", list, err)
 		}

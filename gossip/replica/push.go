@@ -226,7 +226,7 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 	refused := 0
 	for _, req.Records = range r.table.Split(recs) {
 		var reply pushReply
-		if err := r.pushes.Ask(ctx, id, req, &reply); err != nil {
+		if err := r.pushes.Request(ctx, id, req, &reply); err != nil {
 			return greater, fmt.Errorf("push to %s: %w", id, err)
 		}
 		if reply.Unsynced {

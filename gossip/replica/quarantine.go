@@ -20,7 +20,7 @@ import (
 // Quarantine is a file of records that a node took out of its table after a long absence, because they may have
 // been removed on the other nodes meanwhile. The user, who sees them as "set aside", decides whether to restore
 // them.
-type Aside struct {
+type Quarantine struct {
 	File    string          `json:"-"`
 	Time    time.Time       `json:"time"`
 	Until   time.Time       `json:"until,omitzero"` // when the file is deleted; zero if that has not been decided
@@ -35,15 +35,15 @@ type Aside struct {
 
 // Quarantine writes records that are not in the table to a new quarantine file, as a sync does after a long
 // absence, and calls Config.OnQuarantine.
-func (r *Replica) SetAside(recs []gossip.Record) (err error) {
+func (r *Replica) Quarantine(recs []gossip.Record) (err error) {
 	if len(recs) == 0 {
 		return nil
 	}
 	defer r.deliverEvents()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	a := Aside{Time: r.cfg.Now(), Records: recs}
-	if a.File, err = writeQuarantine(r.cfg.AsideDir, a); err == nil {
+	a := Quarantine{Time: r.cfg.Now(), Records: recs}
+	if a.File, err = writeQuarantine(r.cfg.QuarantineDir, a); err == nil {
 		r.queueEvent(replicaEvent{quarantine: &a})
 	}
 	return err
@@ -51,7 +51,7 @@ func (r *Replica) SetAside(recs []gossip.Record) (err error) {
 
 // writeQuarantine writes a to a new file in dir, and returns its name when it is on disk. Calls must not
 // overlap.
-func writeQuarantine(dir string, a Aside) (string, error) {
+func writeQuarantine(dir string, a Quarantine) (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", fmt.Errorf("set aside: %w", err)
 	}
@@ -69,7 +69,7 @@ func writeQuarantine(dir string, a Aside) (string, error) {
 
 // save writes a to its file and waits for the disk. A crash leaves the old file or the new one. The old content is
 // overwritten on the disk, since jobs have passwords in their environment.
-func (a Aside) save() error {
+func (a Quarantine) save() error {
 	b, err := json.MarshalIndent(a, "", " ")
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (a Aside) save() error {
 
 // Drop removes the records for which the function returns true from the quarantine file, and overwrites them on
 // the disk. Calls must not overlap.
-func (a Aside) Drop(which func(gossip.Record) bool) error {
+func (a Quarantine) Drop(which func(gossip.Record) bool) error {
 	a.Records = slices.DeleteFunc(slices.Clone(a.Records), which)
 	if err := a.save(); err != nil {
 		return fmt.Errorf("drop what was set aside: %w", err)
@@ -88,7 +88,7 @@ func (a Aside) Drop(which func(gossip.Record) bool) error {
 }
 
 // KeepUntil stores in the quarantine file when it is to be deleted. Calls must not overlap.
-func (a Aside) KeepUntil(t time.Time) error {
+func (a Quarantine) KeepUntil(t time.Time) error {
 	a.Until = t.UTC()
 	if err := a.save(); err != nil {
 		return fmt.Errorf("keep what was set aside: %w", err)
@@ -96,26 +96,26 @@ func (a Aside) KeepUntil(t time.Time) error {
 	return nil
 }
 
-// ListAside reads the quarantine files in dir, oldest first. If dir does not exist, the list is empty. A file that
+// ListQuarantines reads the quarantine files in dir, oldest first. If dir does not exist, the list is empty. A file that
 // cannot be read is listed with its Damage and the time of its last change.
-func ListAside(dir string) ([]Aside, error) {
+func ListQuarantines(dir string) ([]Quarantine, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read what was set aside: %w", err)
 	}
-	var out []Aside
+	var out []Quarantine
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), "aside-") || filepath.Ext(e.Name()) != ".json" {
 			continue
 		}
 		out = append(out, readQuarantine(filepath.Join(dir, e.Name())))
 	}
-	slices.SortFunc(out, func(a, b Aside) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.File, b.File)) })
+	slices.SortFunc(out, func(a, b Quarantine) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.File, b.File)) })
 	return out, nil
 }
 
-func readQuarantine(name string) Aside {
-	a := Aside{File: name}
+func readQuarantine(name string) Quarantine {
+	a := Quarantine{File: name}
 	b, err := os.ReadFile(name)
 	if err == nil {
 		err = wire.Unmarshal(b, &a)
@@ -123,7 +123,7 @@ func readQuarantine(name string) Aside {
 	if err == nil {
 		return a
 	}
-	a = Aside{File: name, Damage: fmt.Errorf("read what was set aside in %s: %w", name, err)}
+	a = Quarantine{File: name, Damage: fmt.Errorf("read what was set aside in %s: %w", name, err)}
 	if info, err := os.Stat(name); err == nil {
 		a.Time = info.ModTime()
 	}

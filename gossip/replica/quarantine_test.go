@@ -21,7 +21,7 @@ func (c *testClock) now() time.Time {
 	return testStart.Add(time.Duration(c.seconds.Load()) * time.Second)
 }
 
-func awaitQuarantine(t *testing.T, told <-chan replica.Aside) (a replica.Aside) {
+func awaitQuarantine(t *testing.T, told <-chan replica.Quarantine) (a replica.Quarantine) {
 	t.Helper()
 	select {
 	case a = <-told:
@@ -42,10 +42,10 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 	clock.seconds.Add(1)
 	testkit.Await(t, "the tombstone to go", func() bool { return a.Len() == 0 && a.Meta().Floor > 0 })
 
-	told := make(chan replica.Aside, 1)
+	told := make(chan replica.Quarantine, 1)
 	b := newNode(t, func(c *replica.Config) {
 		c.Now = clock.now
-		c.OnAside = func(a replica.Aside) { told <- a }
+		c.OnQuarantine = func(a replica.Quarantine) { told <- a }
 	})
 	testkit.Must(t, b.Put(t.Context(), job, slotRecord("web", 7, 1, 1, "b")))
 	p2ptest.Connect(t, a.host, b.host)
@@ -53,7 +53,7 @@ func TestSetAsideGoesToAFile(t *testing.T) {
 	if len(quarantine.Records) != 2 || quarantine.Peer != a.host.ID().String() {
 		t.Errorf("set aside %+v", quarantine)
 	}
-	files, err := replica.ListAside(filepath.Join(filepath.Dir(b.path), "aside"))
+	files, err := replica.ListQuarantines(filepath.Join(filepath.Dir(b.path), "aside"))
 	if err != nil || len(files) != 1 || files[0].File != quarantine.File || !reflect.DeepEqual(files[0].Records, quarantine.Records) {
 		t.Errorf("files %+v, %v", files, err)
 	}
@@ -76,7 +76,7 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "aside")
 	testkit.Write(t, dir, "") // a file where the directory should be
-	away := newNode(t, func(c *replica.Config) { c.Now, c.AsideDir = now, dir })
+	away := newNode(t, func(c *replica.Config) { c.Now, c.QuarantineDir = now, dir })
 	job := jobRecord("web", 7, 1, "a")
 	testkit.Must(t, away.Put(t.Context(), job))
 	p2ptest.Connect(t, here.host, away.host)
@@ -101,11 +101,11 @@ func TestWhatCannotBeSetAsideIsNotBroughtBack(t *testing.T) {
 // until they have synced again.
 func TestSetAsideRequiresNewSyncs(t *testing.T) {
 	var clock testClock
-	told := make(chan replica.Aside, 1)
+	told := make(chan replica.Quarantine, 1)
 	start := func(retention time.Duration, members ...gossip.Member) *testNode {
 		return newNode(t, func(c *replica.Config) {
 			c.Now, c.Retention, c.SyncEvery = clock.now, retention, time.Hour
-			c.OnAside = func(a replica.Aside) { told <- a }
+			c.OnQuarantine = func(a replica.Quarantine) { told <- a }
 			c.Members = func() []gossip.Member { return members }
 		})
 	}
@@ -142,11 +142,11 @@ func TestSetAsideIsNotPushed(t *testing.T) {
 	here := newNode(t, func(c *replica.Config) {
 		c.Now, c.Retention = clock.now, 200*time.Millisecond
 	})
-	told, gate := make(chan replica.Aside, 1), make(chan struct{})
+	told, gate := make(chan replica.Quarantine, 1), make(chan struct{})
 	var shut atomic.Bool
 	back := newNode(t, func(c *replica.Config) {
 		c.Now = clock.now
-		c.OnAside = func(a replica.Aside) { told <- a }
+		c.OnQuarantine = func(a replica.Quarantine) { told <- a }
 		c.Members = func() []gossip.Member { // called at the beginning of a sync
 			if shut.Load() {
 				<-gate

@@ -33,8 +33,8 @@ type Config struct {
 	Path string    // data file
 	// QuarantineDir is the directory for files of quarantined records, see [Quarantine]. Default: "aside" next to
 	// Path.
-	AsideDir string
-	Rules    gossip.Rules
+	QuarantineDir string
+	Rules         gossip.Rules
 	// Members returns the members of the cluster according to their records, with or without this node. Tombstones
 	// are kept until every member has them. Default: none.
 	Members func() []gossip.Member
@@ -58,7 +58,7 @@ type Config struct {
 	// Replica.
 	OnChange func(changed []gossip.Record, dropped []string)
 	// OnQuarantine is called when records were moved to a quarantine file. It must not block.
-	OnAside func(a Aside)
+	OnQuarantine func(a Quarantine)
 	// OnSync is called after each sync that this node began, with its duration and its error. It
 	// must not block.
 	OnSync func(took time.Duration, err error)
@@ -120,7 +120,7 @@ type replicaPeer struct {
 type replicaEvent struct {
 	changed    []gossip.Record
 	dropped    []string
-	quarantine *Aside
+	quarantine *Quarantine
 }
 
 // New opens the data file and reads the table. It sends and writes nothing before Run. If
@@ -152,7 +152,7 @@ func New(cfg Config) (*Replica, error) {
 }
 
 func (c *Config) defaults() {
-	c.AsideDir = cmp.Or(c.AsideDir, filepath.Join(filepath.Dir(c.Path), "aside"))
+	c.QuarantineDir = cmp.Or(c.QuarantineDir, filepath.Join(filepath.Dir(c.Path), "aside"))
 	c.MaxRecords = cmp.Or(c.MaxRecords, gossip.DefaultMaxRecords)
 	c.MaxBytes = cmp.Or(c.MaxBytes, gossip.DefaultMaxBytes)
 	c.Retention = cmp.Or(c.Retention, gossip.DefaultRetention)

@@ -226,16 +226,16 @@ func TestStoreQuarantinesWhatItCannotRead(t *testing.T) {
 
 func TestAsideFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "aside")
-	if got, err := replica.ListAside(dir); err != nil || len(got) != 0 {
+	if got, err := replica.ListQuarantines(dir); err != nil || len(got) != 0 {
 		t.Errorf("no directory: %v, %v", got, err)
 	}
 	recs := []gossip.Record{jobRecord("a", 1, 1, "n"), jobRecord("b", 1, 1, "n")}
 	for range 2 { // both with the same time
-		if _, err := replica.WriteAside(dir, replica.Aside{Time: testStart, Peer: "p", Records: recs}); err != nil {
+		if _, err := replica.WriteAside(dir, replica.Quarantine{Time: testStart, Peer: "p", Records: recs}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	got, err := replica.ListAside(dir)
+	got, err := replica.ListQuarantines(dir)
 	if err != nil || len(got) != 2 {
 		t.Fatalf("list: %v, %v, want two files", got, err)
 	}
@@ -247,7 +247,7 @@ func TestAsideFiles(t *testing.T) {
 
 	testkit.Must(t, errors.Join(got[1].Drop(func(r gossip.Record) bool { return r.Key == "j/a" }),
 		os.WriteFile(got[0].File, []byte(`{"records": [`), 0o600)))
-	got, err = replica.ListAside(dir)
+	got, err = replica.ListQuarantines(dir)
 	if err != nil || len(got) != 2 {
 		t.Fatalf("list: %v, %v, want two files", got, err)
 	}

@@ -24,7 +24,7 @@ const (
 func (r *Replica) handler(all, each int, timeout time.Duration, answer func(context.Context, *p2p.Stream) error) p2p.Handler {
 	busy := fmt.Sprintf("busy: %d streams at once with one peer, %d with all: try again", each, all)
 	return p2p.Handler{
-		Streams: p2p.NewStreamLimit(all, each), Limits: frameLimits, Timeout: timeout, Answer: answer,
+		Streams: p2p.NewStreamLimit(all, each), Limits: frameLimits, Timeout: timeout, Serve: answer,
 		Refusal: pushReply{Busy: true, Error: busy}, RefusalStreams: r.refusalStreams, // a sync reads the Error of the same frame
 	}
 }

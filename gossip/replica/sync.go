@@ -199,8 +199,8 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 		r.log.WithField("peer", r.cfg.Name(c.peer)).
 			Warn("this node and a peer were both away and each missed removals: all records are kept, and removed ones may be back")
 	}
-	if len(out.Aside) > 0 {
-		err = r.saveQuarantined(c.peer, out.Aside, out.Before)
+	if len(out.Quarantined) > 0 {
+		err = r.saveQuarantined(c.peer, out.Quarantined, out.Before)
 	}
 	return out, err
 }
@@ -218,9 +218,9 @@ func (r *Replica) logBlocked(id peer.ID, err error) {
 // fails, it restores the records and the earlier Meta, so that the next sync again finds that this node has missed
 // removals. The caller holds r.mu.
 func (r *Replica) saveQuarantined(id peer.ID, recs []gossip.Record, before gossip.Meta) error {
-	a := Aside{Time: r.cfg.Now(), Peer: id.String(), Records: recs}
+	a := Quarantine{Time: r.cfg.Now(), Peer: id.String(), Records: recs}
 	var err error
-	if a.File, err = writeQuarantine(r.cfg.AsideDir, a); err != nil {
+	if a.File, err = writeQuarantine(r.cfg.QuarantineDir, a); err != nil {
 		r.table.Load(r.cfg.Now(), recs...)
 		r.table.SetMeta(before)
 		r.logBlocked(id, err)

@@ -78,7 +78,7 @@ func (e replicaEvent) size() (n int) {
 	return n
 }
 
-// deliverEvents calls OnChange and OnAside for the queued events, in order. If another goroutine is
+// deliverEvents calls OnChange and OnQuarantine for the queued events, in order. If another goroutine is
 // doing so already, it also delivers the new ones; therefore a callback may write.
 func (r *Replica) deliverEvents() {
 	r.mu.Lock()
@@ -105,8 +105,8 @@ func (r *Replica) deliverEvents() {
 func (r *Replica) runCallbacks(e replicaEvent) {
 	r.mu.Unlock()
 	defer r.mu.Lock()
-	if e.quarantine != nil && r.cfg.OnAside != nil {
-		r.cfg.OnAside(*e.quarantine)
+	if e.quarantine != nil && r.cfg.OnQuarantine != nil {
+		r.cfg.OnQuarantine(*e.quarantine)
 	}
 	if r.cfg.OnChange != nil && (len(e.changed) > 0 || len(e.dropped) > 0) {
 		r.cfg.OnChange(e.changed, e.dropped)

@@ -75,7 +75,7 @@ type callResponse struct {
 
 // connect returns the data connection with a node. If there is none, it makes one. Several calls at
 // once share the attempt, which goes on when ctx ends.
-func (t *Links) connect(ctx context.Context, node peer.ID) (network.Conn, error) {
+func (t *Tunnel) connect(ctx context.Context, node peer.ID) (network.Conn, error) {
 	if c := t.connection(node); c != nil {
 		return c, nil
 	}
@@ -90,7 +90,7 @@ func (t *Links) connect(ctx context.Context, node peer.ID) (network.Conn, error)
 
 // shareAttempt runs attempt once for all concurrent callers with the same node. It returns when ctx ends, while
 // the attempt goes on.
-func (t *Links) shareAttempt(
+func (t *Tunnel) shareAttempt(
 	ctx context.Context, attempts *singleflight.Group, node peer.ID, attempt func(context.Context, peer.ID) error,
 ) error {
 	done := attempts.DoChan(string(node), func() (any, error) {
@@ -111,7 +111,7 @@ func (t *Links) shareAttempt(
 }
 
 // connection returns the data connection with a node, or nil if there is none.
-func (t *Links) connection(node peer.ID) network.Conn {
+func (t *Tunnel) connection(node peer.ID) network.Conn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.conns[node]; c != nil && !c.IsClosed() {
@@ -123,7 +123,7 @@ func (t *Links) connection(node peer.ID) network.Conn {
 
 // hostOf returns the local host of a data connection: the data host if this node has dialled it, otherwise the
 // main host.
-func (t *Links) hostOf(c network.Conn) host.Host {
+func (t *Tunnel) hostOf(c network.Conn) host.Host {
 	if c.LocalPeer() == t.data.ID() {
 		return t.data
 	}
@@ -136,7 +136,7 @@ func noDial(ctx context.Context) context.Context {
 
 // establish makes a data connection with a node. It asks that node first, which dials if it dialled the main
 // connection too; otherwise this node dials.
-func (t *Links) establish(ctx context.Context, node peer.ID) error {
+func (t *Tunnel) establish(ctx context.Context, node peer.ID) error {
 	var answer callResponse
 	err := p2p.Request(noDial(ctx), t.main, node, callProtocol, frameLimits, struct{}{}, &answer)
 	if err != nil {
@@ -156,7 +156,7 @@ func (t *Links) establish(ctx context.Context, node peer.ID) error {
 
 // serveCall serves a peer's request for a data connection. This node dials if it dialled the main connection;
 // otherwise it leaves that to the peer.
-func (t *Links) serveCall(ctx context.Context, s *p2p.Stream) error {
+func (t *Tunnel) serveCall(ctx context.Context, s *p2p.Stream) error {
 	if err := s.Receive(&struct{}{}); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (t *Links) serveCall(ctx context.Context, s *p2p.Stream) error {
 
 // addressOf returns the address at which this node has dialled the main connection with another, or
 // nil if the other has dialled.
-func (t *Links) addressOf(node peer.ID) ma.Multiaddr {
+func (t *Tunnel) addressOf(node peer.ID) ma.Multiaddr {
 	for _, c := range t.main.Network().ConnsToPeer(node) {
 		if c.Stat().Direction == network.DirOutbound {
 			return c.RemoteMultiaddr()
@@ -182,7 +182,7 @@ func (t *Links) addressOf(node peer.ID) ma.Multiaddr {
 }
 
 // dial connects this node's data host to the main host of a node, for either node's sake.
-func (t *Links) dial(ctx context.Context, node peer.ID) error {
+func (t *Tunnel) dial(ctx context.Context, node peer.ID) error {
 	// A connection may exist that the other node does not know of. Perhaps it does by now, or the connection has
 	// broken and only the other side has noticed.
 	if t.data.Network().Connectedness(node) == network.Connected {
@@ -208,7 +208,7 @@ func (t *Links) dial(ctx context.Context, node peer.ID) error {
 
 // sendHello proves to a node, on the data host's connection with it, that the data host belongs to this node. From
 // then on, both sides use the connection.
-func (t *Links) sendHello(ctx context.Context, node peer.ID) error {
+func (t *Tunnel) sendHello(ctx context.Context, node peer.ID) error {
 	var answer helloResponse
 	if err := p2p.Request(noDial(ctx), t.data, node, helloProtocol, frameLimits, t.hello, &answer); err != nil {
 		return fmt.Errorf("say hello: %w", err)
@@ -228,7 +228,7 @@ func (t *Links) sendHello(ctx context.Context, node peer.ID) error {
 
 // serveHello serves a hello on a data connection. From the node that has dialled, it is the proof of who owns the
 // data host. From the other node, whose ID libp2p has checked, it is only a liveness check.
-func (t *Links) serveHello(_ context.Context, s *p2p.Stream) error {
+func (t *Tunnel) serveHello(_ context.Context, s *p2p.Stream) error {
 	var h hello
 	if err := s.Receive(&h); err != nil {
 		return err
@@ -254,7 +254,7 @@ func (t *Links) serveHello(_ context.Context, s *p2p.Stream) error {
 }
 
 // nodeAt returns the node at the other end of a data connection.
-func (t *Links) nodeAt(c network.Conn) (peer.ID, bool) {
+func (t *Tunnel) nodeAt(c network.Conn) (peer.ID, bool) {
 	if t.hostOf(c) == t.data {
 		return c.RemotePeer(), true
 	}
@@ -265,7 +265,7 @@ func (t *Links) nodeAt(c network.Conn) (peer.ID, bool) {
 }
 
 // forget drops the owner of a peer's data host once the main host has no connection with that host any more.
-func (t *Links) forget(n network.Network, c network.Conn) {
+func (t *Tunnel) forget(n network.Network, c network.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if data := c.RemotePeer(); n.Connectedness(data) != network.Connected {
@@ -275,7 +275,7 @@ func (t *Links) forget(n network.Network, c network.Conn) {
 
 // closeIfDead closes a data connection that fails a liveness check. After a partition, TCP retransmits more and
 // more rarely, and libp2p needs up to 40 s to notice.
-func (t *Links) closeIfDead(c network.Conn) {
+func (t *Tunnel) closeIfDead(c network.Conn) {
 	if !t.begin() {
 		return
 	}

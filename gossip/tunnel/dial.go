@@ -26,7 +26,7 @@ const (
 // [Refusal] if the other node gave a reason, or if there are too many connections already. user names the client
 // for the limit of connections to that node: at the limit, the user with the most is refused, or its oldest
 // connection is reset to make room for another user.
-func (t *Links) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
+func (t *Tunnel) Dial(ctx context.Context, user string, node peer.ID, task string, port uint16) (Conn, error) {
 	if len(task) > maxTaskID {
 		return nil, fmt.Errorf("connect to task %.80q: an ID has at most %d bytes", task, maxTaskID)
 	}
@@ -50,7 +50,7 @@ func (t *Links) Dial(ctx context.Context, user string, node peer.ID, task string
 }
 
 // dialledTo returns the limit of the connections to the tasks of a node.
-func (t *Links) dialledTo(node peer.ID) *fairlimit.Limit {
+func (t *Tunnel) dialledTo(node peer.ID) *fairlimit.Limit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.dialled[node] == nil {
@@ -61,7 +61,7 @@ func (t *Links) dialledTo(node peer.ID) *fairlimit.Limit {
 
 // dialTask opens a stream to a task of a node. It retries once if the data connection breaks before the response,
 // since the connection may have been broken unnoticed.
-func (t *Links) dialTask(ctx context.Context, node peer.ID, as protocol.ID, request []byte) (network.Stream, error) {
+func (t *Tunnel) dialTask(ctx context.Context, node peer.ID, as protocol.ID, request []byte) (network.Stream, error) {
 	for again := false; ; again = true {
 		conn, err := t.connect(ctx, node)
 		if err != nil {
@@ -76,7 +76,7 @@ func (t *Links) dialTask(ctx context.Context, node peer.ID, as protocol.ID, requ
 
 // openTaskStream opens a stream on conn, sends the request that names a task and port, and waits for the one-byte
 // response.
-func (t *Links) openTaskStream(ctx context.Context, conn network.Conn, as protocol.ID, request []byte) (network.Stream, error) {
+func (t *Tunnel) openTaskStream(ctx context.Context, conn network.Conn, as protocol.ID, request []byte) (network.Stream, error) {
 	s, err := t.hostOf(conn).NewStream(noDial(ctx), conn.RemotePeer(), as)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,6 @@
 // Package tunnel proxies TCP connections and UDP datagrams between tasks of different nodes.
 //
-// A node asks another for a connection to one of its tasks with [Links.Dial]. The other node
+// A node asks another for a connection to one of its tasks with [Tunnel.Dial]. The other node
 // connects to the task, and from then on [Join] copies between the two ends. Each connection is a
 // stream of libp2p, so it is encrypted, and no port is open but that of the nodes.
 //
@@ -23,7 +23,7 @@
 // Its ID shows that it is no member ([p2p.IsData]).
 //
 // Other bulk, such as images, goes over the data connection too, by protocols of its own: see
-// [Links.Handle] and [Links.Open].
+// [Tunnel.Handle] and [Tunnel.Open].
 //
 // # Limits
 //

@@ -33,12 +33,12 @@ func dialMemoryTask(context.Context, peer.ID, string, string, uint16) (net.Conn,
 	return memoryTask{near}, nil
 }
 
-func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *tunnel.Links) {
+func openVirtual(t *testing.T, nd *memnet.Node) (host.Host, *tunnel.Tunnel) {
 	t.Helper()
 	h, err := nd.Host(nil)
 	testkit.Must(t, err)
 	l, err := tunnel.Open(tunnel.Config{
-		Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MostAccepted: 1 << 20,
+		Host: h, Data: p2p.Config{Transport: nd.HostTransport}, Accept: dialMemoryTask, MaxAccepted: 1 << 20,
 		Log: testkit.Quiet(),
 	})
 	testkit.Must(t, err)

@@ -11,9 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// Handle registers the handler of a further protocol, for streams of [Links.Open] and requests of
-// [Links.Ask]. It must not be called during or after Close.
-func (t *Links) Handle(id protocol.ID, h p2p.Handler) {
+// Handle registers the handler of a further protocol, for streams of [Tunnel.Open] and requests of
+// [Tunnel.Request]. It must not be called during or after Close.
+func (t *Tunnel) Handle(id protocol.ID, h p2p.Handler) {
 	for _, s := range t.servers {
 		s.Handle(id, h)
 	}
@@ -21,7 +21,7 @@ func (t *Links) Handle(id protocol.ID, h p2p.Handler) {
 
 // Open opens a stream to another node on the data connection, so that its traffic does not delay gossip. The
 // caller must close the stream before it closes the Tunnel.
-func (t *Links) Open(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID) (*p2p.Stream, error) {
+func (t *Tunnel) Open(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID) (*p2p.Stream, error) {
 	conn, err := t.connect(ctx, node)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", node, err)
@@ -30,10 +30,10 @@ func (t *Links) Open(ctx context.Context, node peer.ID, limits wire.Limits, id p
 }
 
 // Request sends a short request to another node on the main connection, and reads the response. It does not dial.
-func (t *Links) Ask(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID, request, response any) error {
+func (t *Tunnel) Request(ctx context.Context, node peer.ID, limits wire.Limits, id protocol.ID, request, response any) error {
 	return p2p.Request(noDial(ctx), t.main, node, id, limits, request, response)
 }
 
-// NodeOf returns the node that has opened a stream with [Links.Open]. It returns false for a stream on
+// NodeOf returns the node that has opened a stream with [Tunnel.Open]. It returns false for a stream on
 // the main connection.
-func (t *Links) NodeOf(s *p2p.Stream) (peer.ID, bool) { return t.nodeAt(s.Conn()) }
+func (t *Tunnel) NodeOf(s *p2p.Stream) (peer.ID, bool) { return t.nodeAt(s.Conn()) }

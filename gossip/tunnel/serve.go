@@ -13,7 +13,7 @@ import (
 )
 
 // serveConnection connects another node to a task of this one, and copies until the connection ends.
-func (t *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
+func (t *Tunnel) serveConnection(ctx context.Context, s *p2p.Stream) error {
 	return t.serve(ctx, s, "tcp", t.accepted, func(ctx context.Context, task net.Conn) error {
 		to, ok := task.(Conn)
 		if !ok {
@@ -29,9 +29,9 @@ func (t *Links) serveConnection(ctx context.Context, s *p2p.Stream) error {
 }
 
 // serveSession proxies the datagrams of another node to a task of this one, and its replies back.
-func (t *Links) serveSession(ctx context.Context, s *p2p.Stream) error {
+func (t *Tunnel) serveSession(ctx context.Context, s *p2p.Stream) error {
 	return t.serve(ctx, s, "udp", t.sessions, func(ctx context.Context, task net.Conn) error {
-		to, err := NewFlow(task)
+		to, err := NewSession(task)
 		if err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func (t *Links) serveSession(ctx context.Context, s *p2p.Stream) error {
 
 // serve reads from s which task and port another node wants, connects to it within limit, and calls proxy, which
 // has to close the connection.
-func (t *Links) serve(
+func (t *Tunnel) serve(
 	ctx context.Context, s *p2p.Stream, network string, limit *fairlimit.Limit, proxy func(context.Context, net.Conn) error,
 ) error {
 	from, ok := t.nodeAt(s.Conn())

@@ -16,7 +16,7 @@ import (
 
 // Session proxies the datagrams of one sender to a task, and the task's replies. Sends and receives may be
 // concurrent.
-type Flow interface {
+type Session interface {
 	// Send sends datagrams one after the other. It may wait for a slow link, but not for the task.
 	Send(datagrams ...[]byte) error
 	// Receive waits for a datagram.
@@ -31,7 +31,7 @@ const maxDatagram = 1<<16 - 1
 // DialSession opens a UDP session with a port of a task on another node. It takes at most 2 s, and its errors are
 // those of [Tunnel.Dial]. The caller has to bound the number of open sessions: beyond [MaxSessions], they are
 // reset.
-func (t *Links) DialFlow(ctx context.Context, node peer.ID, task string, port uint16) (Flow, error) {
+func (t *Tunnel) DialSession(ctx context.Context, node peer.ID, task string, port uint16) (Session, error) {
 	if len(task) > maxTaskID {
 		return nil, fmt.Errorf("send to task %.80q: an ID has at most %d bytes", task, maxTaskID)
 	}
@@ -79,7 +79,7 @@ type socketSession struct {
 
 // NewSession returns a session on a connected *net.UDPConn. After an error, c is closed. Datagrams to a port on
 // which nobody listens yet are lost, and do not end the session.
-func NewFlow(c net.Conn) (Flow, error) {
+func NewSession(c net.Conn) (Session, error) {
 	udp, ok := c.(*net.UDPConn)
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("a connection of type %T carries no datagrams", c), c.Close())
@@ -127,10 +127,10 @@ func (f socketSession) Receive() (d []byte, err error) {
 }
 
 // joinSessions copies between a and b until one of them or ctx ends, and closes both.
-func joinSessions(ctx context.Context, a, b Flow) {
+func joinSessions(ctx context.Context, a, b Session) {
 	end := func() { _, _ = a.Close(), b.Close() }
 	defer context.AfterFunc(ctx, end)()
-	copyAll := func(to, from Flow) {
+	copyAll := func(to, from Session) {
 		defer end()
 		for {
 			d, err := from.Receive()

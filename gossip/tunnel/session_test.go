@@ -32,9 +32,9 @@ func (n *node) openPackets(t *testing.T, at string) {
 }
 
 // openSession opens a session to the task of another node until the test ends.
-func (n *node) openSession(t *testing.T, to *node) tunnel.Flow {
+func (n *node) openSession(t *testing.T, to *node) tunnel.Session {
 	t.Helper()
-	f, err := n.DialFlow(t.Context(), to.main.ID(), "echo", 8125)
+	f, err := n.DialSession(t.Context(), to.main.ID(), "echo", 8125)
 	testkit.Must(t, err)
 	t.Cleanup(func() { f.Close() })
 	return f
@@ -83,13 +83,13 @@ func TestFlowToLateTask(t *testing.T) {
 func TestFlowRefusals(t *testing.T) {
 	a, b := openPair(t)
 	b.openPackets(t, "127.0.0.1:0")
-	if _, err := a.DialFlow(t.Context(), b.main.ID(), "gone", 8125); !errors.Is(err, tunnel.NoTask) {
+	if _, err := a.DialSession(t.Context(), b.main.ID(), "gone", 8125); !errors.Is(err, tunnel.NoTask) {
 		t.Errorf("got %v, want %v", err, tunnel.NoTask)
 	}
 	second := openNode(t, false) // as the second release: it proxies connections only
 	second.main.RemoveStreamHandler("/orch/links/flow/1")
 	p2ptest.Connect(t, a.main, second.main)
-	if _, err := a.DialFlow(t.Context(), second.main.ID(), "echo", 8125); err == nil || !strings.Contains(err.Error(), "not supported") {
+	if _, err := a.DialSession(t.Context(), second.main.ID(), "echo", 8125); err == nil || !strings.Contains(err.Error(), "not supported") {
 		t.Errorf("got %v, want that this is not supported", err)
 	}
 	if err := ping(t, a, second); err != nil {

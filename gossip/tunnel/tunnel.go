@@ -36,7 +36,7 @@ const (
 
 // MaxSessions is how many UDP sessions a node can have open to other nodes at once, and how many it accepts from
 // them.
-const MaxFlows = 4096
+const MaxSessions = 4096
 
 // Config configures a Tunnel. All fields are needed.
 type Config struct {
@@ -55,13 +55,13 @@ type Config struct {
 
 	// MaxAccepted limits the concurrent connections from other nodes to the tasks of this node. Each takes a file
 	// descriptor. Values above 16,384 count as that.
-	MostAccepted int
+	MaxAccepted int
 
 	Log logrus.FieldLogger
 }
 
 // Tunnel proxies connections and datagrams from and to the tasks of other nodes.
-type Links struct {
+type Tunnel struct {
 	cfg          Config
 	main         host.Host
 	data         host.Host        // the data host, which only dials
@@ -87,12 +87,12 @@ type Links struct {
 
 // Open opens the data host and begins to serve other nodes. The caller must call Close before it closes the main
 // host. If Open fails, it closes cfg.Data.Limits.
-func Open(cfg Config) (*Links, error) {
-	t := &Links{
+func Open(cfg Config) (*Tunnel, error) {
+	t := &Tunnel{
 		cfg: cfg, main: cfg.Host, conns: map[peer.ID]network.Conn{}, owners: map[peer.ID]peer.ID{}, dialled: map[peer.ID]*fairlimit.Limit{},
 		inbound:  p2p.NewStreamLimit(maxTotal+maxRefused, maxPerNode+maxRefused),
-		accepted: fairlimit.New(min(cfg.MostAccepted, maxTotal)),
-		sessions: fairlimit.NewRolling(min(cfg.MostAccepted, MaxFlows)),
+		accepted: fairlimit.New(min(cfg.MaxAccepted, maxTotal)),
+		sessions: fairlimit.NewRolling(min(cfg.MaxAccepted, MaxSessions)),
 	}
 	if err := t.openData(); err != nil {
 		return nil, fmt.Errorf("open the host for data between tasks: %w", err)
@@ -100,24 +100,24 @@ func Open(cfg Config) (*Links, error) {
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.notifiee = &network.NotifyBundle{DisconnectedF: t.forget}
 	t.main.Network().Notify(t.notifiee)
-	sessions := p2p.NewStreamLimit(MaxFlows+maxRefused, MaxFlows+maxRefused)
+	sessions := p2p.NewStreamLimit(MaxSessions+maxRefused, MaxSessions+maxRefused)
 	for _, h := range []host.Host{t.main, t.data} {
 		s := p2p.NewServer(h, cfg.Log)
 		s.Handle(helloProtocol, p2p.Handler{
-			Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveHello,
+			Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Serve: t.serveHello,
 		})
-		s.Handle(proxyProtocol, p2p.Handler{Streams: t.inbound, Answer: t.serveConnection})
-		s.Handle(sessionProtocol, p2p.Handler{Streams: sessions, Answer: t.serveSession})
+		s.Handle(proxyProtocol, p2p.Handler{Streams: t.inbound, Serve: t.serveConnection})
+		s.Handle(sessionProtocol, p2p.Handler{Streams: sessions, Serve: t.serveSession})
 		t.servers = append(t.servers, s)
 	}
 	t.servers[0].Handle(callProtocol, p2p.Handler{
-		Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Answer: t.serveCall,
+		Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Serve: t.serveCall,
 	})
 	return t, nil
 }
 
 // openData opens the data host, and signs its ID with the key of the node.
-func (t *Links) openData() error {
+func (t *Tunnel) openData() error {
 	cfg := t.cfg.Data
 	key, err := p2p.NewDataKey()
 	if err == nil {
@@ -136,7 +136,7 @@ func (t *Links) openData() error {
 }
 
 // Close ends all proxied connections, and closes the data host.
-func (t *Links) Close() error {
+func (t *Tunnel) Close() error {
 	t.mu.Lock()
 	t.closed = true
 	conns := t.data.Network().Conns()
@@ -159,7 +159,7 @@ func (t *Links) Close() error {
 }
 
 // begin makes Close wait until the caller has called l.work.Done. It returns false after Close.
-func (t *Links) begin() bool {
+func (t *Tunnel) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
@@ -181,11 +181,11 @@ func AddLimits(limits *rcmgr.ScalingLimitConfig) {
 	}
 	limits.AddProtocolPeerLimit(proxyProtocol, add(limits.ProtocolPeerBaseLimit, maxPerNode), limits.ProtocolPeerLimitIncrease)
 	limits.AddProtocolLimit(proxyProtocol, add(limits.ProtocolBaseLimit, maxTotal), limits.ProtocolLimitIncrease)
-	limits.AddProtocolPeerLimit(sessionProtocol, add(limits.ProtocolPeerBaseLimit, MaxFlows), limits.ProtocolPeerLimitIncrease)
-	limits.AddProtocolLimit(sessionProtocol, add(limits.ProtocolBaseLimit, MaxFlows), limits.ProtocolLimitIncrease)
-	limits.PeerBaseLimit = add(limits.PeerBaseLimit, maxPerNode+MaxFlows)
-	limits.TransientBaseLimit = add(limits.TransientBaseLimit, maxPerNode+MaxFlows) // streams without a protocol yet
-	limits.SystemBaseLimit = add(limits.SystemBaseLimit, maxTotal+MaxFlows)
+	limits.AddProtocolPeerLimit(sessionProtocol, add(limits.ProtocolPeerBaseLimit, MaxSessions), limits.ProtocolPeerLimitIncrease)
+	limits.AddProtocolLimit(sessionProtocol, add(limits.ProtocolBaseLimit, MaxSessions), limits.ProtocolLimitIncrease)
+	limits.PeerBaseLimit = add(limits.PeerBaseLimit, maxPerNode+MaxSessions)
+	limits.TransientBaseLimit = add(limits.TransientBaseLimit, maxPerNode+MaxSessions) // streams without a protocol yet
+	limits.SystemBaseLimit = add(limits.SystemBaseLimit, maxTotal+MaxSessions)
 }
 
 // firstWindow is the memory that yamux reserves for a new stream, in bytes. Without it, yamux ends

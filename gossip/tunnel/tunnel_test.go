@@ -25,7 +25,7 @@ import (
 
 // node is a node with one task, "echo", which sends back on every connection what it receives.
 type node struct {
-	*tunnel.Links
+	*tunnel.Tunnel
 	main     host.Host
 	task     net.Listener
 	closed   string         // an address of this machine where nobody listens
@@ -59,10 +59,10 @@ func (n *node) open(t testing.TB) {
 	t.Helper()
 	l, err := tunnel.Open(tunnel.Config{
 		Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept,
-		MostAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet(),
+		MaxAccepted: cmp.Or(n.most, 1<<20), Log: testkit.Quiet(),
 	})
 	testkit.Must(t, err)
-	n.Links = l
+	n.Tunnel = l
 	t.Cleanup(func() { l.Close() })
 }
 

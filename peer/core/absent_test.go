@@ -43,7 +43,7 @@ func TestAbsentMemberIsForgottenAfterAWeek(t *testing.T) {
 		// waits reports whether the member counts, and whether the removal is still in the table.
 		waits := func(now time.Time) (counts, known bool) {
 			heard := map[string]int64{away: tt.since.UnixMilli()}
-			members := slices.DeleteFunc(c.Members(heard, now), func(p gossip.Member) bool { return p.ID == "a" })
+			members := slices.DeleteFunc(c.TombstoneWitnesses(heard, now), func(p gossip.Member) bool { return p.ID == "a" })
 			c.Apply(now, nil, table.Expire(now, members))
 			_, known = table.Get(removal.Key)
 			return len(members) == 1, known
@@ -80,7 +80,7 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 		{2 * time.Hour, 6 * 24 * time.Hour, true},
 	} {
 		now := started.Add(tt.up)
-		got := slices.ContainsFunc(c.Members(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now), func(p gossip.Member) bool { return p.ID == away })
+		got := slices.ContainsFunc(c.TombstoneWitnesses(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now), func(p gossip.Member) bool { return p.ID == away })
 		if got != tt.counts {
 			t.Errorf("this node is up for %v, and nobody has compared tables with the member for %v: it counts: %v, want %v", tt.up, tt.ago, got, tt.counts)
 		}
@@ -94,12 +94,12 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: "b", Boot: "b2", Status: members.Alive, Since: now}}
 	c, _, _ := aCore(t, now, &others)
 	for i := range 5000 {
-		c.Goodbye(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
+		c.NoteGoodbye(api.NodeID(fmt.Sprint("n", i)), "boot", time.Hour, now)
 	}
 	if got := core.Contacts(c); got > 1100 {
 		t.Errorf("%d nodes are remembered, want at most 1100", got)
 	}
-	c.Goodbye("b", "b2", time.Hour, now)
+	c.NoteGoodbye("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
 	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(n) != api.NodeRestarting {
 		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(n))

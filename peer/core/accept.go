@@ -38,10 +38,10 @@ func (c *Core) Accept(
 		}
 		st := c.slotView(w, k, job)
 		// While a disk is not mounted, its data do not count as lost: the attempt waits, and names the disk.
-		if lost := w.DataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" {
+		if lost := w.RefuseDataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" {
 			st.DataElsewhere = lost
 		}
-		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Life: k.Incarnation, Slot: k.Slot}, aw.Seq)
+		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
 		st.Rival = c.rival(from, k, now)
 		if c.faults.Standing != nil {
 			c.faults.Standing(&st)
@@ -115,13 +115,13 @@ func replaces(j *record.Job, old *record.Assignment, ports string) string {
 // slotView returns what this node knows of slot k, for the decision about its award. Award is the job record that came with the award.
 func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
 	j := c.index.Jobs[k.Job]
-	st := bidding.SlotView{Life: k.Incarnation}
+	st := bidding.SlotView{Incarnation: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
 		// If the latest record cannot be read, j is an older version.
 		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job)
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
-		st.DataElsewhere, st.NotPrepared = w.DataElsewhere(j, k), c.unprepared(j, w.Now)
+		st.DataElsewhere, st.NotPrepared = w.RefuseDataElsewhere(j, k), c.unprepared(j, w.Now)
 	}
 	a := c.index.Slot(k)
 	if a != nil {
@@ -140,7 +140,7 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 		}
 		st.LabelEpoch = max(st.LabelEpoch, h.Labels.Epoch)
 		if h.State != runtime.Exited {
-			if st.RunsOldCopy = true; a != nil && a.Owner() == c.cfg.ID && endsFirst(st.Job, &h) {
+			if st.RunsOldInstance = true; a != nil && a.Owner() == c.cfg.ID && endsFirst(st.Job, &h) {
 				st.Job.Update.Order = api.StopFirst
 			}
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
@@ -227,7 +227,7 @@ func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.R
 		return recs, &api.Refusal{Code: bidding.CodeNotWanted, Retry: bidding.RetryNever, Reason: "the job was removed"}
 	}
 	for _, s := range aw.Slots {
-		for _, b := range [][]byte{s.Home, s.Record} {
+		for _, b := range [][]byte{s.Pin, s.Record} {
 			if len(b) == 0 {
 				continue
 			}
@@ -275,7 +275,7 @@ type caller struct {
 func (c *Core) noteCall(from api.NodeID, call bidding.Call, now time.Time) {
 	maps.DeleteFunc(c.callers, func(_ caller, at time.Time) bool { return now.Sub(at) >= spreadTime })
 	if record.IsExclusive(call.Job) && !call.Dry {
-		c.callers[caller{call.Job.Name, call.Life, from}] = now
+		c.callers[caller{call.Job.Name, call.Incarnation, from}] = now
 	}
 }
 

@@ -47,7 +47,7 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 // need not have j.
 func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding.Lot {
 	call := bidding.Call{
-		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Life: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
+		Wire: wire.MaxVersion, Auction: c.cfg.NewID(), Job: j.Spec, Incarnation: a.Incarnation, TemplateHash: j.Hash, Slots: a.Slots,
 		Siblings: map[api.NodeID]int{}, Zones: map[string]int{},
 	}
 	call.Job.Ports = j.Spec.HostPorts() // the others take nothing of a node
@@ -101,10 +101,10 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 	k := j.Slot(i)
 	a := c.index.Slot(k)
 	s := bidding.LotSlot{
-		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.OtherHolders(j, k, holders),
+		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.BarredNodes(j, k, holders),
 	}
 	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
-		s.Home = record.Marshal(r)
+		s.Pin = record.Marshal(r)
 	}
 	if a == nil {
 		return s
@@ -162,12 +162,12 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 // rendezvous returns the weight of a node for a job in rendezvous hashing. It mixes the FNV-1a hash, since FNV alone gives strings with a
 // common beginning, as job names and node ids are, hashes that differ in few of their high bits.
 func rendezvous(job string, id api.NodeID) uint64 {
-	return world.Mix(world.Fnv1a(world.Fnv1a(world.FnvOffset, job+"\x00"), string(id)))
+	return world.Mix(world.FNV1a(world.FNV1a(world.FNVOffset, job+"\x00"), string(id)))
 }
 
-// Sending returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
+// AwardToSend returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
 // began. The award carries the job's record, and must not bring a removed job back.
-func (c *Core) Sending(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
+func (c *Core) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
 	job, err := record.Unmarshal(aw.Job)
 	if err != nil {
 		return aw, malformed(err)

@@ -318,7 +318,7 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	life := int64(r.Stamp.Major)
 	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Job("web")
-	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Life: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
+	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
 		t.Errorf("at the next auction the node bids %+v, want a refusal with code %s", bid, bidding.CodeExcluded)
 	}
@@ -378,14 +378,14 @@ func TestWaitForSilentNodeEnds(t *testing.T) {
 		{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: ready},
 		{ID: "c", Boot: "b3", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
-	if !c.Answers("b", now.Add(5*time.Second)) {
+	if !c.IsResponsive("b", now.Add(5*time.Second)) {
 		t.Error("the auctioneer does not wait for a node that has just joined")
 	}
 	later := now.Add(5 * time.Minute)
-	if c.Answers("b", later) {
+	if c.IsResponsive("b", later) {
 		t.Error("after five minutes the auctioneer still waits for a node that only gossip reaches")
 	}
-	if !c.Answers("c", later) {
+	if !c.IsResponsive("c", later) {
 		t.Error("after five minutes the auctioneer does not wait for a node that it can reach")
 	}
 }
@@ -452,7 +452,7 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 					want[0] = 3
 				}
 			}
-			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: life, Slots: []int{0, 1}}, core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
+			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: life, Slots: []int{0, 1}}, core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
 				t.Errorf("%s, %s: the bid says that slots %v are taken, want %v", kind, state, got, want)
 			}
 			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok || lot.Deadline != wait {
@@ -474,7 +474,7 @@ func TestRivals(t *testing.T) {
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 			r := create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
-				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Life: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry}, core.LocalFacts{}, now)
+				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry}, core.LocalFacts{}, now)
 			}
 			_, refusals := c.Accept(from, bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 			if refusals[0] != nil && refusals[0].Code == bidding.CodeRival {

@@ -36,7 +36,7 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 		call.Job.Update.Order = api.StopFirst
 	}
 	c.noteCall(from, call, now)
-	b := c.bidder(c.view(now), call.Job, call.Life, call.TemplateHash, call.Slots)
+	b := c.bidder(c.view(now), call.Job, call.Incarnation, call.TemplateHash, call.Slots)
 	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here))
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
@@ -49,7 +49,7 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 	b := bidding.Bidder{
 		ID: c.cfg.ID, Name: c.cfg.Name, Drivers: map[string]string{}, Zone: c.zone(),
 		Allow: c.cfg.Allow, Addresses: c.addresses, MaxStarts: c.cfg.MaxStarts, Starting: c.ledgerCache.starting, Ledger: ledger,
-		OldCopies: map[int]uint64{}, Taken: map[int]uint64{},
+		OldInstances: map[int]uint64{}, Taken: map[int]uint64{},
 	}
 	for _, name := range c.cfg.Drivers {
 		b.Drivers[name] = c.driverFaults[name]
@@ -81,8 +81,8 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 		}
 	}
 	for _, h := range c.listing.Containers {
-		if l := h.Labels; l.Job == j.Name && l.Life == incarnation && asked[l.Slot] && h.State != runtime.Exited {
-			b.OldCopies[l.Slot] = l.Epoch
+		if l := h.Labels; l.Job == j.Name && l.Incarnation == incarnation && asked[l.Slot] && h.State != runtime.Exited {
+			b.OldInstances[l.Slot] = l.Epoch
 		}
 	}
 	if c.faults.Bidder != nil {
@@ -194,7 +194,7 @@ func (c *Core) misfit(j api.Job) *api.Refusal {
 // that out when it pulls the image.
 func (c *Core) noteAbsent(image string, now time.Time) {
 	for other, at := range c.absentImages {
-		if now.Sub(at) >= world.AbsentFor {
+		if now.Sub(at) >= world.ImageAbsentFor {
 			delete(c.absentImages, other)
 		}
 	}
@@ -204,7 +204,7 @@ func (c *Core) noteAbsent(image string, now time.Time) {
 // absentImage returns the refusal of tasks whose image was lately found not to exist for the platform of this machine, or nil.
 func (c *Core) absentImage(image string, now time.Time) *api.Refusal {
 	at, known := c.absentImages[image]
-	left := at.Add(world.AbsentFor).Sub(now)
+	left := at.Add(world.ImageAbsentFor).Sub(now)
 	if !known || left <= 0 {
 		return nil
 	}

@@ -58,14 +58,14 @@ func (c *Core) SetOrigin(o Origin) {
 	case o.Clone:
 		c.standAs(members.Clone)
 	case at != "" && at != o.Address:
-		c.Check(nil, c.cfg.Started)
+		c.BeginCloneCheck(nil, c.cfg.Started)
 		c.standing.Foreign = o.Foreign
 	}
 }
 
-// Check keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or in the cluster of
+// BeginCloneCheck keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or in the cluster of
 // one of the peers.
-func (c *Core) Check(peers []string, now time.Time) {
+func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
 	s := &c.standing
 	s.since, s.calls, s.Foreign, s.tied = now, slices.Clone(peers), false, time.Time{}
 	s.joins = len(peers) > 0
@@ -77,7 +77,7 @@ func (c *Core) Check(peers []string, now time.Time) {
 
 // standAs sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
 func (c *Core) standAs(s members.Standing) {
-	if c.standing.is = s; s.Apart() {
+	if c.standing.is = s; s.Excluded() {
 		c.notReady = c.whyApart()
 	}
 }
@@ -88,9 +88,9 @@ func (c *Core) Standing() (is members.Standing, original string) {
 	return cmp.Or(c.standing.is, members.Original), c.standing.Original
 }
 
-// ToCall returns the addresses at which this agent has to look for the original, while it checks whether it is a clone. Otherwise it
+// OriginalAddresses returns the addresses at which this agent has to look for the original, while it checks whether it is a clone. Otherwise it
 // returns nil.
-func (c *Core) ToCall() []string {
+func (c *Core) OriginalAddresses() []string {
 	if c.standing.is != members.Checking {
 		return nil
 	}
@@ -99,11 +99,11 @@ func (c *Core) ToCall() []string {
 
 // recordedAddress returns the address in this node's member record, or "". It asks the table, which the index may lag behind.
 func (c *Core) recordedAddress() string {
-	return record.AddressIn(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
+	return record.MemberAddress(c.cfg.Cluster.Get(record.MemberKey(c.cfg.ID)))
 }
 
 // JudgeTwins decides whether this agent is the original or a clone, given its twins: the other agents with its node's key. Called is what
-// [Core.ToCall] returned. The caller has tried these addresses before it listed the twins.
+// [Core.OriginalAddresses] returned. The caller has tried these addresses before it listed the twins.
 func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) {
 	s := &c.standing
 	s.Address = c.cfg.Cluster.Address() // its port may have been chosen since
@@ -139,12 +139,12 @@ func (c *Core) checked(now time.Time) bool {
 func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	s := &c.standing
 	if s.is == members.Checking {
-		return !t.Standing.Apart() || s.joins && t.Standing == members.Checking
+		return !t.Standing.Excluded() || s.joins && t.Standing == members.Checking
 	}
-	if t.Standing.Apart() {
+	if t.Standing.Excluded() {
 		return false
 	}
-	if t.Standing == members.Unsaid { // a clone of an earlier release records its own address
+	if t.Standing == members.Unreported { // a clone of an earlier release records its own address
 		return s.moved || c.recordedAddress() == ""
 	}
 	acts := t.Tags[world.TagState] != world.StateStarting
@@ -217,7 +217,7 @@ func (c *Core) addressToRecord(old string) string {
 		return own
 	}
 	t, twinned := c.twin()
-	if twinned && (t.Standing != members.Unsaid || c.standing.moved) || c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
+	if twinned && (t.Standing != members.Unreported || c.standing.moved) || c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
 		return old
 	}
 	return own

@@ -134,7 +134,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 		return nil
 	}
 	o := reconcile.Leftover{
-		Container: h, Job: c.index.Jobs[l.Job], Slot: c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}),
+		Container: h, Job: c.index.Jobs[l.Job], Slot: c.index.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}),
 		IncarnationsKnown: c.incarnationsKnown(c.view(now)), Now: now,
 	}
 	m := c.index.Members[l.Node]

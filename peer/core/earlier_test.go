@@ -31,7 +31,7 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
 	s.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
-		Labels: runtime.Labels{Job: "web", Life: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
+		Labels: runtime.Labels{Job: "web", Incarnation: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
 	}}}, nil, s.now)
 	accepted, refusals := s.Accept("b", award, r, nil, s.now)
 	if len(accepted) != 1 {

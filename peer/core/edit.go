@@ -26,7 +26,7 @@ func (c *Core) Editor() *change.Editor {
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
 // DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks, and changes nothing. It also
-// returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillIn] adds these nodes to the plan.
+// returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillPlan] adds these nodes to the plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {

@@ -25,9 +25,9 @@ import (
 // compareWait is how long a node that is new on its engine waits for a [Comparison] of engines before it acts without one.
 const compareWait = 20 * time.Second
 
-// CompareEngines turns on comparisons of engines: the caller promises to execute those that [Core.ToCompare] returns. A node that is new
+// EnableComparisons turns on comparisons of engines: the caller promises to execute those that [Core.ToCompare] returns. A node that is new
 // on its engine then waits for one before it acts.
-func (c *Core) CompareEngines() { c.compared = map[api.NodeID]string{} }
+func (c *Core) EnableComparisons() { c.compared = map[api.NodeID]string{} }
 
 // sharers lists the other live nodes that have the id of this node's engine, in the order in which they joined.
 func (c *Core) sharers(w *world.World) (out []*world.Node) {
@@ -72,7 +72,7 @@ type EngineView struct {
 // ToCompare returns the comparison of engines that is due, or nil. If other live nodes have this node's engine id and one of them was on
 // that engine before this one, a comparison is due once for each boot of the oldest.
 func (c *Core) ToCompare(now time.Time) *Comparison {
-	if c.compared == nil || c.standing.is.Apart() || !c.anySharer() {
+	if c.compared == nil || c.standing.is.Excluded() || !c.anySharer() {
 		return nil
 	}
 	w := c.view(now)
@@ -106,7 +106,7 @@ func (c *Core) anySharer() bool {
 
 // volumesOf lists the records of the volumes of an engine, by name.
 func (c *Core) volumesOf(engine string) (out []*record.Volume) {
-	for k, v := range c.index.Records {
+	for k, v := range c.index.VolumeRecords {
 		if k.Engine == engine && !v.Removed {
 			out = append(out, v)
 		}
@@ -126,10 +126,10 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 	return nil
 }
 
-// Compared evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the same id, it
+// EvaluateComparison evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the same id, it
 // returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty. Of several nodes on
 // one engine, only the oldest gets a new id.
-func (c *Core) Compared(done *Comparison) (id string, keeper api.NodeID) {
+func (c *Core) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
 	var sibling bool
 	for _, other := range done.With[:done.older] {
 		switch a, answered := done.Answers[other]; {
@@ -168,7 +168,7 @@ type Split struct {
 	Names  []string        // the volumes that move to the new id
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new id which [Core.Compared] has returned. A volume that both
+// SplitEngine returns the records that move this engine's volumes to the new id which [Core.EvaluateComparison] has returned. A volume that both
 // machines have stays listed on both, and tasks go on with the one that they have used.
 func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
@@ -180,7 +180,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		there := done.holder(v.Key.Name)
 		own := *v
 		own.Node, own.NodeName, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
-		own.Stamp = c.writer.First(uint64(c.index.NextIncarnation(own.Key, now)))
+		own.Stamp = c.writer.First(uint64(c.index.NextVolumeIncarnation(own.Key, now)))
 		if !c.goesAlong(done, v) {
 			if here && !v.Replica {
 				own.Incarnation = made

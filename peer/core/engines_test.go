@@ -43,7 +43,7 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 	c.Apply(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
 	c.SetContainers(nil, nil, now)
-	c.CompareEngines()
+	c.EnableComparisons()
 	return c, table
 }
 
@@ -57,11 +57,11 @@ func TestEngineIsCompared(t *testing.T) {
 			t.Fatal("the node acts before it has compared its engine")
 		}
 		due := c.ToCompare(now)
-		if id, _ := c.Compared(due); id != "" || c.ToCompare(now) == nil {
+		if id, _ := c.EvaluateComparison(due); id != "" || c.ToCompare(now) == nil {
 			t.Errorf("without an answer: got the id %q, want none and another comparison", id)
 		}
 		due.Answers[firstOfID] = view
-		if id, _ := c.Compared(due); id != "" || c.ToCompare(now) != nil || !c.Wake(now) {
+		if id, _ := c.EvaluateComparison(due); id != "" || c.ToCompare(now) != nil || !c.Wake(now) {
 			t.Errorf("with the answer %+v: got the id %q, want that the node acts with the one that it has", view, id)
 		}
 	}
@@ -96,7 +96,7 @@ func TestEngineIsSplit(t *testing.T) {
 			if due.Answers[firstOfID] = view; tt.here != 0 {
 				due.Here["data"] = tt.here
 			}
-			id, keeper := c.Compared(due)
+			id, keeper := c.EvaluateComparison(due)
 			if !record.ValidEngine(id) || id == sharedID || keeper != firstOfID {
 				t.Fatalf("got the id %q and the keeper %s, want a new id and the first node", id, keeper)
 			}

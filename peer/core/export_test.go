@@ -18,7 +18,7 @@ import (
 
 // Unexported functions that tests call.
 var (
-	ETag            = record.Etag
+	ETag            = record.ETagOf
 	RanAs           = record.PinMid
 	SameMember      = (*record.Member).Same
 	LabelStamp      = (*reconcile.State).LabelStamp
@@ -64,7 +64,7 @@ const (
 	ExitedKept  = record.ExitedKept
 	Steady      = record.SteadyAfter
 	PatienceMin = plan.PatienceMin
-	PatienceVar = plan.PatienceVar
+	PatienceVar = plan.PatienceJitter
 )
 
 // Index has the decoded records of the table.

@@ -65,7 +65,7 @@ func (c *Core) Flow(a action.Action) *flow.Flow {
 		return c.flowOn(a.Container.Key(), func(f *nodeFlow) { f.stop(a) }).Flow
 	case action.Remove:
 		return c.flowOn(a.Container.Key(), func(f *nodeFlow) { f.remove(a) }).Flow
-	case action.RecordData:
+	case action.RecordPin:
 		return c.flowOn(a.Key, func(f *nodeFlow) { f.recordRunning(a) }).Flow
 	case action.AskHigher:
 		return c.flow(func(f *nodeFlow) { f.askHigher(a) }).Flow

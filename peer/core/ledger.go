@@ -71,7 +71,7 @@ func (c *Core) countLedger() *ledgerCache {
 			continue
 		}
 		claims = append(claims, bidding.Claim{
-			Job: l.Job, Life: l.Life, Slot: l.Slot, Epoch: l.Epoch, Resources: l.Resources, Ports: l.Ports,
+			Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot, Epoch: l.Epoch, Resources: l.Resources, Ports: l.Ports,
 		})
 	}
 	tasks := len(claims)
@@ -92,7 +92,7 @@ func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Cla
 	}
 	spec := j.SpecOf(e.Hash)
 	return []bidding.Claim{
-		{Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)},
+		{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: e.Epoch, Resources: spec.Resources, Ports: c.portsHere(spec)},
 	}
 }
 
@@ -100,6 +100,6 @@ func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Cla
 func (c *Core) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
 	spec := j.SpecFor(a)
 	return bidding.Claim{
-		Job: a.Key.Job, Life: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec),
+		Job: a.Key.Job, Incarnation: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec),
 	}
 }

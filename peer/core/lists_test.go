@@ -125,7 +125,7 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			for _, j := range w.AllJobs() {
 				job := status.Job(w, j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job), asJSON(t, status.History(w, j)), asJSON(t, status.PendingOf(w, job.Name, j.Incarnation())), asJSON(t, w.Runners(job.Name)))
+				shown = append(shown, asJSON(t, job), asJSON(t, status.History(w, j)), asJSON(t, status.PendingOf(w, job.Name, j.Incarnation())), asJSON(t, w.NodesOfJob(job.Name)))
 				for _, k := range status.SlotsToShow(w, j, true) {
 					task := status.Task(w, j, k)
 					states[string(task.State)]++

@@ -17,11 +17,11 @@ import (
 // codeTableLost is the code of the refusal of a job whose volumes may be on another node.
 const codeTableLost = "table_lost"
 
-// SetLoss records that this node's table was damaged or lost, or with nil that it has been restored.
-func (c *Core) SetLoss(l *world.TableLoss) { c.loss = l }
+// SetTableLoss records that this node's table was damaged or lost, or with nil that it has been restored.
+func (c *Core) SetTableLoss(l *world.TableLoss) { c.loss = l }
 
-// Loss returns how this node's table was damaged or lost, or nil if it is intact.
-func (c *Core) Loss() *world.TableLoss { return c.loss }
+// TableLoss returns how this node's table was damaged or lost, or nil if it is intact.
+func (c *Core) TableLoss() *world.TableLoss { return c.loss }
 
 // TableIsBack reports whether this node, whose table was lost, has since compared tables with a node that knows what became of its jobs.
 // That is a node that has not lost its own table, and that was a member before the loss and before each container of an unknown job.
@@ -35,7 +35,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 	}
 	for _, h := range c.listing.Containers {
 		if c.ofUnknownJob(h) {
-			before = min(before, max(h.Labels.Life, h.StartedAt.UnixMilli()))
+			before = min(before, max(h.Labels.Incarnation, h.StartedAt.UnixMilli()))
 		}
 	}
 	for id, n := range c.nodes(now) {
@@ -50,7 +50,7 @@ func (c *Core) TableIsBack(now time.Time) bool {
 // ofUnknownJob reports whether the table lacks the job of a container, or has only an older incarnation of it.
 func (c *Core) ofUnknownJob(h action.Container) bool {
 	j := c.index.Jobs[h.Labels.Job]
-	return j == nil || j.Incarnation() < h.Labels.Life
+	return j == nil || j.Incarnation() < h.Labels.Incarnation
 }
 
 // unsureOfVolumes reports whether the table was lost and there are members on other engines, which may have volumes that the table lacks.

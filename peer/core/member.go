@@ -136,7 +136,7 @@ func (c *Core) Removal(id api.NodeID, now time.Time) (*gossip.Record, error) {
 		return nil, nil
 	}
 	next := *old
-	next.Removed, next.Stamp = true, c.writer.Last(old.Stamp)
+	next.Removed, next.Stamp = true, c.writer.Removal(old.Stamp)
 	r, err := next.Record(now)
 	return &r, err
 }
@@ -192,9 +192,9 @@ func (c *Core) Alone() bool {
 	return true
 }
 
-// Disks returns on how many nodes' disks a write has to be to count as durable: three, or all members if there are fewer. A node that is
+// DurableDisks returns on how many nodes' disks a write has to be to count as durable: three, or all members if there are fewer. A node that is
 // alive and ready counts even if its member record has not arrived yet.
-func (c *Core) Disks(now time.Time) int {
+func (c *Core) DurableDisks(now time.Time) int {
 	n := 0
 	for _, m := range c.index.Members {
 		if !m.Removed {
@@ -212,10 +212,10 @@ func (c *Core) Disks(now time.Time) int {
 	return max(1, min(durableDisks, n))
 }
 
-// Members lists the members that must have seen a tombstone before the table drops it: all that are not removed, except those that no
+// TombstoneWitnesses lists the members that must have seen a tombstone before the table drops it: all that are not removed, except those that no
 // node has compared tables with for Config.Forget. Heard has the time of each member's last comparison in Unix ms, as [gossip.Meta] does,
 // so it does not matter how often this node restarts.
-func (c *Core) Members(heard map[string]int64, now time.Time) []gossip.Member {
+func (c *Core) TombstoneWitnesses(heard map[string]int64, now time.Time) []gossip.Member {
 	var nodes map[api.NodeID]*world.Node
 	if now.Sub(c.cfg.Started) > c.cfg.Forget/returnShare { // before that, this node has missed nobody for so long
 		nodes = c.nodes(now)

@@ -36,7 +36,7 @@ func TestGuestMakesRoom(t *testing.T) {
 		runs(c.Job("app"), "old")
 		c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 			ID: "app", State: runtime.Running, StartedAt: now,
-			Labels: runtime.Labels{Job: "app", Life: c.Job("app").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
+			Labels: runtime.Labels{Job: "app", Incarnation: c.Job("app").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
 		}}}, nil, now)
 		accepted, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 		if len(accepted) != 1 {

@@ -110,7 +110,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		n.Contact = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.Reads, n.SetsAside = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
+		n.Alive, n.Left, n.State, n.New, n.ReadsFormat, n.SetsAside = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)
@@ -161,13 +161,13 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
 	}
 	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
-		n.UnknownUntil, n.Restart, n.Reason = known.GoodbyeUntil, true, "restarting"
+		n.UnknownUntil, n.Restarting, n.Reason = known.GoodbyeUntil, true, "restarting"
 	}
 }
 
-// Goodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
+// NoteGoodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
 // node does not count as dead. Boot is the boot that ends. The caller has authenticated from.
-func (c *Core) Goodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
+func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
 	if c.contacts[from] == nil && len(c.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
 		return
 	}
@@ -207,9 +207,9 @@ func (c *Core) GoneSince(id api.NodeID) time.Time {
 	return time.Time{}
 }
 
-// Answers reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
+// IsResponsive reports whether it is worth waiting for a node's answer to an award: the node is alive, and has lately been reached by more
 // than gossip.
-func (c *Core) Answers(id api.NodeID, now time.Time) bool {
+func (c *Core) IsResponsive(id api.NodeID, now time.Time) bool {
 	n := c.nodes(now)[id]
 	return n != nil && n.Alive && !n.GossipOnly
 }

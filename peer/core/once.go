@@ -48,7 +48,7 @@ func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 
 // NoteAward records an award before it is sent to the node to, if its job runs each task at most once: it writes a note, a slot record in
 // the state Awarded, for each slot. It returns the award with these notes, and their keys. The award must not be sent before the notes
-// are on as many disks as [Core.Disks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
+// are on as many disks as [Core.DurableDisks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
 func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
 	j, once := c.awardsOnce(aw)
 	if !once {

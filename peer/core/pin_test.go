@@ -21,11 +21,11 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	j := c.Job("web")
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
-		Labels: runtime.Labels{Cluster: "c", Job: "web", Life: j.Incarnation(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
+		Labels: runtime.Labels{Cluster: "c", Job: "web", Incarnation: j.Incarnation(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
 	}}}, nil, now)
 	for range 3 {
 		now = now.Add(time.Second)
-		if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { _, ok := a.(action.RecordData); return ok }) {
+		if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { _, ok := a.(action.RecordPin); return ok }) {
 			return
 		}
 		c.Apply(now, table.Load(now, c.Outbox()...).Changed, nil)

@@ -35,7 +35,7 @@ func (c *Core) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 }
 
 // pinRecord returns the record that pins slot k to this node. Local has the exclusive volumes and the directories that only this node
-// has, shared the directories on network file systems. The record has to be on as many disks as [Core.Disks] says before the attempt
+// has, shared the directories on network file systems. The record has to be on as many disks as [Core.DurableDisks] says before the attempt
 // starts.
 func (c *Core) pinRecord(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	pin := &record.Pin{Node: c.cfg.ID, NodeName: c.cfg.Name, Sources: local, Shared: shared, Unused: true, Key: k.Pin()}
@@ -69,12 +69,12 @@ func (f *nodeFlow) secureData(job *api.Job, spec *runtime.Spec) error {
 	if err := f.Do(effect.Fetch{Driver: job.Driver, Job: job.Name, Spec: *spec}); err != nil {
 		return err
 	}
-	spec.Pull = PulledAs(spec.Pull)
+	spec.Pull = PullAfterFetch(spec.Pull)
 	return f.recordData(job.Driver, k, epoch)
 }
 
 // recordRunning records the pin, the volumes and the mount points of a task that is running already.
-func (f *nodeFlow) recordRunning(a action.RecordData) {
+func (f *nodeFlow) recordRunning(a action.RecordPin) {
 	driver := f.core.index.Jobs[a.Key.Job].Spec.Driver
 	if !f.core.hasDriver(driver) {
 		return

@@ -113,7 +113,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
 	c.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
-	if status.ShouldGo(w, j, j.Slot(0)) {
+	if status.ShouldReplace(w, j, j.Slot(0)) {
 		t.Error("the task should leave its data")
 	}
 	const want = "stays, since a has its data (/srv), although a does not meet the constraint node.labels.rack==r2 (has no label rack)"
@@ -219,7 +219,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if got := bid(time.Hour); got != "" {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
-	old := runtime.Labels{Job: "web", Life: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
+	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
 	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {

@@ -36,8 +36,8 @@ type preparation struct {
 	progress string
 }
 
-// PulledAs returns the pull policy for an image that has just been fetched by the policy pull.
-func PulledAs(pull string) string {
+// PullAfterFetch returns the pull policy for an image that has just been fetched by the policy pull.
+func PullAfterFetch(pull string) string {
 	if pull == "always" {
 		return "missing"
 	}
@@ -158,5 +158,5 @@ func imageOf(spec *api.Job) (image, pull string) {
 	if spec.Digest == "" {
 		return spec.Image, spec.Pull
 	}
-	return spec.PinnedImage(), PulledAs(spec.Pull)
+	return spec.PinnedImage(), PullAfterFetch(spec.Pull)
 }

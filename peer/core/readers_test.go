@@ -78,7 +78,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Job("backup").Slot(0)
-	if err := c.World(c.now).CanRead(k); err == nil {
+	if err := c.World(c.now).CheckReplicas(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
 }
@@ -93,7 +93,7 @@ func TestReadersEnd(t *testing.T) {
 	job, _ := c.table.Get(record.JobKey("backup"))
 	v := &vault{Core: c.Core, table: c.table, job: job, slot: c.Job("backup").Slot(0), now: c.now}
 	v.award(1)
-	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Life: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
+	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Incarnation: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
 	c.SetContainers([]action.Container{held}, nil, c.now)
 	if got := c.EndReaders([]string{"other"}, c.now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)

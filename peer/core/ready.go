@@ -39,7 +39,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 		c.notReady = reason.FromText(stored.Error())
 		return
 	}
-	if c.standing.is.Apart() { // since Wake
+	if c.standing.is.Excluded() { // since Wake
 		return
 	}
 	c.actsSince, c.notReady = now, nil
@@ -147,5 +147,5 @@ func (c *Core) WaitForNobody() { c.cfg.Fresh = true }
 // Started returns when this boot of the agent began.
 func (c *Core) Started() time.Time { return c.cfg.Started }
 
-// Joined notes that other nodes can reach this one. With Config.Probation, the node does not act before that.
-func (c *Core) Joined() { c.joined = true }
+// NoteJoined notes that other nodes can reach this one. With Config.Probation, the node does not act before that.
+func (c *Core) NoteJoined() { c.joined = true }

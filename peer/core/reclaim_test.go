@@ -49,7 +49,7 @@ func (h *healing) heal() bool {
 			a.Hash = j.Hash
 		}
 	}
-	h.held.Labels = runtime.Labels{Job: "app", Life: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
+	h.held.Labels = runtime.Labels{Job: "app", Incarnation: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
 	h.SetContainers([]action.Container{h.held}, nil, h.now)
 	learn(h.t, h.Core, h.table, &h.mine, h.now)
 	h.before()

@@ -31,7 +31,7 @@ func (c *copying) change(how func(*api.Job)) {
 func (c *copying) remarks() map[string]string {
 	w := c.World(c.now)
 	all, _ := status.Volumes(w, "data")
-	status.Remark(w, all)
+	status.AdviseOnVolumes(w, all)
 	out := map[string]string{}
 	for _, v := range all {
 		out[v.NodeName] = v.Reason
@@ -83,7 +83,7 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; c.why() != want {
 		t.Errorf("it says %q, want %q", c.why(), want)
 	}
-	if got, want := volumes.LeftOutOf(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+	if got, want := volumes.MountsLeftOutOf(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }
@@ -125,8 +125,8 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 func TestPickCopy(t *testing.T) {
 	c := newCopying(t, 2, "3", nil)
 	c.pass(time.Minute)
-	old, fresh := effect.ReplicaState{Moment: c.now.Add(-time.Hour)}, effect.ReplicaState{Moment: c.now}
-	damaged := effect.ReplicaState{Moment: c.now, Damaged: true}
+	old, fresh := effect.ReplicaState{SnapshotTime: c.now.Add(-time.Hour)}, effect.ReplicaState{SnapshotTime: c.now}
+	damaged := effect.ReplicaState{SnapshotTime: c.now, Damaged: true}
 	for _, tt := range []struct {
 		name     string
 		found    map[string]effect.ReplicaState

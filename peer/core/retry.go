@@ -71,7 +71,7 @@ func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, 
 	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
-	v.Room, v.RoomAt, v.HeardAt = waitsForRoom(left), time.Time{}, time.Time{}
+	v.WaitsForRoom, v.RoomAt, v.HeardAt = waitsForRoom(left), time.Time{}, time.Time{}
 	if lacksRoom(left) {
 		v.RoomAt = now.Add(roomPause)
 	}
@@ -167,7 +167,7 @@ func (c *Core) noteRoom(w *world.World) {
 			continue
 		}
 		for n, what := range better {
-			if (what == world.Different || v == nil || v.Room) && w.MayTake(n, j, k) {
+			if (what == world.OtherOffer || v == nil || v.WaitsForRoom) && w.MayTake(n, j, k) {
 				m := c.memoryOf(k)
 				m.MoveAt = w.Now
 				if waits {
@@ -184,7 +184,7 @@ func (c *Core) noteRoom(w *world.World) {
 			of = k.String() // only its own node can take the slot
 		}
 		if _, known := fits[of]; !known {
-			fits[of] = w.SomeFits(j, k)
+			fits[of] = w.AnyHasRoom(j, k)
 		}
 		if fits[of] {
 			c.memoryOf(k).Vacancy.RetryAt = w.Now

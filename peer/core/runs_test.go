@@ -45,7 +45,7 @@ func TestEarlierRunsComeLate(t *testing.T) {
 	for run := range 3 {
 		held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.now,
-			Labels: runtime.Labels{Job: "import", Life: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
+			Labels: runtime.Labels{Job: "import", Incarnation: s.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
 		}})
 		next, err := s.Editor().Next(change.Restart("import", api.WriteOptions{}), s.now)
 		testkit.Must(t, err)

@@ -68,7 +68,7 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 		if owner == ids[0] {
 			held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.now,
-				Labels: runtime.Labels{Job: spec.Name, Life: j.Incarnation(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
+				Labels: runtime.Labels{Job: spec.Name, Incarnation: j.Incarnation(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
 			}})
 		}
 	}

@@ -35,7 +35,7 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 		j := s.core.Job("web")
 		s.runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.Listens, a.StartedAt = "c2", 5, "7", now })
 		h := action.Container{Driver: "fake", Container: runtime.Container{
-			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
+			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
 		}}
 		tt.change(&h.Container)
 		s.core.SetContainers([]action.Container{h}, nil, now)

@@ -261,7 +261,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	}
 	check("first", "again", "port 80 of all nodes belongs to first")
 	bid := func(job string, ports ...api.Port) string {
-		call := bidding.Call{Wire: 1, Job: s.core.Job("web").Spec, Life: 7, Slots: []int{0}}
+		call := bidding.Call{Wire: 1, Job: s.core.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
 		if r := s.core.Bid("b", call, core.LocalFacts{Image: true}, s.now).Refusal; r != nil {
 			return r.Code + ": " + r.Reason
@@ -295,7 +295,7 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	j := s.core.Job("web")
 	s.runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
 	held := func(id string, epoch uint64, state runtime.State) action.Container {
-		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Life: j.Incarnation(), Epoch: epoch, Node: "a"}}}
+		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}}
 	}
 	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {

@@ -33,11 +33,11 @@ func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	})
 	image, pull := imageOf(&spec)
 	if a.Prepared && a.Restarts == 0 && hash == a.Hash {
-		pull = PulledAs(pull)
+		pull = PullAfterFetch(pull)
 	}
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: c.cfg.ClusterID, Job: k.Job, Life: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
+			Cluster: c.cfg.ClusterID, Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot, Epoch: s.Epoch,
 			Node: c.cfg.ID, Boot: c.cfg.Boot, TemplateHash: hash, LockFile: c.cfg.Lock,
 			Resources: spec.Resources, Ports: spec.Ports, StopTimeout: spec.StopTimeout,
 		},
@@ -77,7 +77,7 @@ func (c *Core) reusableContainer(j *record.Job, a *record.Assignment, s action.S
 func (c *Core) endsAnyFirst(call bidding.Call) bool {
 	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
 		return endsFirst(call.Job, &h) && h.State != runtime.Exited && h.Labels.Job == call.Job.Name &&
-			h.Labels.Life == call.Life && slices.Contains(call.Slots, h.Labels.Slot)
+			h.Labels.Incarnation == call.Incarnation && slices.Contains(call.Slots, h.Labels.Slot)
 	})
 }
 

@@ -88,7 +88,7 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 	switch {
 	case err == nil:
 		r.State, r.Failed, r.Container = api.Running, false, c
-	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoLender), errors.Is(err, runtime.ErrNoLease), f.unwanted:
+	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoNetworkOwner), errors.Is(err, runtime.ErrNoLease), f.unwanted:
 		return // the next tick says what the task waits for, or nobody asks how it went
 	case errors.As(err, new(action.ElsewhereError)):
 		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
@@ -107,7 +107,7 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 		c.notRestarted(f.start, err, f.Now)
 		return
 	}
-	spec.Pull = PulledAs(spec.Pull)
+	spec.Pull = PullAfterFetch(spec.Pull)
 	c.noteStopAsked(old.ID, f.Now)
 	err := f.Do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)})
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
@@ -161,7 +161,7 @@ func mayJoin(x *index.Index, j *record.Job) (err error) {
 		return nil
 	}
 	for _, incarnation := range x.IncarnationsOf(owner) {
-		for _, version := range incarnation.Forms {
+		for _, version := range incarnation.Versions {
 			err = cmp.Or(err, who.MayUse(*version))
 		}
 	}

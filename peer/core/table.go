@@ -178,24 +178,24 @@ func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	return api.Token{}, false
 }
 
-// ReplacedOf returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has to write them
+// ChangedHistories returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has to write them
 // to disk, or to delete them if there are none.
-func (c *Core) ReplacedOf() []string {
+func (c *Core) ChangedHistories() []string {
 	changed := c.index.Versions.Changed
 	c.index.Versions.Changed = map[string]bool{}
 	return slices.Sorted(maps.Keys(changed))
 }
 
-// Replaced returns the earlier versions of a job that are to be kept on disk. Those of removed jobs are left out, since their variables
+// History returns the earlier versions of a job that are to be kept on disk. Those of removed jobs are left out, since their variables
 // may be secret.
-func (c *Core) Replaced(job string) index.Replaced {
+func (c *Core) History(job string) index.Replaced {
 	return slices.DeleteFunc(slices.Clone(c.index.Versions.Of[job]), func(v index.Version) bool { return v.Gone })
 }
 
-// LoadReplaced reads b, the file with the earlier versions of a job. It is called at start, after [Core.Load] has loaded the job. It
+// LoadHistory reads b, the file with the earlier versions of a job. It is called at start, after [Core.Load] has loaded the job. It
 // reports whether the file is still needed: not if the job is gone, or if the file is of another cluster. It skips versions that it
 // cannot read, and says so in the error.
-func (c *Core) LoadReplaced(job string, b []byte) (needed bool, err error) {
+func (c *Core) LoadHistory(job string, b []byte) (needed bool, err error) {
 	if !c.index.CanRead(job) {
 		return true, nil // a later release wrote the job, and can read the file too
 	}

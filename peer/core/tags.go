@@ -36,11 +36,11 @@ func (c *Core) Tags() map[string]string {
 		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","),
 		world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
 		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),
-		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "1", world.TagLost: "",
+		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "1", world.TagTableLost: "",
 		world.TagDisk: world.EncodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {
-		tags[world.TagLost] = "1"
+		tags[world.TagTableLost] = "1"
 	}
 	if c.cfg.Snap {
 		tags[world.TagSnap] = "1"
@@ -71,11 +71,11 @@ func (c *Core) TagsAreUrgent(old, tags map[string]string) bool {
 	return max(d.CPUs, -d.CPUs)*20 >= c.cfg.Capacity.CPUs || max(d.Memory, -d.Memory)*20 >= c.cfg.Capacity.Memory
 }
 
-// SetFault records why a driver cannot be used. An empty text says that it can.
-func (c *Core) SetFault(driver, why string) { c.driverFaults[driver] = why }
+// SetDriverFault records why a driver cannot be used. An empty text says that it can.
+func (c *Core) SetDriverFault(driver, why string) { c.driverFaults[driver] = why }
 
-// Fault returns why a driver cannot be used, or "".
-func (c *Core) Fault(driver string) string { return c.driverFaults[driver] }
+// DriverFault returns why a driver cannot be used, or "".
+func (c *Core) DriverFault(driver string) string { return c.driverFaults[driver] }
 
 func (c *Core) hasDriver(name string) bool { return slices.Contains(c.cfg.Drivers, name) }
 
@@ -83,7 +83,7 @@ func (c *Core) hasDriver(name string) bool { return slices.Contains(c.cfg.Driver
 const codeDiskFull = "disk_full"
 
 // SetDisk records how much room the disk with this node's data directory has now.
-func (c *Core) SetDisk(d world.Disk) { c.disk = diskState{d, d.Lacks(c.disk.shortage)} }
+func (c *Core) SetDisk(d world.Disk) { c.disk = diskState{d, d.Shortage(c.disk.shortage)} }
 
 // DiskFull reports whether the disk of this node counts as full.
 func (c *Core) DiskFull() bool { return c.disk.shortage != "" }

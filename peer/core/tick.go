@@ -83,7 +83,7 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 				c.stateOf(a.Key).restarts = reconcile.Restarts{Epoch: a.Epoch, Count: a.Restarts, At: now}
 			}
 			do = append(do, a)
-		case action.RecordData:
+		case action.RecordPin:
 			if m := c.stateOf(a.Key); !now.Before(m.recordDataAt) {
 				m.recordDataAt = now.Add(recordDataPause)
 				do = append(do, a)
@@ -104,11 +104,11 @@ func (c *Core) localState(w *world.World) *reconcile.State {
 	ledger, _ := c.Ledger()
 	l := &reconcile.State{
 		Self: c.cfg.ID, Name: c.cfg.Name, MissingDisk: c.awaitedDisk,
-		MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.MayWrite(w, k, runs) }, NewDisks: c.newDisks,
+		MayWrite: func(k record.SlotKey, runs bool) bool { return c.volumes.MayWrite(w, k, runs) }, DisksUnrecorded: c.newDisks,
 		Boot: c.cfg.Boot, Started: c.cfg.Started, Now: w.Now, Jobs: c.index.Jobs, Slots: maps.Clone(c.index.Mine),
 		Displaced: c.index.Displaced, Pins: c.index.Pin, Volumes: c.index.VolumesNamed,
 		Containers: c.listing.Containers, Unlisted: c.listing.Unlisted, Busy: map[record.SlotKey]bool{},
-		EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopAsked: map[string]time.Time{}, Changed: c.index.ChangedAt,
+		EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, StopRequested: map[string]time.Time{}, Changed: c.index.ChangedAt,
 		Trusted:           func(id api.NodeID) bool { n := nodes[id]; return n != nil && n.Trusted(w.Now) },
 		IncarnationsKnown: c.incarnationsKnown(w),
 		EarlierRun:        func(job string, incarnation int64) bool { return c.index.IsRun(job, incarnation, w.Now) },
@@ -117,7 +117,7 @@ func (c *Core) localState(w *world.World) *reconcile.State {
 		ClockInDoubt:      !c.trustsDates(w),
 		HeadStart:         headStart,
 		ListAge:           w.Now.Sub(c.listing.At),
-		Overfull:          !ledger.Used().Fits(ledger.Capacity()),
+		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),
 		Unreadable: func(job string) (int64, bool) {
 			u, ok := c.index.Unreadable[job]
 			return int64(u.Stamp.Major), ok
@@ -137,10 +137,10 @@ func (c *Core) localState(w *world.World) *reconcile.State {
 			l.Slots[a.Key] = a
 		}
 		if at, ok := c.stopAsked[h.ID]; ok {
-			l.StopAsked[h.ID] = at
+			l.StopRequested[h.ID] = at
 		}
 	}
-	c.stopAsked = l.StopAsked // containers that are gone are forgotten
+	c.stopAsked = l.StopRequested // containers that are gone are forgotten
 	return l
 }
 
@@ -188,10 +188,10 @@ func (c *Core) IsUrgent(r gossip.Record) bool {
 	return true
 }
 
-// Delay returns how long the caller may hold back records that this node has written, to send them to the other nodes in a batch. Only
+// SendDelay returns how long the caller may hold back records that this node has written, to send them to the other nodes in a batch. Only
 // records of the first attempts at slots wait. "Accepted" can, since the auctioneer has it from the answer to its award. While many tasks
 // start here, "running" and changes of health wait too, and other nodes send connections to these tasks that much later.
-func (c *Core) Delay(recs ...gossip.Record) time.Duration {
+func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
 	delay := crowdDelay
 	for _, r := range recs {
 		switch a := c.entry(r.Key).Slot; {

@@ -73,7 +73,7 @@ func TestDelay(t *testing.T) {
 		j, owner := f.Job("job-0"), f.nodes[0].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		learn(t, f.Core, f.table, &a, f.now)
-		if got := f.Delay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
+		if got := f.SendDelay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)
 		}
 	}

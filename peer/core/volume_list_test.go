@@ -34,12 +34,12 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 	c.take(gossip.Record{Key: "h/db/0", Value: []byte(value), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: c.now.UnixMilli()})
 	j := c.Job("db")
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
-		ID: "x", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Cluster: "c", Job: "db", Life: j.Incarnation(), Epoch: 1, Node: nodeID("n1"), TemplateHash: j.Hash},
+		ID: "x", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Cluster: "c", Job: "db", Incarnation: j.Incarnation(), Epoch: 1, Node: nodeID("n1"), TemplateHash: j.Hash},
 	}}}, nil, c.now)
 	for range 3 {
 		c.now = c.now.Add(10 * time.Second)
 		for _, a := range turn(c.Core, c.now) {
-			if _, ok := a.(action.RecordData); ok {
+			if _, ok := a.(action.RecordPin); ok {
 				c.carryOut(c.Flow(a))
 			}
 		}

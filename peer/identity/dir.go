@@ -31,14 +31,14 @@ var ErrInUse = errors.New("data directory in use")
 
 // These are files and directories of other packages in the data directory. Releases that do not know one leave it alone.
 const (
-	Asides     = "aside"           // quarantined records, see replica.Quarantine
-	Containers = "containers.json" // which containers count as this node's
-	Events     = "events"          // what has happened, see events.Journal
-	Replaced   = "generations"     // earlier versions of jobs, one file for each job
-	Mounts     = "mounts.json"     // on which file systems the data of tasks are
-	Services   = "services.json"   // the addresses of services
-	Table      = "table.db"
-	Peers      = "peers.json" // the peer book of package presence
+	QuarantineDir = "aside"           // quarantined records, see replica.Quarantine
+	Containers    = "containers.json" // which containers count as this node's
+	Events        = "events"          // what has happened, see events.Journal
+	Replaced      = "generations"     // earlier versions of jobs, one file for each job
+	Mounts        = "mounts.json"     // on which file systems the data of tasks are
+	Services      = "services.json"   // the addresses of services
+	Table         = "table.db"
+	Peers         = "peers.json" // the peer book of package presence
 )
 
 // Dir is a node's data directory. It has the node's key, the cluster's secret, the table, and the
@@ -69,7 +69,7 @@ func Open(path string) (*Dir, error) {
 		_ = d.lock.Close()
 		return nil, fmt.Errorf("%w: another orch agent runs in %s: stop it or choose another with --data-dir", ErrInUse, path)
 	}
-	err = errors.Join(atomicfile.WipeTemporary(path), atomicfile.WipeTemporary(filepath.Join(path, Asides)))
+	err = errors.Join(atomicfile.WipeTemporary(path), atomicfile.WipeTemporary(filepath.Join(path, QuarantineDir)))
 	if _, missing := os.Lstat(d.File(Table)); errors.Is(missing, fs.ErrNotExist) {
 		err = errors.Join(err, d.ShowTable()) // the agent has crashed after HideTable
 	}
@@ -150,7 +150,7 @@ func ReadSecret(dir string) (s Secret, ok bool, err error) {
 }
 
 // SetSecret makes the directory belong to the cluster of s. An earlier secret of the same cluster is kept, see
-// [Dir.Earlier].
+// [Dir.EarlierSecrets].
 func (d *Dir) SetSecret(s Secret) error {
 	if err := d.keepEarlier(s); err != nil {
 		return err
@@ -169,7 +169,7 @@ func (d *Dir) Forget() error {
 		return fmt.Errorf("forget the cluster: %w", err)
 	}
 	names := []string{
-		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, Asides,
+		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, QuarantineDir,
 		Peers, settingsFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile,
 	}
 	for _, name := range append(names, d.DamagedTables()...) {

@@ -26,7 +26,7 @@ const (
 
 // EarlierSecrets returns the cluster's secrets from before a rotation, the latest first. The node needs them until
 // all that was encrypted with them is encrypted with the current one.
-func (d *Dir) Earlier() (out []Secret, err error) {
+func (d *Dir) EarlierSecrets() (out []Secret, err error) {
 	b, err := os.ReadFile(d.File(earlierSecretsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -47,7 +47,7 @@ func (d *Dir) keepEarlier(next Secret) error {
 	if err != nil || !ok || now == next || now.ClusterID() != next.ClusterID() {
 		return nil //nolint:nilerr // a secret that cannot be read is replaced
 	}
-	all, err := d.Earlier()
+	all, err := d.EarlierSecrets()
 	if err != nil {
 		return err
 	}
@@ -63,8 +63,8 @@ func (d *Dir) keepEarlier(next Secret) error {
 	return nil
 }
 
-// ForgetEarlier wipes the secrets that the cluster had before a rotation.
-func (d *Dir) ForgetEarlier() error { return atomicfile.Wipe(d.File(earlierSecretsFile)) }
+// ForgetEarlierSecrets wipes the secrets that the cluster had before a rotation.
+func (d *Dir) ForgetEarlierSecrets() error { return atomicfile.Wipe(d.File(earlierSecretsFile)) }
 
 // nextSecret is the stored form of the cluster's next secret during a rotation.
 type nextSecret struct {
@@ -74,7 +74,7 @@ type nextSecret struct {
 
 // NextSecret returns the secret to which the cluster is being rotated, and when this node got it. It returns false
 // if there is none.
-func (d *Dir) Next() (s Secret, at time.Time, ok bool) {
+func (d *Dir) NextSecret() (s Secret, at time.Time, ok bool) {
 	var n nextSecret
 	b, err := os.ReadFile(d.File(nextSecretFile))
 	if err == nil {
@@ -87,7 +87,7 @@ func (d *Dir) Next() (s Secret, at time.Time, ok bool) {
 }
 
 // SetNextSecret stores the secret to which the cluster is being rotated.
-func (d *Dir) SetNext(s Secret, now time.Time) error {
+func (d *Dir) SetNextSecret(s Secret, now time.Time) error {
 	b, err := json.Marshal(nextSecret{s.Token(), now})
 	if err != nil {
 		return err
@@ -95,8 +95,8 @@ func (d *Dir) SetNext(s Secret, now time.Time) error {
 	return atomicfile.Save(d.File(nextSecretFile), b)
 }
 
-// ForgetNext wipes the stored secret to which the cluster was being rotated.
-func (d *Dir) ForgetNext() error { return atomicfile.Wipe(d.File(nextSecretFile)) }
+// ForgetNextSecret wipes the stored secret to which the cluster was being rotated.
+func (d *Dir) ForgetNextSecret() error { return atomicfile.Wipe(d.File(nextSecretFile)) }
 
 // HideTable moves the table away, so that the next run begins without one. No agent may be running here.
 func (d *Dir) HideTable() error {

@@ -22,7 +22,7 @@ const settingsFile = "node.json"
 
 // Settings are the name and address that a node was given, or chose, in an earlier run. It uses them again unless
 // it is given others.
-type Kept struct {
+type Settings struct {
 	Cluster    string              `json:"cluster"`             // the id of the cluster
 	Name       string              `json:"name,omitempty"`      // "" if an earlier release took that of the host
 	Advertised presence.Advertised `json:"advertised,omitzero"` // zero if no address is settled
@@ -32,8 +32,8 @@ type Kept struct {
 // another. Older releases left no file; then the result comes from this node's member record in the table, except
 // for a name that equals host, which is the default. If the file cannot be read, Settings logs that and returns
 // empty ones, since a node with another name or address is better than none. No agent may be running here.
-func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
-	none := Kept{Cluster: cluster}
+func (d *Dir) Settings(cluster, host string, log logrus.FieldLogger) Settings {
+	none := Settings{Cluster: cluster}
 	b, err := os.ReadFile(d.File(settingsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		m := d.memberRecord(log)
@@ -48,7 +48,7 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 		}
 		return none
 	}
-	var k Kept
+	var k Settings
 	if err == nil {
 		err = json.Unmarshal(b, &k)
 	}
@@ -69,8 +69,8 @@ func (d *Dir) Kept(cluster, host string, log logrus.FieldLogger) Kept {
 	return k
 }
 
-// Keep stores the node's name and address for its next run.
-func (d *Dir) Keep(k Kept) error {
+// SetSettings stores the node's name and address for its next run.
+func (d *Dir) SetSettings(k Settings) error {
 	b, err := json.MarshalIndent(k, "", "  ")
 	if err == nil {
 		err = atomicfile.Save(d.File(settingsFile), append(b, '\n'))

@@ -20,16 +20,16 @@ import (
 func TestKept(t *testing.T) {
 	log := testLog(t)
 	dir := openDir(t, t.TempDir())
-	want := identity.Kept{Cluster: "ours", Name: "n2", Advertised: presence.Advertised{
+	want := identity.Settings{Cluster: "ours", Name: "n2", Advertised: presence.Advertised{
 		Addr: netip.MustParseAddr("100.64.0.2"), Port: 8000, Interface: "wg0", Peer: "100.64.0.1", Reason: "--advertise"}}
-	if got := dir.Kept("ours", "host", log); got != (identity.Kept{Cluster: "ours"}) {
+	if got := dir.Settings("ours", "host", log); got != (identity.Settings{Cluster: "ours"}) {
 		t.Errorf("a new directory keeps %+v, want nothing", got)
 	}
-	testkit.Must(t, dir.Keep(want))
-	if got := dir.Kept("ours", "host", log); got != want {
+	testkit.Must(t, dir.SetSettings(want))
+	if got := dir.Settings("ours", "host", log); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := dir.Kept("theirs", "host", log); got != (identity.Kept{Cluster: "theirs"}) {
+	if got := dir.Settings("theirs", "host", log); got != (identity.Settings{Cluster: "theirs"}) {
 		t.Errorf("for another cluster the directory keeps %+v, want nothing", got)
 	}
 	path := filepath.Join(dir.Path, "node.json")
@@ -39,7 +39,7 @@ func TestKept(t *testing.T) {
 		"a bad address": `{"cluster":"ours","advertised":{"address":"nowhere"}}`,
 	} {
 		testkit.Write(t, path, content)
-		if got := dir.Kept("ours", "host", log); got != (identity.Kept{Cluster: "ours"}) {
+		if got := dir.Settings("ours", "host", log); got != (identity.Settings{Cluster: "ours"}) {
 			t.Errorf("%s: got %+v, want nothing", name, got)
 		}
 	}
@@ -62,10 +62,10 @@ func TestKeptOfAnOlderRelease(t *testing.T) {
 		record, err := m.Record(time.Now())
 		testkit.Must(t, err)
 		writeTable(t, dir, replica.Batch{Put: []gossip.Record{record}})
-		if got := dir.Kept("ours", "host", log); got.Advertised.Addr.String() != want || got.Name != "n2" {
+		if got := dir.Settings("ours", "host", log); got.Advertised.Addr.String() != want || got.Name != "n2" {
 			t.Errorf("the table has n2 at %s: got %s at %s, want n2 at %s", address, got.Name, got.Advertised.Addr, want)
 		}
-		if got := dir.Kept("ours", "n2", log); got.Name != "" {
+		if got := dir.Settings("ours", "n2", log); got.Name != "" {
 			t.Errorf("the name is the default, that of the machine: got %q, want none", got.Name)
 		}
 		testkit.Must(t, dir.Close())

@@ -43,8 +43,8 @@ type Config struct {
 	// GatewayProgram is the path of a program that does what orch gateway does. "" means this program.
 	GatewayProgram string
 	// FenceDir is the path of the folder in which package fence keeps the leases of containers. That package creates it.
-	Warden string
-	Log    logrus.FieldLogger // nil means no log
+	FenceDir string
+	Log      logrus.FieldLogger // nil means no log
 }
 
 // Driver runs tasks as Docker containers. It needs no closing. Two kinds of goroutines can outlive a call, and both end by themselves:
@@ -99,8 +99,8 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.images, d.fence = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.Warden)
-	if cfg.Warden != "" {
+	d.engine, d.images, d.fence = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.FenceDir)
+	if cfg.FenceDir != "" {
 		if err := d.fence.Recover(); err != nil {
 			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")
 		}

@@ -412,7 +412,7 @@ func TestOddAnswers(t *testing.T) {
 
 // listed returns a container as the engine lists it.
 func listed(id string, node api.NodeID, state string) string {
-	name := docker.NameOf(runtime.Labels{Cluster: "c", Node: node, Job: "web", Life: 1763842000000, Epoch: 1})
+	name := docker.NameOf(runtime.Labels{Cluster: "c", Node: node, Job: "web", Incarnation: 1763842000000, Epoch: 1})
 	return fmt.Sprintf(`{"Id":%q,"Names":["/other/db","/%s"],"State":%q,"Created":1763842000,"Labels":%s}`, id, name, state, labelsOf(node))
 }
 

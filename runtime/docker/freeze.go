@@ -71,7 +71,7 @@ func (d *Driver) writersOf(ctx context.Context, volumes []string) (ids []string,
 			if err != nil {
 				return err
 			}
-			writers, err := runningWriters(ctx, conn, name, runtime.VolumeFiles{Volume: volumeOf(v)}.Stands())
+			writers, err := runningWriters(ctx, conn, name, runtime.VolumeFiles{Volume: volumeOf(v)}.BoundDir())
 			if err != nil {
 				return err
 			}

@@ -67,7 +67,7 @@ func TestWaysToFreeze(t *testing.T) {
 func TestFreezeWriters(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, FenceDir: filepath.Join(t.TempDir(), "leases")})
 	v := api.Volume{Type: "volume", Source: r.cluster + "-data", Target: "/data"}
 	if _, err := r.MakeVolume(t.Context(), v, 7); err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestFreezeWriters(t *testing.T) {
 func TestFirstLease(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, Warden: filepath.Join(t.TempDir(), "leases")})
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Key: key, FenceDir: filepath.Join(t.TempDir(), "leases")})
 	spec := r.spec("db", "sleep")
 	spec.Lease = func() (time.Time, error) { return time.Time{}, runtime.ErrNoLease }
 	if _, err := d.Start(t.Context(), spec, func(api.TaskState, string) {}); !errors.Is(err, runtime.ErrNoLease) {

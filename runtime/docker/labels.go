@@ -47,7 +47,7 @@ func writeLabels(l runtime.Labels) (map[string]string, error) {
 		return nil, err
 	}
 	return map[string]string{
-		labelCluster: l.Cluster, labelJob: l.Job, labelIncarnation: strconv.FormatInt(l.Life, 10), labelSlot: strconv.Itoa(l.Slot),
+		labelCluster: l.Cluster, labelJob: l.Job, labelIncarnation: strconv.FormatInt(l.Incarnation, 10), labelSlot: strconv.Itoa(l.Slot),
 		labelEpoch: strconv.FormatUint(l.Epoch, 10), labelTask: l.Task().Slot(), labelNode: string(l.Node), labelBoot: l.Boot,
 		labelTemplate: l.TemplateHash, labelLock: l.LockFile, labelResources: string(resources), labelPorts: string(ports),
 		labelStopTimeout: l.StopTimeout.String(),
@@ -68,7 +68,7 @@ func readLabels(m map[string]string) (runtime.Labels, error) {
 		}
 	}
 	var err error
-	l.Life, err = strconv.ParseInt(m[labelIncarnation], 10, 64)
+	l.Incarnation, err = strconv.ParseInt(m[labelIncarnation], 10, 64)
 	check(labelIncarnation, err)
 	l.Slot, err = strconv.Atoi(m[labelSlot])
 	check(labelSlot, err)
@@ -89,6 +89,6 @@ func readLabels(m map[string]string) (runtime.Labels, error) {
 // engine itself lets only one of them exist. No other attempt on the engine has it,
 // whatever its node and cluster.
 func nameOf(l runtime.Labels) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", l.Cluster, l.Node, l.Life))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d", l.Cluster, l.Node, l.Incarnation))
 	return fmt.Sprintf("orch-%s-%d-%d-%s", l.Job, l.Slot, l.Epoch, hex.EncodeToString(sum[:5]))
 }

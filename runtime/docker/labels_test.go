@@ -35,7 +35,7 @@ func FuzzLabels(f *testing.F) {
 			}
 			return
 		}
-		if !api.ValidJobName(l.Job) || l.Slot < 0 || l.Life < 0 {
+		if !api.ValidJobName(l.Job) || l.Slot < 0 || l.Incarnation < 0 {
 			t.Errorf("%v was read as %+v", m, l)
 		}
 		if m, err = docker.WriteLabels(l); err != nil {

@@ -126,7 +126,7 @@ func environment(spec runtime.Spec) ([]string, error) {
 	l := spec.Labels
 	vars := map[string]string{
 		"ORCH_JOB": l.Job, "ORCH_TASK": l.Task().Slot(), "ORCH_INDEX": strconv.Itoa(l.Slot),
-		"ORCH_LIFE": strconv.FormatInt(l.Life, 10), "ORCH_EPOCH": strconv.FormatUint(l.Epoch, 10), "ORCH_NODE": string(l.Node),
+		"ORCH_LIFE": strconv.FormatInt(l.Incarnation, 10), "ORCH_EPOCH": strconv.FormatUint(l.Epoch, 10), "ORCH_NODE": string(l.Node),
 	}
 	maps.Copy(vars, spec.Env)
 	return runtime.Environment(vars)

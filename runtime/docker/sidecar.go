@@ -23,7 +23,7 @@ func (p *plan) useNetwork(spec runtime.Spec) error {
 	case spec.Options.NetworkOf() == "":
 		return nil
 	case spec.Network == "":
-		return runtime.ErrNoLender
+		return runtime.ErrNoNetworkOwner
 	}
 	p.host.NetworkMode = container.NetworkMode("container:" + spec.Network)
 	return nil
@@ -34,7 +34,7 @@ func (p *plan) useNetwork(spec runtime.Spec) error {
 func (d *Driver) shareResolvConf(ctx context.Context, p *plan) error {
 	in, _, err := d.inspect(ctx, p.host.NetworkMode.ConnectedContainer())
 	if errors.Is(err, runtime.ErrNotFound) {
-		return runtime.ErrNoLender
+		return runtime.ErrNoNetworkOwner
 	}
 	if err != nil || in.HostConfig == nil {
 		return err

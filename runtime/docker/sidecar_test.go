@@ -19,8 +19,8 @@ func TestGuest(t *testing.T) {
 	sidecar.Options.NetworkMode, sidecar.Keep, sidecar.Writes = "job:vpn", true, true
 	refused := func(when string) {
 		t.Helper()
-		if _, err := r.Start(t.Context(), sidecar, nil); !errors.Is(err, runtime.ErrNoLender) {
-			t.Errorf("Start %s: %v, want %v", when, err, runtime.ErrNoLender)
+		if _, err := r.Start(t.Context(), sidecar, nil); !errors.Is(err, runtime.ErrNoNetworkOwner) {
+			t.Errorf("Start %s: %v, want %v", when, err, runtime.ErrNoNetworkOwner)
 		}
 	}
 	together := func(a, b string) bool {

@@ -31,7 +31,7 @@ var noImage = regexp.MustCompile(`(?i)no such image|image with reference .* was 
 func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
 	c, err := d.start(ctx, spec, progress)
 	if err != nil && d.lostNetworkOwner(ctx, spec) {
-		err = runtime.ErrNoLender
+		err = runtime.ErrNoNetworkOwner
 	}
 	if err != nil {
 		return runtime.Container{}, fmt.Errorf("start %.80s: %w", spec.Labels.Task(), err)

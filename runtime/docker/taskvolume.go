@@ -43,7 +43,7 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 			made, _ := strconv.ParseInt(v.Labels[labelMadeAt], 10, 64) // the engine gives the time of the last change
 			if badIncarnation == nil && badSlot == nil {
 				out = append(out, runtime.TaskVolume{
-					Name: v.Name, Job: v.Labels[labelJob], Life: incarnation, Slot: slot, Since: since, Path: v.Labels[labelPath],
+					Name: v.Name, Job: v.Labels[labelJob], Incarnation: incarnation, Slot: slot, Since: since, Path: v.Labels[labelPath],
 					Made: time.UnixMilli(made), Running: used[v.Name],
 				})
 			}

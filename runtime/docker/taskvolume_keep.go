@@ -41,7 +41,7 @@ var unnamed = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // volumeName returns the name of the volume that a task mounts at target, a VOLUME directory of its image. since is the epoch since
 // which the task has been on this node, so a task that was elsewhere in between gets a new volume.
 func volumeName(l runtime.Labels, since uint64, target string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d %d %q", l.Cluster, l.Node, l.Life, since, target))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d %d %q", l.Cluster, l.Node, l.Incarnation, since, target))
 	return fmt.Sprintf("orch-%s-%d-%s", l.Job, l.Slot, hex.EncodeToString(sum[:8]))
 }
 
@@ -72,7 +72,7 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 		}
 		labels := map[string]string{
 			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job,
-			labelIncarnation: strconv.FormatInt(p.labels.Life, 10),
+			labelIncarnation: strconv.FormatInt(p.labels.Incarnation, 10),
 			labelSlot:        strconv.Itoa(p.labels.Slot), labelEpoch: strconv.FormatUint(p.since, 10), labelPath: target,
 			labelMadeAt: strconv.FormatInt(time.Now().UnixMilli(), 10),
 		}
@@ -99,7 +99,7 @@ func lastOf(
 	hostname = hex.EncodeToString(sum[:6])
 	with := filters.NewArgs()
 	for label, value := range map[string]string{
-		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelIncarnation: strconv.FormatInt(of.Life, 10),
+		labelCluster: of.Cluster, labelNode: string(of.Node), labelJob: of.Job, labelIncarnation: strconv.FormatInt(of.Incarnation, 10),
 		labelSlot: strconv.Itoa(of.Slot),
 	} {
 		with.Add("label", label+"="+value)

@@ -42,14 +42,14 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		if dir, lacks := lacksDirectory(ctx, conn, v); lacks {
 			return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
 		}
-		if dir := out.Stands(); dir != "" {
+		if dir := out.BoundDir(); dir != "" {
 			if out.Dir, err = filepath.EvalSymlinks(dir); err != nil {
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
 		}
-		writers, err := runningWriters(ctx, conn, name, out.Stands())
+		writers, err := runningWriters(ctx, conn, name, out.BoundDir())
 		for _, c := range writers {
 			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
 		}
@@ -79,7 +79,7 @@ func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (o
 
 // lacksDirectory returns the directory with the data of a volume, and reports whether it is known not to exist.
 func lacksDirectory(ctx context.Context, conn *engine.Conn, v volume.Volume) (dir string, lacks bool) {
-	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).Stands(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
+	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).BoundDir(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
 		dir = v.Mountpoint
 	}
 	if dir == "" {

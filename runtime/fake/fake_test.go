@@ -18,7 +18,7 @@ import (
 
 func spec(job string) runtime.Spec {
 	return runtime.Spec{
-		Labels: runtime.Labels{Cluster: "c", Node: "n1", Job: job, Life: 17, Epoch: 1},
+		Labels: runtime.Labels{Cluster: "c", Node: "n1", Job: job, Incarnation: 17, Epoch: 1},
 		Image:  "nginx", Pull: "missing",
 	}
 }

@@ -48,7 +48,7 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 	if d.Script != nil {
 		does = d.Script(spec)
 	}
-	name := fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Life, l.Slot, l.Epoch)
+	name := fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Incarnation, l.Slot, l.Epoch)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var volumes []string

@@ -74,7 +74,7 @@ func attemptID(l runtime.Labels) (string, error) {
 	if err := l.Check(); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Life, l.Slot, l.Epoch), nil
+	return fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Incarnation, l.Slot, l.Epoch), nil
 }
 
 // load reads the attempt id. It fails with runtime.ErrNotFound unless there is one with

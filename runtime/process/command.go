@@ -78,7 +78,7 @@ func environment(spec runtime.Spec, dir string) (env []string, path string, err 
 func identity(l runtime.Labels, dir string) map[string]string {
 	return map[string]string{
 		"ORCH_CLUSTER": l.Cluster, "ORCH_NODE": string(l.Node), "ORCH_BOOT": l.Boot, "ORCH_LOCK": l.LockFile,
-		"ORCH_JOB": l.Job, "ORCH_LIFE": strconv.FormatInt(l.Life, 10), "ORCH_INDEX": strconv.Itoa(l.Slot),
+		"ORCH_JOB": l.Job, "ORCH_LIFE": strconv.FormatInt(l.Incarnation, 10), "ORCH_INDEX": strconv.Itoa(l.Slot),
 		"ORCH_EPOCH": strconv.FormatUint(l.Epoch, 10), "ORCH_TASK": l.Task().Slot(),
 		"ORCH_TEMPLATE_HASH": l.TemplateHash, dirVariable: dir,
 	}

@@ -53,7 +53,7 @@ func playAgent(dir string) {
 func spec(job string, command ...string) runtime.Spec {
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: cluster, Node: node, Job: job, Life: 17, Slot: 3, Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc",
+			Cluster: cluster, Node: node, Job: job, Incarnation: 17, Slot: 3, Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc",
 		},
 		Command: command,
 	}

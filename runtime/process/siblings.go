@@ -62,7 +62,7 @@ func siblingOf(env map[string]string) (runtime.Container, error) {
 	}
 	l := runtime.Labels{
 		Cluster: env["ORCH_CLUSTER"], Node: api.NodeID(env["ORCH_NODE"]), Boot: env["ORCH_BOOT"], Job: env["ORCH_JOB"],
-		Life: incarnation, Slot: slot, Epoch: epoch, TemplateHash: env["ORCH_TEMPLATE_HASH"], LockFile: env["ORCH_LOCK"],
+		Incarnation: incarnation, Slot: slot, Epoch: epoch, TemplateHash: env["ORCH_TEMPLATE_HASH"], LockFile: env["ORCH_LOCK"],
 	}
 	id, err := attemptID(l)
 	if err != nil {

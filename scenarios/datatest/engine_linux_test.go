@@ -66,7 +66,7 @@ func (e *engine) dirOf(name string) string {
 }
 
 func (e *engine) dataOf(name string, v runtime.Volume) string {
-	if dir := (runtime.VolumeFiles{Volume: v}).Stands(); dir != "" {
+	if dir := (runtime.VolumeFiles{Volume: v}).BoundDir(); dir != "" {
 		return filepath.Join(e.root, dir) // all machines have the same paths, each below its own root
 	}
 	return filepath.Join(e.own(name), "_data")

@@ -50,9 +50,9 @@ func (l *Lab) CheckJob(ctx context.Context, job string, want int) error {
 	return l.checkMachine(ctx, job, first)
 }
 
-// A Copy is one running instance of a task, as the machine itself shows it rather than the API: a container, or all processes with the
+// A Instance is one running instance of a task, as the machine itself shows it rather than the API: a container, or all processes with the
 // same attempt directory.
-type Copy struct {
+type Instance struct {
 	Dir   string // the attempt's directory, or the ID of the container
 	Task  string // "web.3"
 	Epoch uint64
@@ -60,22 +60,22 @@ type Copy struct {
 	Env   []string   // environment of the first process; nil for a container
 }
 
-// Copies returns the running instances of the lab's tasks, from the process table and the Docker engines.
-func (l *Lab) Copies(ctx context.Context) ([]Copy, error) {
+// Instances returns the running instances of the lab's tasks, from the process table and the Docker engines.
+func (l *Lab) Instances(ctx context.Context) ([]Instance, error) {
 	procs, err := l.Procs()
 	if err != nil {
 		return nil, err
 	}
-	var all []Copy
+	var all []Instance
 	for _, p := range procs {
-		if !slices.ContainsFunc(all, func(c Copy) bool { return c.Dir == p.Dir }) {
-			all = append(all, Copy{p.Dir, p.Task, p.Epoch, p.Node, p.Env})
+		if !slices.ContainsFunc(all, func(c Instance) bool { return c.Dir == p.Dir }) {
+			all = append(all, Instance{p.Dir, p.Task, p.Epoch, p.Node, p.Env})
 		}
 	}
 	containers, err := l.Containers(ctx)
 	for _, c := range containers {
 		if c.Runs() {
-			all = append(all, Copy{c.ID, c.Task, c.Epoch, c.Node, nil})
+			all = append(all, Instance{c.ID, c.Task, c.Epoch, c.Node, nil})
 		}
 	}
 	return all, err
@@ -83,7 +83,7 @@ func (l *Lab) Copies(ctx context.Context) ([]Copy, error) {
 
 // Compare checks the instances that run on the machine against running, the tasks by ID that the API says are running. It returns a
 // sentence for each mismatch: an instance without a task, a task with no instance or with two, or an instance on the wrong node.
-func Compare(running map[string]api.Task, instances []Copy) []string {
+func Compare(running map[string]api.Task, instances []Instance) []string {
 	var wrong []string
 	say := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	seen := map[string]string{}
@@ -115,11 +115,11 @@ func (l *Lab) checkMachine(ctx context.Context, job string, running map[string]a
 	if runtime.GOOS != "linux" && len(l.engines) == 0 {
 		return nil // other systems may hide the environment, which names the task
 	}
-	instances, err := l.Copies(ctx)
+	instances, err := l.Instances(ctx)
 	if err != nil {
 		return err
 	}
-	var own []Copy
+	var own []Instance
 	for _, c := range instances {
 		id, err := api.ParseTaskID(c.Task)
 		if err != nil {

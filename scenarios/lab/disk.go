@@ -182,8 +182,8 @@ func (l *Lab) MendDisk(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// KeepCopy takes a snapshot of a node's data directory for [Lab.PutBack]. The agent is suspended meanwhile.
-func (l *Lab) KeepCopy(ctx context.Context, n *Node) error {
+// SnapshotDisk takes a snapshot of a node's data directory for [Lab.RestoreDisk]. The agent is suspended meanwhile.
+func (l *Lab) SnapshotDisk(ctx context.Context, n *Node) error {
 	l.logf("%s: keep a copy of the disk", n.Name)
 	err := os.RemoveAll(n.snapshotDir())
 	if err != nil {
@@ -198,8 +198,8 @@ func (l *Lab) KeepCopy(ctx context.Context, n *Node) error {
 
 func (n *Node) snapshotDir() string { return filepath.Join(n.dir, "copy") }
 
-// PutBack restores a node's data directory from the snapshot. The node's host must be down.
-func (l *Lab) PutBack(ctx context.Context, n *Node) error {
+// RestoreDisk restores a node's data directory from the snapshot. The node's host must be down.
+func (l *Lab) RestoreDisk(ctx context.Context, n *Node) error {
 	l.logf("%s: put back the copy of the disk", n.Name)
 	if err := n.emptyDisk(nil); err != nil {
 		return err

@@ -32,7 +32,7 @@ type agent struct {
 	core        *core.Core
 	table       *gossip.Table
 	detector    *members.Detector
-	doubts      members.LatenessGuard
+	doubts      members.OverloadMonitor
 	seq         bidding.Sequence
 	auctions    map[string]*auction
 	links       map[api.NodeID]*link
@@ -85,7 +85,7 @@ func newAgent(h *host, boot string) *agent {
 	a.core.SetEngine(h.engine.id())
 	a.core.SetMounted(h.mounts)
 	h.tellMounts(a)
-	a.core.SetLoss(h.loss)
+	a.core.SetTableLoss(h.loss)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
@@ -320,7 +320,7 @@ func (a *agent) others() []gossip.Member {
 			heard[id] = max(heard[id], a.started.UnixMilli())
 		}
 	}
-	return slices.DeleteFunc(a.core.Members(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
+	return slices.DeleteFunc(a.core.TombstoneWitnesses(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
 }
 
 // expire drops old tombstones from the table and the disk.

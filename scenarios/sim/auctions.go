@@ -49,7 +49,7 @@ func (a *agent) tickAuction(au *auction) {
 	}
 	a.after(max(time.Millisecond, min(200*time.Millisecond, au.Next().Sub(a.now()))), func() {
 		for _, node := range au.Waiting() {
-			if node != a.id && !a.core.Answers(node, a.now()) {
+			if node != a.id && !a.core.IsResponsive(node, a.now()) {
 				a.apply(au, au.NotAlive(node, a.now()))
 			}
 		}
@@ -118,7 +118,7 @@ func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 }
 
 func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
-	aw, refusal := a.core.Sending(to, aw)
+	aw, refusal := a.core.AwardToSend(to, aw)
 	if refusal != nil && !a.sim.bug.AwardGone {
 		a.apply(au, au.Settled(to, aw.Seq, aw.Refused(refusal), a.now()))
 		return

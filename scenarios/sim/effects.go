@@ -197,7 +197,7 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 				before = engine.find(e.Spec.Again)
 			}
 			if !engine.hasNetworkOwner(e.Spec) {
-				finish(runtime.ErrNoLender)
+				finish(runtime.ErrNoNetworkOwner)
 				return
 			}
 			if before != nil && engine.networkOwners[before.ID] != e.Spec.Network { // an engine cannot change that

@@ -63,7 +63,7 @@ func (e *engine) find(id string) *runtime.Container {
 // attempt returns the container of an attempt, or nil.
 func (e *engine) attempt(l runtime.Labels) *runtime.Container {
 	for _, c := range e.containers {
-		if c.Labels.Task() == l.Task() && c.Labels.Life == l.Life && c.Labels.Node == l.Node {
+		if c.Labels.Task() == l.Task() && c.Labels.Incarnation == l.Incarnation && c.Labels.Node == l.Node {
 			return c
 		}
 	}

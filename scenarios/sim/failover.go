@@ -39,8 +39,8 @@ func (w *worker) requestLeases(e *effect.RequestLeases, done func(error)) {
 func (w *worker) askReplicas(e *effect.AskReplicas, done func(error)) {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := effect.ReplicaState{Moment: dst.host.engine.snapshotTime(e.Volumes),
-			Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Taking: dst.core.Volumes().Promoting(e.Volumes, dst.now())}
+		found := effect.ReplicaState{SnapshotTime: dst.host.engine.snapshotTime(e.Volumes),
+			Room: dst.core.Volumes().HasRoom(e.Volumes, dst.now()), Promoting: dst.core.Volumes().Promoting(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
 }

@@ -43,7 +43,7 @@ func (s *Sim) undone(view *core.Core) string {
 	}
 	for i := range j.Spec.Replicas {
 		k := j.Slot(i)
-		if !s.worked[slotOf(runtime.Labels{Job: k.Job, Life: k.Incarnation, Slot: k.Slot})] {
+		if !s.worked[slotOf(runtime.Labels{Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot})] {
 			return "undone: " + k.String() + " has not done its work: " + stateOf(view.Slot(k))
 		}
 	}

@@ -77,7 +77,7 @@ func deadWanted(w *world.World) {
 	}
 	nodesAs(w, func(n *world.Node) {
 		if dead[n.ID] {
-			n.Alive, n.State, n.Reads = true, world.StateReady, 0 // it coordinates no global job
+			n.Alive, n.State, n.ReadsFormat = true, world.StateReady, 0 // it coordinates no global job
 		}
 	})
 	slotsAs(w, func(a *record.Assignment) {

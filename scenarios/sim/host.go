@@ -100,7 +100,7 @@ func (h *host) upgrade(takes time.Duration) {
 	}
 	self, boot := h.agent.id, h.agent.boot
 	for _, id := range h.agent.core.Alive() {
-		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.Goodbye(self, boot, time.Minute, dst.now()) })
+		h.agent.send(api.NodeID(id), func(dst *agent) { dst.core.NoteGoodbye(self, boot, time.Minute, dst.now()) })
 	}
 	h.sim.after(20*time.Millisecond, h.kill)
 	h.sim.after(takes, h.boot)

@@ -13,8 +13,8 @@ import (
 // These say how long an agent waits for a response.
 const (
 	wait            = 3 * time.Second
-	coordinatesWait = 2 * time.Second                       // after asking whether a node coordinates a job
-	awardWait       = bidding.AwardPatience + 5*time.Second // for an answer that is late, but not lost
+	coordinatesWait = 2 * time.Second                      // after asking whether a node coordinates a job
+	awardWait       = bidding.AwardTimeout + 5*time.Second // for an answer that is late, but not lost
 )
 
 // slowest is how much later a message arrives over a slow link, at most.
@@ -240,11 +240,11 @@ func (c *syncExchange) step(side int, m gossip.SyncMessage) bool {
 		a.sim.broken("sync of " + a.host.name + " with " + other.host.name + ": " + err.Error())
 		return false
 	}
-	if len(out.Aside) > 0 && a.sim.bug.NoQuarantine {
-		a.propagate(a.table.Load(a.now(), out.Aside...), "")
-	} else if len(out.Aside) > 0 {
-		keys := make([]string, len(out.Aside))
-		for i, r := range out.Aside {
+	if len(out.Quarantined) > 0 && a.sim.bug.NoQuarantine {
+		a.propagate(a.table.Load(a.now(), out.Quarantined...), "")
+	} else if len(out.Quarantined) > 0 {
+		keys := make([]string, len(out.Quarantined))
+		for i, r := range out.Quarantined {
 			keys[i] = r.Key
 			a.sim.quarantine(a, r)
 		}

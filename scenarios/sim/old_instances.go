@@ -43,7 +43,7 @@ func (h *host) revives(l runtime.Labels) bool {
 	if h.agent == nil {
 		return true // it may have been about to
 	}
-	rec := h.agent.core.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot})
+	rec := h.agent.core.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot})
 	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == h.id && rec.Earlier.Epoch == l.Epoch
 }
 

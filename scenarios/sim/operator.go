@@ -100,7 +100,7 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Record) {
 	a := at.agent
 	r = a.written(r)
-	wanted := a.core.Disks(a.now())
+	wanted := a.core.DurableDisks(a.now())
 	enough := wanted
 	switch {
 	case s.bug.AckEarly:
@@ -146,7 +146,7 @@ func (a *agent) confirm(keys []string, done func()) {
 	for i, key := range keys {
 		recs[i], _ = a.table.Get(key)
 	}
-	left := a.core.Disks(a.now())
+	left := a.core.DurableDisks(a.now())
 	count := func() {
 		if left--; left == 0 {
 			done()

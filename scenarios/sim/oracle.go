@@ -103,7 +103,7 @@ func (s *Sim) violate(rule, format string, args ...any) {
 // broken records the violation "protocol": nodes did not understand each other, or a core gave a wrong result.
 func (s *Sim) broken(what string) { s.violate("protocol", "%s", what) }
 
-func slotOf(l runtime.Labels) string { return fmt.Sprintf("%s/%d/%d", l.Job, l.Life, l.Slot) }
+func slotOf(l runtime.Labels) string { return fmt.Sprintf("%s/%d/%d", l.Job, l.Incarnation, l.Slot) }
 
 // instances returns the running containers of a slot on all hosts.
 func (s *Sim) instances(slot string) (out []*runtime.Container) {
@@ -302,7 +302,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 		if j == nil {
 			continue // it may have forgotten the job
 		}
-		if j.Incarnation() != c.Labels.Life || !j.Wants(c.Labels.Slot) {
+		if j.Incarnation() != c.Labels.Incarnation || !j.Wants(c.Labels.Slot) {
 			return
 		}
 		wanted = true

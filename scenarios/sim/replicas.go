@@ -98,7 +98,7 @@ func (s *Sim) unreplicated(agents []*agent) string {
 		}
 	}
 	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobShelf)
-	status.Remark(agents[0].core.World(agents[0].now()), known)
+	status.AdviseOnVolumes(agents[0].core.World(agents[0].now()), known)
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool {
 		return !strings.Contains(v.Reason, "orch volume rm")
 	}))

@@ -49,7 +49,7 @@ func (h *host) loseTable() {
 // endLoss removes the note that the table is lost.
 func (h *host) endLoss() {
 	if h.loss = nil; h.agent != nil {
-		h.agent.core.SetLoss(nil)
+		h.agent.core.SetTableLoss(nil)
 	}
 }
 

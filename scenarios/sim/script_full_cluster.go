@@ -25,7 +25,7 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("never-first", "if there is no room for both copies, the old one stops first",
-			core.Faults{Bidder: func(b *bidding.Bidder) { b.OldCopies = nil }}).from(1),
+			core.Faults{Bidder: func(b *bidding.Bidder) { b.OldInstances = nil }}).from(1),
 		plant("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone",
 			core.Faults{Local: neverStopFirst}).from(1),
 		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Plant: deafToRoom},

@@ -120,7 +120,7 @@ func pauseWhenLate(*core.Core) core.Faults {
 func stepInAtOnce(w *world.World) {
 	for _, m := range w.Memory {
 		if m.Vacancy != nil && m.Vacancy.StepIn {
-			m.Vacancy.Silent = w.Now.Add(-time.Hour)
+			m.Vacancy.StepInSince = w.Now.Add(-time.Hour)
 		}
 	}
 }

@@ -16,12 +16,12 @@ import (
 func (a *agent) relist() {
 	if a.host.engine.down {
 		a.core.SetContainers(a.containers, map[string]bool{driverName: true}, a.now())
-		a.core.SetFault(driverName, "the engine does not answer")
+		a.core.SetDriverFault(driverName, "the engine does not answer")
 		return
 	}
 	a.containers = a.host.engine.list(a.id)
 	a.core.SetContainers(a.containers, nil, a.now())
-	a.core.SetFault(driverName, "")
+	a.core.SetDriverFault(driverName, "")
 }
 
 // whenUp calls do once the engine answers.
@@ -63,6 +63,6 @@ func (a *agent) reap() {
 
 // atLeast reports whether the epoch of a container is not below that of its slot's record.
 func (a *agent) atLeast(c *runtime.Container) bool {
-	rec := a.core.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Life, Slot: c.Labels.Slot})
+	rec := a.core.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot})
 	return rec != nil && c.Labels.Epoch >= rec.Epoch()
 }

@@ -210,7 +210,7 @@ func (a *agent) hold(r gossip.Record, done func()) {
 		}
 	}
 	count := func(h *host) {
-		if on[h] = true; len(on) >= a.core.Disks(a.now()) {
+		if on[h] = true; len(on) >= a.core.DurableDisks(a.now()) {
 			end()
 		}
 	}

@@ -200,7 +200,7 @@ func (o *orch) choose(at int, t Task) int {
 	}
 	job := api.NewJob()
 	job.Name, job.Driver, job.Resources, job.Pack = "task"+strconv.Itoa(at), driver, t.Needs, o.cfg.Pack
-	call := bidding.Call{Wire: wire.MaxVersion, Job: job, Life: 1, Slots: []int{0}}
+	call := bidding.Call{Wire: wire.MaxVersion, Job: job, Incarnation: 1, Slots: []int{0}}
 	lot := bidding.Lot{ID: job.Name, Call: call, Slots: []bidding.LotSlot{{Epoch: 1}}, Seed: o.rng.Uint64()}
 	lot.Candidates, _, lot.More = bidding.Shortlist(call, o.heard, o.rng.Float64)
 	auction := bidding.NewAuction(lot, &o.seq)
@@ -217,7 +217,7 @@ func (o *orch) choose(at int, t Task) int {
 			todo = append(todo[1:], auction.Bid(e.To, bid, nil, start)...)
 			continue
 		}
-		o.ledgers[i] = o.ledgers[i].With(bidding.Claim{Job: job.Name, Life: 1, Resources: t.Needs})
+		o.ledgers[i] = o.ledgers[i].With(bidding.Claim{Job: job.Name, Incarnation: 1, Resources: t.Needs})
 		o.past = append(o.past, placement{i, t.Needs})
 		return i // nothing has changed since the bid, so the node accepts
 	}

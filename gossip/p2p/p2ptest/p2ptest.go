@@ -40,14 +40,14 @@ func Connect(t testing.TB, from, to host.Host) {
 }
 
 // TunnelHost is a libp2p host with its tunnel.
-type Linked struct {
-	Host  host.Host
-	Links *tunnel.Links
+type TunnelHost struct {
+	Host   host.Host
+	Tunnel *tunnel.Tunnel
 }
 
 // NewTunnelHosts opens n hosts with tunnels in one private network until the test ends, and connects the first
 // with all others.
-func NewLinked(t testing.TB, n int) (all []Linked) {
+func NewTunnelHosts(t testing.TB, n int) (all []TunnelHost) {
 	t.Helper()
 	secret := bytes.Repeat([]byte{7}, 32)
 	for range n {
@@ -58,7 +58,7 @@ func NewLinked(t testing.TB, n int) (all []Linked) {
 		})
 		testkit.Must(t, err)
 		t.Cleanup(func() { _ = l.Close() })
-		if all = append(all, Linked{h, l}); len(all) > 1 {
+		if all = append(all, TunnelHost{h, l}); len(all) > 1 {
 			Connect(t, all[0].Host, h)
 		}
 	}

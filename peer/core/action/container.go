@@ -15,7 +15,7 @@ type Container struct {
 
 // Key returns the slot that the container belongs to.
 func (c Container) Key() record.SlotKey {
-	return record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Life, Slot: c.Labels.Slot}
+	return record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot}
 }
 
 // LeftNetworkOf reports whether the sidecar c is not in the network namespace that its network owner has now, as after a restart

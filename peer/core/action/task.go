@@ -42,12 +42,12 @@ type Remove struct{ Container Container }
 func (a Remove) String() string { return "remove " + a.Container.Labels.Task().String() }
 
 // RecordPin writes the pin that ties a slot to this node, which runs the slot and has its data. See [record.Pin].
-type RecordData struct {
+type RecordPin struct {
 	Key   record.SlotKey
 	Epoch uint64
 }
 
-func (a RecordData) String() string { return "keep the data of " + a.Key.String() }
+func (a RecordPin) String() string { return "keep the data of " + a.Key.String() }
 
 // Report writes what this node observes of one of its attempts into the record of the slot. The fields after Reason change
 // nothing if they are zero.

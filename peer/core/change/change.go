@@ -76,7 +76,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		}
 	}
 	if !e.Index.CanRead(ch.Name) {
-		return nil, status.Readable(e.World(now), ch.Name)
+		return nil, status.CheckReadable(e.World(now), ch.Name)
 	}
 	old := e.Index.Jobs[ch.Name]
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // first: other errors tell of other projects

@@ -25,7 +25,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 	next := &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}}
 	if old != nil && !old.Removed {
 		next.Project, next.Stamp = old.Project, e.Writer.Next(old.Stamp)
-		return next.With(e.Index.InUse(old), now)
+		return next.RecordWith(e.Index.ValuesInUse(old), now)
 	}
 	if err := e.mayCreate(); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 
 // Reseal returns the record in which the values of a secret are sealed with another key, or nil if no value needs that. The
 // function seal returns a value sealed anew, or false if the given one can stay.
-func (e *Editor) SealAgain(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
+func (e *Editor) Reseal(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
 	old := e.Index.Secret(name)
 	if old == nil {
 		return nil, nil
@@ -83,7 +83,7 @@ func (e *Editor) RemoveSecret(name string, now time.Time) (*gossip.Record, error
 		return nil, api.Errorf(api.SecretInUse, "secret %s is used by %s", name, strings.Join(by, ", ")).
 			WithHint(reason.TryOtherSecret)
 	}
-	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Last(old.Stamp)}
+	gone := &record.Secret{Name: name, UpdatedAt: now.UTC(), Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
 	r, err := gone.Record(now)
 	return &r, err
 }

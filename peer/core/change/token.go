@@ -48,6 +48,6 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
 	}
-	r, err := record.Encode(record.TokenPrefix+name, &record.Token{}, e.Writer.Last(old.Stamp), true, now)
+	r, err := record.Encode(record.TokenPrefix+name, &record.Token{}, e.Writer.Removal(old.Stamp), true, now)
 	return &r, err
 }

@@ -66,7 +66,7 @@ func (e *Editor) removedBefore(old, next *record.Job) (incarnations []int64) {
 	if next.Removed || !slices.ContainsFunc(next.Spec.Volumes, api.Volume.Named) {
 		return nil
 	}
-	for k, v := range e.Index.Records {
+	for k, v := range e.Index.VolumeRecords {
 		switch {
 		case !v.Removed || v.Incarnation == 0 || v.Unused || !next.Spec.Mounts(k.Name):
 		case old == nil || old.Removed || !old.Spec.Mounts(k.Name) || slices.Contains(old.RemovedVolumes, v.Incarnation):

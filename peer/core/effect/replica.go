@@ -39,17 +39,17 @@ type ReadSnapshotTime struct {
 
 // ReplicaState says how fit one node's replicas of a volume group are to be promoted.
 type ReplicaState struct {
-	Moment  time.Time // the instant of the replicas' data, exact to the ms; zero if one is incomplete
-	Room    bool      // the node has room for the group's tasks
-	Damaged bool      // files are missing, or known to differ from their checksums
-	Taking  bool      // the node is about to promote its replicas, so one with older replicas has to wait
+	SnapshotTime time.Time // the instant of the replicas' data, exact to the ms; zero if one is incomplete
+	Room         bool      // the node has room for the group's tasks
+	Damaged      bool      // files are missing, or known to differ from their checksums
+	Promoting    bool      // the node is about to promote its replicas, so one with older replicas has to wait
 }
 
 // Compare returns a positive number if a is the better one to promote, and a negative one if b is. Newer data win, and then a
 // node with room for the tasks.
 func (a ReplicaState) Compare(b ReplicaState) int {
 	room := map[bool]int{true: 1}
-	return cmp.Or(cmp.Compare(a.Moment.UnixMilli(), b.Moment.UnixMilli()), room[a.Room]-room[b.Room])
+	return cmp.Or(cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()), room[a.Room]-room[b.Room])
 }
 
 // AskReplicas asks other nodes for the state of their replicas of the volumes.

@@ -86,7 +86,7 @@ type MigrateVolumes struct {
 	Volumes     map[string]int64 // the volumes by name, each with the incarnation it gets if the target has to create it
 	Jobs        []string         // the jobs whose tasks follow the volumes: the target gets what they need
 	To          api.NodeID
-	Outdated    []string // volumes of which the target has outdated data to set aside, see [volumes.Outdated]
+	Outdated    []string // volumes of which the target has outdated data to set aside, see [volumes.OutdatedOn]
 	HasReplicas bool     // the target has replicas of all volumes, and needs only what has changed since
 	Last        bool     // the final pass: nothing writes any more, and afterwards the target has all data
 

@@ -32,7 +32,7 @@ type Index struct {
 	// Pins has the records that tie slots to the nodes with their data, also removed ones.
 	Pins map[record.PinKey]*record.Pin
 	// VolumeRecords has the record of each named volume on each engine, also removed ones.
-	Records map[record.VolumeKey]*record.Volume
+	VolumeRecords map[record.VolumeKey]*record.Volume
 	// Volumes has the volume records that are not removed, by name and with the primary first. The lists are never changed in
 	// place.
 	Volumes map[string][]*record.Volume
@@ -78,23 +78,23 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Owned:   o,
 		self:    self,
 		started: started, zones: zones,
-		Jobs:       map[string]*record.Job{},
-		Sidecars:   map[string][]string{},
-		Unreadable: map[string]UnreadableJob{},
-		Slots:      map[string]map[record.SlotKey]*record.Assignment{},
-		Mine:       map[record.SlotKey]*record.Assignment{},
-		Displaced:  map[record.SlotKey]*record.Assignment{},
-		Pins:       map[record.PinKey]*record.Pin{},
-		Records:    map[record.VolumeKey]*record.Volume{},
-		Volumes:    map[string][]*record.Volume{},
-		Secrets:    map[string]*record.Secret{},
-		Tokens:     map[string]*record.Token{},
-		Runs:       map[string]*record.Runs{},
-		Members:    map[api.NodeID]*record.Member{},
-		Forgotten:  map[api.NodeID]bool{},
-		Overruled:  map[string]*record.Job{},
-		Versions:   versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: o},
-		log:        log,
+		Jobs:          map[string]*record.Job{},
+		Sidecars:      map[string][]string{},
+		Unreadable:    map[string]UnreadableJob{},
+		Slots:         map[string]map[record.SlotKey]*record.Assignment{},
+		Mine:          map[record.SlotKey]*record.Assignment{},
+		Displaced:     map[record.SlotKey]*record.Assignment{},
+		Pins:          map[record.PinKey]*record.Pin{},
+		VolumeRecords: map[record.VolumeKey]*record.Volume{},
+		Volumes:       map[string][]*record.Volume{},
+		Secrets:       map[string]*record.Secret{},
+		Tokens:        map[string]*record.Token{},
+		Runs:          map[string]*record.Runs{},
+		Members:       map[api.NodeID]*record.Member{},
+		Forgotten:     map[api.NodeID]bool{},
+		Overruled:     map[string]*record.Job{},
+		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: o},
+		log:           log,
 	}
 }
 
@@ -139,7 +139,7 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		if v, err = record.DecodeVolume(r); err != nil {
 			break
 		}
-		if old := x.Records[v.Key]; old != nil && old.Stamp.Compare(v.Stamp) >= 0 {
+		if old := x.VolumeRecords[v.Key]; old != nil && old.Stamp.Compare(v.Stamp) >= 0 {
 			return false
 		}
 		x.setVolume(v.Key, v)

@@ -21,7 +21,7 @@ func (x *Index) SortedJobs() []*record.Job {
 			out = append(out, j)
 		}
 	}
-	slices.SortFunc(out, record.ByName)
+	slices.SortFunc(out, record.CompareJobs)
 	return out
 }
 
@@ -66,7 +66,7 @@ func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
 			others = append(others, j)
 		}
 	}
-	slices.SortFunc(others, record.ByName)
+	slices.SortFunc(others, record.CompareJobs)
 	return record.IngressOwners(others)[p.Published]
 }
 
@@ -104,7 +104,7 @@ func (x *Index) applyJob(r gossip.Record) (changed bool, err error) {
 		return false, err
 	}
 	if record.Conflicting(old, j) {
-		x.log.WithField("job", name).WithField("lost", x.WriterOf(old.Stamp)).WithField("won", x.WriterOf(j.Stamp)).
+		x.log.WithField("job", name).WithField("lost", x.WriterName(old.Stamp)).WithField("won", x.WriterName(j.Stamp)).
 			Warn("job.conflict: two nodes changed the job at the same time; one of the changes is void")
 	}
 	if j.Overrules(old) {

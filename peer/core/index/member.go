@@ -7,13 +7,13 @@ import (
 )
 
 // IsRemovedNode reports whether a node was removed from the cluster, even if its tombstone has left the table since.
-func (x *Index) IsRemoved(id api.NodeID) bool {
+func (x *Index) IsRemovedNode(id api.NodeID) bool {
 	m := x.Members[id]
 	return x.Forgotten[id] || m != nil && m.Removed
 }
 
 // WriterName returns the name of the node that wrote the record with stamp s, or its short id if the name is not known.
-func (x *Index) WriterOf(s gossip.Stamp) string {
+func (x *Index) WriterName(s gossip.Stamp) string {
 	id := record.WriterID(s)
 	if m := x.Members[id]; m != nil && m.Name != "" {
 		return m.Name

@@ -59,12 +59,12 @@ func (x *Index) IncarnationsOf(j *record.Job) (out []rights.Job) {
 	}
 	if !j.Removed {
 		current := x.VersionsWith(j, j.Incarnation(), hashes[j.Incarnation()])
-		current.Forms, current.Runs = slices.Compact(append([]*api.Job{&j.Spec}, current.Forms...)), j.ShouldRun()
+		current.Versions, current.Runs = slices.Compact(append([]*api.Job{&j.Spec}, current.Versions...)), j.ShouldRun()
 		out = append(out, current)
 		delete(hashes, j.Incarnation())
 	}
 	for _, incarnation := range slices.Sorted(maps.Keys(hashes)) {
-		if ended := x.VersionsWith(j, incarnation, hashes[incarnation]); len(ended.Forms) > 0 {
+		if ended := x.VersionsWith(j, incarnation, hashes[incarnation]); len(ended.Versions) > 0 {
 			ended.Gone = true
 			out = append(out, ended)
 		}
@@ -83,7 +83,7 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 	slices.Sort(hashes)
 	for _, hash := range slices.Compact(hashes) {
 		if hash == j.Hash && incarnation == j.Incarnation() && !j.Lifecycle().Batch {
-			out.Forms = append(out.Forms, &j.Spec)
+			out.Versions = append(out.Versions, &j.Spec)
 			continue
 		}
 		known := false
@@ -93,7 +93,7 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 				is = spec.TemplateHash(j.RestartSeq-back) == hash
 			}
 			if known = known || is; is || stored == hash {
-				out.Forms = append(out.Forms, spec)
+				out.Versions = append(out.Versions, spec)
 			}
 		}
 		add(&j.Spec, j.Hash)
@@ -113,7 +113,7 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 // KnowsVolume reports whether the table has a record of the named volume that is not removed, or that is removed but whose data
 // orch made and has not deleted yet.
 func (x *Index) KnowsVolume(name string) bool {
-	for k, v := range x.Records {
+	for k, v := range x.VolumeRecords {
 		if k.Name == name && (!v.Removed || v.Incarnation != 0) {
 			return true
 		}

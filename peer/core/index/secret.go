@@ -22,7 +22,7 @@ func (x *Index) SecretNames() []string {
 }
 
 // ValuesInUse returns those values of the secret s whose versions the current specification of some job names.
-func (x *Index) InUse(s *record.Secret) []record.SealedValue {
+func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 	used := map[string]bool{}
 	for _, j := range x.SortedJobs() {
 		for _, f := range j.Spec.Secrets {

@@ -11,14 +11,14 @@ import (
 )
 
 // Volume returns the record of a named volume on one engine, even if it is removed, or nil.
-func (x *Index) Volume(k record.VolumeKey) *record.Volume { return x.Records[k] }
+func (x *Index) Volume(k record.VolumeKey) *record.Volume { return x.VolumeRecords[k] }
 
 // VolumesNamed lists the records of the named volume that are not removed, with the primary first. The caller must not change the
 // list.
 func (x *Index) VolumesNamed(name string) []*record.Volume { return x.Volumes[name] }
 
 // VolumeCreatedAt returns when an engine made a volume, in Unix ms, or the greatest uint64 if there is no such record.
-func (x *Index) CreatedAt(volume, engine string) uint64 {
+func (x *Index) VolumeCreatedAt(volume, engine string) uint64 {
 	if v := x.Volume(record.VolumeKey{Name: volume, Engine: engine}); v != nil {
 		return v.Stamp.Major
 	}
@@ -27,7 +27,7 @@ func (x *Index) CreatedAt(volume, engine string) uint64 {
 
 // NextVolumeIncarnation returns the incarnation for a new volume with key k: now in Unix ms, raised above that of any record that
 // the key still has.
-func (x *Index) NextIncarnation(k record.VolumeKey, now time.Time) int64 {
+func (x *Index) NextVolumeIncarnation(k record.VolumeKey, now time.Time) int64 {
 	incarnation := now.UnixMilli()
 	if old := x.Volume(k); old != nil {
 		incarnation = max(incarnation, int64(old.Stamp.Major)+1)
@@ -42,7 +42,7 @@ func (x *Index) HasReplica(volume, engine string) bool {
 }
 
 // ReplicatedVolumes lists the names of the volumes that have replicas, or for which some job wants replicas, sorted.
-func (x *Index) Replicated() []string {
+func (x *Index) ReplicatedVolumes() []string {
 	names := map[string]bool{}
 	for _, j := range x.Jobs {
 		if j.Removed || j.Spec.Copies == 0 {
@@ -123,7 +123,7 @@ func (x *Index) MissedBy(v *record.Volume) *record.Job {
 
 // setVolume replaces the volume record with key k, or forgets it if v is nil, and keeps x.Volumes in step.
 func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
-	records, volumes := Own(x.Owned, &x.Records), Own(x.Owned, &x.Volumes)
+	records, volumes := Own(x.Owned, &x.VolumeRecords), Own(x.Owned, &x.Volumes)
 	delete(records, k)
 	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
 	if v != nil {

@@ -54,7 +54,7 @@ func TestGuests(t *testing.T) {
 			w := world{newPlanWorld(), coretest.Job("app", 1), map[record.PinKey]*record.Pin{}}
 			w.job.Spec.Replicas, w.app.Spec.NetworkMode = 1, "job:web"
 			for _, id := range []api.NodeID{"a", "b", "c", "d"} {
-				w.Nodes[id].Name, w.Nodes[id].Reads = string(id), api.FormatThree
+				w.Nodes[id].Name, w.Nodes[id].ReadsFormat = string(id), api.FormatThree
 			}
 			clear(w.slots)
 			w.put(w.job, 0, 1, "b", api.Running)

@@ -76,7 +76,7 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), Silent: w.Now.Add(-coretest.DrawAge(t, "silent")),
+			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-coretest.DrawAge(t, "silent")),
 			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))), AskAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
 	}

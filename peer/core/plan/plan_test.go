@@ -423,7 +423,7 @@ func TestPlanOfOthers(t *testing.T) {
 		t.Fatalf("got unserved slots %v, want %s", w.vacancies(), k)
 	}
 	m := w.Memory[k].Vacancy
-	if !m.Since.Equal(w.Now) || m.Patience != plan.PatienceMin+plan.PatienceVar/2 {
+	if !m.Since.Equal(w.Now) || m.Patience != plan.PatienceMin+plan.PatienceJitter/2 {
 		t.Fatalf("the node remembers %+v about the unserved slot", m)
 	}
 	w.Now = w.Now.Add(m.Patience - 1)

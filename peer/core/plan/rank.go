@@ -54,7 +54,7 @@ const stepInAfter = 2 * PatienceMin
 // both did, a node that is late already would get twice the work, so such a rank is asked for a while longer.
 func stepsIn(w *world.World, v *world.Vacancy, higher []api.NodeID) bool {
 	connected := func(id api.NodeID) bool { return !w.Node(id).Unsynced }
-	return v.StepIn && (w.Now.Sub(v.Silent) >= stepInAfter || !slices.ContainsFunc(higher, connected))
+	return v.StepIn && (w.Now.Sub(v.StepInSince) >= stepInAfter || !slices.ContainsFunc(higher, connected))
 }
 
 // standsIn reports whether all nodes that rank higher have only just started and do not act yet, while this node does. Then

@@ -63,7 +63,7 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 		before, old := w.job.AsRead(), w.job.Hash
 		nodes := []api.NodeID{}
 		for _, id := range []api.NodeID{"12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN", "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"} {
-			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, Drivers: []string{"fake"}, Reads: 2}
+			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, Drivers: []string{"fake"}, ReadsFormat: 2}
 			w.put(w.job, api.NodeIndex(id), 1, id, api.Running)
 			nodes = append(nodes, id)
 		}

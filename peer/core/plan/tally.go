@@ -41,7 +41,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			}
 			v := w.VacancyOf(k)
 			if v == nil || w.Now.Before(auctionAt(w, j, a, v)) ||
-				w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.DataAway(j, k) != nil {
+				w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 				continue
 			}
 			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) || a != nil && a.State.Live() && standsIn(w, higher) {

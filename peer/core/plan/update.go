@@ -13,7 +13,7 @@ import (
 // tasks have failed than it tolerates, and one of them replaced a good task of that previous version. It is not while this
 // node may be on the smaller side of a partition, where tasks can fail for that reason alone.
 func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
-	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesMost() && !w.SeesAllOf(j) {
+	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesHalf() && !w.SeesAllDataOf(j) {
 		return nil
 	}
 	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {

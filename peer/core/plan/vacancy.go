@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A lower rank leaves an unserved slot to the higher ranks for PatienceMin and a random part of PatienceVar, before it asks
+// A lower rank leaves an unserved slot to the higher ranks for PatienceMin and a random part of PatienceJitter, before it asks
 // them about it. The random part keeps all nodes from asking at once.
 const (
-	PatienceMin = 5 * time.Second
-	PatienceVar = 5 * time.Second
+	PatienceMin    = 5 * time.Second
+	PatienceJitter = 5 * time.Second
 )
 
 // Observe returns the changes that the caller has to make to the vacancies in w.Memory before it calls [Plan]: a new or
@@ -28,11 +28,11 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 			vacant[k] = true
 			before := w.VacancyOf(k)
 			if before == nil {
-				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceVar))}
-			} else if before.StepIn == before.Silent.IsZero() {
+				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceJitter))}
+			} else if before.StepIn == before.StepInSince.IsZero() {
 				next := *before
-				if next.Silent = (time.Time{}); next.StepIn {
-					next.Silent = w.Now
+				if next.StepInSince = (time.Time{}); next.StepIn {
+					next.StepInSince = w.Now
 				}
 				changed[k] = &next
 			}

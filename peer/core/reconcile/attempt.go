@@ -120,7 +120,7 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 // completedBeforeStop reports whether the container c of a batch task exited with code 0 before this node told it to stop.
 // The code alone does not show that the work is done: a task that obeys the stop may exit with 0 too.
 func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *action.Container) bool {
-	at, asked := s.StopAsked[c.ID]
+	at, asked := s.StopRequested[c.ID]
 	return s.Wanted(k) && s.Jobs[k.Job].Lifecycle().Batch && c.State == runtime.Exited && c.ExitCode == 0 && !c.Interrupted &&
 		!a.StartedAt.IsZero() && c.ID == a.ContainerID && s.sawStart(c) && (!asked || c.FinishedAt.Before(at))
 }

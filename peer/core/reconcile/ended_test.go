@@ -24,7 +24,7 @@ func TestReconcileEnds(t *testing.T) {
 		return func(w *localWorld) { change(w); more(w) }
 	}
 	interrupted := func(w *localWorld) { w.Containers[0].Interrupted = true }
-	asked := func(w *localWorld) { w.StopAsked = map[string]time.Time{"c2": w.Now.Add(-time.Second)} }
+	asked := func(w *localWorld) { w.StopRequested = map[string]time.Time{"c2": w.Now.Add(-time.Second)} }
 	back := func(w *localWorld) {
 		w.job.Rollback = &record.Rollback{From: 3}
 		a := w.Slots[w.job.Slot(0)]

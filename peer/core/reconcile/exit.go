@@ -27,7 +27,7 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 		why = "out of memory (" + why + ")"
 	}
 	code, spec := c.ExitCode, s.Jobs[k.Job].Spec
-	at, asked := s.StopAsked[c.ID]
+	at, asked := s.StopRequested[c.ID]
 	if asked && !c.FinishedAt.Before(at) && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
 		// This node stopped the sidecar so that it can join the new network of its owner.
 		slot, _ := NetworkOwners(&spec, k.Slot, s.Jobs, nil)
@@ -124,7 +124,7 @@ func (s *State) interrupted(k record.SlotKey, a *record.Assignment, c *action.Co
 // endedUnhealthy reports whether c, the container of attempt a, was stopped for being unhealthy. It was not if it exited by
 // itself just before the stop, which this node can tell only if this run of the agent started it.
 func (s *State) endedUnhealthy(a *record.Assignment, c *action.Container) bool {
-	at, asked := s.StopAsked[c.ID]
+	at, asked := s.StopRequested[c.ID]
 	endedItself := s.sawStart(c) && (!asked || c.FinishedAt.Before(at))
 	return a.TurnedUnhealthy() && a.ContainerID == c.ID && !endedItself
 }

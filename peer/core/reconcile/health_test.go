@@ -26,7 +26,7 @@ func TestReconcileHealth(t *testing.T) {
 		a, _ := runs(w, runtime.Unhealthy, "")
 		h := &w.Containers[0]
 		h.State, h.ExitCode, h.FinishedAt, h.Labels.Boot = runtime.Exited, code, w.Now, w.Boot
-		w.StopAsked = map[string]time.Time{"c2": w.Now.Add(-time.Second)}
+		w.StopRequested = map[string]time.Time{"c2": w.Now.Add(-time.Second)}
 		return a
 	}
 	// late has a task in a new form run for longer than its start timeout. No check has passed.
@@ -83,11 +83,11 @@ func TestReconcileHealth(t *testing.T) {
 			[]string{"report web.0@2 starting: unhealthy: GET :80/: 503, restarts in 1s (1 of 3) [c2]"}},
 		{"a batch task was complete before it was told to stop", func(w *localWorld) {
 			stopped(w, 0)
-			w.job.Spec.Type, w.StopAsked = api.BatchJob, nil
+			w.job.Spec.Type, w.StopRequested = api.BatchJob, nil
 		}, []string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"an earlier run of the agent may have told it to stop", func(w *localWorld) {
 			stopped(w, 0)
-			w.job.Spec.Type, w.StopAsked, w.Containers[0].Labels.Boot = api.BatchJob, nil, "old"
+			w.job.Spec.Type, w.StopRequested, w.Containers[0].Labels.Boot = api.BatchJob, nil, "old"
 		}, []string{"report web.0@2 starting: unhealthy: GET :80/: 503, restarts in 1s (1 of 3) [c2]"}},
 		{"it ran for long and worked for a moment: earlier restarts count", func(w *localWorld) {
 			a := stopped(w, 143)

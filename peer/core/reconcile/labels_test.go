@@ -42,7 +42,7 @@ func TestLabelStamp(t *testing.T) {
 // only containers of jobs that nobody knows, and of earlier lives.
 func TestContainersOfAnUnreadableJob(t *testing.T) {
 	held := action.Container{Driver: "process", Container: runtime.Container{ID: "c", State: runtime.Running,
-		Labels: runtime.Labels{Job: "web", Life: 7, Slot: 0, Epoch: 2, Node: "me"}}}
+		Labels: runtime.Labels{Job: "web", Incarnation: 7, Slot: 0, Epoch: 2, Node: "me"}}}
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false

@@ -25,12 +25,12 @@ type Leftover struct {
 func (o Leftover) WhyEnd() *reason.Reason {
 	labels, j, a := o.Labels, o.Job, o.Slot
 	switch {
-	case j == nil || j.Incarnation() < labels.Life:
+	case j == nil || j.Incarnation() < labels.Incarnation:
 		if o.IncarnationsKnown {
 			return reason.New(reason.UnknownJob)
 		}
 		return nil
-	case j.Incarnation() > labels.Life, j.Removed:
+	case j.Incarnation() > labels.Incarnation, j.Removed:
 		return reason.New(reason.JobRemoved)
 	case o.State == runtime.Exited && o.Gone:
 		return reason.New(reason.NodeGone)

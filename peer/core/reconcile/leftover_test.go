@@ -29,7 +29,7 @@ func TestLeftover(t *testing.T) {
 		return a
 	}
 	container := func(slot int) runtime.Container {
-		return runtime.Container{Labels: runtime.Labels{Job: "web", Life: 7, Slot: slot, Epoch: 3, Node: "dead"}}
+		return runtime.Container{Labels: runtime.Labels{Job: "web", Incarnation: 7, Slot: slot, Epoch: 3, Node: "dead"}}
 	}
 	exited := func(slot int, ago time.Duration) runtime.Container {
 		c := container(slot)

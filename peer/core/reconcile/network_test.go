@@ -16,7 +16,7 @@ import (
 func TestReconcileGuest(t *testing.T) {
 	vpn := coretest.Job("vpn", 1)
 	lender := func(w *localWorld, id string, state runtime.State, network string) {
-		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Life: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
+		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
 		w.Containers = append(w.Containers, h)
 		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7, StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
 		w.Busy[vpn.Slot(0)] = true // it is not what this test is about
@@ -57,7 +57,7 @@ func TestReconcileGuest(t *testing.T) {
 		{"it was stopped for that", guest(func(w *localWorld) {
 			w.running(2, "c2")
 			h := w.held("c2", 2, runtime.Exited)
-			h.FinishedAt, w.StopAsked = w.Now, map[string]time.Time{"c2": w.Now.Add(-time.Second)}
+			h.FinishedAt, w.StopRequested = w.Now, map[string]time.Time{"c2": w.Now.Add(-time.Second)}
 			lender(w, "v1", runtime.Running, "n2")
 		}), []string{"start web.0@2 (restarts 1)"}},
 	})

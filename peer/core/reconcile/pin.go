@@ -23,10 +23,10 @@ func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Acti
 		slices.ContainsFunc(spec.NamedVolumes(k.Slot), func(v api.Volume) bool {
 			return slices.ContainsFunc(s.Volumes(v.Source), s.lacksDriver)
 		})
-	if err != nil || len(paths) == 0 && !unrecorded && (s.NewDisks == nil || !s.NewDisks(k)) {
+	if err != nil || len(paths) == 0 && !unrecorded && (s.DisksUnrecorded == nil || !s.DisksUnrecorded(k)) {
 		return nil // if another node has the data, the coordinator moves the task
 	}
-	return []action.Action{action.RecordData{Key: k, Epoch: a.Epoch()}}
+	return []action.Action{action.RecordPin{Key: k, Epoch: a.Epoch()}}
 }
 
 // lacksDriver reports whether this node wrote the volume record v under an earlier release, which did not record the

@@ -43,22 +43,22 @@ type State struct {
 	Unlisted        map[string]bool             // the drivers that did not answer: their containers are from an older list
 	Busy            map[record.SlotKey]bool     // the slots for whose containers an action is under way
 	EarlierRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
-	StopAsked       map[string]time.Time        // when this run of the agent first told a container to stop, by its id
+	StopRequested   map[string]time.Time        // when this run of the agent first told a container to stop, by its id
 
 	// MissingDisk returns the mount point of a slot's data if nothing is mounted there, or "". It may be nil.
 	MissingDisk func(record.SlotKey) string
-	// NewDisks reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
-	NewDisks func(record.SlotKey) bool
+	// DisksUnrecorded reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
+	DisksUnrecorded func(record.SlotKey) bool
 	// MayWrite reports whether this node holds the leases that the volumes of slot k need, for a task that runs already or for
 	// one that is to start. It may be nil.
 	MayWrite func(k record.SlotKey, runs bool) bool
 
-	Trusted      func(api.NodeID) bool // whether to believe a node that says it runs a task
-	Unwanted     map[string]bool       // the global jobs that want no task on this node
-	DrainExpired bool                  // the deadline of this node's drain has passed, so its remaining tasks are stopped
-	Overfull     bool                  // this node's tasks have reserved more resources than it has
-	ClockInDoubt bool                  // this node's clock may be wrong, so no logs are deleted for their age
-	HeadStart    time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
+	Trusted       func(api.NodeID) bool // whether to believe a node that says it runs a task
+	Unwanted      map[string]bool       // the global jobs that want no task on this node
+	DrainExpired  bool                  // the deadline of this node's drain has passed, so its remaining tasks are stopped
+	Overcommitted bool                  // this node's tasks have reserved more resources than it has
+	ClockInDoubt  bool                  // this node's clock may be wrong, so no logs are deleted for their age
+	HeadStart     time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
 }
 
 // Reconcile returns what a node should do about its own tasks: start what it has accepted, report what it sees, and stop
@@ -114,7 +114,7 @@ func (s *State) isUnreadable(k record.SlotKey) bool {
 // grace returns how long a container may take to exit before it is killed: its stop timeout, or no time if its job was
 // removed by force.
 func (s *State) grace(c *action.Container) time.Duration {
-	if j := s.Jobs[c.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == c.Labels.Life {
+	if j := s.Jobs[c.Labels.Job]; j != nil && j.Removed && j.Forced && j.Incarnation() == c.Labels.Incarnation {
 		return 0
 	}
 	return time.Duration(c.Labels.StopTimeout)

@@ -206,7 +206,7 @@ func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
 	if j == nil && !w.IncarnationsKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
-	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Life || !j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
+	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Incarnation || !j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
 		return
 	}
 	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Container.Labels.Epoch && (s.Container.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {

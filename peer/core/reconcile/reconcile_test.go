@@ -89,7 +89,7 @@ func (w *localWorld) change() {
 func (w *localWorld) held(id string, epoch uint64, state runtime.State) *action.Container {
 	h := action.Container{Driver: "fake", Container: runtime.Container{
 		ID: id, State: state, PID: 5, StartedAt: w.Now.Add(-time.Minute),
-		Labels: runtime.Labels{Job: "web", Life: 7, Epoch: epoch, Node: me, Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
+		Labels: runtime.Labels{Job: "web", Incarnation: 7, Epoch: epoch, Node: me, Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
 	}}
 	if state == runtime.Exited {
 		h.PID, h.FinishedAt, h.ExitCode = 0, w.Now.Add(-time.Minute), 1
@@ -346,11 +346,11 @@ func TestReconcileOwn(t *testing.T) {
 		{"let go, but it completed by itself", func(w *localWorld) { w.exitsWhileLetGo("boot") }, []string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"let go, told to stop, and exited with code 0", func(w *localWorld) {
 			w.exitsWhileLetGo("boot")
-			w.StopAsked = map[string]time.Time{"c2": w.Now.Add(-2 * time.Minute)}
+			w.StopRequested = map[string]time.Time{"c2": w.Now.Add(-2 * time.Minute)}
 		},
 			[]string{"report web.0@2 stopped: let go"}},
 		{"let go, and interrupted by a shutdown", func(w *localWorld) { w.exitsWhileLetGo("boot"); w.Containers[0].Interrupted = true }, []string{"report web.0@2 stopped: let go"}},
-		{"let go, but it completed before it was told to stop", func(w *localWorld) { w.exitsWhileLetGo("boot"); w.StopAsked = map[string]time.Time{"c2": w.Now} },
+		{"let go, but it completed before it was told to stop", func(w *localWorld) { w.exitsWhileLetGo("boot"); w.StopRequested = map[string]time.Time{"c2": w.Now} },
 			[]string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"let go, and maybe told to stop by an earlier run of the agent", func(w *localWorld) { w.exitsWhileLetGo("old") }, []string{"report web.0@2 stopped: let go"}},
 		{"let go, and its container is gone", func(w *localWorld) {

@@ -145,7 +145,7 @@ func (s *State) Outlasts(mine, other *record.Assignment) bool {
 	if outdated || s.Unlisted[j.Spec.Driver] {
 		return false
 	}
-	_, asked := s.StopAsked[mine.ContainerID]
+	_, asked := s.StopRequested[mine.ContainerID]
 	return !asked && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
 		return c.ID == mine.ContainerID && c.State == runtime.Running && c.Reason != runtime.Paused && c.Health != runtime.Unhealthy
 	})

@@ -128,7 +128,7 @@ func (s *State) restartOldInstance(k record.SlotKey, a *record.Assignment, conta
 			continue
 		}
 		ended = c.FinishedAt
-		if _, asked := s.StopAsked[c.ID]; !asked {
+		if _, asked := s.StopRequested[c.ID]; !asked {
 			code = c.ExitCode
 		}
 		if !c.StartedAt.IsZero() && ended.Sub(c.StartedAt) >= record.SteadyAfter {
@@ -154,7 +154,7 @@ func (s *State) restartOldInstance(k record.SlotKey, a *record.Assignment, conta
 		return report(false)
 	case a.State.Final() && !e.StartedAt.IsZero():
 		return report(true)
-	case wait > 0 && wait <= v.Delay, s.Overfull: // a longer wait means that the clock was set back
+	case wait > 0 && wait <= v.Delay, s.Overcommitted: // a longer wait means that the clock was set back
 		return nil
 	}
 	return []action.Action{action.Start{Key: k, Epoch: e.Epoch, Restarts: restarts.Count + 1, Earlier: true}}

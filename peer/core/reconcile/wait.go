@@ -23,7 +23,7 @@ func (s *State) mustWait(k record.SlotKey, a *record.Assignment, containers []ac
 // of slot k.
 func (s *State) dataInUse(k record.SlotKey) bool {
 	return s.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
-		return c.Key().Pin() == k.Pin() && c.Labels.Life != k.Incarnation && c.State != runtime.Exited
+		return c.Key().Pin() == k.Pin() && c.Labels.Incarnation != k.Incarnation && c.State != runtime.Exited
 	})
 }
 

@@ -244,7 +244,7 @@ func (a *Assignment) CurrentReason() string {
 
 // EarlierStillRuns reports whether the slot's old instance still runs, and has the template that j wants now. That is so when a
 // job was rolled back after a failed update. The assignment may be nil.
-func (a *Assignment) EarlierRuns(j *Job) bool {
+func (a *Assignment) EarlierStillRuns(j *Job) bool {
 	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.Hash && !a.Earlier.StartedAt.IsZero()
 }
 

@@ -223,7 +223,7 @@ func Conflicting(lost, won *Job) bool {
 }
 
 // CompareJobs orders two jobs by name, for sorting.
-func ByName(a, b *Job) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
+func CompareJobs(a, b *Job) int { return strings.Compare(a.Spec.Name, b.Spec.Name) }
 
 // IsExclusive reports whether two instances of a task of the job must never run at once. Then two nodes that auction the job
 // concurrently must not both award a slot, so its auctions wait for the bids of all nodes that they ask.
@@ -276,7 +276,7 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	if j.Hash == "" {
 		j.Hash = j.Spec.TemplateHash(j.RestartSeq)
 	}
-	j.ETag = Etag(r)
+	j.ETag = ETagOf(r)
 	if len(j.Keys) > KeysKept {
 		j.Keys = j.Keys[len(j.Keys)-KeysKept:]
 	}
@@ -312,7 +312,7 @@ func ReadJob(b []byte) (*Job, error) {
 
 // ETagOf returns the ETag of a job's record: its version number and a hash of its stamp and value. The two sides of a partition
 // can write the same version number, but not the same ETag.
-func Etag(r gossip.Record) string {
+func ETagOf(r gossip.Record) string {
 	stamp, _ := json.Marshal(r.Stamp) // plain values: cannot fail
 	sum := sha256.Sum256(append(stamp, r.Value...))
 	return fmt.Sprintf("%d-%x", r.Stamp.Minor, sum[:4])

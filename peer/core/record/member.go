@@ -89,7 +89,7 @@ func UnreadableMember(r gossip.Record) *Member {
 
 // MemberAddress returns the gossip address in a member's record r. It returns "" if the record was not found, is removed, or
 // cannot be read.
-func AddressIn(r gossip.Record, found bool) string {
+func MemberAddress(r gossip.Record, found bool) string {
 	if !found || r.Removed {
 		return ""
 	}

@@ -64,7 +64,7 @@ func TestRecordRoundTrips(t *testing.T) {
 	j.Spec = j.Spec.Spec()
 	j.Keys, j.Forced = []record.UsedKey{{Key: "a", Request: "b"}}, true
 	r := coretest.Encode(t, (*record.Job).Record, j)
-	j.ETag = record.Etag(r)
+	j.ETag = record.ETagOf(r)
 	if r.Key != "j/web" || r.Stamp != j.Stamp || r.Removed || r.Time != coretest.Now.UnixMilli() {
 		t.Errorf("got record %+v, want key j/web and the stamp and time of the job", r)
 	}
@@ -254,7 +254,7 @@ func TestETags(t *testing.T) {
 	} {
 		j := *base
 		change(&j)
-		got := record.Etag(coretest.Encode(t, (*record.Job).Record, &j))
+		got := record.ETagOf(coretest.Encode(t, (*record.Job).Record, &j))
 		if other := seen[got]; other != "" {
 			t.Errorf("%s, and %s: both have ETag %s", what, other, got)
 		}

@@ -89,7 +89,7 @@ func (s *Secret) Record(now time.Time) (gossip.Record, error) {
 }
 
 // RecordWith encodes s for the table, together with as many of the earlier values as fit into a record.
-func (s *Secret) With(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
+func (s *Secret) RecordWith(earlier []SealedValue, now time.Time) (*gossip.Record, error) {
 	r, err := s.Record(now)
 	for _, v := range earlier {
 		if s.Value(v.Version) != nil {

@@ -31,7 +31,7 @@ func (w Writer) Next(old gossip.Stamp) gossip.Stamp {
 }
 
 // Removal returns the stamp of the removal that follows the version old.
-func (w Writer) Last(old gossip.Stamp) gossip.Stamp {
+func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
 	old.Mid = RemovedMid
 	return w.Next(old)
 }

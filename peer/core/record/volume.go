@@ -204,7 +204,7 @@ func (v *Volume) WhyGone(node string, known bool) *reason.Reason {
 // Remove returns the next version of the volume record v, which marks it as removed.
 func (w Writer) Remove(v *Volume) *Volume {
 	next := *v
-	next.Removed, next.Stamp = true, w.Last(v.Stamp)
+	next.Removed, next.Stamp = true, w.Removal(v.Stamp)
 	return &next
 }
 

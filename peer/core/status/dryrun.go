@@ -48,9 +48,9 @@ func SlotsToStop(w *world.World, j *record.Job) []api.PlanSlot {
 	return out
 }
 
-// FillIn writes the result of a dry auction into job.Plan: which node would take each slot that is created or moved, or why
+// FillPlan writes the result of a dry auction into job.Plan: which node would take each slot that is created or moved, or why
 // none would.
-func FillIn(w *world.World, job api.Job, result bidding.Result) {
+func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 	bySlot := map[string]*api.PlanSlot{}
 	for i := range job.Plan.Slots {
 		if s := &job.Plan.Slots[i]; s.Action == "create" || s.Action == "move" {

@@ -109,7 +109,7 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 // whyNotRolledBack says that j is not rolled back although a, an attempt of its new version, has failed, because too many
 // members are away. It returns nil otherwise.
 func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.SeesMost() || w.SeesAllOf(j) {
+	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.SeesHalf() || w.SeesAllDataOf(j) {
 		return nil
 	}
 	alive, all := w.MembersAlive()
@@ -132,9 +132,9 @@ func showSchedule(w *world.World, j *record.Job, s *api.Status) {
 	}
 }
 
-// Counts adds the wanted slots of j to states, by the state of their tasks. A slot that an old instance serves counts as
+// CountStates adds the wanted slots of j to states, by the state of their tasks. A slot that an old instance serves counts as
 // running.
-func Counts(w *world.World, j *record.Job, states map[api.TaskState]int) {
+func CountStates(w *world.World, j *record.Job, states map[api.TaskState]int) {
 	for i := range w.Wanted(j) {
 		t := taskSummary(w, j, j.Slot(i))
 		if t.Runs() {
@@ -155,9 +155,9 @@ func CountHealth(w *world.World, j *record.Job, health map[runtime.Health]int) {
 	}
 }
 
-// Readable returns an error if the table has a record of the named job that this node cannot read, as when a later release
+// CheckReadable returns an error if the table has a record of the named job that this node cannot read, as when a later release
 // wrote it.
-func Readable(w *world.World, name string) error {
+func CheckReadable(w *world.World, name string) error {
 	u, ok := w.Index.Unreadable[name]
 	if !ok {
 		return nil
@@ -167,8 +167,8 @@ func Readable(w *world.World, name string) error {
 		WithHint("ask a node of the release that wrote it, or upgrade this one")
 }
 
-// Unreadable returns a sentence for each job that this node cannot read, in no order.
-func Unreadable(w *world.World) (why []string) {
+// UnreadableJobs returns a sentence for each job that this node cannot read, in no order.
+func UnreadableJobs(w *world.World) (why []string) {
 	for name, u := range w.Index.Unreadable {
 		why = append(why, fmt.Sprintf("cannot read job %s, which node %s wrote, and leaves it and its tasks alone: %v",
 			name, w.DescribeWriter(u.Stamp), u.Why))

@@ -29,7 +29,7 @@ func Node(w *world.World, n *world.Node) api.Node {
 	}
 	if !n.Alive && !n.Left {
 		out.SeenAt, out.Tasks, out.Free = n.Since.UTC(), 0, api.Resources{}
-		if n.Restart {
+		if n.Restarting {
 			out.Restarting = api.Duration(n.UnknownUntil.Sub(w.Now).Round(time.Second))
 		}
 	}
@@ -47,7 +47,7 @@ func OfNode(n *world.Node) api.NodeStatus {
 		return api.NodeDraining
 	case n.Alive:
 		return api.NodeStatus(n.State)
-	case n.Restart:
+	case n.Restarting:
 		return api.NodeRestarting
 	}
 	return api.NodeFailed
@@ -87,16 +87,16 @@ func Disk(n *world.Node) *api.Disk {
 	return &api.Disk{Size: n.DiskSize, Free: n.DiskFree, Full: n.Shortage != ""}
 }
 
-// NamesExactly reports whether want, which a user typed, is the name, the id or the short id of a node.
-func NamesExactly(want string, id api.NodeID, name string) bool {
+// MatchesNodeExactly reports whether want, which a user typed, is the name, the id or the short id of a node.
+func MatchesNodeExactly(want string, id api.NodeID, name string) bool {
 	return want == name || want == string(id) || want == id.Short()
 }
 
-// NamesNode reports whether want, which a user typed, names a node exactly or is a prefix of its id, with or without the
+// MatchesNode reports whether want, which a user typed, names a node exactly or is a prefix of its id, with or without the
 // characters that all ids begin with.
-func NamesNode(want string, id api.NodeID, name string) bool {
+func MatchesNode(want string, id api.NodeID, name string) bool {
 	const common = 8
-	return NamesExactly(want, id, name) || len(id) > common && want != "" &&
+	return MatchesNodeExactly(want, id, name) || len(id) > common && want != "" &&
 		(len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want))
 }
 

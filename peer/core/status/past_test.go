@@ -23,7 +23,7 @@ func TestPastAt(t *testing.T) {
 		if tt.want < 0 {
 			asked = nil
 		}
-		node, moment, oldest := status.PastAt(copies, asked)
+		node, moment, oldest := status.SnapshotAt(copies, asked)
 		if node != tt.node || !moment.Equal(tt.moment) || !oldest.Equal(at(10)) {
 			t.Errorf("at minute %d: %s has %v, and the oldest is %v; want %s, %v", tt.want, node, moment, oldest, tt.node, tt.moment)
 		}

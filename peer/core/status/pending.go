@@ -14,8 +14,8 @@ type Pending struct {
 	Soon      string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
 }
 
-// Of returns p as a sentence about the named task, for the reason of its job, or "" if p has no Why.
-func (p Pending) Of(task string) string {
+// Sentence returns p as a sentence about the named task, for the reason of its job, or "" if p has no Why.
+func (p Pending) Sentence(task string) string {
 	switch {
 	case p.Why == "":
 		return ""
@@ -55,9 +55,9 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 	return out
 }
 
-// TaskReason returns the reason to show for a job: what its coordinator says of the pending slot with the lowest number, or
+// PendingReason returns the reason to show for a job: what its coordinator says of the pending slot with the lowest number, or
 // "".
-func TaskReason(job string, pending map[int]Pending) string {
+func PendingReason(job string, pending map[int]Pending) string {
 	first := -1
 	for slot := range pending {
 		if first < 0 || slot < first {
@@ -67,5 +67,5 @@ func TaskReason(job string, pending map[int]Pending) string {
 	if first < 0 {
 		return ""
 	}
-	return pending[first].Of(api.TaskID{Job: job, Index: first}.Slot())
+	return pending[first].Sentence(api.TaskID{Job: job, Index: first}.Slot())
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ShouldGo reports whether slot k of j is wanted and runs, but should move to another node or be updated to the job's
+// ShouldReplace reports whether slot k of j is wanted and runs, but should move to another node or be updated to the job's
 // current version.
-func ShouldGo(w *world.World, j *record.Job, k record.SlotKey) bool {
-	return w.Wants(j, k.Slot) && shouldGo(w, j, w.Slots(k))
+func ShouldReplace(w *world.World, j *record.Job, k record.SlotKey) bool {
+	return w.Wants(j, k.Slot) && shouldReplace(w, j, w.Slots(k))
 }
 
-// shouldGo reports whether the attempt a, which may be nil, runs and is to be moved or updated.
-func shouldGo(w *world.World, j *record.Job, a *record.Assignment) bool {
+// shouldReplace reports whether the attempt a, which may be nil, runs and is to be moved or updated.
+func shouldReplace(w *world.World, j *record.Job, a *record.Assignment) bool {
 	return a != nil && a.State == api.Running && (a.Hash != j.Hash || w.WhyMove(j, a) != nil)
 }
 
@@ -26,7 +26,7 @@ func shouldGo(w *world.World, j *record.Job, a *record.Assignment) bool {
 // It returns nil otherwise.
 func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	a, s := w.Slots(k), w.MemoryOf(k).Stay
-	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldGo(w, j, a) {
+	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldReplace(w, j, a) {
 		return reason.New(reason.StaysOnce)
 	}
 	if a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash == j.Hash {
@@ -61,7 +61,7 @@ func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Re
 // stayHolds reports whether s, the result of an earlier auction, still explains why the attempt a stays: neither the
 // attempt nor the job has changed since.
 func stayHolds(w *world.World, j *record.Job, a *record.Assignment, s world.Stay) bool {
-	return shouldGo(w, j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.Epoch && j.Hash == s.Hash
+	return shouldReplace(w, j, a) && w.Wants(j, a.Key.Slot) && a.Epoch() == s.Epoch && j.Hash == s.Hash
 }
 
 // whyDataStays says why data keeps the attempt a on its node, although that node drains or leaves or a user has moved the
@@ -71,13 +71,13 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 		return why
 	}
 	h := w.Holders(j, a.Key)
-	if h == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.Candidates(h), a.Owner()) {
+	if h == nil || !w.Node(a.Owner()).Moving() || !slices.Contains(w.EligibleHolders(h), a.Owner()) {
 		return nil
 	}
 	if h.Sidecar {
 		return whySidecarStays(w, j, a)
 	}
-	of := cmp.Or(h.Of, a.Key)
+	of := cmp.Or(h.DataOf, a.Key)
 	why := cmp.Or(w.WhyNotMigratable(jobOf(w, j, of), of), reason.FromText(a.MigrationError))
 	if why == nil {
 		return nil // its node migrates the volumes, and the task follows them
@@ -90,7 +90,7 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 
 // whyNotMigrated says why the attempt a has not migrated to the node that a user has named, or returns nil.
 func whyNotMigrated(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	to := w.MovesTo(j, a.Key)
+	to := w.MigratesTo(j, a.Key)
 	if to == "" || a.MigrationError == "" {
 		return nil
 	}

@@ -33,7 +33,7 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 			t.Desired = "complete"
 		}
 	}
-	if h := w.Bound(j, k); h != nil && len(h.Nodes) > 0 && !j.Lifecycle().Global {
+	if h := w.BoundNodes(j, k); h != nil && len(h.Nodes) > 0 && !j.Lifecycle().Global {
 		t.Home = h.Nodes[0]
 	}
 	waits := WhyWaits(w, j, k)
@@ -90,7 +90,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if a.Migration != "" {
 		t.Reason = reason.New(reason.Migrating, a.Migration).String()
 	}
-	t.Reason = cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyCutOff(j, a), whyUnproven(w, j, a), reason.FromText(t.Reason)).String()
+	t.Reason = cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(w, j, a), reason.FromText(t.Reason)).String()
 	t.Reason = reason.Join(t.Reason, whyNotRolledBack(w, j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
 	t.Unknown = whyUnknown(w, j, a).String()
@@ -110,7 +110,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
 		t.Reason = reason.New(reason.AsFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
-		if h := w.DataAway(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
+		if h := w.AbsentHolders(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
 			t.Reason = reason.Join(t.Reason, h.Why.String())
 		}
 	case t.State == api.Running && t.Unknown != "":
@@ -138,7 +138,7 @@ func TaskState(w *world.World, j *record.Job, k record.SlotKey) api.TaskState {
 	switch {
 	case a == nil:
 		return api.Pending
-	case !a.State.Final() && w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == world.Gone:
+	case !a.State.Final() && w.Node(a.Owner()).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) == world.Gone:
 		return api.Lost
 	case a.State == record.Awarded:
 		return api.Pending // its owner has not decided yet
@@ -238,7 +238,7 @@ func whyEngineSilent(w *world.World, j *record.Job, a *record.Assignment) *reaso
 		return nil
 	}
 	code := reason.EngineSilent
-	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.Bound(j, a.Key) != nil {
+	if !j.Lifecycle().Global && w.Wants(j, a.Key.Slot) && w.BoundNodes(j, a.Key) != nil {
 		code = reason.DataSilent
 	}
 	engine := strings.Replace("driver "+driver, "driver docker", "Docker", 1)

@@ -80,7 +80,7 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 // TaskVolume returns an anonymous volume of a task of this node as users see it. It counts as used as long as the task's
 // next attempt would find it.
 func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
-	k := record.SlotKey{Job: v.Job, Incarnation: v.Life, Slot: v.Slot}
+	k := record.SlotKey{Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
 	out := api.VolumeCopy{
 		Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine,
 		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
@@ -88,7 +88,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
 	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
 	switch {
-	case j == nil || j.Removed || j.Incarnation() != v.Life:
+	case j == nil || j.Removed || j.Incarnation() != v.Incarnation:
 		out.Reason += ", whose job was removed"
 		return out
 	case v.Running || a != nil && a.Owner() == w.Self && a.Since == v.Since:
@@ -100,9 +100,9 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	return out
 }
 
-// Remark adds advice to the reasons of those entries of a list whose volumes have replicas: that a replica can be removed,
+// AdviseOnVolumes adds advice to the reasons of those entries of a list whose volumes have replicas: that a replica can be removed,
 // or that a node should be upgraded.
-func Remark(w *world.World, all []api.VolumeCopy) {
+func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
 		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
@@ -122,10 +122,10 @@ func IsAside(w *world.World, shown api.VolumeCopy) bool {
 	return v != nil && v.Aside != nil
 }
 
-// PastAt returns the latest snapshot time among the entries of one volume that is not after at, or the latest of all if at
+// SnapshotAt returns the latest snapshot time among the entries of one volume that is not after at, or the latest of all if at
 // is nil, and the node that can restore that snapshot. If there is none, the node is "". The earliest snapshot time of any
 // entry is oldest, or zero.
-func PastAt(volumes []api.VolumeCopy, at *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
+func SnapshotAt(volumes []api.VolumeCopy, at *time.Time) (node api.NodeID, snapshot, oldest time.Time) {
 	for _, v := range volumes {
 		for _, t := range v.Past {
 			if oldest.IsZero() || t.Before(oldest) {

@@ -64,7 +64,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k)); why != nil {
 		return why
 	}
-	h := w.DataAway(j, k)
+	h := w.AbsentHolders(j, k)
 	switch {
 	case h == nil && w.Holders(j, k) == nil:
 		return whyDeployedElsewhere(w, j)
@@ -72,8 +72,8 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 		return nil
 	case h.Sidecar, h.Why.Is(reason.OldPrimaryMayWrite), h.Why.Is(reason.OldPrimaryStops):
 		return h.Why
-	case h.Of != record.SlotKey{}:
-		j, k = w.Job(h.Of.Job), h.Of
+	case h.DataOf != record.SlotKey{}:
+		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
 	how, advice := reason.New(reason.StartsWithout, k), w.AdviseReplica(k)
 	if without := w.AdviseEmpty(j, k); advice != nil && without != nil {

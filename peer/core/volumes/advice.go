@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Outdated lists the replicated volumes of slot k of which a node has old data: tasks have left them there, or a user has given them up.
+// OutdatedOn lists the replicated volumes of slot k of which a node has old data: tasks have left them there, or a user has given them up.
 // A migration to that node sets these data aside, even if they have changed since: for a job with replicas, nobody brings data by hand.
-func Outdated(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
+func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []string) {
 	replicas, n := w.ReplicasOf(k), w.Node(node)
 	if replicas == nil || !n.SetsAside {
 		return nil
@@ -29,9 +29,9 @@ func Outdated(w *world.World, k record.SlotKey, node api.NodeID) (names []string
 	return names
 }
 
-// LeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the task moves to
+// VolumesLeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the task moves to
 // a node without its data. It returns "" if there are none.
-func LeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
+func VolumesLeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
 	j := w.Index.Jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
@@ -57,7 +57,7 @@ func PickReplica(
 		switch {
 		case !answered && !w.Node(id).Left:
 			silent = id
-		case has.Moment.IsZero():
+		case has.SnapshotTime.IsZero():
 		case has.Damaged && (damaged == "" || sameEngine(w, id, to)):
 			damaged = id
 		case has.Damaged:
@@ -94,18 +94,18 @@ func OnEngineOf(w *world.World, node api.NodeID, nodes ...api.NodeID) bool {
 	return node != "" && slices.ContainsFunc(nodes, func(id api.NodeID) bool { return sameEngine(w, id, node) })
 }
 
-// NodeWithout returns a node on which slot k would start with empty volumes, or an error that says how to get one.
-func NodeWithout(w *world.World, k record.SlotKey) (api.NodeID, error) {
+// NodeWithoutData returns a node on which slot k would start with empty volumes, or an error that says how to get one.
+func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	j := w.Index.Jobs[k.Job]
-	if free := w.NodeWithout(j, k, w.OldDataOf(j, k)); free != "" {
+	if free := w.NodeWithoutData(j, k, w.OldDataOf(j, k)); free != "" {
 		return free, nil
 	}
 	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", w.AdviseReplica(k))
 }
 
-// StayWith returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now. They begin
-// a new [Manager.Tenure], so replicas with newer data set these aside, and follow the primary again.
-func (m *Manager) StayWith(volumes []string, now time.Time) ([]gossip.Record, error) {
+// KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now. They begin
+// a new [Manager.Term], so replicas with newer data set these aside, and follow the primary again.
+func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
 		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
@@ -123,22 +123,22 @@ func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []
 		WithHint("%s; %s", w.AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
 }
 
-// LeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on the node on
+// MountsLeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on the node on
 // when the task moves. It returns "" if there are no mounts.
-func LeftOut(w *world.World, mounts []string, on api.NodeID) string {
+func MountsLeftOut(w *world.World, mounts []string, on api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""
 	}
 	return reason.New(reason.MountsLeftOut, reason.List(mounts), w.NameOf(on)).String()
 }
 
-// LeftOutOf is [LeftOut] for the mount points that the primary has recorded below the volumes of slot k's group.
-func LeftOutOf(w *world.World, k record.SlotKey) string {
+// MountsLeftOutOf is [MountsLeftOut] for the mount points that the primary has recorded below the volumes of slot k's group.
+func MountsLeftOutOf(w *world.World, k record.SlotKey) string {
 	g := w.GroupOf(k)
 	if mounts := mountsOf(w, g); len(mounts) > 0 {
 		for _, name := range g.Volumes {
 			if primary := w.PrimaryOf(name); primary != nil {
-				return LeftOut(w, mounts, w.NodeOfVolume(primary))
+				return MountsLeftOut(w, mounts, w.NodeOfVolume(primary))
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func mountsOf(w *world.World, g record.VolumeGroup) (all reason.List) {
 // snapshot.
 func OwnReplicas(w *world.World) (out [][]string) {
 	seen := map[string]bool{}
-	for _, name := range w.Index.Replicated() {
+	for _, name := range w.Index.ReplicatedVolumes() {
 		if seen[name] || !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}

@@ -58,7 +58,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 				continue
 			}
 		}
-		todo := ToMake{Volume: v, Project: spec.Project(), Incarnation: m.index.NextIncarnation(key, now)}
+		todo := ToMake{Volume: v, Project: spec.Project(), Incarnation: m.index.NextVolumeIncarnation(key, now)}
 		todo.Find = had || !v.Anywhere() && len(records) > 0 && records[0].Shared && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:

@@ -22,7 +22,7 @@ import (
 // to them.
 func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	var due []string
-	for k, v := range m.index.Records {
+	for k, v := range m.index.VolumeRecords {
 		if k.Engine == m.engine && m.awaitsDemotion(k.Name) && w.NodeOfVolume(v) == m.self && !w.Now.Before(m.demoteAt[k.Name]) {
 			due = append(due, k.Name)
 		}
@@ -119,7 +119,7 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
 	next := &record.Volume{
 		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key,
-		Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now))),
+		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if old := m.index.Volume(key); old != nil && !old.Removed {
 		*next = *old

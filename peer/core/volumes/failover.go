@@ -69,7 +69,7 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 // may begin.
 func primaryIsGone(w *world.World, primary *record.Volume) bool {
 	return primary != nil && primary.Quorum != nil && !slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
-		return w.Node(id).At(w.Now, time.Duration(primary.Quorum.LeaseTime)) != world.Gone
+		return w.Node(id).PresenceAt(w.Now, time.Duration(primary.Quorum.LeaseTime)) != world.Gone
 	})
 }
 
@@ -153,8 +153,8 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 	if m.bug.PromotesAnyReplica() {
 		return nil
 	}
-	own := effect.ReplicaState{Moment: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
-	if own.Moment.IsZero() || here.Damaged {
+	own := effect.ReplicaState{SnapshotTime: here.SnapshotTime, Room: m.HasRoom(a.Volumes, f.Now)}
+	if own.SnapshotTime.IsZero() || here.Damaged {
 		return errors.New("the copies here are not whole")
 	}
 	w = m.host.World(f.Now)
@@ -165,7 +165,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 		case !answered && w.Node(id).Up():
 			before = append(before, reason.New(reason.ReplicaSilent, w.NameOf(id)))
 		case !answered, other.Damaged, cmp.Or(other.Compare(own), cmp.Compare(m.self, id)) < 0:
-		case other.Taking:
+		case other.Promoting:
 			t.waitsSince = time.Time{}
 			return reason.New(reason.ReplicaNewer, w.NameOf(id)).Err()
 		default:
@@ -237,7 +237,7 @@ func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) 
 // ones each need a majority, and the figures are those of the first set that lacks it.
 func (m *Manager) countVotes(q *record.Quorum, granted func(api.NodeID) bool) (got, need int) {
 	for _, voters := range [][]api.NodeID{q.OldVoters, q.Voters} {
-		left := slices.DeleteFunc(slices.Clone(voters), m.index.IsRemoved)
+		left := slices.DeleteFunc(slices.Clone(voters), m.index.IsRemovedNode)
 		need = world.QuorumSize(len(voters), len(left), !m.bug.PromotesWithHalf())
 		got = len(slices.DeleteFunc(left, func(id api.NodeID) bool { return !granted(id) }))
 		if got < need {
@@ -276,7 +276,7 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 // dueSnapshotTimes returns an action for each volume group whose primary is away or missing, and whose replicas on this node have not had
 // their snapshot time written to the table since.
 func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
-	for _, name := range m.index.Replicated() {
+	for _, name := range m.index.ReplicatedVolumes() {
 		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
 		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.LacksPrimary(name) && (primary == nil || w.IsReachable(primary)) {
 			delete(m.timeRecorded, name)

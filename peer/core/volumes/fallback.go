@@ -103,7 +103,7 @@ func (m *Manager) missingDiskOf(g record.VolumeGroup) string {
 func WarnedOfDamage(w *world.World, k record.SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.Index.Jobs[k.Job]
-		return a != nil && j != nil && w.MovesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
+		return a != nil && j != nil && w.MigratesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
 	})
 }
 
@@ -209,9 +209,9 @@ func (f *volumeFlow) findParts(
 		}
 		for id, has := range find.Found {
 			switch best, known := found[id]; {
-			case !known || has.Moment.After(best.Moment):
+			case !known || has.SnapshotTime.After(best.SnapshotTime):
 				parts[id], found[id] = []string{name}, has
-			case has.Moment.Equal(best.Moment):
+			case has.SnapshotTime.Equal(best.SnapshotTime):
 				best.Damaged = best.Damaged || has.Damaged
 				parts[id], found[id] = append(parts[id], name), best
 			}
@@ -219,7 +219,7 @@ func (f *volumeFlow) findParts(
 	}
 	for id, has := range found {
 		if slices.ContainsFunc(lost, func(name string) bool { return !slices.Contains(parts[id], name) }) {
-			has.Moment = time.Time{}
+			has.SnapshotTime = time.Time{}
 			found[id] = has
 		}
 	}

@@ -114,7 +114,7 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 	for _, id := range voters {
 		v, end := m.received[primary.Key.Name][id], time.Time{}
 		switch {
-		case m.index.IsRemoved(id):
+		case m.index.IsRemovedNode(id):
 			continue
 		case id == m.self && m.mayGrant(w, m.engine, primary, false):
 			end = w.Now.Add(lasts)

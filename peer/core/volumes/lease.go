@@ -37,7 +37,7 @@ func (m *Manager) leaseOf(w *world.World, k record.SlotKey) (until time.Time) {
 // FirstLease returns the end of the lease of a container with these labels that starts now, or the zero time if it needs none. The error
 // is [runtime.ErrNoLease] if it must not start, since the grants have expired while its image was fetched.
 func (m *Manager) FirstLease(l runtime.Labels, now time.Time) (time.Time, error) {
-	k := record.SlotKey{Job: l.Job, Incarnation: l.Life, Slot: l.Slot}
+	k := record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}
 	if len(m.quorumVolumesOf(k)) == 0 || m.bug.StartsWithoutLease() {
 		return time.Time{}, nil
 	}

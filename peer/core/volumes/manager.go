@@ -185,9 +185,9 @@ func (m *Manager) OwnRecord(volume string) *record.Volume {
 	return m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 }
 
-// Tenure returns a token for the term of a volume's primary, like a term in Raft: it differs after each move and failover. It is "" if
+// Term returns a token for the term of a volume's primary, like a term in Raft: it differs after each move and failover. It is "" if
 // the volume has no primary.
-func (m *Manager) Tenure(volume string) string {
+func (m *Manager) Term(volume string) string {
 	primary := record.PrimaryOf(m.index.Volumes[volume])
 	if primary == nil {
 		return ""

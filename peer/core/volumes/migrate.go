@@ -112,7 +112,7 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	for _, k := range m.index.OwnSlots() {
 		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 		h := w.DataHolders(j, k)
-		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.Candidates(h), m.self) ||
+		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.EligibleHolders(h), m.self) ||
 			!w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
 			continue
 		}

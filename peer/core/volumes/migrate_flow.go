@@ -107,9 +107,9 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 // jobs.
 func (m *Manager) migrateEffect(g record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
-	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: Outdated(w, g.Slots[0], to)}, w.Node(to).Engine()
+	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: OutdatedOn(w, g.Slots[0], to)}, w.Node(to).Engine()
 	for _, name := range volumes {
-		e.Volumes[name] = m.index.NextIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
+		e.Volumes[name] = m.index.NextVolumeIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}
 	e.HasReplicas = !slices.ContainsFunc(volumes, func(name string) bool { return !m.index.HasReplica(name, engine) })
 	for _, k := range g.Slots {

@@ -41,7 +41,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	if w.AwaitsDisk(k, to.ID) {
 		return m.moveHere(k, w.Slots(k), to, now)
 	}
-	h, old := w.Bound(j, k), w.OldDataOf(j, k)
+	h, old := w.BoundNodes(j, k), w.OldDataOf(j, k)
 	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
@@ -197,7 +197,7 @@ func (m *Manager) movedToReplica(
 func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
 	next := record.Volume{
 		Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key,
-		Stamp: m.writer.First(uint64(m.index.NextIncarnation(key, now))),
+		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if old := m.index.Volume(key); old != nil && !old.Removed {
 		next = *old

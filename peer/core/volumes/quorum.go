@@ -17,7 +17,7 @@ import (
 // one step at each call. It is called at each tick.
 func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftQuorums(w)
-	replicated := m.index.Replicated()
+	replicated := m.index.ReplicatedVolumes()
 	names := slices.Clone(replicated)
 	for _, primary := range m.withQuorum() {
 		names = append(names, primary.Key.Name)
@@ -49,7 +49,7 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 		return
 	}
 	var names []string
-	for k, v := range m.index.Records {
+	for k, v := range m.index.VolumeRecords {
 		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() &&
 			v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.NodeOfVolume(v) == m.self {
 			names = append(names, k.Name)
@@ -117,7 +117,7 @@ const maxVoters = 15
 func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
 	out := []api.NodeID{m.self}
 	if now != nil { // those that are away stay
-		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemoved)
+		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemovedNode)
 	}
 	for _, n := range byAge(w) {
 		if !slices.Contains(out, n.ID) && len(out) < maxVoters && n.Member && n.Coordinates() && n.CanRead(api.FormatThree) {

@@ -29,7 +29,7 @@ type deletion struct {
 // of a volume that is deleted by now, it records the deletion again.
 func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 	var late []*record.Volume
-	for k, v := range m.index.Records {
+	for k, v := range m.index.VolumeRecords {
 		d := m.deletions[k]
 		deleted := d != nil && d.incarnation == v.Incarnation && d.retryAt.IsZero()
 		switch {
@@ -42,7 +42,7 @@ func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 			out = append(out, action.DiscardOf(v))
 		}
 	}
-	maps.DeleteFunc(m.deletions, func(k record.VolumeKey, _ *deletion) bool { return m.index.Records[k] == nil })
+	maps.DeleteFunc(m.deletions, func(k record.VolumeKey, _ *deletion) bool { return m.index.VolumeRecords[k] == nil })
 	slices.SortFunc(late, record.PrimaryFirst)
 	for _, v := range late {
 		m.host.Put(m.writer.Deleted(v).Record, now)
@@ -55,7 +55,7 @@ func (m *Manager) dueDiscards(now time.Time) (out []action.Action) {
 // coordinator does so. It is called at each tick.
 func (m *Manager) RestoreRemoved(w *world.World) {
 	var missed []*record.Volume
-	for _, v := range m.index.Records {
+	for _, v := range m.index.VolumeRecords {
 		if j := m.index.MissedBy(v); j != nil && w.Coordinator(j) == m.self {
 			missed = append(missed, v)
 		}
@@ -65,7 +65,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 		next := *v
 		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
 		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
-			next.Stamp.Major = uint64(m.index.NextIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
+			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
 		}
 		m.log.WithField("volume", v.Key.Name).WithField("job", m.index.MissedBy(v).Spec.Name).
 			Warn("a volume was removed on a node that did not know of its job: keeping it")
@@ -75,7 +75,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 
 // Undeleted lists the removed volumes that the engine may still have, also those that it refused to delete a moment ago.
 func (m *Manager) Undeleted() (out []action.Discard) {
-	for k, v := range m.index.Records {
+	for k, v := range m.index.VolumeRecords {
 		if !v.Removed || k.Engine != m.engine || v.Incarnation == 0 || m.index.MissedBy(v) != nil {
 			continue
 		}

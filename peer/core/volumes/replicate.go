@@ -76,7 +76,7 @@ func (m *Manager) checkReplicas(w *world.World) []action.Action {
 // dueReplications returns an action for each volume group with its primary here whose next update is due, or whose policy has changed.
 func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	kept := map[string]bool{}
-	for _, name := range m.index.Replicated() {
+	for _, name := range m.index.ReplicatedVolumes() {
 		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
 		if kept[name] || primary == nil || primary.Unused || w.LacksPrimary(name) || !w.HasData(name) ||
 			primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self || len(slots) == 0 {
@@ -149,7 +149,7 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 			return map[bool]int{true: -1, false: 1}[can[a]]
 		}
 		return cmp.Or(t.snapshotTimes[b].Compare(t.snapshotTimes[a]),
-			cmp.Compare(m.index.CreatedAt(t.Volumes[0], a), m.index.CreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
+			cmp.Compare(m.index.VolumeCreatedAt(t.Volumes[0], a), m.index.VolumeCreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
 	})
 	return engines, len(can)
 }
@@ -176,7 +176,7 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 	}
 	return !slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
-		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.Misfit(j, n) != nil
+		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil
 	})
 }
 
@@ -187,7 +187,7 @@ func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *
 	if old != nil && !old.Removed && old.Replica {
 		return old, false
 	}
-	incarnation := m.index.NextIncarnation(key, now)
+	incarnation := m.index.NextVolumeIncarnation(key, now)
 	next := record.Volume{
 		Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
 	}

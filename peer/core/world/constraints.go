@@ -13,9 +13,9 @@ import (
 // asked to bid, or refuse. A task that runs where it may not is moved, as from a node that drains. None of this holds for
 // slots with data: the nodes that have the data take them whatever the job says, since no others can.
 
-// Misfit says which constraint of j the node n does not meet, or returns nil. Without the member record of n it returns nil
+// WhyMisfit says which constraint of j the node n does not meet, or returns nil. Without the member record of n it returns nil
 // too, which leaves the check to n.
-func (w *World) Misfit(j *record.Job, n *Node) *reason.Reason {
+func (w *World) WhyMisfit(j *record.Job, n *Node) *reason.Reason {
 	if t, known := n.traits(); known && !j.Spec.Anywhere() {
 		return reason.FromText(j.Spec.Misfit(t))
 	}
@@ -45,7 +45,7 @@ func (n *Node) ZoneOf(j *record.Job) string {
 func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.Candidate) {
 	for i := range nodes {
 		n := w.Node(nodes[i].ID)
-		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.Misfit(j, n), w.lacksReplicasForAll(j, slots, n.ID)).String(), n.ZoneOf(j)
+		nodes[i].Misfit, nodes[i].Zone = cmp.Or(w.WhyMisfit(j, n), w.lacksReplicasForAll(j, slots, n.ID)).String(), n.ZoneOf(j)
 	}
 }
 
@@ -53,7 +53,7 @@ func (w *World) AnnotateCandidates(j *record.Job, slots []int, nodes []bidding.C
 // of j than MaxPerNode. It returns nil if the attempt may stay.
 func (w *World) WhyMisplaced(j *record.Job, a *record.Assignment) *reason.Reason {
 	n := w.Node(a.Owner())
-	if why := w.Misfit(j, n); why != nil {
+	if why := w.WhyMisfit(j, n); why != nil {
 		return reason.New(reason.Misplaced, n.NameOr("its node"), why)
 	}
 	if w.surplus(j)[a.Key.Slot] {

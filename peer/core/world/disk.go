@@ -37,9 +37,9 @@ const (
 	leastShare  = 32
 )
 
-// Lacks returns what the disk lacks now, given the shortage that it had before. A disk that was full needs twice as much
+// Shortage returns what the disk lacks now, given the shortage that it had before. A disk that was full needs twice as much
 // free space to have room again.
-func (d Disk) Lacks(was Shortage) Shortage {
+func (d Disk) Shortage(was Shortage) Shortage {
 	times := int64(1)
 	if was != "" {
 		times = 2

@@ -23,7 +23,7 @@ func TestDiskLacks(t *testing.T) {
 		"the last of a few inodes": {world.Disk{Free: gib, Size: 2 * gib, Inodes: 20}, "", world.NoInodes},
 		"a quota is used up":       {world.Disk{Free: gib, Size: 2 * gib, Unwritten: true}, "", world.Unwritten},
 	} {
-		if got := tt.disk.Lacks(tt.was); got != tt.want {
+		if got := tt.disk.Shortage(tt.was); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

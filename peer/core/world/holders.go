@@ -17,7 +17,7 @@ type Holders struct {
 	Nodes   []api.NodeID   // the nodes, sorted; empty if no node has all that the slot needs
 	Why     *reason.Reason // which node has what, for users
 	Fenced  bool           // the data is on network storage, but only these nodes know when its last writer has ended
-	Of      record.SlotKey // the sidecar whose data ties the slot; zero if the data is the slot's own
+	DataOf  record.SlotKey // the sidecar whose data ties the slot; zero if the data is the slot's own
 	Sidecar bool           // the slot is a sidecar, and is tied to the node of its network owner
 }
 
@@ -36,9 +36,9 @@ func (w *World) Holders(j *record.Job, k record.SlotKey) *Holders {
 	return own
 }
 
-// Bound returns the nodes to which data binds slot k of j, its own or that of its sidecars, or nil. Unlike [World.Holders],
+// BoundNodes returns the nodes to which data binds slot k of j, its own or that of its sidecars, or nil. Unlike [World.Holders],
 // it ignores that a sidecar has to follow its network owner.
-func (w *World) Bound(j *record.Job, k record.SlotKey) *Holders {
+func (w *World) BoundNodes(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h == nil || !h.Sidecar {
 		return h
 	}
@@ -118,9 +118,9 @@ func (w *World) MayBeFenced(pin *record.Pin) bool {
 		slices.ContainsFunc(pin.Sources, func(source string) bool { return !record.IsPath(source) })
 }
 
-// Candidates returns those of the holders that take new tasks or, if none does, all of them, since no other node could take
+// EligibleHolders returns those of the holders that take new tasks or, if none does, all of them, since no other node could take
 // the slot.
-func (w *World) Candidates(h *Holders) []api.NodeID {
+func (w *World) EligibleHolders(h *Holders) []api.NodeID {
 	able := slices.DeleteFunc(slices.Clone(h.Nodes), func(id api.NodeID) bool {
 		n := w.Node(id)
 		return !n.Up() || n.Moving() || n.Cordoned()
@@ -136,19 +136,19 @@ func (w *World) AnyUp(h *Holders) bool {
 	return slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return w.Node(id).Up() })
 }
 
-// DataAway returns the holders of slot k of j if none of them is up, so that the slot has to wait. Otherwise it returns
+// AbsentHolders returns the holders of slot k of j if none of them is up, so that the slot has to wait. Otherwise it returns
 // nil.
-func (w *World) DataAway(j *record.Job, k record.SlotKey) *Holders {
+func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h != nil && !w.AnyUp(h) {
 		return h
 	}
 	return nil
 }
 
-// DataElsewhere returns this node's refusal to run slot k of j if other nodes have the slot's data, the network that it
+// RefuseDataElsewhere returns this node's refusal to run slot k of j if other nodes have the slot's data, the network that it
 // joins or the replicas that it reads, or if this node has only old data of it. It returns nil if this node may run the
 // slot.
-func (w *World) DataElsewhere(j *record.Job, k record.SlotKey) *api.Refusal {
+func (w *World) RefuseDataElsewhere(j *record.Job, k record.SlotKey) *api.Refusal {
 	if why := cmp.Or(w.LacksReplicas(j, k, w.Self), w.WhyDirectoryLeft(j)); why != nil {
 		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
 	}
@@ -193,7 +193,7 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	if a == nil || j.Lifecycle().Batch {
 		return nil
 	}
-	if a.EarlierRuns(j) {
+	if a.EarlierStillRuns(j) {
 		before := *a
 		before.Stamp.Mid = string(a.Earlier.Node)
 		if w.mayStay(j, &before) {
@@ -219,7 +219,7 @@ func (w *World) PreferredNodesOf(j *record.Job, slots []int) (nodes []api.NodeID
 	}
 	for _, i := range slots {
 		if h := w.PreferredNodes(j, j.Slot(i)); h != nil {
-			nodes = append(nodes, w.Candidates(h)...)
+			nodes = append(nodes, w.EligibleHolders(h)...)
 		}
 	}
 	slices.Sort(nodes)
@@ -235,7 +235,7 @@ func (w *World) OnlyHolders(
 		return all, nil
 	}
 	lacks := reason.New(reason.LacksData)
-	if k := j.Slot(slots[0]); w.Holders(j, k) == nil && w.Slots(k).EarlierRuns(j) {
+	if k := j.Slot(slots[0]); w.Holders(j, k) == nil && w.Slots(k).EarlierStillRuns(j) {
 		lacks = reason.New(reason.LacksInstance)
 	} else if w.ReplicasOf(k) != nil {
 		lacks = reason.New(reason.NotPrimary)
@@ -264,20 +264,20 @@ func notAsked(c bidding.Candidate, why *reason.Reason) api.NotAsked {
 	return api.NotAsked{Node: c.ID, NodeName: c.Name, Reason: why.String(), Free: c.Free, Capacity: c.Capacity}
 }
 
-// OtherHolders returns those of the given nodes that must not get slot k of j, because other nodes are preferred for it.
+// BarredNodes returns those of the given nodes that must not get slot k of j, because other nodes are preferred for it.
 // One auction can cover slots with different holders, and each slot is barred from the holders of the others.
-func (w *World) OtherHolders(j *record.Job, k record.SlotKey, nodes []api.NodeID) []api.NodeID {
+func (w *World) BarredNodes(j *record.Job, k record.SlotKey, nodes []api.NodeID) []api.NodeID {
 	h := w.PreferredNodes(j, k)
 	if h == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return slices.Contains(w.Candidates(h), id) })
+	return slices.DeleteFunc(slices.Clone(nodes), func(id api.NodeID) bool { return slices.Contains(w.EligibleHolders(h), id) })
 }
 
 // TemplateOf returns the template hash of the task that a container of this node runs. If the container was reused for a
 // later attempt, its labels still have the earlier hash, so the slot's record decides.
 func (w *World) TemplateOf(c *runtime.Container) string {
-	if j := w.Index.Jobs[c.Labels.Job]; j != nil && j.Incarnation() == c.Labels.Life {
+	if j := w.Index.Jobs[c.Labels.Job]; j != nil && j.Incarnation() == c.Labels.Incarnation {
 		if a := w.Index.Slot(j.Slot(c.Labels.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == c.ID {
 			return a.Hash
 		}

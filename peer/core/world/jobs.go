@@ -17,7 +17,7 @@ func (w *World) CurrentJobs() []*record.Job { return w.Index.SortedJobs() }
 
 // AllJobs lists all jobs in the table, removed ones too, sorted by name.
 func (w *World) AllJobs() []*record.Job {
-	return slices.SortedFunc(maps.Values(w.Index.Jobs), record.ByName)
+	return slices.SortedFunc(maps.Values(w.Index.Jobs), record.CompareJobs)
 }
 
 // JobNotFound returns the error that there is no job of that name.
@@ -121,8 +121,8 @@ func imagesIn(value []byte) ([]string, error) {
 	return images, nil
 }
 
-// Runners returns the nodes that own the latest attempts at the slots of a job, sorted. They probably have its image.
-func (w *World) Runners(job string) []api.NodeID {
+// NodesOfJob returns the nodes that own the latest attempts at the slots of a job, sorted. They probably have its image.
+func (w *World) NodesOfJob(job string) []api.NodeID {
 	var nodes []api.NodeID
 	for _, a := range w.Index.Slots[job] {
 		nodes = append(nodes, a.Owner())

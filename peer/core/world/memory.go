@@ -32,20 +32,20 @@ type Vacancy struct {
 	Patience time.Duration // how long after Since the slot is left to the nodes that rank higher
 
 	// This node's auctions in which no node took the slot.
-	Tries     int       // how many auctions failed
-	Why       string    // why the last auction failed
-	AuctionID string    // the id of the last auction
-	RetryAt   time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
-	Room      bool      // a node that gains free resources may be able to take the slot
-	RoomAt    time.Time // from this time on, a node that seems to have room ends the pause; zero if more than room was lacking
-	HeardAt   time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
+	Tries        int       // how many auctions failed
+	Why          string    // why the last auction failed
+	AuctionID    string    // the id of the last auction
+	RetryAt      time.Time // no auction before this time, unless the job changes, or a node changes so that it may take the slot
+	WaitsForRoom bool      // a node that gains free resources may be able to take the slot
+	RoomAt       time.Time // from this time on, a node that seems to have room ends the pause; zero if more than room was lacking
+	HeardAt      time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
 
 	// This node's requests to the nodes that rank higher, whether one of them takes care of the slot.
-	AskAt  time.Time // no request before this time
-	Asked  int       // how often the higher ranks were asked
-	Asking bool      // a request is under way
-	StepIn bool      // no higher rank said that it takes care of the slot
-	Silent time.Time // since when StepIn is true; zero if it is false
+	AskAt       time.Time // no request before this time
+	Asked       int       // how often the higher ranks were asked
+	Asking      bool      // a request is under way
+	StepIn      bool      // no higher rank said that it takes care of the slot
+	StepInSince time.Time // since when StepIn is true; zero if it is false
 }
 
 // VacancyOf returns what this node remembers of the unserved slot k, or nil.

@@ -13,16 +13,16 @@ import (
 
 // A Node is what this node knows of one node, which may be itself, at one instant.
 type Node struct {
-	ID      api.NodeID
-	Boot    string         // the run of the node's agent that was last seen
-	Record  *record.Member // the node's member record; nil if this node does not have it
-	Joined  int64          // when the node became a member, in Unix ms by its own clock; 0 without Record
-	Member  bool           // the node is a member that was not removed
-	Left    bool           // the node left or was removed, so it is gone at once, whatever the deadlines
-	Alive   bool           // gossip says that the node is alive; most decisions ask Up
-	Since   time.Time      // when Alive last changed
-	Reason  string         // why the node is not alive
-	Restart bool           // the node is not alive, and said that it would be back
+	ID         api.NodeID
+	Boot       string         // the run of the node's agent that was last seen
+	Record     *record.Member // the node's member record; nil if this node does not have it
+	Joined     int64          // when the node became a member, in Unix ms by its own clock; 0 without Record
+	Member     bool           // the node is a member that was not removed
+	Left       bool           // the node left or was removed, so it is gone at once, whatever the deadlines
+	Alive      bool           // gossip says that the node is alive; most decisions ask Up
+	Since      time.Time      // when Alive last changed
+	Reason     string         // why the node is not alive
+	Restarting bool           // the node is not alive, and said that it would be back
 
 	AbsentSince  time.Time // since when the node has been away, if it is not alive
 	UnknownUntil time.Time // the node does not count as dead before this: it is restarting, or this node has just started
@@ -35,21 +35,21 @@ type Node struct {
 	LostDrivers map[string]time.Time // the drivers that the node had and cannot use any more, and since when
 
 	// What the node gossips about itself.
-	Name      string
-	State     string         // StateReady or another state; "" while the node is not alive
-	Address   netip.AddrPort // where the node gossips
-	Version   string         // the node's release of orch
-	Reads     int            // the newest format of job records that the node reads
-	SetsAside bool           // the node keeps diverged data of a volume rather than overwrite it
-	Zone      string
-	Drivers   []string // the drivers that work on the node
-	Fault     string   // the drivers that do not work and why, as "driver: why; driver: why"
-	Allow     []string // what the node's operator allows tasks beyond the default
-	Capacity  api.Resources
-	Free      api.Resources
-	Tasks     int  // how many tasks the node has
-	TableLost bool // the node's table was damaged or lost, and is not restored yet
-	Snap      bool // the node's container engine was installed from snap
+	Name        string
+	State       string         // StateReady or another state; "" while the node is not alive
+	Address     netip.AddrPort // where the node gossips
+	Version     string         // the node's release of orch
+	ReadsFormat int            // the newest format of job records that the node reads
+	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
+	Zone        string
+	Drivers     []string // the drivers that work on the node
+	Fault       string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Allow       []string // what the node's operator allows tasks beyond the default
+	Capacity    api.Resources
+	Free        api.Resources
+	Tasks       int  // how many tasks the node has
+	TableLost   bool // the node's table was damaged or lost, and is not restored yet
+	Snap        bool // the node's container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
 	Shortage           Shortage  // what that disk lacks, if it is full
@@ -79,9 +79,9 @@ const (
 	Alive                   // the node is up
 )
 
-// At returns the presence of the node at the time now, for a job that waits as long as failover for an absent owner.
+// PresenceAt returns the presence of the node at the time now, for a job that waits as long as failover for an absent owner.
 // Everything else that can put off a death sets one deadline, UnknownUntil.
-func (n *Node) At(now time.Time, failover time.Duration) Presence {
+func (n *Node) PresenceAt(now time.Time, failover time.Duration) Presence {
 	switch {
 	case n.Up():
 		return Alive
@@ -115,7 +115,7 @@ func (n *Node) Trusted(now time.Time) bool {
 }
 
 // CanRead reports whether the node reads job records of that format. All nodes of a cluster read the first two formats.
-func (n *Node) CanRead(format int) bool { return format <= max(n.Reads, api.FormatTwo) }
+func (n *Node) CanRead(format int) bool { return format <= max(n.ReadsFormat, api.FormatTwo) }
 
 // GossipAddress returns the address at which the node gossips, or the last one known.
 func (n *Node) GossipAddress() string {
@@ -209,21 +209,21 @@ func (w *World) MembersAlive() (alive, all int) {
 	return alive, all
 }
 
-// SeesMost reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
+// SeesHalf reports whether at least half of the members are up. A node that sees fewer may be the one that is cut off, and
 // tasks may fail because of that.
-func (w *World) SeesMost() bool {
+func (w *World) SeesHalf() bool {
 	alive, all := w.MembersAlive()
 	return 2*alive >= all
 }
 
-// SeesAllOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on
+// SeesAllDataOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on
 // the other side of a partition, however many members are away.
-func (w *World) SeesAllOf(j *record.Job) bool {
+func (w *World) SeesAllDataOf(j *record.Job) bool {
 	if j.Lifecycle().Global {
 		return false
 	}
 	for i := range w.Wanted(j) {
-		h := w.Bound(j, j.Slot(i))
+		h := w.BoundNodes(j, j.Slot(i))
 		if h == nil || len(h.Nodes) == 0 || slices.ContainsFunc(h.Nodes, func(id api.NodeID) bool { return !w.Node(id).Up() }) {
 			return false
 		}

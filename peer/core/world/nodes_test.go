@@ -26,7 +26,7 @@ func TestPresence(t *testing.T) {
 		"the later deadline counts": {world.Node{AbsentSince: now.Add(-9), UnknownUntil: now.Add(-1)}, 10, world.Unknown},
 		"left":                      {world.Node{AbsentSince: now, UnknownUntil: now.Add(1), Left: true}, time.Hour, world.Gone},
 	} {
-		if got := test.node.At(now, test.failover); got != test.want {
+		if got := test.node.PresenceAt(now, test.failover); got != test.want {
 			t.Errorf("%s: got presence %d, want %d", what, got, test.want)
 		}
 	}

@@ -23,24 +23,24 @@ type OfferChange int
 
 // The changes of an offer.
 const (
-	NoBetter  OfferChange = iota // the node can take nothing that it could not take before
-	MoreRoom                     // the node has more free CPU or memory
-	Different                    // the node is new, takes tasks again, or has other labels or drivers
+	NoBetter   OfferChange = iota // the node can take nothing that it could not take before
+	MoreRoom                      // the node has more free CPU or memory
+	OtherOffer                    // the node is new, takes tasks again, or has other labels or drivers
 )
 
 // Change compares the offer o, which is nil if the node was away, with the next offer of the same node.
 func (o *Offer) Change(next *Offer) OfferChange {
 	switch {
 	case o == nil, next.Open && !o.Open, next.Record != o.Record, !slices.Equal(next.Drivers, o.Drivers):
-		return Different
+		return OtherOffer
 	case next.Free.CPUs > o.Free.CPUs, next.Free.Memory > o.Free.Memory:
 		return MoreRoom
 	}
 	return NoBetter
 }
 
-// SomeFits reports whether gossip shows some node that could take slot k of j and has room for it.
-func (w *World) SomeFits(j *record.Job, k record.SlotKey) bool {
+// AnyHasRoom reports whether gossip shows some node that could take slot k of j and has room for it.
+func (w *World) AnyHasRoom(j *record.Job, k record.SlotKey) bool {
 	for _, n := range w.Nodes {
 		if j.Spec.Resources.Fits(n.Free) && w.MayTake(n, j, k) {
 			return true
@@ -59,7 +59,7 @@ func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
 		return false
 	}
 	if h := w.PreferredNodes(j, k); h != nil {
-		return slices.Contains(w.Candidates(h), n.ID)
+		return slices.Contains(w.EligibleHolders(h), n.ID)
 	}
-	return n.State == StateReady && !n.Cordoned() && w.Misfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
+	return n.State == StateReady && !n.Cordoned() && w.WhyMisfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
 }

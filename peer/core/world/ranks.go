@@ -72,10 +72,10 @@ func (r ranked) compare(o ranked) int {
 
 // rankedNodes returns the nodes that Ranks lists, in no order.
 func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
-	all, prefix := make([]ranked, 0, len(nodes)), Fnv1a(FnvOffset, job+"\x00")
+	all, prefix := make([]ranked, 0, len(nodes)), FNV1a(FNVOffset, job+"\x00")
 	for id, n := range nodes {
 		if n.Coordinates() && n.CanRead(format) {
-			all = append(all, ranked{id, Mix(Fnv1a(prefix, string(id)))})
+			all = append(all, ranked{id, Mix(FNV1a(prefix, string(id)))})
 		}
 	}
 	return all
@@ -101,7 +101,7 @@ func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
 	c.nodes, c.now, c.last = 0, map[rankKey][]api.NodeID{}, c.now
 	for id, n := range nodes {
 		if n.Coordinates() {
-			c.nodes += Mix(Fnv1a(FnvOffset, string(id)) + uint64(n.Reads))
+			c.nodes += Mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
 		}
 	}
 	if c.nodes != was {
@@ -124,12 +124,12 @@ func (c *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
 
 // The parameters of the 64-bit FNV-1a hash.
 const (
-	FnvOffset uint64 = 14695981039346656037 // the hash of no bytes
+	FNVOffset uint64 = 14695981039346656037 // the hash of no bytes
 	fnvPrime  uint64 = 1099511628211
 )
 
-// Fnv1a continues the FNV-1a hash h with the bytes of s. A new hash begins with [FnvOffset].
-func Fnv1a(h uint64, s string) uint64 {
+// FNV1a continues the FNV-1a hash h with the bytes of s. A new hash begins with [FNVOffset].
+func FNV1a(h uint64, s string) uint64 {
 	for i := range len(s) {
 		h = (h ^ uint64(s[i])) * fnvPrime
 	}

@@ -17,9 +17,9 @@ import (
 // The task then goes on with a complete replica, wherever that is, unless the user says explicitly that it is to start
 // without data. This file finds what is left of the data of a slot, and advises the user.
 
-// DataLost returns this node's refusal to run slot k of j if the slot needs one of the volumes in lost, which this node's
+// RefuseDataLost returns this node's refusal to run slot k of j if the slot needs one of the volumes in lost, which this node's
 // engine should have and does not. Otherwise it returns nil.
-func (w *World) DataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
+func (w *World) RefuseDataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
 	if j == nil || len(lost) == 0 {
 		return nil
 	}
@@ -102,18 +102,18 @@ func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 // AdviseEmpty says how a user can start slot k of j with empty volumes, on a node that has none of its data. It returns nil
 // if there is no such node, since nobody is advised to delete a replica.
 func (w *World) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
-	if free := w.NodeWithout(j, k, w.OldDataOf(j, k)); free != "" {
+	if free := w.NodeWithoutData(j, k, w.OldDataOf(j, k)); free != "" {
 		return reason.New(reason.StartsEmpty, k, w.NameOf(free))
 	}
 	return nil
 }
 
-// NodeWithout returns a node that could run slot k of j and has neither a replica of its data nor any of old, or "". Of
+// NodeWithoutData returns a node that could run slot k of j and has neither a replica of its data nor any of old, or "". Of
 // several it returns the first by name.
-func (w *World) NodeWithout(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
+func (w *World) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
 	replicas := w.ReplicasOf(k)
 	for id, n := range w.Nodes {
-		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.Misfit(j, n) == nil &&
+		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.WhyMisfit(j, n) == nil &&
 			!slices.ContainsFunc(old, func(o OldData) bool { return o.node == id }) &&
 			(replicas == nil || !slices.Contains(replicas.Nodes, id)) &&
 			(first == "" || w.NameOf(id) < w.NameOf(first)) {
@@ -216,7 +216,7 @@ func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o O
 	}
 	o = old[i]
 	instead := reason.New(reason.DeletePaths, o.paths, o.nodeName)
-	if free := w.NodeWithout(j, k, old); free != "" {
+	if free := w.NodeWithoutData(j, k, old); free != "" {
 		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
 	} else if o.volume != "" {
 		instead = reason.New(reason.DeleteVolume, o.volume, o.nodeName)

@@ -95,8 +95,8 @@ func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (
 	return why
 }
 
-// CanRead returns nil if this node has the replicas that slot k reads, and an [action.ElsewhereError] otherwise.
-func (w *World) CanRead(k record.SlotKey) error {
+// CheckReplicas returns nil if this node has the replicas that slot k reads, and an [action.ElsewhereError] otherwise.
+func (w *World) CheckReplicas(k record.SlotKey) error {
 	if why := w.LacksReplicas(w.Index.Jobs[k.Job], k, w.Self); why != nil {
 		return action.ElsewhereError{Why: why}
 	}

@@ -11,9 +11,9 @@ import (
 // Rights returns the facts about the cluster that package rights needs to decide what a token may do.
 func (w *World) Rights() *rights.Cluster { return w.Index.Rights() }
 
-// MayEnter returns nil if the token who may run a command inside the attempt with that epoch at slot k. Otherwise it
+// MayExec returns nil if the token who may run a command inside the attempt with that epoch at slot k. Otherwise it
 // returns a Forbidden error, or JobNotFound if there is no such slot.
-func (w *World) MayEnter(who api.Token, k record.SlotKey, epoch uint64) error {
+func (w *World) MayExec(who api.Token, k record.SlotKey, epoch uint64) error {
 	j, a := w.Index.Jobs[k.Job], w.Index.Slot(k)
 	if j == nil || a == nil {
 		return JobNotFound(k.Job)

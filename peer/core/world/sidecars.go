@@ -80,7 +80,7 @@ func (w *World) withSidecars(j *record.Job, k record.SlotKey) (all *Holders) {
 		}
 		has := reason.New(reason.SidecarHas, slot, strings.ReplaceAll(h.Why.String(), " has its ", " has the "))
 		if all == nil {
-			all = &Holders{Nodes: h.Nodes, Why: has, Of: slot}
+			all = &Holders{Nodes: h.Nodes, Why: has, DataOf: slot}
 			continue
 		}
 		both := slices.DeleteFunc(slices.Clone(all.Nodes), func(id api.NodeID) bool { return !slices.Contains(h.Nodes, id) })
@@ -91,9 +91,9 @@ func (w *World) withSidecars(j *record.Job, k record.SlotKey) (all *Holders) {
 	return all
 }
 
-// WhyCutOff says that the running sidecar a has no network, because its network owner does not run on the same node. It
+// WhyNoNetwork says that the running sidecar a has no network, because its network owner does not run on the same node. It
 // returns nil otherwise.
-func (w *World) WhyCutOff(j *record.Job, a *record.Assignment) *reason.Reason {
+func (w *World) WhyNoNetwork(j *record.Job, a *record.Assignment) *reason.Reason {
 	if w.Job == nil || j.Spec.NetworkOf() == "" || a.State != api.Running {
 		return nil
 	}

@@ -59,7 +59,7 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 		return Unserved
 	}
 	owner := w.Node(a.Owner())
-	switch owner.At(w.Now, time.Duration(j.Spec.FailoverAfter)) {
+	switch owner.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
 	case Gone:
 		if j.Spec.Frozen() && owner.Member && !owner.Left {
 			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
@@ -94,7 +94,7 @@ func (w *World) conditionAtMostOnce(j *record.Job, a *record.Assignment) Conditi
 	case a.State.Final():
 		return Spent
 	}
-	switch w.Node(a.Owner()).At(w.Now, time.Duration(j.Spec.FailoverAfter)) {
+	switch w.Node(a.Owner()).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
 	case Gone:
 		return Spent
 	case Unknown:
@@ -139,7 +139,7 @@ func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason 
 	switch {
 	case n.Left:
 		return reason.New(reason.OwnerLeft, who)
-	case n.At(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
+	case n.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) != Gone:
 		return reason.New(reason.OwnerLate, who)
 	case n.Reason == "":
 		return reason.New(reason.OwnerFailed, who)
@@ -159,7 +159,7 @@ func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 		switch has := slices.Contains(h.Nodes, a.Owner()); {
 		case !has && w.AnyUp(h):
 			return h.Why
-		case !has, slices.Contains(w.Candidates(h), a.Owner()):
+		case !has, slices.Contains(w.EligibleHolders(h), a.Owner()):
 			return nil
 		}
 	}
@@ -204,7 +204,7 @@ func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
 func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 	a := w.Slots(k)
 	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) ||
-		w.Node(a.Earlier.Node).At(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone {
+		w.Node(a.Earlier.Node).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone {
 		return nil
 	}
 	return a.Earlier
@@ -218,7 +218,7 @@ func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 // not consulted, since they may arrive later than the slot's.
 func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 	k := mine.Key
-	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) || !w.sharesAllData(j, k) || w.Bound(j, k) != nil {
+	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) || !w.sharesAllData(j, k) || w.BoundNodes(j, k) != nil {
 		return false
 	}
 	then := *w
@@ -228,7 +228,7 @@ func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 		}
 		return w.Slots(of)
 	}
-	return then.WhyMove(j, mine) == nil && then.WhyCutOff(j, mine) == nil
+	return then.WhyMove(j, mine) == nil && then.WhyNoNetwork(j, mine) == nil
 }
 
 // sharesAllData reports whether all data of slot k of j, if it has any, is known to be on network storage.

@@ -12,21 +12,21 @@ import (
 
 // The names of the tags in which a node gossips about itself. They are short, since all names and values share 512 bytes.
 const (
-	TagName     = members.TagName
-	TagVersion  = "v" // the node's release
-	TagState    = "s" // StateReady or another state
-	TagDrivers  = "d" // the drivers that work, separated by commas
-	TagFault    = "e" // why other drivers do not work
-	TagAllow    = "a" // what the node allows tasks, separated by commas
-	TagCapacity = "c" // all resources of the node, see EncodeResources
-	TagFree     = "f" // the resources that no task has reserved, see EncodeResources
-	TagTasks    = "t" // the number of tasks
-	TagZone     = "z"
-	TagReads    = "r"  // the newest format of a job's record that the node reads
-	TagKeeps    = "k"  // set if the node keeps diverged data rather than overwrite it; the third release does not
-	TagLost     = "l"  // "1" while the node's table is lost
-	TagDisk     = "df" // the disk with the data directory, see EncodeDisk
-	TagSnap     = "sn" // "1" if the node's container engine was installed from snap
+	TagName      = members.TagName
+	TagVersion   = "v" // the node's release
+	TagState     = "s" // StateReady or another state
+	TagDrivers   = "d" // the drivers that work, separated by commas
+	TagFault     = "e" // why other drivers do not work
+	TagAllow     = "a" // what the node allows tasks, separated by commas
+	TagCapacity  = "c" // all resources of the node, see EncodeResources
+	TagFree      = "f" // the resources that no task has reserved, see EncodeResources
+	TagTasks     = "t" // the number of tasks
+	TagZone      = "z"
+	TagReads     = "r"  // the newest format of a job's record that the node reads
+	TagKeeps     = "k"  // set if the node keeps diverged data rather than overwrite it; the third release does not
+	TagTableLost = "l"  // "1" while the node's table is lost
+	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
+	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
 )
 
 // ReadTags fills in the fields of n that the node gossips about itself, from its tags.
@@ -39,10 +39,10 @@ func (n *Node) ReadTags(tags map[string]string) {
 	if a := tags[TagAllow]; a != "" {
 		n.Allow = strings.Split(a, ",")
 	}
-	n.TableLost = tags[TagLost] != ""
+	n.TableLost = tags[TagTableLost] != ""
 	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
 	n.Snap = tags[TagSnap] != ""
-	n.Reads, _ = strconv.Atoi(tags[TagReads])
+	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks]) // shown to users, and nothing else
 }

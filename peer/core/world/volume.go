@@ -189,8 +189,8 @@ func (w *World) WhyNotMigratable(j *record.Job, k record.SlotKey) *reason.Reason
 	return nil
 }
 
-// MovesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
-func (w *World) MovesTo(j *record.Job, k record.SlotKey) api.NodeID {
+// MigratesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
+func (w *World) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if primary := w.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
 			return primary.MigrateTo

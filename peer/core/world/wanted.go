@@ -39,7 +39,7 @@ func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 // whatever the slot's record says. A node that takes no new tasks, or cannot run them, keeps the task that it has. If a
 // task has failed, its node tries again, and users are told if it cannot.
 func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
-	if n.At(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.Misfit(j, n) != nil {
+	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.WhyMisfit(j, n) != nil {
 		return false
 	}
 	a := w.Slots(j.Slot(api.NodeIndex(n.ID)))
@@ -50,15 +50,15 @@ func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
 		return false // it is starting, or away
 	case a != nil && a.State == api.Failed:
 		return true
-	case a != nil && a.Declined && a.Hash == j.Hash && w.Now.Sub(a.FinishedAt).Abs() < AbsentFor:
+	case a != nil && a.Declined && a.Hash == j.Hash && w.Now.Sub(a.FinishedAt).Abs() < ImageAbsentFor:
 		return false // the image does not exist for the node's platform
 	}
 	return !n.Cordoned() && n.CanRead(j.Format) && slices.Contains(n.Drivers, j.Spec.Driver)
 }
 
-// AbsentFor is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
+// ImageAbsentFor is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the
 // image may have been published for more platforms.
-const AbsentFor = time.Hour
+const ImageAbsentFor = time.Hour
 
 // globalSlots returns the slot numbers that global jobs have on the known nodes, in ascending order.
 func (w *World) globalSlots() []int {

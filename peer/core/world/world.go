@@ -77,7 +77,7 @@ func (w *World) NameOf(id api.NodeID) string {
 
 // DescribeWriter returns the name of the node that wrote the record with stamp s, and its release if that is known.
 func (w *World) DescribeWriter(s gossip.Stamp) string {
-	name := w.Index.WriterOf(s)
+	name := w.Index.WriterName(s)
 	if version := w.Node(record.WriterID(s)).Version; version != "" {
 		name += " (orch " + version + ")"
 	}

@@ -142,7 +142,7 @@ func selector(f api.EventFilter) func(*api.Event) bool {
 		case !f.Until.IsZero() && (e.Time.Before(f.Since) || e.Time.After(f.Until)):
 			return false
 		}
-		return f.Node == "" || status.NamesNode(f.Node, e.Node, e.NodeName)
+		return f.Node == "" || status.MatchesNode(f.Node, e.Node, e.NodeName)
 	}
 }
 

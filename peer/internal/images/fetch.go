@@ -82,7 +82,7 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, spec.Image))
 	}
 	i.cfg.Log.WithField("image", spec.Image).WithField("from", i.cfg.NameOf(found[0].Node)).Info("copying an image from another node")
-	err := i.Copy(ctx, spec.Image, found, func(detail string) { progress(api.Pulling, detail) })
+	err := i.Transfer(ctx, spec.Image, found, func(detail string) { progress(api.Pulling, detail) })
 	if err != nil && pullErr != nil {
 		err = fmt.Errorf("%w; nor from another node: %w", pullErr, err)
 	}

@@ -47,7 +47,7 @@ func frames(messages ...string) (b []byte) {
 // pair is a node, and another one that sends it raw bytes.
 type pair struct {
 	*node
-	other p2ptest.Linked
+	other p2ptest.TunnelHost
 	root  string // has the directory of the node, and nothing else
 }
 
@@ -57,7 +57,7 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for the goroutines of the closed hosts to end
 		network := memnet.New(1)
-		open := func(name string) p2ptest.Linked {
+		open := func(name string) p2ptest.TunnelHost {
 			key, _, err := crypto.GenerateEd25519Key(strings.NewReader(fmt.Sprintf("%32s", name)))
 			testkit.Must(t, err)
 			h, err := network.Node(name).Host(key)
@@ -68,13 +68,13 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 			})
 			testkit.Must(t, err)
 			t.Cleanup(func() { _ = l.Close() })
-			return p2ptest.Linked{Host: h, Links: l}
+			return p2ptest.TunnelHost{Host: h, Tunnel: l}
 		}
 		own, p := open("own"), pair{other: open("other"), root: t.TempDir()}
 		p2ptest.Connect(t, p.other.Host, own.Host)
 		p.node = &node{engine: newEngine(), host: own.Host, dir: filepath.Join(p.root, "data", "images")}
 		p.Images = images.Open(images.Config{
-			Dir: p.dir, Arch: "amd64", Engine: p.engine, Links: own.Links, NameOf: peer.ID.String, Log: testkit.Quiet(),
+			Dir: p.dir, Arch: "amd64", Engine: p.engine, Tunnel: own.Tunnel, NameOf: peer.ID.String, Log: testkit.Quiet(),
 		})
 		test(t, p)
 	})
@@ -83,7 +83,7 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 // ask sends a request to the node, and returns the frames of its answer.
 func (p pair) ask(t *testing.T, id protocol.ID, request []byte) (answer [][]byte) {
 	t.Helper()
-	s, err := p.other.Links.Open(t.Context(), p.host.ID(), anyFrame, id)
+	s, err := p.other.Tunnel.Open(t.Context(), p.host.ID(), anyFrame, id)
 	testkit.Must(t, err)
 	defer s.Close()
 	_, _ = s.Write(frames(string(request))) // the node may reset the stream at any time
@@ -99,8 +99,8 @@ func (p pair) ask(t *testing.T, id protocol.ID, request []byte) (answer [][]byte
 // answerWith makes the other node send the same bytes for any request, the first few times.
 func (p pair) answerWith(id protocol.ID, answer []byte) {
 	left := make(chan struct{}, 3) // a node goes on asking as long as it gets data
-	p.other.Links.Handle(id,
-		p2p.Handler{Streams: p2p.NewStreamLimit(8, 8), Limits: anyFrame, Answer: func(_ context.Context, s *p2p.Stream) error {
+	p.other.Tunnel.Handle(id,
+		p2p.Handler{Streams: p2p.NewStreamLimit(8, 8), Limits: anyFrame, Serve: func(_ context.Context, s *p2p.Stream) error {
 			if _, err := s.NextBytes(); err != nil {
 				return err
 			}

@@ -40,7 +40,7 @@ type Config struct {
 	Dir    string // for partial archives; created when needed
 	Arch   string // the processor of this node, such as amd64
 	Engine runtime.ImageDriver
-	Links  *tunnel.Links
+	Tunnel *tunnel.Tunnel
 	NameOf func(peer.ID) string       // the name of a node, for people
 	Nodes  func(job string) []peer.ID // the other nodes that are alive, those first that may have the images of a job
 	Log    logrus.FieldLogger
@@ -58,14 +58,14 @@ type Images struct {
 func Open(cfg Config) *Images {
 	i := &Images{cfg: cfg, transfers: map[string]*transfer{}}
 	i.removeStaleParts()
-	cfg.Links.Handle(findProtocol, p2p.Handler{
-		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Answer: i.serveFind,
+	cfg.Tunnel.Handle(findProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveFind,
 	})
-	cfg.Links.Handle(fetchProtocol, p2p.Handler{
-		Streams: p2p.NewStreamLimit(maxSaves, maxSavesPerNode), Limits: frameLimits, Answer: i.serveFetch,
+	cfg.Tunnel.Handle(fetchProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(maxSaves, maxSavesPerNode), Limits: frameLimits, Serve: i.serveFetch,
 		Refusal: fetchResponse{Busy: true}, RefusalStreams: p2p.NewStreamLimit(1024, 64),
 	})
-	cfg.Links.Handle(takeProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Limits: frameLimits, Answer: i.serveTake})
+	cfg.Tunnel.Handle(takeProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Limits: frameLimits, Serve: i.serveTake})
 	return i
 }
 
@@ -93,7 +93,7 @@ func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Sourc
 	var asking sync.WaitGroup
 	for at, node := range nodes {
 		asking.Go(func() {
-			err := i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findRequest{name, i.cfg.Arch}, &answers[at])
+			err := i.cfg.Tunnel.Request(ctx, node, frameLimits, findProtocol, findRequest{name, i.cfg.Arch}, &answers[at])
 			if err != nil {
 				i.cfg.Log.WithError(err).WithField("peer", node).Debug("a node does not say whether it has an image")
 			}

@@ -127,10 +127,10 @@ type node struct {
 func newNodes(t *testing.T, n int) []*node {
 	t.Helper()
 	var nodes []*node
-	for _, on := range p2ptest.NewLinked(t, n) {
+	for _, on := range p2ptest.NewTunnelHosts(t, n) {
 		one := &node{engine: newEngine(), host: on.Host, dir: filepath.Join(t.TempDir(), "images")}
 		one.Images = images.Open(images.Config{
-			Dir: one.dir, Arch: "amd64", Engine: one.engine, Links: on.Links, NameOf: peer.ID.String, Log: testkit.Quiet(),
+			Dir: one.dir, Arch: "amd64", Engine: one.engine, Tunnel: on.Tunnel, NameOf: peer.ID.String, Log: testkit.Quiet(),
 		})
 		nodes = append(nodes, one)
 	}
@@ -158,7 +158,7 @@ func TestCopy(t *testing.T) {
 	var tasks sync.WaitGroup
 	for i := range 10 {
 		tasks.Go(func() {
-			if err := n[0].Copy(t.Context(), fmt.Sprintf("app:%d", i), found, func(string) {}); err != nil {
+			if err := n[0].Transfer(t.Context(), fmt.Sprintf("app:%d", i), found, func(string) {}); err != nil {
 				t.Errorf("Copy: %v", err)
 			}
 		})
@@ -179,7 +179,7 @@ func TestCopyGoesOn(t *testing.T) {
 	n[1].breaks = func(read int64) bool { return read > size/2 }
 	var told []string
 	found := n[0].Find(t.Context(), "app:1", []peer.ID{n[1].host.ID(), n[2].host.ID()})
-	if err := n[0].Copy(t.Context(), "app:1", found, func(detail string) { told = append(told, detail) }); err != nil {
+	if err := n[0].Transfer(t.Context(), "app:1", found, func(detail string) { told = append(told, detail) }); err != nil {
 		t.Fatalf("Copy: %v", err)
 	}
 	if _, err := n[0].FindImage(t.Context(), id); err != nil {
@@ -211,7 +211,7 @@ func TestCopyAfterABreak(t *testing.T) {
 	}
 	var told []string
 	found := n[0].Find(t.Context(), "app:1", []peer.ID{n[1].host.ID()})
-	if err := n[0].Copy(t.Context(), "app:1", found, func(detail string) { told = append(told, detail) }); err != nil {
+	if err := n[0].Transfer(t.Context(), "app:1", found, func(detail string) { told = append(told, detail) }); err != nil {
 		t.Fatalf("Copy: %v", err)
 	}
 	if n[1].saves != 2 || strings.HasPrefix(told[len(told)-2], "0%") {
@@ -227,13 +227,13 @@ func TestCopyRefusesAnotherImage(t *testing.T) {
 	n[2].build("app:1", size)
 	n[1].has[id] = []byte("something else")
 	both := n[0].Find(t.Context(), "app:1", []peer.ID{n[1].host.ID(), n[2].host.ID()})
-	if err := n[0].Copy(t.Context(), "app:1", both[:1], func(string) {}); !errors.Is(err, runtime.ErrOtherImage) {
+	if err := n[0].Transfer(t.Context(), "app:1", both[:1], func(string) {}); !errors.Is(err, runtime.ErrOtherImage) {
 		t.Errorf("Copy: %v, want ErrOtherImage", err)
 	}
 	if len(n[0].has) > 0 || len(n[0].names) > 0 {
 		t.Error("the other image was loaded")
 	}
-	if err := n[0].Copy(t.Context(), "app:1", both, func(string) {}); err != nil {
+	if err := n[0].Transfer(t.Context(), "app:1", both, func(string) {}); err != nil {
 		t.Errorf("the second source has the image: %v", err)
 	}
 	n[0].noParts(t)

@@ -45,7 +45,7 @@ func (i *Images) allLack(ctx context.Context, name string, nodes map[peer.ID]str
 	for node, arch := range nodes {
 		asking.Go(func() error {
 			var a findResponse
-			if i.cfg.Links.Ask(ctx, node, frameLimits, findProtocol, findRequest{name, arch}, &a) != nil || a.Image != nil {
+			if i.cfg.Tunnel.Request(ctx, node, frameLimits, findProtocol, findRequest{name, arch}, &a) != nil || a.Image != nil {
 				return errMayHave
 			}
 			return nil

@@ -38,10 +38,10 @@ func (withRegistry) Prepare(context.Context, runtime.Spec, func(api.TaskState, s
 
 func TestMissing(t *testing.T) {
 	var all []*images.Images
-	linked, engines := p2ptest.NewLinked(t, 3), []*engine{newEngine(), newEngine()}
+	linked, engines := p2ptest.NewTunnelHosts(t, 3), []*engine{newEngine(), newEngine()}
 	for i, e := range engines { // the third node does not answer
 		all = append(all, images.Open(images.Config{
-			Dir: t.TempDir(), Arch: "amd64", Engine: withRegistry{e}, Links: linked[i].Links,
+			Dir: t.TempDir(), Arch: "amd64", Engine: withRegistry{e}, Tunnel: linked[i].Tunnel,
 			NameOf: peer.ID.String, Nodes: func(string) []peer.ID { return nil }, Log: testkit.Quiet(),
 		}))
 	}

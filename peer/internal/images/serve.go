@@ -37,7 +37,7 @@ type fetchResponse struct {
 
 // serveFetch sends an archive.
 func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := i.cfg.Links.NodeOf(s); !ok {
+	if _, ok := i.cfg.Tunnel.NodeOf(s); !ok {
 		return errors.New("images are only sent on data connections that belong to a node")
 	}
 	var q fetchRequest
@@ -105,7 +105,7 @@ type takeResponse struct {
 // Push has another node get an image of this one, and returns when tasks can use it there under the
 // name. If ctx ends earlier, the other node stops too.
 func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runtime.Image, tell func(string)) (err error) {
-	s, err := i.cfg.Links.Open(ctx, node, frameLimits, takeProtocol)
+	s, err := i.cfg.Tunnel.Open(ctx, node, frameLimits, takeProtocol)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runt
 }
 
 func (i *Images) serveTake(ctx context.Context, s *p2p.Stream) error {
-	from, ok := i.cfg.Links.NodeOf(s)
+	from, ok := i.cfg.Tunnel.NodeOf(s)
 	if !ok {
 		return errors.New("images are only taken from a node that asks on a data connection")
 	}
@@ -154,5 +154,5 @@ func (i *Images) take(ctx context.Context, from peer.ID, q takeRequest, tell fun
 	if !q.Image.For(i.cfg.Arch) {
 		return fmt.Errorf("the image is for %.20s, and this node is %s", q.Image.Arch, i.cfg.Arch)
 	}
-	return i.Copy(ctx, q.Name, []Source{{from, q.Image}}, tell)
+	return i.Transfer(ctx, q.Name, []Source{{from, q.Image}}, tell)
 }

@@ -36,7 +36,7 @@ type transfer struct {
 // Transfer fetches an image into the local engine from one of the sources, and lets tasks use it under name.
 // Sources whose image differs from that of the first are not used. If a transfer of the image is in progress,
 // Transfer waits for that one. It calls tell often with progress messages.
-func (i *Images) Copy(ctx context.Context, name string, from []Source, tell func(string)) error {
+func (i *Images) Transfer(ctx context.Context, name string, from []Source, tell func(string)) error {
 	image := from[0].Image
 	from = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return s.ID != image.ID })
 	localID, err := i.fetchOnce(ctx, from, tell)
@@ -176,7 +176,7 @@ func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func
 	if free, err := freeDisk(i.cfg.Dir); err == nil && free < s.Size-have {
 		return 0, fmt.Errorf("%s has only %s free, and the image needs %s", i.cfg.Dir, api.Bytes(free), api.Bytes(s.Size-have))
 	}
-	stream, err := i.cfg.Links.Open(ctx, s.Node, frameLimits, fetchProtocol)
+	stream, err := i.cfg.Tunnel.Open(ctx, s.Node, frameLimits, fetchProtocol)
 	if err != nil {
 		return 0, err
 	}

@@ -35,7 +35,7 @@ func (l *Loop) openAuctions() {
 
 // mayAnswer reports whether it is still worth waiting for a node's answer to an award.
 func (l *Loop) mayAnswer(id api.NodeID) bool {
-	return state.Get(l.state, func(c *core.Core) bool { return c.Answers(id, time.Now()) })
+	return state.Get(l.state, func(c *core.Core) bool { return c.IsResponsive(id, time.Now()) })
 }
 
 // protocolsOf returns the protocol versions that a node speaks, as it says in gossip.
@@ -117,7 +117,7 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 		keys    []string
 	)
 	l.state.Update(func(c *core.Core) {
-		aw, refusal = c.Sending(to, aw)
+		aw, refusal = c.AwardToSend(to, aw)
 		job, once = c.AwardsOnce(aw)
 	})
 	if refusal != nil || !once {
@@ -239,7 +239,7 @@ func (l *Loop) storeAccepted(ctx context.Context, recs []gossip.Record) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 	defer cancel()
-	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.Delay(recs...) })
+	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(recs...) })
 	onDisk, err := l.state.Table.Post(delay, recs...)
 	if err == nil {
 		err = onDisk(ctx)

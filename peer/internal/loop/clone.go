@@ -31,7 +31,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 	for {
 		if _, still := l.cfg.Dir.CloneOf(); noted && !still { // a person has decided
 			noted = false
-			l.state.Update(func(c *core.Core) { c.Check(nil, time.Now()) })
+			l.state.Update(func(c *core.Core) { c.BeginCloneCheck(nil, time.Now()) })
 		}
 		is, original, acted := l.judgeTwins(ctx)
 		if is == members.Clone && !noted {
@@ -53,7 +53,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 func (l *Loop) judgeTwins(ctx context.Context) (is members.Standing, original string, acted bool) {
 	membership := l.state.Membership
 	var call []string
-	l.state.Update(func(c *core.Core) { call = c.ToCall() })
+	l.state.Update(func(c *core.Core) { call = c.OriginalAddresses() })
 	if len(call) > 0 {
 		calling, cancel := context.WithTimeout(ctx, callWait)
 		if err := membership.Join(calling, call); err != nil {

@@ -100,7 +100,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // noteList has the drivers checked at once if the list of one fails although its last check did not, or the other way round.
 func (l *Loop) noteList(driver string, err error) {
-	usable := state.Get(l.state, func(c *core.Core) bool { return c.Fault(driver) == "" })
+	usable := state.Get(l.state, func(c *core.Core) bool { return c.DriverFault(driver) == "" })
 	if (err == nil) == usable {
 		return
 	}
@@ -188,10 +188,10 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 			why = err.Error()
 		}
 		l.state.Update(func(c *core.Core) {
-			if c.Fault(name) != why {
+			if c.DriverFault(name) != why {
 				l.log.WithField("driver", name).WithField("fault", why).Info("driver changed")
 			}
-			c.SetFault(name, why)
+			c.SetDriverFault(name, why)
 		})
 	}
 }

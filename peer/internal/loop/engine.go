@@ -64,7 +64,7 @@ func (l *Loop) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *c
 	}
 	var id string
 	var keeper api.NodeID
-	l.state.Update(func(node *core.Core) { id, keeper = node.Compared(c) })
+	l.state.Update(func(node *core.Core) { id, keeper = node.EvaluateComparison(c) })
 	if id == "" {
 		return nil
 	}

@@ -30,7 +30,7 @@ func (l *Loop) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime)
 		return nil
 	}
 	var bad []string
-	if e.SnapshotTime, err = l.replicator.Moment(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
+	if e.SnapshotTime, err = l.replicator.SnapshotTime(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
 		bad, err = l.replicator.Damaged(ctx, e.Volumes)
 	}
 	if e.Damaged = len(bad) > 0; errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
@@ -48,10 +48,10 @@ func (l *Loop) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (r
 	if err := l.readSnapshotTime(ctx, e); err != nil {
 		return resp, err
 	}
-	found := effect.ReplicaState{Moment: e.SnapshotTime, Damaged: e.Damaged}
+	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
 	l.state.Read(func(c *core.Core) {
 		now := time.Now()
-		found.Room, found.Taking = c.Volumes().HasRoom(req.Volumes, now), c.Volumes().Promoting(req.Volumes, now)
+		found.Room, found.Promoting = c.Volumes().HasRoom(req.Volumes, now), c.Volumes().Promoting(req.Volumes, now)
 	})
 	return rpc.EncodeReplicaState(found), nil
 }
@@ -66,7 +66,7 @@ func (l *Loop) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (
 		return errNoVolumes
 	}
 	l.endReaders(ctx, e.Volumes)
-	e.SnapshotTime, err = l.replicator.Take(ctx, e.Volumes)
+	e.SnapshotTime, err = l.replicator.Promote(ctx, e.Volumes)
 	return err
 }
 

@@ -18,7 +18,7 @@ import (
 func (l *Loop) openImages() {
 	if d := state.DriverWith[runtime.ImageDriver](l.state); d != nil {
 		l.Images = images.Open(images.Config{
-			Dir: filepath.Join(l.cfg.Dir.Path, "images"), Arch: l.cfg.Arch, Engine: d, Links: l.tunnels,
+			Dir: filepath.Join(l.cfg.Dir.Path, "images"), Arch: l.cfg.Arch, Engine: d, Tunnel: l.tunnels,
 			NameOf: l.state.PeerName, Nodes: l.nodesWithImage, Log: l.log,
 		})
 	}
@@ -37,7 +37,7 @@ func (l *Loop) fetchImages(
 // nodesWithImage returns the nodes to ask for an image of a job: all others that are alive. Those that have run the job come first, and
 // the rest is in random order.
 func (l *Loop) nodesWithImage(job string) []peer.ID {
-	runners, nodes := l.state.View().Runners(job), l.state.AlivePeers()
+	runners, nodes := l.state.View().NodesOfJob(job), l.state.AlivePeers()
 	rand.Shuffle(len(nodes), func(a, b int) { nodes[a], nodes[b] = nodes[b], nodes[a] })
 	rank := func(id peer.ID) int {
 		if slices.Contains(runners, rpc.NodeID(id)) {

@@ -84,7 +84,7 @@ func (l *Loop) SayGoodbye() {
 
 // serveGoodbye tells the core that the calling node stops and means to be back.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
-	l.state.Update(func(c *core.Core) { c.Goodbye(rpc.From(ctx), req.Boot, req.For, time.Now()) })
+	l.state.Update(func(c *core.Core) { c.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now()) })
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }

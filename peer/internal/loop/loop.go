@@ -33,7 +33,7 @@ const restartGrace = 60 * time.Second
 // Loop executes what the core decides. Use New, Open and Run, in this order.
 type Loop struct {
 	Auctioneer *auctions.Auctioneer
-	Mesh       *mesh.Names    // DNS and proxy, through which tasks of this node reach services
+	Mesh       *mesh.Mesh     // DNS and proxy, through which tasks of this node reach services
 	Images     *images.Images // transfers images from and to other nodes; nil without a driver that has images
 	Left       chan struct{}  // gets a value when this node is leaving, and no task or volume keeps it any more
 
@@ -41,15 +41,15 @@ type Loop struct {
 	cfg   *state.Config      // that of state
 	log   logrus.FieldLogger // that of state
 
-	migrator   *migrate.Carry    // moves named volumes from and to other nodes; nil without a driver that shows their files
-	replicator *replicate.Copies // keeps replicas of named volumes, on and from other nodes; nil if migrator is
-	scrubber   *scrub.Scrubber   // verifies the replicas on this node; nil if replicator is
-	auctions   *p2p.Server       // answers the auctioneers of other nodes
-	tunnels    *tunnel.Links     // for connections between tasks of two nodes; nil in most tests in virtual time
-	ticks      atomic.Uint64     // how often the loop has ticked
-	relist     chan struct{}     // has a value if containers may have changed
-	recheck    chan struct{}     // has a value if a driver may have begun or ceased to work
-	ops        sync.WaitGroup    // goroutines that execute actions
+	migrator   *migrate.Migrator     // moves named volumes from and to other nodes; nil without a driver that shows their files
+	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes; nil if migrator is
+	scrubber   *scrub.Scrubber       // verifies the replicas on this node; nil if replicator is
+	auctions   *p2p.Server           // answers the auctioneers of other nodes
+	tunnels    *tunnel.Tunnel        // for connections between tasks of two nodes; nil in most tests in virtual time
+	ticks      atomic.Uint64         // how often the loop has ticked
+	relist     chan struct{}         // has a value if containers may have changed
+	recheck    chan struct{}         // has a value if a driver may have begun or ceased to work
+	ops        sync.WaitGroup        // goroutines that execute actions
 
 	startSlots chan struct{} // has a value for each start of a task that is under way
 	waiting    atomic.Int64  // starts that wait for room in startSlots
@@ -87,7 +87,7 @@ func New(s *state.State) *Loop {
 		}
 	}
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
-		s.Update((*core.Core).CompareEngines)
+		s.Update((*core.Core).EnableComparisons)
 	}
 	l.loadMounts()
 	return l
@@ -95,7 +95,7 @@ func New(s *state.State) *Loop {
 
 // Open opens the mesh and the transfer of images and volumes, registers the loop's RPC handlers, and begins to answer auctions. The table
 // has to be open. Tunnels may be nil in virtual time; otherwise Close closes it.
-func (l *Loop) Open(tunnels *tunnel.Links) {
+func (l *Loop) Open(tunnels *tunnel.Tunnel) {
 	l.state.Update(l.loadReplaced) // it reads files with the core locked, but nobody else needs the core much yet
 	if l.tunnels = tunnels; tunnels != nil {
 		l.openImages()

@@ -41,7 +41,7 @@ const (
 // openMesh opens the DNS server and the proxy through which the tasks of this node reach services.
 func (l *Loop) openMesh() {
 	cfg := mesh.Config{
-		Node: l.state.ID, File: l.cfg.Dir.File(identity.Services), PublishOn: l.cfg.PublishOn, Dial: l.dialTask, DialFlow: l.dialSession,
+		Node: l.state.ID, File: l.cfg.Dir.File(identity.Services), PublishOn: l.cfg.PublishOn, Dial: l.dialTask, DialSession: l.dialSession,
 		Join: func(ctx context.Context, a, b mesh.Conn) (int64, int64) { return tunnel.Join(ctx, a, b) }, Log: l.log,
 	}
 	if d := state.DriverWith[runtime.NetworkDriver](l.state); d != nil {
@@ -151,19 +151,19 @@ func (l *Loop) dialTask(ctx context.Context, client mesh.Client, node api.NodeID
 }
 
 // dialSession opens a UDP session with a port of a task on any node.
-func (l *Loop) dialSession(ctx context.Context, node api.NodeID, task string, port uint16) (mesh.Flow, error) {
+func (l *Loop) dialSession(ctx context.Context, node api.NodeID, task string, port uint16) (mesh.Session, error) {
 	if node == l.state.ID {
 		c, err := l.dialOwn(ctx, netip.AddrPort{}, "udp", task, port)
 		if err != nil {
 			return nil, err
 		}
-		return tunnel.NewFlow(c)
+		return tunnel.NewSession(c)
 	}
 	pid, err := l.state.RPC.PeerID(node)
 	if err != nil || l.tunnels == nil {
 		return nil, errors.New("this node does not know its address")
 	}
-	return l.tunnels.DialFlow(ctx, pid, task, port)
+	return l.tunnels.DialSession(ctx, pid, task, port)
 }
 
 // Accept connects a stream that another node has opened through the tunnel to a port of a task of this node.
@@ -217,7 +217,7 @@ func (l *Loop) runningTask(task string) (found action.Container, err error) {
 func (l *Loop) serviceAlarms(now time.Time) map[string]events.Alarm {
 	alarms := map[string]events.Alarm{}
 	for job, s := range l.Mesh.Stats() {
-		why, since := strings.Join(s.Faults, "; "), now
+		why, since := strings.Join(s.ListenErrors, "; "), now
 		if why == "" && s.Refusal != "" && now.Sub(s.RefusedAt) < refusalAlarm {
 			why, since = s.Refusal, s.RefusedAt
 		}

@@ -28,14 +28,14 @@ func (l *Loop) openVolumes() {
 		return
 	}
 	d := paths.Recovering{FilesDriver: driver}
-	turns, keeper := &paths.Turns{}, &aside.Keeper{Engine: d, Name: l.divergedName, Record: l.recordDiverged, Notify: l.announce}
+	turns, keeper := &paths.Locks{}, &aside.Saver{Engine: d, Name: l.divergedName, Record: l.recordDiverged, Notify: l.announce}
 	l.replicator = replicate.Open(replicate.Config{
-		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Takes: l.acceptsReplica,
-		Turns: turns, Log: l.log,
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Accepts: l.acceptsReplica,
+		Locks: turns, Log: l.log,
 		Aside: keeper, Known: l.volumeFacts, Notify: l.announce, Fault: l.noteFault, Now: l.cfg.Now, Dir: filepath.Join(l.cfg.Dir.Path, "copies"),
 	})
 	l.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels, Prepare: l.prepareJob, Removed: l.isRemoved, Turns: turns,
+		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels, Prepare: l.prepareJob, Removed: l.isRemoved, Locks: turns,
 		Aside: keeper, Log: l.log,
 		Vacate: l.replicator.Vacate, Left: func(name string) time.Time { return l.volumeFacts(name).Left },
 	})
@@ -68,7 +68,7 @@ func (l *Loop) isRemoved(name string) bool {
 }
 
 // migrations are the volumes that one flow sends to another node, by name.
-type migrations map[string]*migrate.Sending
+type migrations map[string]*migrate.Migration
 
 func (s migrations) close() {
 	for _, v := range s {
@@ -96,7 +96,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
 		s := w.migrations[name]
 		if s == nil {
-			v := migrate.Volume{Name: name, Life: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
+			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
 			if s, err = w.migrator.Begin(ctx, to, v); err != nil {
 				return err
 			}
@@ -110,7 +110,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 		if e.Last {
 			err = s.Finish(ctx)
 		} else {
-			err = s.Approach(ctx, func(detail string) { tell(api.Running, detail) })
+			err = s.Precopy(ctx, func(detail string) { tell(api.Running, detail) })
 		}
 		if err != nil {
 			return err

@@ -41,9 +41,9 @@ func (l *Loop) acceptsReplica(volume string, primary peer.ID) (incarnation int64
 // volumeFacts returns what the table says about a volume on this node, for the packages that replicate and migrate it.
 func (l *Loop) volumeFacts(volume string) replicate.Known {
 	return state.Get(l.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{Node: l.cfg.Name, Tenure: c.Volumes().Tenure(volume)}
+		known := replicate.Known{Node: l.cfg.Name, Tenure: c.Volumes().Term(volume)}
 		if own := c.Volumes().OwnRecord(volume); own != nil {
-			known.Life, known.Left = int64(own.Stamp.Major), own.LeftAt
+			known.Incarnation, known.Left = int64(own.Stamp.Major), own.LeftAt
 		}
 		return known
 	})
@@ -70,7 +70,7 @@ func (l *Loop) revive(ctx context.Context, volume string) error {
 	if l.replicator == nil || own == nil || own.Removed || own.Replica || !own.LeftAt.IsZero() {
 		return nil
 	}
-	return l.replicator.Revive(ctx, volume, replicate.Taking{Damaged: own.MayBeEmpty}) // a person has just chosen this node
+	return l.replicator.Revive(ctx, volume, replicate.PromoteOptions{Damaged: own.MayBeEmpty}) // a person has just chosen this node
 }
 
 // updateReplicas sends a new snapshot of volumes to their replicas on other nodes, and notes in e how each has fared.
@@ -127,7 +127,7 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 	tell := w.progress()
 	u := replicate.Update{
 		Volumes: slices.Sorted(maps.Keys(e.Volumes)), Jobs: e.Jobs, To: []peer.ID{to}, MaxPause: movePause, Last: e.Last,
-		Tell: func(detail string) { tell(api.Running, detail) },
+		Progress: func(detail string) { tell(api.Running, detail) },
 	}
 	if !e.Last {
 		if err := w.repairReplicas(ctx, e.To, u); err != nil {
@@ -162,7 +162,7 @@ func (l *Loop) servePromote(ctx context.Context, req rpc.PromoteRequest) (resp r
 		return resp, errNoVolumes
 	}
 	l.endReaders(ctx, req.Volumes)
-	at, err := l.replicator.TakeAs(ctx, req.Volumes, replicate.Taking{Planned: req.Planned, Damaged: req.Damaged})
+	at, err := l.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
 	if err != nil {
 		return resp, api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", l.cfg.Name, strings.Join(req.Volumes, ", "), err)
 	}
@@ -201,7 +201,7 @@ func (l *Loop) describeReplicas(ctx context.Context, names []string) api.VolumeC
 	found := &effect.ReadSnapshotTime{Volumes: names}
 	err := l.readSnapshotTime(ctx, found)
 	if err == nil && found.SnapshotTime.IsZero() {
-		err = l.replicator.Hidden(ctx, names)
+		err = l.replicator.CheckPromotable(ctx, names)
 	}
 	v := api.VolumeCopy{Node: l.state.ID, NodeName: l.cfg.Name, Copy: true}
 	switch {

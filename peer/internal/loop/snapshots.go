@@ -14,7 +14,7 @@ func (l *Loop) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest) (
 	if l.replicator == nil || len(req.Volumes) != 1 {
 		return resp, nil
 	}
-	snapshots, err := l.replicator.Past(ctx, req.Volumes[0])
+	snapshots, err := l.replicator.Snapshots(ctx, req.Volumes[0])
 	if err != nil {
 		return resp, err
 	}
@@ -26,7 +26,7 @@ func (l *Loop) serveRestoreVolume(ctx context.Context, req rpc.RestoreVolumeRequ
 	if l.replicator == nil || req.Volume == nil || len(req.From) != 1 {
 		return none, errNoVolumes
 	}
-	volume, err := l.replicator.Beside(ctx, req.From[0], req.Volume.Source)
+	volume, err := l.replicator.OnSameDisk(ctx, req.From[0], req.Volume.Source)
 	if err == nil {
 		if _, err := l.serveCreateVolume(ctx, rpc.CreateVolumeRequest{Volume: &volume}); err != nil {
 			return none, err

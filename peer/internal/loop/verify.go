@@ -47,8 +47,8 @@ func (l *Loop) serveVerify(
 	}
 	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
 	found, err := l.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
-	if errors.Is(err, replicate.ErrNoCopy) {
-		if why := l.replicator.Hidden(ctx, req.Volumes); why != nil {
+	if errors.Is(err, replicate.ErrNoReplica) {
+		if why := l.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
 			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", l.cfg.Name, why)
 		}
 		return resp, api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", l.cfg.Name)
@@ -58,18 +58,18 @@ func (l *Loop) serveVerify(
 }
 
 // askForUpdate asks the primary of a volume to update this node's replica now, since the scrubber has found damaged files in it.
-func (l *Loop) askForUpdate(ctx context.Context, volume string) (scrub.Home, error) {
+func (l *Loop) askForUpdate(ctx context.Context, volume string) (scrub.PrimaryStatus, error) {
 	w := l.state.View()
 	primary := volumes.PrimaryNode(w, volume)
 	if primary == "" {
-		return scrub.Home{}, errors.New("no node has the volume itself, from which they could be fetched")
+		return scrub.PrimaryStatus{}, errors.New("no node has the volume itself, from which they could be fetched")
 	}
 	resp, err := rpc.ReplicateNow.Call(ctx, l.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
 	if rpc.IsUnknown(err) {
 		err = fmt.Errorf("%s, which has the volume, runs an earlier release and sends them with its next updates: upgrade orch on %[1]s",
 			w.NameOf(primary))
 	}
-	return scrub.Home{Busy: resp.Busy, Fault: resp.Fault}, err
+	return scrub.PrimaryStatus{Busy: resp.Busy, Fault: resp.Fault}, err
 }
 
 // serveReplicateNow has the next tick update the replicas of a volume, since the calling node has found its replica damaged.
@@ -99,7 +99,7 @@ func (w *worker) repairReplicas(ctx context.Context, node api.NodeID, u replicat
 	for _, volume := range u.Volumes {
 		var failed error
 		for repairs := 0; ; repairs++ {
-			found, err := w.verifyAt(ctx, node, volume, u.Tell)
+			found, err := w.verifyAt(ctx, node, volume, u.Progress)
 			if err != nil {
 				return fmt.Errorf("its copy of %s cannot be verified: %w", volume, err)
 			}

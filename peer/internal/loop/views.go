@@ -32,7 +32,7 @@ type views struct {
 
 // viewOf returns the name under which the snapshots that an attempt reads are kept. It has the node's id, since nodes may share an engine.
 func viewOf(l runtime.Labels) string {
-	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Life, l.Slot, l.Epoch)
+	return fmt.Sprintf("%s.%s.%d.%d.%d", l.Node, l.Job, l.Incarnation, l.Slot, l.Epoch)
 }
 
 // view returns the function for runtime.Spec.View, which makes the snapshots of the replicas that a task reads, or nil if it reads none.
@@ -58,8 +58,8 @@ func (l *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]s
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
-		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Life, Slot: spec.Labels.Slot}
-		if err := l.state.View().CanRead(k); err != nil {
+		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
+		if err := l.state.View().CheckReplicas(k); err != nil {
 			return nil, err
 		}
 		return l.replicator.View(ctx, name, names)

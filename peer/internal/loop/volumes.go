@@ -118,7 +118,7 @@ func (l *Loop) missingReplica(ctx context.Context, call bidding.Call) (name stri
 			if l.replicator == nil {
 				return volume
 			}
-			if at, err := l.replicator.Moment(ctx, []string{volume}); err != nil || at.IsZero() {
+			if at, err := l.replicator.SnapshotTime(ctx, []string{volume}); err != nil || at.IsZero() {
 				name = volume
 			}
 		}
@@ -138,7 +138,7 @@ func (l *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call biddi
 	}
 	var names []string
 	var tableLost bool
-	l.state.Read(func(c *core.Core) { names, tableLost = c.NewVolumes(call), c.Loss() != nil })
+	l.state.Read(func(c *core.Core) { names, tableLost = c.NewVolumes(call), c.TableLoss() != nil })
 	if len(names) == 0 {
 		return 0
 	}
@@ -154,6 +154,6 @@ func (l *Loop) isReplica(ctx context.Context, name string) bool {
 	if l.replicator == nil {
 		return false
 	}
-	at, err := l.replicator.Moment(ctx, []string{name})
+	at, err := l.replicator.SnapshotTime(ctx, []string{name})
 	return err == nil && !at.IsZero()
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // serveDNS answers the queries of one project, over UDP and TCP, until the result is closed.
-func (m *Names) serveDNS(g *gateway, at endpoint) (io.Closer, error) {
+func (m *Mesh) serveDNS(g *gateway, at endpoint) (io.Closer, error) {
 	packets, err := g.ListenPacket(at.at)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (m *Names) serveDNS(g *gateway, at endpoint) (io.Closer, error) {
 
 // respond returns the answer to a DNS query that came from an address to an endpoint. Names that belong to no
 // service may be forwarded to the machine's DNS servers.
-func (m *Names) respond(g *gateway, at endpoint, from netip.Addr, network string, q *dns.Msg) *dns.Msg {
+func (m *Mesh) respond(g *gateway, at endpoint, from netip.Addr, network string, q *dns.Msg) *dns.Msg {
 	if len(q.Question) != 1 { // the server only checks how many the header announces
 		return reply(q, dns.RcodeFormatError)
 	}
@@ -102,7 +102,7 @@ func truncate(msg, q *dns.Msg, network string) *dns.Msg {
 
 // assignAddress gives a service its virtual IP address, and returns the plan that has it. A service gets one only
 // when its name is first resolved, since some networks have fewer addresses than a cluster has services.
-func (m *Names) assignAddress(job string) *plan {
+func (m *Mesh) assignAddress(job string) *plan {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	touch(m.book.Services, job, time.Now())

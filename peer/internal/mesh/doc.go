@@ -2,7 +2,7 @@
 // every service an address in the network of this node's tasks, answers their DNS queries with it, and proxies the
 // connections that come there to a ready task of the service.
 //
-// A node has one [Names], which works as follows:
+// A node has one [Mesh], which works as follows:
 //
 //	m := mesh.Open(config)             // reads the addresses that were handed out before
 //	go m.Run(ctx)                      // until the agent stops
@@ -11,7 +11,7 @@
 //	dns, err := m.Prepare(ctx, "shop") // before a container is created: for runtime.Spec.DNS
 //	at, err := m.Local("shop", "db")   // before a process is started: for DB_HOST and DB_PORT
 //	c, err := m.Dial(ctx, client, at)  // to a container of this node, for Config.Dial and other nodes
-//	c, err := m.DialPacket(ctx, at)    // the same for datagrams, and Config.DialFlow
+//	c, err := m.DialPacket(ctx, at)    // the same for datagrams, and Config.DialSession
 //	m.Stats()                          // by job, for metrics and explanations
 //	m.Closed(ports)                    // the ingress ports that cannot be opened here, for users
 //

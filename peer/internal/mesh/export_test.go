@@ -16,22 +16,22 @@ var Order = orderTasks
 var AskAll = askAll
 
 // LimitDNS sets how many queries wait, and how many connections of DNS clients are open, at once.
-func (m *Names) LimitDNS(most int) { m.queries, m.clients = fairlimit.New(most), fairlimit.New(most) }
+func (m *Mesh) LimitDNS(most int) { m.queries, m.clients = fairlimit.New(most), fairlimit.New(most) }
 
 // WaitForServers sets for how long a query waits for DNS servers outside the cluster.
-func (m *Names) WaitForServers(d time.Duration) { m.forwardTimeout = d }
+func (m *Mesh) WaitForServers(d time.Duration) { m.forwardTimeout = d }
 
 // LimitConnections sets how many connections to services the node proxies at once.
-func (m *Names) LimitConnections(most int) { m.connections = fairlimit.New(most) }
+func (m *Mesh) LimitConnections(most int) { m.connections = fairlimit.New(most) }
 
 // LimitFlows sets how many senders of datagrams may have a session.
-func (m *Names) LimitFlows(most int) { m.sessions = fairlimit.NewRolling(most) }
+func (m *Mesh) LimitFlows(most int) { m.sessions = fairlimit.NewRolling(most) }
 
 // IdleTime is idleTime, for tests.
 var IdleTime = idleTime
 
 // Waiting returns how many senders of datagrams there are, and how many bytes of them wait.
-func (m *Names) Waiting() (all, bytes int) {
+func (m *Mesh) Waiting() (all, bytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.opened {

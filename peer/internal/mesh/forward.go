@@ -25,7 +25,7 @@ var engineDNS = netip.MustParseAddrPort("127.0.0.11:53")
 // The engine's own server would not do: in the gateway it answers with the addresses of other containers
 // for their host names, such as www.example.org, and it never hears of new servers of the machine. It is
 // asked only for the names of containers by their addresses, and if the machine has no server.
-func (m *Names) forward(ctx context.Context, g *gateway, q *dns.Msg, network string) *dns.Msg {
+func (m *Mesh) forward(ctx context.Context, g *gateway, q *dns.Msg, network string) *dns.Msg {
 	ctx, cancel := context.WithTimeout(ctx, m.forwardTimeout)
 	defer cancel()
 	servers := m.cfg.Resolvers()

@@ -35,7 +35,7 @@ func (g *gateway) runs() bool {
 }
 
 // superviseGateway opens the gateway, and opens it again whenever it has ended, until ctx ends.
-func (m *Names) superviseGateway(ctx context.Context) {
+func (m *Mesh) superviseGateway(ctx context.Context) {
 	said, pause := "", minBackoff
 	var refused time.Time // since when the engine cannot run the gateway
 	for ctx.Err() == nil {
@@ -76,7 +76,7 @@ func (m *Names) superviseGateway(ctx context.Context) {
 }
 
 // openGateway opens the gateway, and in it everything that the services need.
-func (m *Names) openGateway(ctx context.Context) (*gateway, error) {
+func (m *Mesh) openGateway(ctx context.Context) (*gateway, error) {
 	opened, err := m.cfg.OpenGateway(ctx)
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (m *Names) openGateway(ctx context.Context) (*gateway, error) {
 
 // detachGateway closes this agent's sockets in g and ends the connections that came through it. If g still runs,
 // it keeps its own duplicates of the sockets for the next agent, since it is detached before they are closed.
-func (m *Names) detachGateway(g *gateway) {
+func (m *Mesh) detachGateway(g *gateway) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err := g.Close(); err != nil {
@@ -105,7 +105,7 @@ func (m *Names) detachGateway(g *gateway) {
 }
 
 // openedGateway returns the gateway, or why there is none.
-func (m *Names) openedGateway() (*gateway, error) {
+func (m *Mesh) openedGateway() (*gateway, error) {
 	if g := m.gateway.Load(); g != nil {
 		return g, nil
 	}
@@ -115,7 +115,7 @@ func (m *Names) openedGateway() (*gateway, error) {
 }
 
 // DialPacket returns a socket for datagrams to and from a UDP port of a container of this node.
-func (m *Names) DialPacket(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+func (m *Mesh) DialPacket(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	g, err := m.openedGateway()
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func (m *Names) DialPacket(ctx context.Context, to netip.AddrPort) (net.Conn, er
 
 // Dial connects to a TCP port of a container of this node, at its address in the network of the tasks. The
 // container sees the address of client, if client is valid and that is possible.
-func (m *Names) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
+func (m *Mesh) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
 	g, err := m.openedGateway()
 	if err != nil {
 		return nil, err

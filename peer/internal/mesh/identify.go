@@ -30,7 +30,7 @@ type tasks map[netip.Addr]Task
 
 // SetTasks says which tasks have an address in the network of the tasks. The caller must not change
 // their networks afterwards.
-func (m *Names) SetTasks(list []Task) {
+func (m *Mesh) SetTasks(list []Task) {
 	known := make(tasks, len(list))
 	for _, t := range list {
 		known[t.Address] = t
@@ -51,7 +51,7 @@ func (ts tasks) has(id string) bool {
 // identify returns the task of a project that has sent a DNS query for name from an address. For a moment after
 // its start a task is not known yet; if the answer depends on the task, identify waits. For a task that stays
 // unknown, only Project is set.
-func (m *Names) identify(ctx context.Context, project string, from netip.Addr, name string) Task {
+func (m *Mesh) identify(ctx context.Context, project string, from netip.Addr, name string) Task {
 	t, sure := m.taskAt(project, from, name)
 	if sure {
 		return t
@@ -66,7 +66,7 @@ func (m *Names) identify(ctx context.Context, project string, from netip.Addr, n
 
 // taskAt returns the task of a project at an address, as far as that is known now, and whether it is enough to
 // answer a query for name.
-func (m *Names) taskAt(project string, from netip.Addr, name string) (t Task, sure bool) {
+func (m *Mesh) taskAt(project string, from netip.Addr, name string) (t Task, sure bool) {
 	known := *m.tasks.Load()
 	if t, is := known[from]; is && projectOf(t.Project) == project {
 		return t, true

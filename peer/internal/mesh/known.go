@@ -8,7 +8,7 @@ import (
 
 // Known returns the names by which tasks of a project that are on these networks reach the services that there are
 // now, the short ones first. ".shop" stands for all names that end with it.
-func (m *Names) Known(project string, networks []string) []string {
+func (m *Mesh) Known(project string, networks []string) []string {
 	return m.plan.Load().known(projectOf(project), networks)
 }
 

@@ -12,7 +12,7 @@ import (
 
 // listen opens and closes listeners so that they match the endpoints of p. Those that stay are left alone, with
 // the connections that wait there. What cannot be opened is tried again at the next call. The caller holds mu.
-func (m *Names) listen(p *plan) {
+func (m *Mesh) listen(p *plan) {
 	m.closeEndpoints(func(at endpoint) bool { _, wanted := p.endpoints[at]; return !wanted })
 	for _, c := range m.opened {
 		if s, ok := c.(*udpProxy); ok {
@@ -41,7 +41,7 @@ func (m *Names) listen(p *plan) {
 }
 
 // open starts to listen and serve at an endpoint. The caller holds mu.
-func (m *Names) open(p endpoint) (io.Closer, error) {
+func (m *Mesh) open(p endpoint) (io.Closer, error) {
 	g := m.gateway.Load()
 	switch p.kind {
 	case dnsPort:
@@ -63,7 +63,7 @@ func (m *Names) open(p endpoint) (io.Closer, error) {
 }
 
 // serve proxies all connections that l accepts until l is closed. It ends them when ctx ends.
-func (m *Names) serve(ctx context.Context, p endpoint, l net.Listener) {
+func (m *Mesh) serve(ctx context.Context, p endpoint, l net.Listener) {
 	m.serving.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -78,7 +78,7 @@ func (m *Names) serve(ctx context.Context, p endpoint, l net.Listener) {
 }
 
 // closeEndpoints closes the listeners of the endpoints for which the function returns true. The caller holds mu.
-func (m *Names) closeEndpoints(which func(endpoint) bool) {
+func (m *Mesh) closeEndpoints(which func(endpoint) bool) {
 	for p, c := range m.opened {
 		if which(p) {
 			if err := c.Close(); err != nil && !errors.Is(err, net.ErrClosed) {

@@ -36,7 +36,7 @@ const (
 	retryInterval = 3 * time.Second        // how often to try again what could not be opened
 )
 
-// Config says what a [Names] works with. All fields but OpenGateway and PublishOn are needed.
+// Config says what a [Mesh] works with. All fields but OpenGateway and PublishOn are needed.
 type Config struct {
 	Node api.NodeID // this node
 	File string     // where the addresses are kept
@@ -53,7 +53,7 @@ type Config struct {
 	// them may be refused or end.
 	Dial func(ctx context.Context, c Client, node api.NodeID, task string, port uint16) (Conn, error)
 	// DialSession opens a UDP session with a port of a task on this node or another.
-	DialFlow func(ctx context.Context, node api.NodeID, task string, port uint16) (Flow, error)
+	DialSession func(ctx context.Context, node api.NodeID, task string, port uint16) (Session, error)
 	// Join copies between a and b until both directions have ended, and closes both. It returns how
 	// many bytes went to b and to a. When ctx ends, it resets both.
 	Join func(ctx context.Context, a, b Conn) (toB, toA int64)
@@ -62,7 +62,7 @@ type Config struct {
 
 // Mesh is the DNS server and proxy through which the tasks of this node reach the services of the cluster. Its
 // methods are safe for concurrent use.
-type Names struct {
+type Mesh struct {
 	cfg         Config
 	ctx         context.Context // ends with Run
 	stop        context.CancelFunc
@@ -100,12 +100,12 @@ type table struct {
 
 // Open reads the addresses that this node has handed out before. If the file cannot be read, Open logs
 // that and starts afresh: containers that run already may have to be restarted then.
-func Open(cfg Config) *Names {
-	m := &Names{
+func Open(cfg Config) *Mesh {
+	m := &Mesh{
 		cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{},
 		ready: map[servicePort]time.Time{}, listenErrors: map[endpoint]string{},
 	}
-	m.traffic.services, m.connections = map[string]*Stats{}, fairlimit.New(MostConnections())
+	m.traffic.services, m.connections = map[string]*Stats{}, fairlimit.New(MaxConnections())
 	m.sessions, m.sockets = fairlimit.NewRolling(maxSessions(fileLimit())), make(chan struct{}, 16)
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
 	m.forwardTimeout = forwardTimeout
@@ -144,7 +144,7 @@ func Open(cfg Config) *Names {
 // project, or of another one as "shop-db". The service need not exist yet. The port stays the same as
 // long as the project has tasks on this node, unless another program takes it while no agent runs.
 // Set must have been called before.
-func (m *Names) Local(project, service string) (netip.AddrPort, error) {
+func (m *Mesh) Local(project, service string) (netip.AddrPort, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -177,7 +177,7 @@ func (m *Names) Local(project, service string) (netip.AddrPort, error) {
 
 // Run maintains the gateway, the DNS servers and the listeners until ctx ends, and then ends all proxied
 // connections. The sockets inside the gateway stay open for the next agent.
-func (m *Names) Run(ctx context.Context) {
+func (m *Mesh) Run(ctx context.Context) {
 	var gateway sync.WaitGroup
 	if m.cfg.OpenGateway != nil {
 		gateway.Go(func() { m.superviseGateway(ctx) })
@@ -209,7 +209,7 @@ func (m *Names) Run(ctx context.Context) {
 
 // Set says which services there are, and which projects have tasks of any kind on this node. It does
 // not wait until that has taken effect. The caller must not change services afterwards.
-func (m *Names) Set(services []api.NamedService, projects []string) {
+func (m *Mesh) Set(services []api.NamedService, projects []string) {
 	t := &table{services, make(map[string]bool, len(projects))}
 	for _, p := range projects {
 		t.projects[projectOf(p)] = true
@@ -224,7 +224,7 @@ func (m *Names) Set(services []api.NamedService, projects []string) {
 // Prepare makes the names of all services known to the tasks of a project, and returns the address of
 // their DNS server. It waits for the gateway and for the first call of Set as long as ctx allows. If
 // this node has no network for tasks, the error wraps runtime.ErrNoNetwork.
-func (m *Names) Prepare(ctx context.Context, project string) (netip.Addr, error) {
+func (m *Mesh) Prepare(ctx context.Context, project string) (netip.Addr, error) {
 	for {
 		address, err := m.prepare(projectOf(project))
 		if err == nil || errors.Is(err, runtime.ErrNoNetwork) || errors.Is(err, errFull) {
@@ -238,7 +238,7 @@ func (m *Names) Prepare(ctx context.Context, project string) (netip.Addr, error)
 
 var errFull = errors.New("all addresses for services and projects of this node are in use: remove some jobs")
 
-func (m *Names) prepare(project string) (netip.Addr, error) {
+func (m *Mesh) prepare(project string) (netip.Addr, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -277,7 +277,7 @@ func wait(ctx context.Context, d time.Duration) bool {
 }
 
 // apply brings addresses, DNS servers and listeners in line with the last table. The caller holds mu.
-func (m *Names) apply() {
+func (m *Mesh) apply() {
 	t := m.table.Load()
 	if t == nil || m.ctx.Err() != nil {
 		return // the listeners of the last agent keep connections waiting until the services are known
@@ -316,7 +316,7 @@ func (m *Names) apply() {
 
 // flush returns when all assigned addresses are on disk. It is called before a DNS answer reveals one. They are
 // not stored as soon as a new job gets its address, since the disk is busy with the job itself then.
-func (m *Names) flush() {
+func (m *Mesh) flush() {
 	if !m.unsaved.Load() {
 		return
 	}
@@ -326,7 +326,7 @@ func (m *Names) flush() {
 }
 
 // save writes the addresses to disk if they have changed. The caller holds mu.
-func (m *Names) save() {
+func (m *Mesh) save() {
 	if !m.unsaved.Load() {
 		return
 	}

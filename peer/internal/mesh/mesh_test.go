@@ -29,7 +29,7 @@ import (
 
 // node runs a Mesh.
 type node struct {
-	*mesh.Names
+	*mesh.Mesh
 	t         testing.TB
 	gateway   atomic.Pointer[gateway]  // the last one that was opened
 	resolvers atomic.Pointer[[]string] // the DNS servers of the machine
@@ -42,8 +42,8 @@ func start(t testing.TB, f *fleet, file, resolver string) *node {
 	t.Helper()
 	n := &node{t: t, projects: map[netip.Addr]string{}}
 	n.resolvers.Store(&[]string{resolver})
-	n.Names = mesh.Open(mesh.Config{
-		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialFlow: f.DialFlow,
+	n.Mesh = mesh.Open(mesh.Config{
+		Node: "n1", File: file, PublishOn: netip.MustParseAddr("127.0.0.1"), Dial: f.Dial, DialSession: f.DialFlow,
 		Join: join, Log: testLog(t),
 		OpenGateway: func(context.Context) (runtime.Gateway, error) {
 			g := newGateway("10.7.8.0/24", resolver)
@@ -52,12 +52,12 @@ func start(t testing.TB, f *fleet, file, resolver string) *node {
 		},
 		Resolvers: func() []string { return *n.resolvers.Load() },
 	})
-	n.stop = run(t, n.Names)
+	n.stop = run(t, n.Mesh)
 	return n
 }
 
 // run runs n until the test ends or stop is called.
-func run(t testing.TB, n *mesh.Names) (stop func()) {
+func run(t testing.TB, n *mesh.Mesh) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { n.Run(ctx) })
@@ -210,11 +210,11 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 	n.Set([]api.NamedService{db}, nil)
 	testkit.Await(t, "a reset", func() bool { return n.call(shop, "db", 5432) == "reset" })
 	s := n.Stats()["shop-db"]
-	if want := "shop-db.0@1 on n1 does not answer on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Answers {
-		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Answers, want)
+	if want := "shop-db.0@1 on n1 does not answer on port 5432: connection refused"; s.Refused != 1 || s.Refusal != want || s.Recovered {
+		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Recovered, want)
 	}
 	f.start("shop-db.0@1", 5432)
-	if n.call(shop, "db", 5432); !n.Stats()["shop-db"].Answers {
+	if n.call(shop, "db", 5432); !n.Stats()["shop-db"].Recovered {
 		t.Error("the task answers, and the figures do not say so")
 	}
 }
@@ -404,13 +404,13 @@ func TestIngress(t *testing.T) {
 	taken, err := net.Listen("tcp", at)
 	testkit.Must(t, err)
 	n.Set([]api.NamedService{web}, nil)
-	testkit.Await(t, "a fault", func() bool { return len(n.Stats()["shop-web"].Faults) == 1 })
-	if got := n.Stats()["shop-web"].Faults[0]; !strings.Contains(got, "another program uses it") {
+	testkit.Await(t, "a fault", func() bool { return len(n.Stats()["shop-web"].ListenErrors) == 1 })
+	if got := n.Stats()["shop-web"].ListenErrors[0]; !strings.Contains(got, "another program uses it") {
 		t.Errorf("the fault is %q, want one that says that another program uses the port", got)
 	}
 	testkit.Must(t, taken.Close())
 	n.Set([]api.NamedService{web}, nil)
-	testkit.Await(t, "the port", func() bool { return len(n.Stats()["shop-web"].Faults) == 0 })
+	testkit.Await(t, "the port", func() bool { return len(n.Stats()["shop-web"].ListenErrors) == 0 })
 	c, err := net.Dial("tcp", at)
 	testkit.Must(t, err)
 	client := c.LocalAddr().String()

@@ -31,7 +31,7 @@ func listenOnNode(at netip.AddrPort) (net.Listener, error) {
 // Closed returns those of the ingress ports that this node cannot open, each with the reason and what to do about it. It
 // tries the ports that are not open, so the result is right also for a job of which this node has not heard yet, and
 // for a port that has just become free. Before the first call of Set it returns nil.
-func (m *Names) Closed(ports []api.Port) map[int]string {
+func (m *Mesh) Closed(ports []api.Port) map[int]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.table.Load() == nil || m.ctx.Err() != nil {

@@ -32,7 +32,7 @@ type Conn interface {
 
 // proxy connects a client that was accepted at p to a task, and returns when the connection has ended. When ctx
 // ends, so does the connection.
-func (m *Names) proxy(ctx context.Context, client net.Conn, p endpoint) {
+func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 	plan := m.plan.Load()
 	t, open := plan.endpoints[p]
 	if !open { // it is being closed
@@ -44,8 +44,8 @@ func (m *Names) proxy(ctx context.Context, client net.Conn, p endpoint) {
 	ctx, end := m.connections.Begin(ctx, user)
 	defer end()
 	err := m.join(ctx, client, user, t, name)
-	if errors.Is(context.Cause(ctx), fairlimit.ErrMost) {
-		err = fmt.Errorf("this node carries %d connections, which is its limit, and %s has most of them", m.connections.Most(), user)
+	if errors.Is(context.Cause(ctx), fairlimit.ErrOverLimit) {
+		err = fmt.Errorf("this node carries %d connections, which is its limit, and %s has most of them", m.connections.Max(), user)
 	}
 	if err != nil {
 		m.refuse(name, t, err) // first, so that whoever sees the reset finds it counted
@@ -55,7 +55,7 @@ func (m *Names) proxy(ctx context.Context, client net.Conn, p endpoint) {
 
 // join connects a client to a task and copies between them. It returns when the connection has ended, or why there
 // was none. Then the client is still open.
-func (m *Names) join(ctx context.Context, client net.Conn, user string, t target, name string) error {
+func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target, name string) error {
 	stop := context.AfterFunc(ctx, func() { reset(client) })
 	task, err := m.connect(ctx, client, user, t)
 	from, ok := client.(Conn)
@@ -69,7 +69,7 @@ func (m *Names) join(ctx context.Context, client net.Conn, user string, t target
 	m.traffic.add(name, func(s *Stats) {
 		s.Connections++
 		s.Open++
-		s.Answers = s.Answers || s.refused == t
+		s.Recovered = s.Recovered || s.refused == t
 	})
 	sent, received := m.cfg.Join(ctx, from, task)
 	m.traffic.add(name, func(s *Stats) { s.Open--; s.Sent += sent; s.Received += received })
@@ -91,7 +91,7 @@ func clientOf(c net.Conn) netip.Addr {
 // userOf returns the user for whom a connection counts in the fair limit: the task that connects, or the address
 // of an external client. Programs on the node itself all have the same address, so they count by the service that
 // they connect to. IPv6 clients count by their /64 network.
-func (m *Names) userOf(from netip.Addr, p endpoint, t target) string {
+func (m *Mesh) userOf(from netip.Addr, p endpoint, t target) string {
 	address := from.Unmap().WithZone("")
 	task, known := (*m.tasks.Load())[address]
 	switch {
@@ -107,7 +107,7 @@ func (m *Names) userOf(from netip.Addr, p endpoint, t target) string {
 
 // dialService connects to the first task of a service that accepts. It retries for up to serviceDialTimeout while
 // the nodes of ready tasks do not respond, or while the service briefly has no ready task.
-func (m *Names) dialService(ctx context.Context, client Client, t target) (Conn, error) {
+func (m *Mesh) dialService(ctx context.Context, client Client, t target) (Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, serviceDialTimeout)
 	defer cancel()
 	for {
@@ -120,7 +120,7 @@ func (m *Names) dialService(ctx context.Context, client Client, t target) (Conn,
 
 // tryTasks dials the ready tasks of a service in turn, and returns the first connection. again reports whether a
 // retry may succeed.
-func (m *Names) tryTasks(ctx context.Context, p *plan, client Client, t target) (c Conn, again bool, err error) {
+func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (c Conn, again bool, err error) {
 	s, port, err := p.service(t)
 	if err != nil {
 		return nil, false, err
@@ -145,7 +145,7 @@ func (m *Names) tryTasks(ctx context.Context, p *plan, client Client, t target) 
 	return nil, again, err
 }
 
-func (m *Names) dial(ctx context.Context, client Client, t api.ServiceTask, port int) (Conn, error) {
+func (m *Mesh) dial(ctx context.Context, client Client, t api.ServiceTask, port int) (Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, taskDialTimeout)
 	defer cancel()
 	return m.cfg.Dial(ctx, client, t.Node, t.Task, uint16(port))
@@ -153,14 +153,14 @@ func (m *Names) dial(ctx context.Context, client Client, t api.ServiceTask, port
 
 // refuse counts a connection that reached no task. It logs the reason if it is the first one after a
 // minute.
-func (m *Names) refuse(name string, t target, reason error) {
+func (m *Mesh) refuse(name string, t target, reason error) {
 	now := time.Now()
 	m.traffic.add(name, func(s *Stats) {
 		if now.Sub(s.RefusedAt) > time.Minute {
 			m.cfg.Log.WithField("service", name).WithError(reason).Info("a connection reached no task")
 		}
 		s.Refused++
-		s.Refusal, s.RefusedAt, s.refused, s.Answers = reason.Error(), now, t, false
+		s.Refusal, s.RefusedAt, s.refused, s.Recovered = reason.Error(), now, t, false
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 
 // connect connects a client to a task. The task sees the client's address as the source (SNAT) or, if the job asks
 // for that, reads it from a PROXY protocol header.
-func (m *Names) connect(ctx context.Context, client net.Conn, user string, t target) (Conn, error) {
+func (m *Mesh) connect(ctx context.Context, client net.Conn, user string, t target) (Conn, error) {
 	from, _ := client.RemoteAddr().(*net.TCPAddr)
 	if !t.proxyHeader {
 		return m.dialService(ctx, Client{user, from.AddrPort()}, t)

@@ -11,15 +11,15 @@ import (
 
 // Stats counts the traffic that this node has proxied to one service since Open.
 type Stats struct {
-	Connections    int64  // connections that reached a task
-	Open           int64  // those of them that are still open
-	Sent, Received int64  // bytes to and from tasks, on connections that have ended
-	Refused        int64  // connections that reached no task
-	Refusal        string // why the last of them reached none
-	RefusedAt      time.Time
-	Answers        bool     // since RefusedAt, a connection to the same port has reached a task
-	Faults         []string // ports that cannot be opened on this node, and why
-	InnerFaults    []string // those of ListenErrors that are not about ingress ports
+	Connections       int64  // connections that reached a task
+	Open              int64  // those of them that are still open
+	Sent, Received    int64  // bytes to and from tasks, on connections that have ended
+	Refused           int64  // connections that reached no task
+	Refusal           string // why the last of them reached none
+	RefusedAt         time.Time
+	Recovered         bool     // since RefusedAt, a connection to the same port has reached a task
+	ListenErrors      []string // ports that cannot be opened on this node, and why
+	InnerListenErrors []string // those of ListenErrors that are not about ingress ports
 
 	refused target // of the last refusal
 }
@@ -29,7 +29,7 @@ type Stats struct {
 type listenErrorsByName map[string]struct{ all, inner []string }
 
 // publishListenErrors stores for Stats which endpoints of p are not open, and why. The caller holds mu.
-func (m *Names) publishListenErrors(p *plan) {
+func (m *Mesh) publishListenErrors(p *plan) {
 	all := listenErrorsByName{}
 	for at, fault := range m.listenErrors {
 		name := p.nameOf(p.endpoints[at])
@@ -46,11 +46,11 @@ func (m *Names) publishListenErrors(p *plan) {
 // name that a program on this node needs and no service has is there as "db.shop". A DNS server that cannot be
 // opened is there as "DNS of the project shop". Stats never waits for the disk or the gateway, so it may be called
 // with a lock held.
-func (m *Names) Stats() map[string]Stats {
+func (m *Mesh) Stats() map[string]Stats {
 	out := m.traffic.all()
 	for name, faults := range *m.unopened.Load() {
 		s := out[name]
-		s.Faults, s.InnerFaults = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
+		s.ListenErrors, s.InnerListenErrors = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
 		out[name] = s
 	}
 	return out
@@ -58,7 +58,7 @@ func (m *Names) Stats() map[string]Stats {
 
 // MaxConnections returns how many connections this node proxies at once, which depends on the agent's limit of
 // open files.
-func MostConnections() int { return connectionsWith(fileLimit()) }
+func MaxConnections() int { return connectionsWith(fileLimit()) }
 
 // connectionsWith returns how many connections a node proxies with that limit of open files. Each takes six: two
 // sockets, and the pipes through which the kernel copies. As many connections come from other nodes and take one

@@ -74,7 +74,7 @@ func filterSlot(s *api.NamedService, slot string) *api.NamedService {
 
 // assignTaskAddresses gives tasks their addresses, and returns the plan with them. As with services, a task gets one only when
 // somebody asks for it.
-func (m *Names) assignTaskAddresses(slots []string) *plan {
+func (m *Mesh) assignTaskAddresses(slots []string) *plan {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, slot := range slots {
@@ -86,7 +86,7 @@ func (m *Names) assignTaskAddresses(slots []string) *plan {
 
 // answerTasks returns the answer to a query for tasks.SERVICE, with the addresses in random order. A task of the service
 // finds its own address among them, so that it can tell itself from the others.
-func (m *Names) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
+func (m *Mesh) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	ask := q.Question[0]
 	msg := reply(q, dns.RcodeSuccess)
 	msg.Authoritative = true

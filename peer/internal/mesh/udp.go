@@ -28,7 +28,7 @@ const (
 
 // Session proxies the datagrams of one sender to a task, and the task's replies. Sends and receives may be
 // concurrent.
-type Flow interface {
+type Session interface {
 	Send(datagrams ...[]byte) error // one after the other
 	Receive() ([]byte, error)
 	Close() error // ends all other calls
@@ -36,7 +36,7 @@ type Flow interface {
 
 // udpProxy proxies the datagrams that arrive at one UDP port of a service, with a session for each sender.
 type udpProxy struct {
-	mesh     *Names
+	mesh     *Mesh
 	endpoint endpoint
 	socket   net.PacketConn
 	ctx      context.Context // ends when the port is closed
@@ -63,7 +63,7 @@ type sender struct {
 }
 
 // serveDatagrams proxies the datagrams that arrive at a UDP endpoint until the result is closed.
-func (m *Names) serveDatagrams(g *gateway, at endpoint) (io.Closer, error) {
+func (m *Mesh) serveDatagrams(g *gateway, at endpoint) (io.Closer, error) {
 	c, err := g.ListenPacket(at.at)
 	if err != nil {
 		return nil, err
@@ -185,7 +185,7 @@ func (s *udpProxy) proxy(one *sender) {
 		}
 		return
 	}
-	s.mesh.traffic.add(t.job, func(s *Stats) { s.Answers = s.Answers || s.refused == t })
+	s.mesh.traffic.add(t.job, func(s *Stats) { s.Recovered = s.Recovered || s.refused == t })
 	// The session counts only from here, so that none is evicted before it has sent anything.
 	ctx, end := s.mesh.sessions.Begin(one.ctx, s.mesh.userOf(one.from.Addr(), s.endpoint, t))
 	defer end()
@@ -211,7 +211,7 @@ func (s *udpProxy) proxy(one *sender) {
 
 // openSession opens a session with a task of the target. It retries for up to serviceDialTimeout, as TCP
 // connections do.
-func (s *udpProxy) openSession(one *sender, t target) (Flow, error) {
+func (s *udpProxy) openSession(one *sender, t target) (Session, error) {
 	ctx, cancel := context.WithTimeout(one.ctx, serviceDialTimeout)
 	defer cancel()
 	for {
@@ -223,7 +223,7 @@ func (s *udpProxy) openSession(one *sender, t target) (Flow, error) {
 }
 
 // try opens a session with the first ready task that can be reached, those of this node before others.
-func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Flow, error) {
+func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Session, error) {
 	to, port, err := p.service(t)
 	if err != nil {
 		return nil, err
@@ -250,14 +250,14 @@ func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Flo
 	return nil, err
 }
 
-func (s *udpProxy) dial(ctx context.Context, t api.ServiceTask, port int) (Flow, error) {
+func (s *udpProxy) dial(ctx context.Context, t api.ServiceTask, port int) (Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, taskDialTimeout)
 	defer cancel()
-	return s.mesh.cfg.DialFlow(ctx, t.Node, t.Task, uint16(port))
+	return s.mesh.cfg.DialSession(ctx, t.Node, t.Task, uint16(port))
 }
 
 // proxyReplies sends a task's replies back to the sender, until the session ends.
-func (s *udpProxy) proxyReplies(one *sender, from Flow) {
+func (s *udpProxy) proxyReplies(one *sender, from Session) {
 	defer one.stop()
 	to := net.UDPAddrFromAddrPort(one.from)
 	for {

@@ -25,7 +25,7 @@ type session struct {
 	once    sync.Once
 }
 
-func (f *fleet) DialFlow(_ context.Context, _ api.NodeID, task string, port uint16) (mesh.Flow, error) {
+func (f *fleet) DialFlow(_ context.Context, _ api.NodeID, task string, port uint16) (mesh.Session, error) {
 	if port != 8125 {
 		return nil, errors.New("no task gets datagrams there")
 	}

@@ -62,18 +62,18 @@ func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 	for _, a := range rq.state.Membership.VersionConflicts() {
 		raise("versions", "%v", a)
 	}
-	for _, why := range status.Unreadable(w) {
+	for _, why := range status.UnreadableJobs(w) {
 		raise("unreadable", "node %s %s", rq.cfg.Name, why)
 	}
 	if since := rq.state.Table.FullSince(); !since.IsZero() {
 		raise("table_full", "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
 	}
-	if rq.state.Membership.Isolated() && rq.state.Membership.Strangers() {
+	if rq.state.Membership.Isolated() && rq.state.Membership.SawOtherSecret() {
 		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
 			rq.cfg.Name)
 	}
 	for name := range rq.state.Drivers {
-		if why := c.Fault(name); why != "" {
+		if why := c.DriverFault(name); why != "" {
 			raise("driver", "node %s cannot use its driver %s: %s", rq.cfg.Name, name, why)
 		}
 	}
@@ -106,7 +106,7 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 	}
 	already := rq.Ready(ctx) == nil
 	rq.checkKey(j.Peers)
-	rq.state.Membership.Call(j.Peers)
+	rq.state.Membership.AddSeeds(j.Peers)
 	if err := rq.AwaitReady(ctx, j.Within()); err != nil {
 		return api.Joined{}, err
 	}
@@ -146,7 +146,7 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 func (rq *Requests) checkKey(peers []string) {
 	rq.state.Update(func(c *core.Core) {
 		if is, _ := c.Standing(); is != members.Clone && len(peers) > 0 && c.Alone() {
-			c.Check(peers, time.Now())
+			c.BeginCloneCheck(peers, time.Now())
 			rq.state.Membership.SetStanding(members.Checking)
 		}
 	})

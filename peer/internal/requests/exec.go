@@ -67,7 +67,7 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 		return api.ExecEnd{}, notRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
-		if err := rq.state.View().MayEnter(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+		if err := rq.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
 			return api.ExecEnd{}, err
 		}
 	}
@@ -189,7 +189,7 @@ func (rq *Requests) execThere(ctx context.Context, node api.NodeID, q execReques
 func (rq *Requests) serveExec() {
 	rq.state.RPC.HandleProtocol(rpc.ExecProtocol, p2p.Handler{
 		Streams: rq.commands, Limits: execLimits,
-		Answer: func(ctx context.Context, s *p2p.Stream) error {
+		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
 			defer context.AfterFunc(rq.state.Ctx, cancel)()

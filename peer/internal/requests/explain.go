@@ -206,19 +206,19 @@ func (rq *Requests) fetchAuctionRecord(ctx context.Context, auctioneer api.NodeI
 // serveAuctionRecord returns the record of an auction that this node has held. If that is too large for a frame, the response has only
 // the slot of the request.
 func (rq *Requests) serveAuctionRecord(_ context.Context, req rpc.AuctionRequest) (rpc.AuctionResponse, error) {
-	s, ok := rq.auctioneer.Sheets().Get(req.ID)
+	s, ok := rq.auctioneer.Records().Get(req.ID)
 	if !ok {
 		return rpc.AuctionResponse{}, api.Errorf(api.AuctionExpired, "node %s no longer has the sheet of auction %s", rq.cfg.Name, req.ID)
 	}
 	if len(s.Slots)+len(s.Awards) > maxWholeRecord {
-		s = bidding.SheetForSlot(s, req.Slot)
+		s = bidding.RecordForSlot(s, req.Slot)
 	}
 	return rpc.AuctionResponse{Record: &s}, nil
 }
 
 // serveAuctions lists the auctions of a slot whose records this node has.
 func (rq *Requests) serveAuctions(_ context.Context, req rpc.SlotRequest) (resp rpc.AuctionsResponse, _ error) {
-	for _, s := range rq.auctioneer.Sheets().Of(req.Job, req.Incarnation, req.Slot) {
+	for _, s := range rq.auctioneer.Records().Of(req.Job, req.Incarnation, req.Slot) {
 		if len(resp.Auctions) < maxAuctionsListed {
 			resp.Auctions = append(resp.Auctions, rpc.AuctionRef{ID: s.ID, At: s.StartedAt, Node: rq.state.ID})
 		}

@@ -36,7 +36,7 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 	if s.To != "" {
 		var lost, mounts []string
 		there, _, err := rq.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.Volumes})
-		if outdated := volumes.Outdated(w, k, s.To); w.Node(s.From).SetsAside {
+		if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
 			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
 		}
 		if err == nil && len(there) < len(s.Volumes) {
@@ -67,7 +67,7 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 		case len(there) > 0:
 			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
 		default:
-			out.note = reason.Join("copies its data to "+to.Name, volumes.LeftOut(w, mounts, s.From), rq.notVerified(ctx, s))
+			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), rq.notVerified(ctx, s))
 		}
 		if s.Damaged {
 			out.note = reason.Join(out.note, replicaIsDamaged)

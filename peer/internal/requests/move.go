@@ -80,7 +80,7 @@ func (m *move) run(ctx context.Context) error {
 	case err != nil || s.sent:
 		return err
 	case replicas == nil || s.byHand:
-		m.note = cmp.Or(m.note, volumes.LeftBehind(w, m.slot, m.to.ID))
+		m.note = cmp.Or(m.note, volumes.VolumesLeftBehind(w, m.slot, m.to.ID))
 		return m.record(ctx, m.to, volumes.Promoted{})
 	case volumes.OnEngineOf(w, m.to.ID, replicas.Primary):
 		return m.stay(ctx, replicas)
@@ -115,7 +115,7 @@ func (m *move) stay(ctx context.Context, replicas *world.Replicas) error {
 	}
 	m.note = "stays on " + m.to.Name + " with the data that are there; a copy with other data sets these aside"
 	_, err = m.state.WriteRecords(ctx, "the volumes of "+m.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes().StayWith(replicas.Volumes, now)
+		return c.Volumes().KeepPrimary(replicas.Volumes, now)
 	})
 	return err
 }
@@ -143,7 +143,7 @@ func (m *move) startWithReplica(ctx context.Context, replicas *world.Replicas) e
 	if found[id].Damaged {
 		m.note = reason.Join(m.note, replicaIsDamaged)
 	}
-	m.note = reason.Join(m.note, volumes.LeftOutOf(w, m.slot))
+	m.note = reason.Join(m.note, volumes.MountsLeftOutOf(w, m.slot))
 	return m.record(ctx, on, taken)
 }
 
@@ -151,7 +151,7 @@ func (m *move) startWithReplica(ctx context.Context, replicas *world.Replicas) e
 func (m *move) startWithout(ctx context.Context, replicas *world.Replicas) error {
 	w, on, taken := m.state.View(), m.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if on.ID == "" {
-		id, err := volumes.NodeWithout(w, m.slot)
+		id, err := volumes.NodeWithoutData(w, m.slot)
 		if err != nil {
 			return err
 		}
@@ -167,7 +167,7 @@ func (m *move) startWithout(ctx context.Context, replicas *world.Replicas) error
 		if !answered {
 			return api.Errorf(api.NodeUnreachable, "node %s does not say whether its copy of %s is whole", on.Name, name)
 		}
-		if has.Moment.IsZero() {
+		if has.SnapshotTime.IsZero() {
 			continue
 		}
 		if err := m.promote(ctx, on, []string{name}, true, taken); err != nil {

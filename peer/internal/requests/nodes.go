@@ -62,9 +62,9 @@ func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node,
 	var exact, begins []*world.Node
 	for _, n := range w.Nodes {
 		switch {
-		case status.NamesExactly(id, n.ID, n.Name), id == "self" && n.ID == rq.state.ID:
+		case status.MatchesNodeExactly(id, n.ID, n.Name), id == "self" && n.ID == rq.state.ID:
 			exact = append(exact, n)
-		case status.NamesNode(id, n.ID, n.Name):
+		case status.MatchesNode(id, n.ID, n.Name):
 			begins = append(begins, n)
 		}
 	}

@@ -46,7 +46,7 @@ const (
 
 // quarantinedJob is one job in a file of records that this node has quarantined.
 type quarantinedJob struct {
-	file     replica.Aside
+	file     replica.Quarantine
 	job      *record.Job // nil if it cannot be read
 	fault    error       // why it cannot be read
 	complete int         // how many of its tasks were complete
@@ -58,7 +58,7 @@ type quarantinedJob struct {
 func (rq *Requests) listQuarantined() ([]quarantinedJob, error) {
 	rq.quarantineMu.Lock()
 	defer rq.quarantineMu.Unlock()
-	files, err := replica.ListAside(rq.cfg.Dir.File(identity.Asides))
+	files, err := replica.ListQuarantines(rq.cfg.Dir.File(identity.QuarantineDir))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (rq *Requests) SetAside(recs []gossip.Record) error {
 			unknown[jobOf(r)] = true
 		}
 	}
-	return rq.state.Table.SetAside(slices.DeleteFunc(slices.Clone(recs), func(r gossip.Record) bool { return !unknown[jobOf(r)] }))
+	return rq.state.Table.Quarantine(slices.DeleteFunc(slices.Clone(recs), func(r gossip.Record) bool { return !unknown[jobOf(r)] }))
 }
 
 // jobOf returns the name of the job to which a record belongs, or "".
@@ -120,7 +120,7 @@ func (rq *Requests) TidyQuarantine(ctx context.Context) error {
 }
 
 // notRestored returns the jobs in a file that nobody has restored, and the names of those that were restored.
-func (rq *Requests) notRestored(f replica.Aside) (left []quarantinedJob, restored []string) {
+func (rq *Requests) notRestored(f replica.Quarantine) (left []quarantinedJob, restored []string) {
 	if f.Damage != nil {
 		return []quarantinedJob{{file: f, fault: f.Damage}}, nil
 	}
@@ -148,7 +148,7 @@ func (rq *Requests) notRestored(f replica.Aside) (left []quarantinedJob, restore
 }
 
 // completeIn counts the complete tasks of a job among the records in a file.
-func completeIn(f replica.Aside, j *record.Job) int {
+func completeIn(f replica.Quarantine, j *record.Job) int {
 	count := 0
 	for _, r := range f.Records {
 		if k, err := record.ParseSlotKey(r.Key); err != nil || k.Job != j.Spec.Name || k.Incarnation != j.Incarnation() {

@@ -42,7 +42,7 @@ func (rq *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 
 // findJob returns the job that a user has named. Only with removed it also finds one that was removed.
 func findJob(w *world.World, name string, removed bool) (*record.Job, error) {
-	if err := status.Readable(w, name); err != nil {
+	if err := status.CheckReadable(w, name); err != nil {
 		return nil, err
 	}
 	j := w.Job(name)
@@ -68,7 +68,7 @@ func (rq *Requests) explainJobs(ctx context.Context, jobs []api.Job) {
 		}
 		resp, err := rpc.Pending.Call(ctx, rq.state.RPC, j.Coordinator, rpc.JobRequest{Job: j.Name, Incarnation: j.CreatedAt.UnixMilli()})
 		if err == nil { // otherwise only the reason is missing
-			s.Reason = status.TaskReason(j.Name, resp.Slots)
+			s.Reason = status.PendingReason(j.Name, resp.Slots)
 		}
 	}
 }
@@ -84,14 +84,14 @@ func (rq *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, er
 	for _, j := range jobs {
 		for _, k := range status.SlotsToShow(w, j, f.All) {
 			t := status.Task(w, j, k)
-			if f.State != "" && t.State != f.State || f.Node != "" && !status.NamesNode(f.Node, t.Node, t.NodeName) {
+			if f.State != "" && t.State != f.State || f.Node != "" && !status.MatchesNode(f.Node, t.Node, t.NodeName) {
 				continue
 			}
 			tasks = append(tasks, t)
 			if k.Incarnation != j.Incarnation() {
 				continue // it has the id of the task that runs now
 			}
-			if shouldGo[t.ID] = status.ShouldGo(w, j, k); shouldGo[t.ID] || waits(t) {
+			if shouldGo[t.ID] = status.ShouldReplace(w, j, k); shouldGo[t.ID] || waits(t) {
 				coordinators[j.Spec.Name] = ""
 			}
 		}
@@ -124,7 +124,7 @@ func (rq *Requests) Task(ctx context.Context, id string) (api.Task, error) {
 		return api.Task{}, err
 	}
 	one := []api.Task{status.Task(w, j, k)}
-	shouldGo, coordinators := map[string]bool{one[0].ID: status.ShouldGo(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
+	shouldGo, coordinators := map[string]bool{one[0].ID: status.ShouldReplace(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}

@@ -25,7 +25,7 @@ type Requests struct {
 	log   logrus.FieldLogger // that of state
 
 	auctioneer   *auctions.Auctioneer
-	mesh         *mesh.Names
+	mesh         *mesh.Mesh
 	images       *images.Images   // nil if this node transfers no images
 	commands     *p2p.StreamLimit // limits the commands that users run in tasks of this node
 	meter        meter            // measures what this machine uses
@@ -40,7 +40,7 @@ func New(s *state.State) *Requests {
 
 // Open hands over the parts of the node that only some requests need, and registers the RPC handlers. Transfers is nil if the node
 // transfers no images.
-func (rq *Requests) Open(auctioneer *auctions.Auctioneer, services *mesh.Names, transfers *images.Images) {
+func (rq *Requests) Open(auctioneer *auctions.Auctioneer, services *mesh.Mesh, transfers *images.Images) {
 	rq.auctioneer, rq.mesh, rq.images = auctioneer, services, transfers
 	_, _ = rq.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
 	rq.registerHandlers()

@@ -173,14 +173,14 @@ func (rq *Requests) WatchSecret(ctx context.Context) error {
 		case <-tick.C:
 		}
 		rq.nextSecretMu.Lock()
-		next, at, ok := rq.cfg.Dir.Next()
+		next, at, ok := rq.cfg.Dir.NextSecret()
 		switch {
 		case !ok:
 		case next == rq.cfg.Secret, time.Since(at) > nextFor:
-			if err := rq.cfg.Dir.ForgetNext(); err != nil {
+			if err := rq.cfg.Dir.ForgetNextSecret(); err != nil {
 				rq.log.WithError(err).Warn("the next secret of the cluster cannot be removed")
 			}
-		case time.Since(at) > useAfter && rq.state.Membership.Strangers():
+		case time.Since(at) > useAfter && rq.state.Membership.SawOtherSecret():
 			rq.cfg.Rekey(next)
 		}
 		rq.nextSecretMu.Unlock()
@@ -189,23 +189,23 @@ func (rq *Requests) WatchSecret(ctx context.Context) error {
 
 // storeSecret stores the next secret of the cluster on disk, unless somebody has just had another one stored.
 func (rq *Requests) storeSecret(next identity.Secret) error {
-	if has, at, ok := rq.cfg.Dir.Next(); ok && has != next && time.Since(at) < nextAlone {
+	if has, at, ok := rq.cfg.Dir.NextSecret(); ok && has != next && time.Since(at) < nextAlone {
 		return api.Errorf(api.Stale, "somebody else changes the secret of the cluster too").WithHint("try again in %s", nextAlone)
 	}
-	return rq.cfg.Dir.SetNext(next, time.Now())
+	return rq.cfg.Dir.SetNextSecret(next, time.Now())
 }
 
 // forgetSecret removes the next secret of the cluster from disk, if it is that one.
 func (rq *Requests) forgetSecret(next identity.Secret) error {
-	if has, _, ok := rq.cfg.Dir.Next(); ok && has == next {
-		return rq.cfg.Dir.ForgetNext()
+	if has, _, ok := rq.cfg.Dir.NextSecret(); ok && has == next {
+		return rq.cfg.Dir.ForgetNextSecret()
 	}
 	return nil
 }
 
 // useSecret has this node start again with the next secret of the cluster after useAfter. It fails if that is not the stored one.
 func (rq *Requests) useSecret(next identity.Secret) error {
-	if has, _, ok := rq.cfg.Dir.Next(); !ok || has != next {
+	if has, _, ok := rq.cfg.Dir.NextSecret(); !ok || has != next {
 		return errors.New("the node does not have that secret")
 	}
 	time.AfterFunc(useAfter, func() { rq.cfg.Rekey(next) })

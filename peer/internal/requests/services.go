@@ -62,8 +62,8 @@ func (rq *Requests) addFaults(ctx context.Context, services []api.NamedService) 
 				s.ClosedPorts = append(s.ClosedPorts, c)
 			}
 		}
-		told := slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerFaults)
-		if own.Refusal != "" && !own.Answers && time.Since(own.RefusedAt) < refusalTold {
+		told := slices.Concat([]string{s.Reason}, s.ClosedPortsText(), own.InnerListenErrors)
+		if own.Refusal != "" && !own.Recovered && time.Since(own.RefusedAt) < refusalTold {
 			told = append(told, fmt.Sprintf("%s refused a connection at %s: %s", rq.cfg.Name, own.RefusedAt.UTC().Format(time.TimeOnly),
 				own.Refusal))
 		}

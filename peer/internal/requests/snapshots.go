@@ -51,7 +51,7 @@ func (rq *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]
 		}
 		copies = slices.DeleteFunc(copies, func(c api.VolumeCopy) bool { return c.Node != on.ID })
 	}
-	from, at, oldest := status.PastAt(copies, v.At)
+	from, at, oldest := status.SnapshotAt(copies, v.At)
 	if from == "" {
 		return nil, noSnapshot(v, copies, oldest)
 	}

@@ -97,7 +97,7 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 		return job, err
 	}
 	result, _ := rq.auctioneer.Hold(ctx, lot)
-	status.FillIn(rq.state.View(), job, result)
+	status.FillPlan(rq.state.View(), job, result)
 	return job, nil
 }
 

@@ -27,7 +27,7 @@ func (c *Cluster) mayResolveAs(who api.Token, was, next *api.Job) error {
 	for _, network := range next.Networks() {
 		var others []*api.Job
 		for _, j := range c.Jobs {
-			if version := j.Forms[0]; !j.Gone && !who.Has(*version) && slices.Contains(version.Networks(), network) {
+			if version := j.Versions[0]; !j.Gone && !who.Has(*version) && slices.Contains(version.Networks(), network) {
 				others = append(others, version)
 			}
 		}
@@ -99,7 +99,7 @@ func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 				WithHint("choose another port")
 		}
 		for _, j := range c.Jobs {
-			if version := j.Forms[0]; p.Ingress() && j.Runs && !who.Has(*version) &&
+			if version := j.Versions[0]; p.Ingress() && j.Runs && !who.Has(*version) &&
 				slices.ContainsFunc(version.HostPorts(), p.Collides) {
 				return api.Errorf(api.Forbidden, "job %s has port %d on its nodes, and token %s is for %s",
 					version.Name, p.Published, who.Name, projects(who)).WithHint("choose another port")

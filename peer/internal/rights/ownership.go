@@ -19,7 +19,7 @@ func (c *Cluster) mayShare(who api.Token, version *api.Job) error {
 	if name := version.NetworkOf(); name != "" && !c.usedBy(who, func(j *api.Job) bool { return j.NetworkOf() == name }) {
 		err := c.mayName(who, name)
 		if networkOwner := c.job(name); networkOwner != nil {
-			err = who.MayHave(*networkOwner.Forms[0])
+			err = who.MayHave(*networkOwner.Versions[0])
 		}
 		if err != nil {
 			return err
@@ -118,14 +118,14 @@ func (c *Cluster) mayExposeHost(who api.Token, version *api.Job) error {
 
 // usedBy reports whether uses returns true for the current version of some job in the token's projects.
 func (c *Cluster) usedBy(who api.Token, uses func(*api.Job) bool) bool {
-	return slices.ContainsFunc(c.Jobs, func(j Job) bool { return !j.Gone && who.Has(*j.Forms[0]) && uses(j.Forms[0]) })
+	return slices.ContainsFunc(c.Jobs, func(j Job) bool { return !j.Gone && who.Has(*j.Versions[0]) && uses(j.Versions[0]) })
 }
 
 // unshared returns a Forbidden error if uses returns true for a version of a job outside the token's projects.
 // what names the volume or secret in the message.
 func (c *Cluster) unshared(who api.Token, what string, uses func(*api.Job) bool) error {
 	for j, version := range c.versions() {
-		if uses(version) && !who.Has(*j.Forms[0]) {
+		if uses(version) && !who.Has(*j.Versions[0]) {
 			return api.Errorf(api.Forbidden, "job %s uses %s, and token %s is for %s", version.Name, what, who.Name, projects(who)).
 				WithHint("choose another name, or have an admin do it")
 		}
@@ -150,7 +150,7 @@ func (c *Cluster) ownsByName(who api.Token, kind, name, noted string) error {
 func (c *Cluster) owner(who api.Token, name, separators string) (owner string) {
 	all := slices.Concat(c.Projects, who.Projects)
 	for _, j := range c.Jobs {
-		all = append(all, projectOf(j.Forms[0]))
+		all = append(all, projectOf(j.Versions[0]))
 	}
 	for _, p := range all {
 		if rest, ok := strings.CutPrefix(name, p); ok && rest != "" && strings.Contains(separators, rest[:1]) && len(p) > len(owner) {

@@ -31,10 +31,10 @@ type Cluster struct {
 type Job struct {
 	// Versions has the current version first, and then those in which tasks still run or to which the job may roll
 	// back.
-	Forms   []*api.Job
-	Unknown bool // a task may run in a version that Versions lacks
-	Runs    bool // the job wants tasks
-	Gone    bool // it was removed or created anew, and some of its tasks have not ended yet
+	Versions []*api.Job
+	Unknown  bool // a task may run in a version that Versions lacks
+	Runs     bool // the job wants tasks
+	Gone     bool // it was removed or created anew, and some of its tasks have not ended yet
 }
 
 // Volume is a named volume as engines have it.
@@ -50,7 +50,7 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 	old := c.job(next.Name)
 	var was *api.Job
 	if old != nil {
-		was = old.Forms[0]
+		was = old.Versions[0]
 		if err := who.MayHave(*was); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 	case OnlyScales(*was, next):
 		return nil
 	default:
-		if err := c.couldMake(who, old.Forms...); err != nil {
+		if err := c.couldMake(who, old.Versions...); err != nil {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
@@ -101,7 +101,7 @@ func (c *Cluster) MayEnter(who api.Token, job api.Job, task Job) error {
 	if task.Unknown {
 		return unknownVersion(who, job.Name)
 	}
-	return refuse(c.couldMake(who, task.Forms...), "run a command in this task")
+	return refuse(c.couldMake(who, task.Versions...), "run a command in this task")
 }
 
 // MaySetSecret returns a Forbidden error unless the token who may change the value of a secret, and so influence
@@ -171,7 +171,7 @@ func (c *Cluster) controlled(version *api.Job) iter.Seq2[*api.Job, string] {
 // job returns the job of that name, or nil.
 func (c *Cluster) job(name string) *Job {
 	for i := range c.Jobs {
-		if j := &c.Jobs[i]; !j.Gone && j.Forms[0].Name == name {
+		if j := &c.Jobs[i]; !j.Gone && j.Versions[0].Name == name {
 			return j
 		}
 	}
@@ -182,7 +182,7 @@ func (c *Cluster) job(name string) *Job {
 func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 	return func(yield func(*Job, *api.Job) bool) {
 		for i := range c.Jobs {
-			for _, version := range c.Jobs[i].Forms {
+			for _, version := range c.Jobs[i].Versions {
 				if !yield(&c.Jobs[i], version) {
 					return
 				}

@@ -70,12 +70,12 @@ func example() *rights.Cluster {
 		job("shop", "guest", lentBy("shop-lender"), hostMount),
 		job("ledger", "api", volume("ledger_data"), func(j *api.Job) { j.Ports = []api.Port{{Published: 443, Target: 443}} }),
 	} {
-		c.Jobs = append(c.Jobs, rights.Job{Forms: []*api.Job{j}, Runs: true})
+		c.Jobs = append(c.Jobs, rights.Job{Versions: []*api.Job{j}, Runs: true})
 	}
 	c.Jobs = append(c.Jobs,
-		rights.Job{Forms: []*api.Job{job("shop", "tamed"), job("shop", "tamed", hostNetwork)}},
-		rights.Job{Forms: []*api.Job{job("shop", "vague")}, Unknown: true},
-		rights.Job{Forms: []*api.Job{job("shop", "ending", hostMount, volume("shop_left"))}, Gone: true})
+		rights.Job{Versions: []*api.Job{job("shop", "tamed"), job("shop", "tamed", hostNetwork)}},
+		rights.Job{Versions: []*api.Job{job("shop", "vague")}, Unknown: true},
+		rights.Job{Versions: []*api.Job{job("shop", "ending", hostMount, volume("shop_left"))}, Gone: true})
 	return c
 }
 

@@ -100,18 +100,18 @@ type ReplicaStateResponse struct {
 
 // EncodeReplicaState returns the response that carries s.
 func EncodeReplicaState(s effect.ReplicaState) ReplicaStateResponse {
-	r := ReplicaStateResponse{Room: s.Room, Damaged: s.Damaged, Promoting: s.Taking}
-	if !s.Moment.IsZero() {
-		r.SnapshotTime = s.Moment.UnixMilli()
+	r := ReplicaStateResponse{Room: s.Room, Damaged: s.Damaged, Promoting: s.Promoting}
+	if !s.SnapshotTime.IsZero() {
+		r.SnapshotTime = s.SnapshotTime.UnixMilli()
 	}
 	return r
 }
 
 // Decode is the reverse of [EncodeReplicaState].
 func (r ReplicaStateResponse) Decode() effect.ReplicaState {
-	s := effect.ReplicaState{Room: r.Room, Damaged: r.Damaged, Taking: r.Promoting}
+	s := effect.ReplicaState{Room: r.Room, Damaged: r.Damaged, Promoting: r.Promoting}
 	if r.SnapshotTime != 0 {
-		s.Moment = time.UnixMilli(r.SnapshotTime)
+		s.SnapshotTime = time.UnixMilli(r.SnapshotTime)
 	}
 	return s
 }

@@ -31,7 +31,7 @@ func (e *Endpoint) Close() { e.server.Close() }
 func (e *Endpoint) serveProtocol(id protocol.ID, streams, refusals *p2p.StreamLimit, maxBytes int) {
 	e.server.Handle(id, p2p.Handler{
 		Streams: streams, Limits: wire.Limits{Bytes: maxBytes, Elements: maxElements},
-		Answer: func(ctx context.Context, s *p2p.Stream) error {
+		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			req, err := e.readRequest(s)
 			if err != nil {
 				return fmt.Errorf("read a question: %w", err)

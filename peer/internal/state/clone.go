@@ -42,7 +42,7 @@ func (s *State) foreign() bool {
 
 // recordedAddress returns the address in the member record of a node, or "".
 func (s *State) recordedAddress(id string) string {
-	return record.AddressIn(s.Table.Get(record.MemberKey(api.NodeID(id))))
+	return record.MemberAddress(s.Table.Get(record.MemberKey(api.NodeID(id))))
 }
 
 // CloneError returns an error that says what to do if this agent is known to run on a clone of another node's data directory, and nil
@@ -59,7 +59,7 @@ func (s *State) CloneError() error {
 // TwinError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
 func (s *State) TwinError() error {
 	for _, t := range s.Membership.Twins() {
-		if t.Answers && !t.Standing.Apart() {
+		if t.Answers && !t.Standing.Excluded() {
 			s.lock()
 			defer s.unlock()
 			return s.core.CloneError(t.GossipAddr().String())

@@ -31,7 +31,7 @@ func (s *State) Update(f func(*core.Core)) {
 		f(c)
 		recs = c.Outbox()
 		for _, r := range recs {
-			delays = append(delays, c.Delay(r))
+			delays = append(delays, c.SendDelay(r))
 		}
 	})
 	// The core is released by now, since the table calls tableChanged.

@@ -32,7 +32,7 @@ func (s *State) Tracker(*core.Core) *events.Tracker { return s.tracker }
 
 // noteQuarantine is the table's callback for records that it has taken out after a long absence of this node. It counts the jobs among
 // them, and adds an alarm.
-func (s *State) noteQuarantine(a replica.Aside) {
+func (s *State) noteQuarantine(a replica.Quarantine) {
 	if !slices.ContainsFunc(a.Records, func(r gossip.Record) bool { return !record.IsPin(r.Key) }) {
 		return // nobody misses where a removed job had its data
 	}

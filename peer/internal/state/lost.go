@@ -29,7 +29,7 @@ func (s *State) loss() *world.TableLoss {
 func (s *State) WatchLoss(ctx context.Context) error {
 	for {
 		s.lock()
-		lost, back := s.core.Loss() != nil, s.core.TableIsBack(time.Now())
+		lost, back := s.core.TableLoss() != nil, s.core.TableIsBack(time.Now())
 		s.unlock()
 		if !lost {
 			<-ctx.Done()
@@ -42,7 +42,7 @@ func (s *State) WatchLoss(ctx context.Context) error {
 		}
 		if _, still := s.Config.Dir.Lost(); !still {
 			s.lock()
-			s.core.SetLoss(nil)
+			s.core.SetTableLoss(nil)
 			s.unlock()
 			s.Wake()
 		}

@@ -86,10 +86,10 @@ func (s *State) OpenTable(h host.Host) (err error) {
 		return err
 	}
 	s.Table, err = replica.New(replica.Config{
-		Host: h, Boot: s.Boot, Path: cfg.Dir.File(identity.Table), AsideDir: cfg.Dir.File(identity.Asides),
+		Host: h, Boot: s.Boot, Path: cfg.Dir.File(identity.Table), QuarantineDir: cfg.Dir.File(identity.QuarantineDir),
 		Retention: cfg.Retention, MaxRecords: cfg.MaxRecords, Rules: record.Rules(), DiskCounts: s.diskCounts, Reserve: s.reserve(),
 		Members: s.tableMembers, Alive: s.AlivePeers, Admits: s.admits, Name: s.PeerName,
-		OnChange: s.tableChanged, OnSync: s.Metrics.Synced, OnAside: s.noteQuarantine, Log: s.Log,
+		OnChange: s.tableChanged, OnSync: s.Metrics.Synced, OnQuarantine: s.noteQuarantine, Log: s.Log,
 	})
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (s *State) OpenTable(h host.Host) (err error) {
 		return true
 	})
 	s.openClaims()
-	s.core.SetLoss(s.loss())
+	s.core.SetTableLoss(s.loss())
 	return nil
 }
 
@@ -144,7 +144,7 @@ func (s *State) AlivePeers() []peer.ID {
 // of the first release, which gossip keeps out, connect all the same. Before such a node has said its boot, it is known by the protocol
 // that it lacks.
 func (s *State) admits(id peer.ID, boot string) bool {
-	if s.Membership.Apart() {
+	if s.Membership.Excluded() {
 		return false
 	}
 	if boot != "" {
@@ -158,14 +158,14 @@ func (s *State) tableMembers() []gossip.Member {
 	heard := s.Table.Meta().Heard
 	s.lock()
 	defer s.unlock()
-	return s.core.Members(heard, time.Now())
+	return s.core.TombstoneWitnesses(heard, time.Now())
 }
 
 // Disks returns on how many nodes' disks a write has to be before it counts as safe: three, or all if there are fewer.
 func (s *State) Disks() int {
 	s.lock()
 	defer s.unlock()
-	return s.core.Disks(time.Now())
+	return s.core.DurableDisks(time.Now())
 }
 
 // leftForGood reports whether a node that has left gossip is no member any more, or never was one. A node that leaves for good

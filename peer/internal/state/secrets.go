@@ -43,12 +43,12 @@ func (s *State) Reseal(ctx context.Context) error {
 		for _, secret := range all {
 			reseal := func(v record.SealedValue) (record.SealedValue, bool) { return s.resealed(secret.Name, v) }
 			_, failed := s.WriteRecord(ctx, "secret "+secret.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-				return c.Editor().SealAgain(secret.Name, reseal, now)
+				return c.Editor().Reseal(secret.Name, reseal, now)
 			})
 			err = errors.Join(err, failed)
 		}
 		if err == nil {
-			err = s.Config.Dir.ForgetEarlier()
+			err = s.Config.Dir.ForgetEarlierSecrets()
 		}
 		if err == nil {
 			return nil

@@ -97,7 +97,7 @@ func New(cfg Config) (*State, error) {
 	stored, ok, err := cfg.Dir.Secret()
 	s.isMember.Store(ok && stored == cfg.Secret)
 	if err == nil {
-		s.earlierSecrets, err = cfg.Dir.Earlier()
+		s.earlierSecrets, err = cfg.Dir.EarlierSecrets()
 	}
 	if ok && stored != cfg.Secret {
 		s.earlierSecrets = append(s.earlierSecrets, stored)

@@ -15,7 +15,7 @@ import (
 )
 
 // Saver sets data aside in new volumes. All fields are required.
-type Keeper struct {
+type Saver struct {
 	Engine runtime.FilesDriver
 	// Name returns an unused name for a volume that will hold data of the given volume.
 	Name func(volume string) string
@@ -36,7 +36,7 @@ type Record struct {
 
 // OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as the volume that files describes.
 func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
-	dir := files.Stands()
+	dir := files.BoundDir()
 	if dir == "" {
 		return api.NamedVolume(as, "")
 	}
@@ -48,14 +48,14 @@ func OnSameDisk(files runtime.VolumeFiles, as string) api.Volume {
 
 // Move sets aside the directory dir of p, which is the parent directory of the volume, and leaves an empty directory in its place. It
 // renames and does not copy. The text why describes the data for users.
-func (s *Keeper) Move(ctx context.Context, volume string, p *paths.Parent, dir, why string) error {
+func (s *Saver) Move(ctx context.Context, volume string, p *paths.Parent, dir, why string) error {
 	return s.Put(ctx, volume, p, why, func(to *paths.Parent) error { return to.Swap(p, dir) })
 }
 
 // Put creates an empty volume on the same disk as the given one, whose parent directory is p, and calls fill to install data in it
 // atomically. The new volume is recorded in the cluster first, so a crash never leaves data in a volume that nobody knows of. After an
 // error, the next call reuses the same volume.
-func (s *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
+func (s *Saver) Put(ctx context.Context, volume string, p *paths.Parent, why string, fill func(to *paths.Parent) error) error {
 	r := Record{Of: volume, Why: why}
 	to, err := s.openTarget(ctx, p, &r)
 	if err == nil {
@@ -75,7 +75,7 @@ func (s *Keeper) Put(ctx context.Context, volume string, p *paths.Parent, why st
 
 // openTarget creates or reuses the empty volume that will receive the data of r.Of, and records it in the cluster. It sets r.Volume and
 // r.Made.
-func (s *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
+func (s *Saver) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to *paths.Parent, err error) {
 	var as string
 	files, err := s.Engine.VolumeFiles(ctx, r.Of)
 	if err != nil {
@@ -107,7 +107,7 @@ func (s *Keeper) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to
 }
 
 // openEmpty opens the parent directory of the named volume if that exists, has no data and is not in use. Otherwise it returns nil.
-func (s *Keeper) openEmpty(ctx context.Context, name string) *paths.Parent {
+func (s *Saver) openEmpty(ctx context.Context, name string) *paths.Parent {
 	if !api.ValidVolumeName(name) {
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 // saveMarker records that an incoming migration of a volume has begun, in a file in Config.Dir that is named after the volume. The file
 // holds made: the incarnation with which the volume was created for this migration, or 0 if it existed before.
 
-func (mig *Carry) saveMarker(name string, made int64) error {
+func (mig *Migrator) saveMarker(name string, made int64) error {
 	if err := os.MkdirAll(mig.cfg.Dir, 0o700); err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (mig *Carry) saveMarker(name string, made int64) error {
 	return atomicfile.Save(path, []byte(strconv.FormatInt(made, 10)))
 }
 
-func (mig *Carry) removeMarker(name string) {
+func (mig *Migrator) removeMarker(name string) {
 	markers, err := os.OpenRoot(mig.cfg.Dir)
 	if err == nil {
 		err = errors.Join(erase.File(erase.Scratch, markers, name), markers.Close())
@@ -40,12 +40,12 @@ func (mig *Carry) removeMarker(name string) {
 
 // removeAbandoned removes the data of incoming migrations that nobody has resumed within partialTTL. If others remain, it schedules
 // itself again.
-func (mig *Carry) removeAbandoned() {
+func (mig *Migrator) removeAbandoned() {
 	markers, _ := os.ReadDir(mig.cfg.Dir) // without the directory there are no markers
 	left := false
 	for _, n := range markers {
 		info, err := n.Info()
-		if err != nil || mig.cfg.Turns.IsLocked(n.Name()) || time.Since(info.ModTime()) < partialTTL {
+		if err != nil || mig.cfg.Locks.IsLocked(n.Name()) || time.Since(info.ModTime()) < partialTTL {
 			left = true
 			continue
 		}
@@ -61,10 +61,10 @@ func (mig *Carry) removeAbandoned() {
 
 // removePartial removes the data of an unfinished incoming migration. It also removes the volume if that was created for the migration
 // and is still empty.
-func (mig *Carry) removePartial(name string) error {
+func (mig *Migrator) removePartial(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	ctx, end := mig.cfg.Turns.Acquire(ctx, name) // a migration that begins now must not count on files that are being removed
+	ctx, end := mig.cfg.Locks.Acquire(ctx, name) // a migration that begins now must not count on files that are being removed
 	defer end()
 	b, err := os.ReadFile(filepath.Join(mig.cfg.Dir, name))
 	if err != nil {

@@ -26,8 +26,8 @@ func (a observedEngine) VolumeFiles(ctx context.Context, name string) (runtime.V
 }
 
 func TestUnfinishedCopyGoesInItsTurnAndIsNotForgotten(t *testing.T) {
-	e, locks := volumetest.NewEngine(t), &paths.Turns{}
-	c := &Carry{Config{Dir: t.TempDir(), Turns: locks, Log: testkit.Quiet(), Engine: observedEngine{e, func() {
+	e, locks := volumetest.NewEngine(t), &paths.Locks{}
+	c := &Migrator{Config{Dir: t.TempDir(), Locks: locks, Log: testkit.Quiet(), Engine: observedEngine{e, func() {
 		if !locks.IsLocked("db") {
 			t.Error("a transfer could begin with the files that are being removed")
 		}

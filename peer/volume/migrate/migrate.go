@@ -31,7 +31,7 @@ const (
 type Config struct {
 	Dir    string // holds a marker file for each unfinished incoming migration; created on demand
 	Engine runtime.FilesDriver
-	Links  *tunnel.Links
+	Links  *tunnel.Tunnel
 	// Prepare fetches what the tasks of a job need to start on this node, such as images.
 	Prepare func(ctx context.Context, job string) error
 	// Removed reports whether this node's volume of that name is about to be deleted.
@@ -40,27 +40,27 @@ type Config struct {
 	Left func(name string) time.Time
 	// Vacate sets aside this node's replica of a volume, just before a migration installs data in the volume. It may be nil.
 	Vacate func(ctx context.Context, name string) error
-	Turns  *paths.Turns  // the per-volume locks, shared with package replicate
-	Aside  *aside.Keeper // preserves the data that a migration would overwrite
+	Locks  *paths.Locks // the per-volume locks, shared with package replicate
+	Aside  *aside.Saver // preserves the data that a migration would overwrite
 	Log    logrus.FieldLogger
 }
 
 // Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Links is closed.
-type Carry struct {
+type Migrator struct {
 	cfg Config
 }
 
 // Open returns a Migrator that accepts migrations from other nodes. It also removes the data of abandoned ones.
-func Open(cfg Config) *Carry {
-	mig := &Carry{cfg: cfg}
-	cfg.Links.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: mig.serve})
+func Open(cfg Config) *Migrator {
+	mig := &Migrator{cfg: cfg}
+	cfg.Links.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: mig.serve})
 	mig.removeAbandoned()
 	return mig
 }
 
 // Check returns those of the named volumes that exist on this node with data that orch has not put there. A migration must not overwrite
 // these. Check fails if this node can neither send nor receive volumes.
-func (mig *Carry) Check(ctx context.Context, names []string) (foreign []string, err error) {
+func (mig *Migrator) Check(ctx context.Context, names []string) (foreign []string, err error) {
 	for _, name := range names {
 		own, err := mig.isForeign(ctx, name)
 		if err != nil {
@@ -73,7 +73,7 @@ func (mig *Carry) Check(ctx context.Context, names []string) (foreign []string, 
 	return foreign, nil
 }
 
-func (mig *Carry) isForeign(ctx context.Context, name string) (bool, error) {
+func (mig *Migrator) isForeign(ctx context.Context, name string) (bool, error) {
 	v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return false, nil
@@ -94,7 +94,7 @@ func (mig *Carry) isForeign(ctx context.Context, name string) (bool, error) {
 
 // hasForeignData reports whether a volume has data that a user or another program has put there. Data that tasks have left behind do not
 // count, even if the machine was restored from a backup of them, or a file system is mounted in them.
-func (mig *Carry) hasForeignData(name string, p *paths.Parent) (bool, error) {
+func (mig *Migrator) hasForeignData(name string, p *paths.Parent) (bool, error) {
 	has, err := p.Content()
 	if err != nil || has != paths.Foreign {
 		return false, err
@@ -107,7 +107,7 @@ func (mig *Carry) hasForeignData(name string, p *paths.Parent) (bool, error) {
 }
 
 // Lost returns those of the named volumes that the engine does not have. It fails if this node cannot read one of the others.
-func (mig *Carry) Lost(ctx context.Context, names []string) (lost []string, err error) {
+func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, err error) {
 	for _, name := range names {
 		v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 		if errors.Is(err, runtime.ErrNoVolume) {

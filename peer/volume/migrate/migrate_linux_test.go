@@ -22,7 +22,7 @@ import (
 )
 
 type node struct {
-	*migrate.Carry
+	*migrate.Migrator
 	*volumetest.Node
 	left atomic.Int64 // when tasks left its volume, in ns since 1970; 0 if they never did
 }
@@ -32,9 +32,9 @@ func newPair(t *testing.T) (a, b *node) {
 	t.Helper()
 	open := func(n *volumetest.Node) *node {
 		out := &node{Node: n}
-		out.Carry = migrate.Open(migrate.Config{
+		out.Migrator = migrate.Open(migrate.Config{
 			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(),
-			Turns: &paths.Turns{}, Aside: n.Saver(),
+			Locks: &paths.Locks{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 			Left: func(string) (at time.Time) {
 				if ns := out.left.Load(); ns != 0 {
@@ -92,13 +92,13 @@ func (n *node) readOnce(volume string) (string, error) {
 }
 
 // migrate migrates the volume db to another node. It calls during while the task still writes.
-func (n *node) migrate(ctx context.Context, to *node, during func()) (*migrate.Sending, error) {
-	s, err := n.Begin(ctx, to.Host.ID(), migrate.Volume{Name: "db", Life: 7})
+func (n *node) migrate(ctx context.Context, to *node, during func()) (*migrate.Migration, error) {
+	s, err := n.Begin(ctx, to.Host.ID(), migrate.Volume{Name: "db", Incarnation: 7})
 	if err != nil || s.Foreign {
 		return s, err
 	}
 	defer s.Close()
-	if err := s.Approach(ctx, func(string) {}); err != nil {
+	if err := s.Precopy(ctx, func(string) {}); err != nil {
 		return s, err
 	}
 	during()

@@ -23,7 +23,7 @@ import (
 var errBeingRemoved = errors.New("its earlier volume of that name is still being deleted")
 
 // serve handles the stream of one incoming migration.
-func (mig *Carry) serve(ctx context.Context, s *p2p.Stream) error {
+func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := mig.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
@@ -35,7 +35,7 @@ func (mig *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 	if !api.ValidVolumeName(first.Volume) {
 		return out.Encode(reply{Error: fmt.Sprintf("%.80q is not the name of a volume", first.Volume)})
 	}
-	ctx, end := mig.cfg.Turns.Acquire(ctx, first.Volume)
+	ctx, end := mig.cfg.Locks.Acquire(ctx, first.Volume)
 	defer end()
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
 	r, err := mig.open(ctx, first)
@@ -61,7 +61,7 @@ func (mig *Carry) serve(ctx context.Context, s *p2p.Stream) error {
 
 // receiver is the state of one incoming migration.
 type receiver struct {
-	*Carry
+	*Migrator
 	name       string
 	files      runtime.VolumeFiles
 	parent     *paths.Parent
@@ -74,7 +74,7 @@ type receiver struct {
 
 // open prepares to receive the volume that the first message names, and creates it if necessary. It returns nil and no error if this node
 // has a volume of that name with somebody else's data.
-func (mig *Carry) open(ctx context.Context, m message) (*receiver, error) {
+func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 	for _, job := range m.Jobs {
 		if err := mig.cfg.Prepare(ctx, job); err != nil {
 			return nil, err
@@ -103,7 +103,7 @@ func (mig *Carry) open(ctx context.Context, m message) (*receiver, error) {
 		return nil, err
 	}
 	r := &receiver{
-		Carry: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
+		Migrator: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
 		timeline: m.Timeline, outdated: m.Outdated,
 	}
 	if r.parent, err = paths.Open(files.Dir); err != nil {

@@ -28,16 +28,16 @@ const (
 
 // Volume describes a named volume that is to be migrated.
 type Volume struct {
-	Name string
-	Life int64    // the incarnation with which the receiver's engine creates the volume if it is missing
-	Jobs []string // the jobs whose tasks move with the volume
+	Name        string
+	Incarnation int64    // the incarnation with which the receiver's engine creates the volume if it is missing
+	Jobs        []string // the jobs whose tasks move with the volume
 	// Outdated says that tasks have moved away from the receiver's volume of that name. Its data are then set aside and replaced, even if
 	// they have changed since.
 	Outdated bool
 }
 
 // Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
-type Sending struct {
+type Migration struct {
 	// Foreign says that the receiver has refused, because its volume of that name has somebody else's data. Nothing can be sent then.
 	Foreign bool
 	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
@@ -52,8 +52,8 @@ type Sending struct {
 }
 
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
-func (mig *Carry) Begin(ctx context.Context, to peer.ID, v Volume) (*Sending, error) {
-	s := &Sending{name: v.Name, engine: mig.cfg.Engine}
+func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migration, error) {
+	s := &Migration{name: v.Name, engine: mig.cfg.Engine}
 	if err := s.begin(ctx, mig.cfg.Links, to, v); err != nil {
 		s.Close()
 		return nil, err
@@ -61,7 +61,7 @@ func (mig *Carry) Begin(ctx context.Context, to peer.ID, v Volume) (*Sending, er
 	return s, nil
 }
 
-func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Volume) error {
+func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v Volume) error {
 	here, err := s.engine.VolumeFiles(ctx, v.Name)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Vo
 		return err
 	}
 	has, err := s.call(ctx, message{
-		Volume: v.Name, Life: v.Life, Dir: here.Stands(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true, Outdated: v.Outdated,
+		Volume: v.Name, Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true, Outdated: v.Outdated,
 	})
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (s *Sending) begin(ctx context.Context, via *tunnel.Links, to peer.ID, v Vo
 }
 
 // Close ends the migration. If it is unfinished, the receiver keeps the data for an hour, so that a retry can resume.
-func (s *Sending) Close() {
+func (s *Migration) Close() {
 	if s.client != nil {
 		s.client.Close()
 	}
@@ -104,7 +104,7 @@ func (s *Sending) Close() {
 	}
 }
 
-func (s *Sending) call(ctx context.Context, m message) (r reply, err error) {
+func (s *Migration) call(ctx context.Context, m message) (r reply, err error) {
 	if err := s.client.Call(ctx, m, &r); err != nil {
 		return r, err
 	}
@@ -113,7 +113,7 @@ func (s *Sending) call(ctx context.Context, m message) (r reply, err error) {
 
 // Precopy sends the volume while programs still write to it, until little is left for Finish. It calls progress with a text such as "40%
 // of 2 GB".
-func (s *Sending) Approach(ctx context.Context, progress func(string)) error {
+func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
 	for range maxRounds {
 		began := time.Now()
 		if err := s.round(ctx, false, progress); err != nil {
@@ -128,7 +128,7 @@ func (s *Sending) Approach(ctx context.Context, progress func(string)) error {
 
 // Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
 // all data.
-func (s *Sending) Finish(ctx context.Context) error {
+func (s *Migration) Finish(ctx context.Context) error {
 	here, err := s.engine.VolumeFiles(ctx, s.name)
 	if err != nil {
 		return err
@@ -142,7 +142,7 @@ func (s *Sending) Finish(ctx context.Context) error {
 	return s.parent.MarkTransferred(s.parent.Data)
 }
 
-func (s *Sending) round(ctx context.Context, last bool, progress func(string)) error {
+func (s *Migration) round(ctx context.Context, last bool, progress func(string)) error {
 	defer context.AfterFunc(ctx, s.client.Close)()
 	var reported time.Time
 	s.source.Progress = func(r dirsync.Round) error {

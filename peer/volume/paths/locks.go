@@ -6,7 +6,7 @@ import (
 )
 
 // Locks has one exclusive lock for each volume of this node, held by whoever changes the volume. The zero value is ready for use.
-type Turns struct {
+type Locks struct {
 	mu      sync.Mutex // guards holders
 	holders map[string]*holder
 }
@@ -18,7 +18,7 @@ type holder struct {
 
 // Acquire waits for the lock of a volume, and returns a context for the work under the lock. It preempts the current holder by cancelling
 // that holder's context: when a node sends a volume again, its earlier connection is dead. The caller must call end to release the lock.
-func (l *Turns) Acquire(ctx context.Context, volume string) (own context.Context, end func()) {
+func (l *Locks) Acquire(ctx context.Context, volume string) (own context.Context, end func()) {
 	own, cancel := context.WithCancel(ctx)
 	next := &holder{cancel, make(chan struct{})}
 	for {
@@ -47,7 +47,7 @@ func (l *Turns) Acquire(ctx context.Context, volume string) (own context.Context
 }
 
 // IsLocked reports whether somebody holds the lock of a volume.
-func (l *Turns) IsLocked(volume string) bool {
+func (l *Locks) IsLocked(volume string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.holders[volume] != nil

@@ -19,7 +19,7 @@ func (r Recovering) VolumeFiles(ctx context.Context, name string) (runtime.Volum
 	if !errors.Is(err, runtime.ErrNoDirectory) {
 		return files, err
 	}
-	if err := dirsync.RecoverSwap(cmp.Or(files.Stands(), files.Dir)); err != nil {
+	if err := dirsync.RecoverSwap(cmp.Or(files.BoundDir(), files.Dir)); err != nil {
 		return files, err
 	}
 	return r.FilesDriver.VolumeFiles(ctx, name)

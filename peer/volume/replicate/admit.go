@@ -54,7 +54,7 @@ func updateReplicaState(p *paths.Parent, change func(*following)) error {
 
 // admit makes sure that the replicas in all lose no data by following the primary whose first message is m. It sets diverged files aside,
 // or fails with ErrNewer.
-func (rep *Copies) admit(ctx context.Context, m message, primary peer.ID, all []*snapshot.Store) error {
+func (rep *Replicator) admit(ctx context.Context, m message, primary peer.ID, all []*snapshot.Store) error {
 	for i, name := range m.Volumes {
 		at, err := snapshot.TimeOfStores(all[i : i+1])
 		if err != nil {
@@ -85,7 +85,7 @@ type admission struct {
 	timeline     timeline.Timeline
 }
 
-func (rep *Copies) admitOne(ctx context.Context, a admission) error {
+func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
 	var f following
 	if _, err := a.parent.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -121,7 +121,7 @@ const smallVolume = 1 << 30
 // saveDiverged exports a diverged replica to a new volume. lacking names the files that the primary lacks. Programs need all their files,
 // so it exports the others too, unless these are far larger or the disk is too small. left says that the replica is a demoted primary,
 // and only affects the description.
-func (rep *Copies) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
+func (rep *Replicator) saveDiverged(ctx context.Context, a admission, files dirsync.Manifest, lacking []string, left bool) error {
 	var all, needed int64
 	for _, item := range files {
 		all += item.Size
@@ -163,7 +163,7 @@ func quoteFew(names []string) string {
 
 // follower records, for the replicas of one connection, which primary they follow.
 type follower struct {
-	*Copies
+	*Replicator
 	first   message
 	tenures map[string]string // the tenure last saved on this connection, by volume
 	dirs    map[string]string // the data directories of the volumes, once their replicas have followed
@@ -224,7 +224,7 @@ func (m message) timeline(i int) timeline.Timeline {
 
 // historyNotifier returns a function that publishes an event when old snapshots of a volume are dropped early. A history at its size
 // limit drops some with each update, so the function publishes at most once an hour.
-func (rep *Copies) historyNotifier(volume string) func(string) {
+func (rep *Replicator) historyNotifier(volume string) func(string) {
 	var published time.Time
 	return func(text string) {
 		if published.IsZero() || time.Since(published) >= time.Hour {
@@ -235,7 +235,7 @@ func (rep *Copies) historyNotifier(volume string) func(string) {
 }
 
 // notify publishes a cluster event about a volume.
-func (rep *Copies) notify(volume string, t api.EventType, format string, args ...any) {
+func (rep *Replicator) notify(volume string, t api.EventType, format string, args ...any) {
 	if rep.cfg.Notify != nil {
 		rep.cfg.Notify(volume, t, fmt.Sprintf(format, args...))
 	}

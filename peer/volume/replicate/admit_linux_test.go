@@ -67,7 +67,7 @@ func TestWritesAfterAMoveAreSetAside(t *testing.T) {
 	primary.SetWriters()
 	_, err := primary.Update(t.Context(), last)
 	testkit.Must(t, err)
-	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
+	at, err := b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{Planned: true})
 	testkit.Must(t, err)
 	b.write(t, "log", "lines", "later")
 	primary.write(t, "db", "upload", "late")
@@ -83,7 +83,7 @@ func TestCopyBehindOtherDataIsNotCalledCurrent(t *testing.T) {
 	primary.update(t, b)
 	b.write(t, "db", "mine", "by hand")
 	out, _ := primary.Update(t.Context(), updateFor(b))
-	for _, why := range []error{out.Failed[b.Host.ID()], b.Hidden(t.Context(), volumes)} {
+	for _, why := range []error{out.Failed[b.Host.ID()], b.CheckPromotable(t.Context(), volumes)} {
 		if why == nil || errors.Is(why, replicate.ErrRefused) || !strings.Contains(why.Error(), b.At("db")) {
 			t.Errorf("got %v, want an error that names the directory, and keeps the copy listed", why)
 		}
@@ -97,7 +97,7 @@ func TestWholeCopyDoesNotFollowADamagedOne(t *testing.T) {
 	primary.settle(t, b, c)
 	files, err := filepath.Glob(filepath.Join(b.At("db"), "../orch-copy/files/*"))
 	testkit.Must(t, errors.Join(err, os.WriteFile(files[0], []byte("bad!"), 0o600)))
-	_, err = b.TakeAs(t.Context(), volumes, replicate.Taking{Damaged: true})
+	_, err = b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{Damaged: true})
 	testkit.Must(t, err)
 	c.tenure.Add(1)
 	testkit.Must(t, b.Host.Connect(t.Context(), peer.AddrInfo{ID: c.Host.ID(), Addrs: c.Host.Addrs()}))

@@ -49,7 +49,7 @@ type taken struct {
 
 // divergedFiles returns all files of a replica, and the sorted paths of those that its primary lacks. If the primary is too old to
 // compare files, all count as lacking.
-func (rep *Copies) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
+func (rep *Replicator) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
 	if files, err = manifestOf(a); err != nil {
 		return nil, nil, err
 	}
@@ -99,7 +99,7 @@ func manifestOf(a admission) (dirsync.Manifest, error) {
 }
 
 // serveComparison runs on the primary, and answers one comparison.
-func (rep *Copies) serveComparison(ctx context.Context, s *p2p.Stream) error {
+func (rep *Replicator) serveComparison(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := rep.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only compared for a node that asks on a data connection")
 	}

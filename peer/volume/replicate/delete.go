@@ -15,12 +15,12 @@ import (
 // Delete deletes a volume with its replica and snapshots, if the engine has labelled it with this incarnation. A host directory that the
 // volume is bound to stays. Unless why is [erase.Named], only incomplete data are deleted, and complete ones are set aside. After an
 // error, Delete can be called again.
-func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
+func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
 	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	named := why == erase.Named
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	// Recreate a missing data directory, since a replica may lie next to it.
-	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.Stands() == "" {
+	if errors.Is(err, runtime.ErrNoDirectory) && incarnation != 0 && files.Made == incarnation && files.BoundDir() == "" {
 		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
 		}
@@ -38,11 +38,11 @@ func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64,
 	case incarnation == 0, files.Made != incarnation && (files.Made != 0 || !named): // the volume is not the one that orch has created
 		return nil
 	}
-	stays := files.Stands() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
+	stays := files.BoundDir() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
 	if len(files.Writers) > 0 && !stays {
 		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
 	}
-	_, end := rep.cfg.Turns.Acquire(ctx, volume)
+	_, end := rep.cfg.Locks.Acquire(ctx, volume)
 	defer end()
 	p, err := paths.Open(files.Dir)
 	if err != nil {
@@ -71,7 +71,7 @@ func (rep *Copies) Delete(ctx context.Context, volume string, incarnation int64,
 }
 
 // reportHidden publishes an event that a volume is not deleted because this node cannot read it, and so cannot tell whether it has data.
-func (rep *Copies) reportHidden(ctx context.Context, volume string, why error) error {
+func (rep *Replicator) reportHidden(ctx context.Context, volume string, why error) error {
 	lost, err := rep.cfg.Engine.LostVolumes(ctx, []string{volume})
 	if err == nil && len(lost) == 0 {
 		rep.notify(volume, api.EventVolumeRemoved,
@@ -83,7 +83,7 @@ func (rep *Copies) reportHidden(ctx context.Context, volume string, why error) e
 
 // rescue sets aside the complete replica and the data of a volume that is about to be deleted. stays says that the data directory
 // survives the deletion, so that its data can stay where they are.
-func (rep *Copies) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
+func (rep *Replicator) rescue(ctx context.Context, volume string, p *paths.Parent, stays bool) error {
 	if err := rep.removeReplica(ctx, volume, p); err != nil || stays || p.IsEmpty(p.Data) {
 		return err
 	}

@@ -126,7 +126,7 @@ func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
 	last.Last = true
 	_, err := primary.Update(t.Context(), last)
 	testkit.Must(t, err)
-	at, err := b.TakeAs(t.Context(), volumes, replicate.Taking{Planned: true})
+	at, err := b.PromoteWith(t.Context(), volumes, replicate.PromoteOptions{Planned: true})
 	testkit.Must(t, err)
 	primary.write(t, "db", "compose.yaml", "edited")
 	primary.write(t, "db", ".env", "new")

@@ -48,7 +48,7 @@ func (g *volumeGroup) markTransferred(ctx context.Context) error {
 // Demote turns the volumes of a former primary into replicas, in place. It copies no data, so the replicas are complete at once, and all
 // have the same snapshot time. Files that the new primary lacks are set aside later, before it changes the replicas. Demote returns the
 // volumes that it has handled: it skips those that are lost or have a file system mounted in them. It can be called again after an error.
-func (rep *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
+func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
 	_, end := rep.lockVolumes(ctx, slices.Sorted(slices.Values(d.Volumes)))
 	defer end()
 	defer func() {
@@ -95,7 +95,7 @@ func (rep *Copies) Demote(ctx context.Context, d Demotion) (demoted []string, er
 
 // adopt turns the data of a volume into a replica with the snapshot time at, and leaves the volume empty. sent says that the data are
 // exactly those that this node has sent as that snapshot. Data without a timeline descend from no snapshot, and are set aside instead.
-func (rep *Copies) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
+func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -191,7 +191,7 @@ func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, erro
 
 // endAdoption finishes a demotion that f says is in progress: it removes the former data directory, whose files the replica has now. If a
 // program has created a file there at the last instant, the directory is set aside instead.
-func (rep *Copies) endAdoption(ctx context.Context, name string, p *paths.Parent, f following) error {
+func (rep *Replicator) endAdoption(ctx context.Context, name string, p *paths.Parent, f following) error {
 	if !f.Adopting {
 		return nil
 	}

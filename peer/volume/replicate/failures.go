@@ -20,7 +20,7 @@ type failureCounts struct {
 
 // reportAttempt counts the outcome of one attempt at background work on a volume. It reports repeated failures through Config.Fault, with
 // the text what before the error, and clears the report after a success.
-func (rep *Copies) reportAttempt(volume, what string, err error) {
+func (rep *Replicator) reportAttempt(volume, what string, err error) {
 	rep.failures.mu.Lock()
 	n := rep.failures.count[volume] + 1
 	if rep.failures.count[volume] = n; err == nil {

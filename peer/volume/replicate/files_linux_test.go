@@ -41,8 +41,8 @@ func (w *writer) FreezeProcesses(context.Context, []string, time.Duration) (runt
 
 // setFreezer gives a primary another Freezer.
 func (n *node) setFreezer(t *testing.T, f runtime.Freezer) {
-	n.Copies = replicate.Open(replicate.Config{
-		Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Turns: &paths.Turns{}, Aside: n.Saver(),
+	n.Replicator = replicate.Open(replicate.Config{
+		Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
 	})
 	t.Cleanup(n.Close)
 }
@@ -153,7 +153,7 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 	if after := photos(); len(before) != 2 || !slices.EqualFunc(after, before, untouched) {
 		t.Errorf("the copies have the photo as %v, want the two files that they had, %v", after, before)
 	}
-	if past, err := c.Past(t.Context(), "db"); err != nil || !slices.ContainsFunc(past, first.Equal) {
+	if past, err := c.Snapshots(t.Context(), "db"); err != nil || !slices.ContainsFunc(past, first.Equal) {
 		t.Errorf("the history has %v, %v, want %v in it", past, err, first)
 	}
 	primary.wantPromoted(t, b)

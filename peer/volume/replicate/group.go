@@ -21,7 +21,7 @@ const idleTimeout = 3 * time.Hour
 
 // volumeGroup is the primary's state for volumes that are snapshotted and replicated together.
 type volumeGroup struct {
-	*Copies
+	*Replicator
 	names   []string // the names of the volumes, sorted
 	tenures string   // the Known.Tenure of each volume when the group was created, joined
 	lock    chan struct{}
@@ -55,7 +55,7 @@ func (v *volume) close() { _, _ = v.data.Close(), v.parent.Close() }
 
 // lockGroup locks the volume group of an update, opens its volumes, and starts to connect to the nodes in u.To. The caller must call end
 // to unlock the group.
-func (rep *Copies) lockGroup(ctx context.Context, u Update) (g *volumeGroup, end func(), err error) {
+func (rep *Replicator) lockGroup(ctx context.Context, u Update) (g *volumeGroup, end func(), err error) {
 	names := slices.Sorted(slices.Values(u.Volumes))
 	if !isValidGroup(names) {
 		return nil, nil, fmt.Errorf("%.300q cannot be copied together", names)
@@ -91,7 +91,7 @@ func (rep *Copies) lockGroup(ctx context.Context, u Update) (g *volumeGroup, end
 // groupOf returns the group with exactly these volumes. It creates one if there is none, or if the volumes have had another primary
 // since. That closes all other groups with one of the volumes: if such a group were used again, its timeline would lack snapshots, or
 // claim those of another primary.
-func (rep *Copies) groupOf(names []string) (*volumeGroup, error) {
+func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
 	key, tenures := strings.Join(names, " "), ""
 	for _, name := range names {
 		tenures += rep.known(name).Tenure + " "
@@ -110,7 +110,7 @@ func (rep *Copies) groupOf(names []string) (*volumeGroup, error) {
 		}
 	}
 	g := &volumeGroup{
-		Copies: rep, names: names, tenures: tenures,
+		Replicator: rep, names: names, tenures: tenures,
 		lock: make(chan struct{}, 1), remotes: map[peer.ID]*remote{}, caughtUp: make(chan struct{}, 1),
 	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
@@ -170,7 +170,7 @@ func (g *volumeGroup) open(ctx context.Context) error {
 	return nil
 }
 
-func (rep *Copies) openVolume(ctx context.Context, name string, files runtime.VolumeFiles) (*volume, error) {
+func (rep *Replicator) openVolume(ctx context.Context, name string, files runtime.VolumeFiles) (*volume, error) {
 	p, err := paths.Open(files.Dir)
 	if err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func (rep *Copies) openVolume(ctx context.Context, name string, files runtime.Vo
 		_ = p.Close()
 		return nil, err
 	}
-	v := &volume{parent: p, data: data, dir: files.Stands()}
+	v := &volume{parent: p, data: data, dir: files.BoundDir()}
 	if v.timeline, err = timeline.Load(p); err == nil {
 		err = rep.removeReplica(ctx, name, p) // left over from when this node held a replica
 	}

@@ -14,23 +14,23 @@ import (
 // the replica.
 
 // markComplete records in a marker file that this node has a complete replica of a volume.
-func (rep *Copies) markComplete(volume string) {
-	rep.writeMarker(volume, fmt.Sprint(rep.known(volume).Life))
+func (rep *Replicator) markComplete(volume string) {
+	rep.writeMarker(volume, fmt.Sprint(rep.known(volume).Incarnation))
 }
 
 // markGone empties the marker file of a volume, since this node is no longer expected to have a complete replica.
-func (rep *Copies) markGone(volume string) { rep.writeMarker(volume, "") }
+func (rep *Replicator) markGone(volume string) { rep.writeMarker(volume, "") }
 
 // reportIfLost is called when this node finds no complete replica of a volume. It publishes an event if the marker says that it had one.
-func (rep *Copies) reportIfLost(volume string) {
-	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Life) {
+func (rep *Replicator) reportIfLost(volume string) {
+	if rep.markedIncarnation(volume) == fmt.Sprint(rep.known(volume).Incarnation) {
 		rep.notify(volume, api.EventVolumeDamaged,
 			"its copy has gone with all earlier moments, as after docker volume prune, and is made anew")
 		rep.markGone(volume)
 	}
 }
 
-func (rep *Copies) markedIncarnation(volume string) string {
+func (rep *Replicator) markedIncarnation(volume string) string {
 	if rep.cfg.Dir == "" {
 		return ""
 	}
@@ -38,7 +38,7 @@ func (rep *Copies) markedIncarnation(volume string) string {
 	return string(b)
 }
 
-func (rep *Copies) writeMarker(volume, incarnation string) {
+func (rep *Replicator) writeMarker(volume, incarnation string) {
 	if rep.cfg.Dir == "" || rep.markedIncarnation(volume) == incarnation {
 		return
 	}

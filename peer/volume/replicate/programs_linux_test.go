@@ -64,9 +64,9 @@ func TestPrograms(t *testing.T) {
 
 // rig is a node with a Docker engine, and another one whose volumes are only directories.
 type rig struct {
-	primary *replicate.Copies
+	primary *replicate.Replicator
 	to      *volumetest.Node
-	copy    *replicate.Copies
+	copy    *replicate.Replicator
 	volume  string
 }
 
@@ -74,7 +74,7 @@ func newRig(t testing.TB) *rig {
 	t.Helper()
 	volume := "orch-test-" + strings.ToLower(rand.Text()[:8])
 	d, err := docker.New(docker.Config{
-		Cluster: volume, Node: "node", Allow: []string{"host-mounts"}, Warden: filepath.Join(t.TempDir(), "warden"),
+		Cluster: volume, Node: "node", Allow: []string{"host-mounts"}, FenceDir: filepath.Join(t.TempDir(), "warden"),
 	})
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = exec.Command("docker", "volume", "rm", "-f", volume).Run() })
@@ -82,11 +82,11 @@ func newRig(t testing.TB) *rig {
 	nodes := volumetest.New(t, 2)
 	r := &rig{to: nodes[1], volume: volume}
 	config := replicate.Config{
-		Engine: d, Freezer: d, Links: nodes[0].Links, Log: testkit.Quiet(), Turns: &paths.Turns{},
-		Prepare: func(context.Context, string) error { return nil }, Takes: func(string, peer.ID) (int64, bool) { return 1, true },
+		Engine: d, Freezer: d, Links: nodes[0].Links, Log: testkit.Quiet(), Locks: &paths.Locks{},
+		Prepare: func(context.Context, string) error { return nil }, Accepts: func(string, peer.ID) (int64, bool) { return 1, true },
 	}
 	r.primary = replicate.Open(config)
-	config.Engine, config.Freezer, config.Links, config.Turns = nodes[1].Engine, nil, nodes[1].Links, &paths.Turns{}
+	config.Engine, config.Freezer, config.Links, config.Locks = nodes[1].Engine, nil, nodes[1].Links, &paths.Locks{}
 	r.copy = replicate.Open(config)
 	t.Cleanup(func() { r.primary.Close(); r.copy.Close() })
 	return r
@@ -156,7 +156,7 @@ func (r *rig) update(t testing.TB) replicate.Updated {
 // check promotes the replica, and has the program check its data. The next update makes a new replica.
 func (r *rig) check(t testing.TB, p volumetest.Program) string {
 	t.Helper()
-	_, err := r.copy.Take(t.Context(), []string{r.volume})
+	_, err := r.copy.Promote(t.Context(), []string{r.volume})
 	testkit.Must(t, err)
 	defer func() { testkit.Must(t, r.to.RemoveVolume(t.Context(), r.volume, 0)) }()
 	return run(t, append([]string{"docker"}, inContainer(p, r.to.At(r.volume), "-e", "CHECK=1")...)...)

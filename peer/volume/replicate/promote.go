@@ -21,7 +21,7 @@ import (
 
 // SnapshotTime returns the time of the snapshot that this node's replicas of a volume group share, or the zero time if one of them is not
 // complete. volumes must be all volumes of the group.
-func (rep *Copies) Moment(ctx context.Context, volumes []string) (at time.Time, err error) {
+func (rep *Replicator) SnapshotTime(ctx context.Context, volumes []string) (at time.Time, err error) {
 	roots, err := rep.openReplicas(ctx, volumes)
 	if err != nil || len(roots) == 0 {
 		return at, err
@@ -31,7 +31,7 @@ func (rep *Copies) Moment(ctx context.Context, volumes []string) (at time.Time, 
 }
 
 // PromoteOptions says under which conditions replicas are promoted.
-type Taking struct {
+type PromoteOptions struct {
 	Planned bool // a planned move: the primary has just verified and updated the replicas, so they are not read again
 	Damaged bool // a user accepts the replicas even if files are damaged or missing
 }
@@ -39,16 +39,16 @@ type Taking struct {
 // Promote turns the replicas of a volume group into plain volumes that tasks can use, and returns their snapshot time. Their older
 // snapshots are dropped, and no primary can update them any more. If Promote fails or the node crashes, SnapshotTime still returns the
 // same time, and Promote can be called again, until a task has changed the data.
-func (rep *Copies) Take(ctx context.Context, volumes []string) (time.Time, error) {
-	return rep.TakeAs(ctx, volumes, Taking{})
+func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time, error) {
+	return rep.PromoteWith(ctx, volumes, PromoteOptions{})
 }
 
 // PromoteWith is [Replicator.Promote] with options, for a planned move or for damaged replicas.
-func (rep *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at time.Time, err error) {
+func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how PromoteOptions) (at time.Time, err error) {
 	volumes = slices.Sorted(slices.Values(volumes))
 	_, end := rep.lockVolumes(ctx, volumes) // an old primary that reconnects has to wait
 	defer end()
-	if at, err = rep.Moment(ctx, volumes); err != nil {
+	if at, err = rep.SnapshotTime(ctx, volumes); err != nil {
 		return at, err
 	}
 	if at.IsZero() {
@@ -125,7 +125,7 @@ func (rep *Copies) TakeAs(ctx context.Context, volumes []string, how Taking) (at
 // Revive repairs a volume of which this node is the primary, but which has a complete replica next to it. That happens when the machine
 // is restored from a backup made while it held a replica. If the volume is empty, Revive promotes the replica; its data are old then, and
 // newer replicas refuse to follow it. If the volume has data, Revive sets the replica aside, since no listing would show it.
-func (rep *Copies) Revive(ctx context.Context, volume string, how Taking) error {
+func (rep *Replicator) Revive(ctx context.Context, volume string, how PromoteOptions) error {
 	hollow, hidden := false, false
 	_ = rep.withParent(ctx, volume, func(p *paths.Parent) error { // whoever uses the volume next reports the error
 		status, _, err := statusOf(p)
@@ -134,14 +134,14 @@ func (rep *Copies) Revive(ctx context.Context, volume string, how Taking) error 
 		return err
 	})
 	if hidden {
-		_, end := rep.cfg.Turns.Acquire(ctx, volume)
+		_, end := rep.cfg.Locks.Acquire(ctx, volume)
 		defer end()
 		return rep.Vacate(ctx, volume)
 	}
 	if !hollow {
 		return nil
 	}
-	if _, err := rep.TakeAs(ctx, []string{volume}, how); err != nil {
+	if _, err := rep.PromoteWith(ctx, []string{volume}, how); err != nil {
 		return fmt.Errorf("volume %s is empty, as if this node was set back, and the copy beside it cannot be used: %w", volume, err)
 	}
 	return nil
@@ -179,7 +179,7 @@ func installTrees(parents []*paths.Parent, all []*snapshot.Store) error {
 
 // CheckPromotable returns why the replica of one of the volumes can be neither promoted nor updated: somebody has put data into the
 // volume itself, or its directory is missing. It returns nil if neither is the case.
-func (rep *Copies) Hidden(ctx context.Context, volumes []string) (why error) {
+func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) (why error) {
 	for _, name := range volumes {
 		err := rep.withParent(ctx, name, func(p *paths.Parent) error {
 			if status, _, _ := statusOf(p); status == complete && !p.IsEmpty(p.Data) {
@@ -196,7 +196,7 @@ func (rep *Copies) Hidden(ctx context.Context, volumes []string) (why error) {
 
 // Damaged lists the files in the replicas of the volumes that are missing, have the wrong size, or are known to differ from their
 // checksums. It does not verify the other files.
-func (rep *Copies) Damaged(ctx context.Context, volumes []string) ([]string, error) {
+func (rep *Replicator) Damaged(ctx context.Context, volumes []string) ([]string, error) {
 	return rep.damaged(ctx, volumes, false)
 }
 
@@ -210,7 +210,7 @@ const (
 var errLarge = errors.New("the copy is too large to be read now")
 
 // damaged implements [Replicator.Damaged]. With read, it first verifies the replicas of up to quickBytes against their checksums.
-func (rep *Copies) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
+func (rep *Replicator) damaged(ctx context.Context, volumes []string, read bool) (all []string, err error) {
 	roots, err := rep.openReplicas(ctx, volumes)
 	defer closeRoots(roots)
 	for _, root := range slices.DeleteFunc(slices.Clone(roots), snapshot.Consumed) {
@@ -237,7 +237,7 @@ func (rep *Copies) damaged(ctx context.Context, volumes []string, read bool) (al
 // initPrimary saves the timeline of a volume that has just been promoted at the snapshot at, before any task writes to it. With read it
 // also saves checksums of its files, for later comparisons with diverged replicas. If the data are damaged, the timeline includes no
 // earlier snapshot, so that every other replica sets aside the files that it has intact.
-func (rep *Copies) initPrimary(ctx context.Context, p *paths.Parent, at time.Time, read, damaged bool) error {
+func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time.Time, read, damaged bool) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err

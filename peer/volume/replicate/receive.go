@@ -23,7 +23,7 @@ import (
 const replicaDir = paths.ReplicaDir
 
 // serve handles the stream on which a primary replicates one volume group to this node.
-func (rep *Copies) serve(ctx context.Context, s *p2p.Stream) error {
+func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
 	primary, ok := rep.cfg.Links.NodeOf(s)
 	if !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
@@ -90,8 +90,8 @@ func startKeepalive(out *gob.Encoder) (end func()) {
 }
 
 // accepts returns the incarnation of a volume if this node should hold a replica of it for that primary, and an error otherwise.
-func (rep *Copies) accepts(name string, primary peer.ID) (incarnation int64, err error) {
-	incarnation, ok := rep.cfg.Takes(name, primary)
+func (rep *Replicator) accepts(name string, primary peer.ID) (incarnation int64, err error) {
+	incarnation, ok := rep.cfg.Accepts(name, primary)
 	if !ok {
 		return 0, fmt.Errorf("it is not to have a copy of volume %s from there, as far as it knows", name)
 	}
@@ -99,10 +99,10 @@ func (rep *Copies) accepts(name string, primary peer.ID) (incarnation int64, err
 }
 
 // lockVolumes acquires the locks of several volumes, in the given order. The returned context ends when one of them is preempted.
-func (rep *Copies) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
+func (rep *Replicator) lockVolumes(ctx context.Context, volumes []string) (own context.Context, end func()) {
 	var ends []func()
 	for _, name := range volumes {
-		ctx, end = rep.cfg.Turns.Acquire(ctx, name)
+		ctx, end = rep.cfg.Locks.Acquire(ctx, name)
 		ends = append(ends, end)
 	}
 	return ctx, func() {
@@ -120,7 +120,7 @@ func closeAll(all []*snapshot.Store) {
 
 // receive handles a primary's first message: it opens or creates the replicas, checks that they may follow the primary, and returns them
 // with the reply that describes them. The caller must close the stores unless there is an error.
-func (rep *Copies) receive(ctx context.Context, m message, primary peer.ID) (all []*snapshot.Store, has reply, err error) {
+func (rep *Replicator) receive(ctx context.Context, m message, primary peer.ID) (all []*snapshot.Store, has reply, err error) {
 	for _, job := range m.Jobs {
 		if err := rep.cfg.Prepare(ctx, job); err != nil {
 			return nil, has, err
@@ -196,7 +196,7 @@ func openStore(p *paths.Parent, alive func() error) (*snapshot.Store, error) {
 
 // receiveDeltas stores the steps that the primary sends, until the stream ends or fails. For each message that ends a delta it calls
 // prepare, replies, and then commits the snapshot.
-func (rep *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error) error {
+func (rep *Replicator) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out *gob.Encoder, prepare func(message) error) error {
 	var failure error // kept until the end of the delta, since the primary reads no reply before
 	var data []byte   // a buffer that all steps reuse
 	ahead := nameBatches{}
@@ -240,7 +240,7 @@ func (rep *Copies) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, out 
 }
 
 // commitOrAbort calls [snapshot.CommitOrAbort] while no view is being created.
-func (rep *Copies) commitOrAbort(all []*snapshot.Store) error {
+func (rep *Replicator) commitOrAbort(all []*snapshot.Store) error {
 	rep.changing.RLock()
 	defer rep.changing.RUnlock()
 	return snapshot.CommitOrAbort(all)
@@ -267,7 +267,7 @@ func prepare(all []*snapshot.Store, m message) error {
 }
 
 // openReplicas opens the replica directories of the volumes. It returns none if one of the volumes has no replica or has foreign data.
-func (rep *Copies) openReplicas(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
+func (rep *Replicator) openReplicas(ctx context.Context, volumes []string) (roots []*os.Root, err error) {
 	for _, name := range volumes {
 		root, err := rep.replicaRoot(ctx, name)
 		if root == nil || err != nil {
@@ -285,7 +285,7 @@ func closeRoots(roots []*os.Root) {
 	}
 }
 
-func (rep *Copies) replicaRoot(ctx context.Context, name string) (*os.Root, error) {
+func (rep *Replicator) replicaRoot(ctx context.Context, name string) (*os.Root, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) {
 		return nil, nil

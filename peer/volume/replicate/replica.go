@@ -23,13 +23,13 @@ import (
 
 // Known is what the cluster's table says about a volume on this node.
 type Known struct {
-	Node   string    // the name of this node
-	Life   int64     // the incarnation in this node's volume record
-	Tenure string    // identifies the choice of the current primary; changes with each move and failover
-	Left   time.Time // when tasks moved away from this node's volume; zero if it never was the primary
+	Node        string    // the name of this node
+	Incarnation int64     // the incarnation in this node's volume record
+	Tenure      string    // identifies the choice of the current primary; changes with each move and failover
+	Left        time.Time // when tasks moved away from this node's volume; zero if it never was the primary
 }
 
-func (rep *Copies) known(volume string) Known {
+func (rep *Replicator) known(volume string) Known {
 	if rep.cfg.Known == nil {
 		return Known{}
 	}
@@ -37,7 +37,7 @@ func (rep *Copies) known(volume string) Known {
 }
 
 // withParent calls do with the open parent directory of a volume.
-func (rep *Copies) withParent(ctx context.Context, volume string, do func(*paths.Parent) error) error {
+func (rep *Replicator) withParent(ctx context.Context, volume string, do func(*paths.Parent) error) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func statusOf(p *paths.Parent) (status replicaStatus, at time.Time, err error) {
 
 // prepareVolume makes a volume ready to have a replica next to it: it creates the volume if it is missing, and empties it if orch may. It
 // returns the parent directory, which the caller must close, and the incarnation with which the engine has labelled the volume.
-func (rep *Copies) prepareVolume(ctx context.Context, v api.Volume, primary peer.ID) (p *paths.Parent, made int64, err error) {
+func (rep *Replicator) prepareVolume(ctx context.Context, v api.Volume, primary peer.ID) (p *paths.Parent, made int64, err error) {
 	name := v.Source
 	if !api.ValidVolumeName(name) {
 		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
@@ -105,7 +105,7 @@ func (rep *Copies) prepareVolume(ctx context.Context, v api.Volume, primary peer
 	known := rep.known(name)
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 	// Do not recreate a missing directory: it would be on the wrong disk, and hidden once the right one is mounted.
-	if errors.Is(err, runtime.ErrNoDirectory) && rep.markedIncarnation(name) == fmt.Sprint(known.Life) {
+	if errors.Is(err, runtime.ErrNoDirectory) && rep.markedIncarnation(name) == fmt.Sprint(known.Incarnation) {
 		return nil, 0, fmt.Errorf("%w: mount its disk; or orch volume rm %s --node %s gives that copy up", err, name, known.Node)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -135,7 +135,7 @@ const promotionGrace = 10 * time.Minute
 
 // emptyVolume empties a volume that is to have a replica next to it. Data that orch or its tasks have left there become the replica. It
 // fails if the volume has somebody else's data, or was just promoted.
-func (rep *Copies) emptyVolume(ctx context.Context, name string, p *paths.Parent) error {
+func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Parent) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -185,13 +185,13 @@ var (
 
 // Vacate removes the replica of a volume that is about to get data from elsewhere, and sets it aside if it is complete. The caller must
 // hold the lock of the volume.
-func (rep *Copies) Vacate(ctx context.Context, volume string) error {
+func (rep *Replicator) Vacate(ctx context.Context, volume string) error {
 	return rep.withParent(ctx, volume, func(p *paths.Parent) error { return rep.removeReplica(ctx, volume, p) })
 }
 
 // removeReplica removes the replica next to a volume, because tasks use the volume or a new replica is about to be made. If the replica
 // is complete, or was until its index got damaged, its data are set aside first.
-func (rep *Copies) removeReplica(ctx context.Context, name string, p *paths.Parent) error {
+func (rep *Replicator) removeReplica(ctx context.Context, name string, p *paths.Parent) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -238,7 +238,7 @@ func (rep *Copies) removeReplica(ctx context.Context, name string, p *paths.Pare
 }
 
 // detach turns the replica next to a volume into a plain tree, at [snapshot.DetachedTree] in the replica's directory.
-func (rep *Copies) detach(ctx context.Context, name string, p *paths.Parent) error {
+func (rep *Replicator) detach(ctx context.Context, name string, p *paths.Parent) error {
 	s, err := openStore(p, ctx.Err)
 	if err != nil {
 		return err
@@ -255,7 +255,7 @@ func (rep *Copies) detach(ctx context.Context, name string, p *paths.Parent) err
 }
 
 // notifyHistoryEnds publishes an event that the older snapshots of a replica are about to be dropped, if it has any.
-func (rep *Copies) notifyHistoryEnds(name string, p *paths.Parent) {
+func (rep *Replicator) notifyHistoryEnds(name string, p *paths.Parent) {
 	_ = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error { // no event if the snapshots cannot be listed
 		times, err := snapshot.List(root)
 		if len(times) > 1 {
@@ -268,7 +268,7 @@ func (rep *Copies) notifyHistoryEnds(name string, p *paths.Parent) {
 }
 
 // IsEmpty reports whether a volume is known to have no data.
-func (rep *Copies) IsEmpty(ctx context.Context, volume string) (empty bool, err error) {
+func (rep *Replicator) IsEmpty(ctx context.Context, volume string) (empty bool, err error) {
 	err = rep.withParent(ctx, volume, func(p *paths.Parent) error {
 		has, err := p.Content()
 		empty = has == paths.Empty
@@ -278,7 +278,7 @@ func (rep *Copies) IsEmpty(ctx context.Context, volume string) (empty bool, err 
 }
 
 // Inspect returns those of the volumes that the engine does not have, and for each of the others up to maxMounts mount points below it.
-func (rep *Copies) Inspect(ctx context.Context, volumes []string) (lost []string, below map[string][]string, err error) {
+func (rep *Replicator) Inspect(ctx context.Context, volumes []string) (lost []string, below map[string][]string, err error) {
 	below = map[string][]string{}
 	for _, name := range volumes {
 		files, err := rep.cfg.Engine.VolumeFiles(ctx, name)

@@ -30,14 +30,14 @@ type Config struct {
 	// Freezer freezes containers while the last changes for a snapshot are read. Without it, programs that write meanwhile can cause a
 	// snapshot of a state that the volume never had.
 	Freezer runtime.Freezer
-	Links   *tunnel.Links
+	Links   *tunnel.Tunnel
 	// Prepare fetches what the tasks of a job need to start on this node, such as images.
 	Prepare func(ctx context.Context, job string) error
 	// Accepts reports whether this node should hold a replica of the volume for the given primary. It also returns the incarnation with
 	// which the engine creates the volume if it is missing.
-	Takes func(volume string, primary peer.ID) (incarnation int64, ok bool)
-	Turns *paths.Turns  // the per-volume locks, shared with package migrate
-	Aside *aside.Keeper // preserves the data that replication would overwrite
+	Accepts func(volume string, primary peer.ID) (incarnation int64, ok bool)
+	Locks   *paths.Locks // the per-volume locks, shared with package migrate
+	Aside   *aside.Saver // preserves the data that replication would overwrite
 	// Known returns what the cluster's table says about a volume on this node.
 	Known func(volume string) Known
 	// Fault reports to the cluster what this node keeps failing to do with a volume. An empty text clears the report.
@@ -51,7 +51,7 @@ type Config struct {
 
 // Replicator plays both roles of replication on a node: it sends snapshots of the volumes of which the node is the primary, and keeps the
 // node's replicas of other volumes.
-type Copies struct {
+type Replicator struct {
 	cfg Config
 
 	mu     sync.Mutex // guards groups and closed
@@ -66,15 +66,15 @@ type Copies struct {
 }
 
 // Open returns a Replicator that serves other nodes' requests. The caller must call Close before it closes cfg.Links.
-func Open(cfg Config) *Copies {
-	rep := &Copies{cfg: cfg, groups: map[string]*volumeGroup{}, failures: failureCounts{count: map[string]int{}}}
-	cfg.Links.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Answer: rep.serve})
-	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Answer: rep.serveComparison})
+func Open(cfg Config) *Replicator {
+	rep := &Replicator{cfg: cfg, groups: map[string]*volumeGroup{}, failures: failureCounts{count: map[string]int{}}}
+	cfg.Links.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Serve: rep.serve})
+	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: rep.serveComparison})
 	return rep
 }
 
 // Close stops sending to other nodes, and waits until all outgoing connections are closed.
-func (rep *Copies) Close() {
+func (rep *Replicator) Close() {
 	rep.mu.Lock()
 	rep.closed = true
 	for _, g := range rep.groups {
@@ -156,8 +156,8 @@ type Update struct {
 	MaxPause time.Duration // how long containers may be frozen
 	// Last says that the tasks have stopped, and that a replica is about to be promoted. The update then rereads every file that may have
 	// had a write in flight, however long that takes.
-	Last bool
-	Tell func(string) // is called often with the progress of an initial sync; may be nil
+	Last     bool
+	Progress func(string) // is called often with the progress of an initial sync; may be nil
 }
 
 // Updated is the result of an update.
@@ -171,7 +171,7 @@ type Updated struct {
 
 // Update takes a snapshot of a volume group and sends it to the replicas. If no replica is in sync yet, it waits for the initial sync of
 // the first. Further initial syncs run in the background, and Updated.Failed has their progress.
-func (rep *Copies) Update(ctx context.Context, u Update) (out Updated, err error) {
+func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err error) {
 	g, end, err := rep.lockGroup(ctx, u)
 	if err != nil {
 		return out, err
@@ -183,9 +183,9 @@ func (rep *Copies) Update(ctx context.Context, u Update) (out Updated, err error
 		}
 	}
 	g.sent = 0
-	g.awaitFirstReplica(ctx, u.Tell)
+	g.awaitFirstReplica(ctx, u.Progress)
 	if out.At, out.Pause, err = g.update(ctx, u); g.reconnect(u) { // all connections were dead, as after a restart of the nodes
-		g.awaitFirstReplica(ctx, u.Tell)
+		g.awaitFirstReplica(ctx, u.Progress)
 		out.At, out.Pause, err = g.update(ctx, u)
 	}
 	out.Sent, out.Made, out.Failed = g.sent, map[peer.ID]map[string]int64{}, map[peer.ID]error{}

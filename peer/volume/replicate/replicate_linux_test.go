@@ -24,7 +24,7 @@ import (
 )
 
 type node struct {
-	*replicate.Copies
+	*replicate.Replicator
 	*volumetest.Node
 	frozen  int          // how often containers were frozen
 	holding bool         // containers are frozen now
@@ -62,11 +62,11 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	t.Helper()
 	for _, one := range volumetest.New(t, n) {
 		n := &node{Node: one}
-		n.Copies = replicate.Open(replicate.Config{
+		n.Replicator = replicate.Open(replicate.Config{
 			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(),
-			Turns: &paths.Turns{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
+			Locks: &paths.Locks{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
 			Known:   func(string) replicate.Known { return replicate.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
-			Prepare: func(context.Context, string) error { return nil }, Takes: func(name string, _ peer.ID) (int64, bool) {
+			Prepare: func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
 			},
 		})
@@ -140,7 +140,7 @@ func updateFor(to ...*node) replicate.Update {
 
 func (n *node) snapshotTime(t *testing.T) time.Time {
 	t.Helper()
-	at, err := n.Moment(t.Context(), volumes)
+	at, err := n.SnapshotTime(t.Context(), volumes)
 	testkit.Must(t, err)
 	return at
 }
@@ -148,7 +148,7 @@ func (n *node) snapshotTime(t *testing.T) time.Time {
 // promote turns the replicas into plain volumes, and returns their snapshot time.
 func (n *node) promote(t *testing.T) time.Time {
 	t.Helper()
-	at, err := n.Take(t.Context(), volumes)
+	at, err := n.Promote(t.Context(), volumes)
 	testkit.Must(t, err)
 	return at
 }
@@ -193,7 +193,7 @@ func TestCopies(t *testing.T) {
 		!at.Equal(second.At) || !b.snapshotTime(t).Equal(at) {
 		t.Errorf("the copy has %q of %v, want that of %v", got, at, second.At)
 	}
-	if again, err := b.Take(t.Context(), volumes); err != nil || !again.Equal(at) || b.read(t, "db", "rows") != "2" {
+	if again, err := b.Promote(t.Context(), volumes); err != nil || !again.Equal(at) || b.read(t, "db", "rows") != "2" {
 		t.Errorf("the second time: %v, %v", again, err)
 	}
 	b.write(t, "db", "rows", "4")
@@ -365,7 +365,7 @@ func TestRestore(t *testing.T) {
 		testkit.Must(t, os.Remove(filepath.Join(primary.At("db"), "only"+rows)))
 	}
 	primary.settle(t, b)
-	past, err := b.Past(t.Context(), "db")
+	past, err := b.Snapshots(t.Context(), "db")
 	testkit.Must(t, err)
 	for _, at := range times {
 		if !slices.ContainsFunc(past, at.Equal) {
@@ -383,7 +383,7 @@ func TestRestore(t *testing.T) {
 	if got := b.read(t, "old", "rows"); got != "mine" {
 		t.Errorf("after an update of the copy, what was restored has %q", got)
 	}
-	if at, err := b.Take(t.Context(), volumes); err != nil || !at.Equal(last.At) || b.read(t, "db", "rows") != "4" {
+	if at, err := b.Promote(t.Context(), volumes); err != nil || !at.Equal(last.At) || b.read(t, "db", "rows") != "4" {
 		t.Errorf("after a restore, the copy has %q of %v, %v", b.read(t, "db", "rows"), at, err)
 	}
 

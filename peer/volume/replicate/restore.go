@@ -18,7 +18,7 @@ import (
 
 // Snapshots returns the times of the snapshots of a volume that [Replicator.Restore] can restore on this node, the oldest first. It
 // returns none if this node has no complete replica.
-func (rep *Copies) Past(ctx context.Context, volume string) ([]time.Time, error) {
+func (rep *Replicator) Snapshots(ctx context.Context, volume string) ([]time.Time, error) {
 	var times []time.Time
 	err := rep.withParent(ctx, volume, func(p *paths.Parent) error {
 		if status, _, err := statusOf(p); status != complete {
@@ -36,15 +36,15 @@ func (rep *Copies) Past(ctx context.Context, volume string) ([]time.Time, error)
 }
 
 // OnSameDisk returns the definition of a volume named as, whose data will be on the same disk as those of the given volume.
-func (rep *Copies) Beside(ctx context.Context, volume, as string) (api.Volume, error) {
+func (rep *Replicator) OnSameDisk(ctx context.Context, volume, as string) (api.Volume, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	return aside.OnSameDisk(files, as), err
 }
 
 // Restore fills the empty volume named as with the snapshot that this node's replica of volume has for the time at. The replica does not
 // change, and can be updated meanwhile. The caller must have created the new volume as [Replicator.OnSameDisk] defines it.
-func (rep *Copies) Restore(ctx context.Context, volume, as string, at time.Time) error {
-	ctx, end := rep.cfg.Turns.Acquire(ctx, as)
+func (rep *Replicator) Restore(ctx context.Context, volume, as string, at time.Time) error {
+	ctx, end := rep.cfg.Locks.Acquire(ctx, as)
 	defer end()
 	from, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {

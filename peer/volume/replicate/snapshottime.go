@@ -69,7 +69,7 @@ func (g *volumeGroup) recordInTimelines(at time.Time) {
 }
 
 // now returns the time of this node's wall clock.
-func (rep *Copies) now() time.Time {
+func (rep *Replicator) now() time.Time {
 	if rep.cfg.Now != nil {
 		return rep.cfg.Now().Round(0)
 	}

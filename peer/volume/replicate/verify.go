@@ -15,7 +15,7 @@ import (
 // is damaged. It records the damage with the replica, so that the next updates repair it. The replica can be updated meanwhile. Verify
 // calls progress with the bytes read and the total, and stops if that returns an error. It fails with ErrNoReplica unless the replica is
 // complete.
-func (rep *Copies) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
+func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
 	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return nil, err
@@ -25,7 +25,7 @@ func (rep *Copies) Verify(ctx context.Context, volume string, progress func(read
 	damaged, err = snapshot.Verify(ctx, root, progress)
 	switch {
 	case errors.Is(err, snapshot.ErrIncomplete):
-		return nil, ErrNoCopy
+		return nil, ErrNoReplica
 	case errors.Is(err, snapshot.ErrDamaged):
 		damaged, err = []string{"."}, nil
 	}
@@ -41,7 +41,7 @@ func (rep *Copies) Verify(ctx context.Context, volume string, progress func(read
 }
 
 // LostHistory returns a sentence for users if Verify has found damage in the older snapshots of a volume's replica, and otherwise "".
-func (rep *Copies) LostHistory(ctx context.Context, volume string) string {
+func (rep *Replicator) LostHistory(ctx context.Context, volume string) string {
 	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return ""
@@ -64,7 +64,7 @@ func historyDamaged(volume string) string {
 }
 
 // Verified returns when Verify last read the replica of a volume to its end, or the zero time.
-func (rep *Copies) Verified(ctx context.Context, volume string) (time.Time, error) {
+func (rep *Replicator) Verified(ctx context.Context, volume string) (time.Time, error) {
 	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return time.Time{}, err
@@ -74,7 +74,7 @@ func (rep *Copies) Verified(ctx context.Context, volume string) (time.Time, erro
 }
 
 // Check returns an error unless the replica of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.
-func (rep *Copies) Check(ctx context.Context, volume string) error {
+func (rep *Replicator) Check(ctx context.Context, volume string) error {
 	root, err := rep.openReplica(ctx, volume)
 	if err != nil {
 		return err
@@ -89,16 +89,16 @@ func (rep *Copies) Check(ctx context.Context, volume string) error {
 	}
 	at, err := snapshot.Time([]*os.Root{root})
 	if err == nil && at.IsZero() {
-		err = ErrNoCopy
+		err = ErrNoReplica
 	}
 	return err
 }
 
 // openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.
-func (rep *Copies) openReplica(ctx context.Context, volume string) (*os.Root, error) {
+func (rep *Replicator) openReplica(ctx context.Context, volume string) (*os.Root, error) {
 	root, err := rep.replicaRoot(ctx, volume)
 	if root == nil && err == nil {
-		err = ErrNoCopy
+		err = ErrNoReplica
 	}
 	return root, err
 }

@@ -21,12 +21,12 @@ import (
 const viewsDir = "orch-views"
 
 // ErrNoReplica says that this node has no complete replica of a volume.
-var ErrNoCopy = errors.New("this node has no whole copy")
+var ErrNoReplica = errors.New("this node has no whole copy")
 
 // View creates read-only trees of this node's replicas of the volumes, all at the same instant, for tasks to mount. It returns their
 // directories by volume. Nobody may write to them. They do not change until DropViews removes them, or View is called again with the same
 // name.
-func (rep *Copies) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
+func (rep *Replicator) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
 	p, err := rep.openViews(ctx)
 	if err != nil {
 		return nil, err
@@ -49,13 +49,13 @@ func (rep *Copies) View(ctx context.Context, name string, volumes []string) (dir
 }
 
 // view creates a view of one volume's replica in the new directory dir of p.
-func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
+func (rep *Replicator) view(ctx context.Context, volume string, p *paths.Parent, dir string) error {
 	from, err := rep.replicaRoot(ctx, volume)
 	if err != nil {
 		return err
 	}
 	if from == nil {
-		return ErrNoCopy
+		return ErrNoReplica
 	}
 	s, err := snapshot.Open(from, ctx.Err)
 	if err != nil {
@@ -72,7 +72,7 @@ func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir
 	defer to.Close()
 	switch err := s.View(to); {
 	case errors.Is(err, snapshot.ErrIncomplete):
-		return ErrNoCopy
+		return ErrNoReplica
 	case errors.Is(err, syscall.EXDEV):
 		return errors.New("it stands for a directory, and the copy of that is on another disk than the volumes of the engine: " +
 			"tasks cannot read it")
@@ -82,7 +82,7 @@ func (rep *Copies) view(ctx context.Context, volume string, p *paths.Parent, dir
 }
 
 // openViews opens the directory that contains viewsDir. The caller must close it.
-func (rep *Copies) openViews(ctx context.Context) (*paths.Parent, error) {
+func (rep *Replicator) openViews(ctx context.Context) (*paths.Parent, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, runtime.EngineVolume)
 	if err != nil {
 		return nil, fmt.Errorf("volume %s: %w", runtime.EngineVolume, err)
@@ -91,7 +91,7 @@ func (rep *Copies) openViews(ctx context.Context) (*paths.Parent, error) {
 }
 
 // DropViews removes the views for which keep returns false, given their name and creation time. some is false only if no view is left.
-func (rep *Copies) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (some bool, err error) {
+func (rep *Replicator) DropViews(ctx context.Context, keep func(name string, made time.Time) bool) (some bool, err error) {
 	p, err := rep.openViews(ctx)
 	if err != nil {
 		return true, err

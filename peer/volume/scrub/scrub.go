@@ -39,12 +39,12 @@ type Config struct {
 	// Check returns an error as long as a replica has recorded damage that is not repaired. It must be cheap.
 	Check func(ctx context.Context, volume string) error
 	// Update asks the primary of a volume to update its replicas now, and does not wait for the update.
-	Update func(ctx context.Context, volume string) (Home, error)
+	Update func(ctx context.Context, volume string) (PrimaryStatus, error)
 	Log    logrus.FieldLogger
 }
 
 // PrimaryStatus is what the primary of a volume reports about the replica on this node.
-type Home struct {
+type PrimaryStatus struct {
 	Busy  bool   // an update is in progress
 	Fault string // why the last update has not made the replica current, or its progress; "" if it has
 }

@@ -35,7 +35,7 @@ type replica struct {
 	damaged  []string
 	failing  bool  // a repair does not last
 	err      error // the error of reading it
-	primary  func(asked int) (repaired bool, says scrub.Home, err error)
+	primary  func(asked int) (repaired bool, says scrub.PrimaryStatus, err error)
 	asked    int
 	noted    bool
 	verified time.Time
@@ -43,7 +43,9 @@ type replica struct {
 }
 
 // healthyPrimary is a primary that learns of the damage with one update, and repairs it with the next.
-func healthyPrimary(asked int) (bool, scrub.Home, error) { return asked >= 2, scrub.Home{}, nil }
+func healthyPrimary(asked int) (bool, scrub.PrimaryStatus, error) {
+	return asked >= 2, scrub.PrimaryStatus{}, nil
+}
 
 func (d *disk) with(volume string, do func(*replica)) {
 	d.mu.Lock()
@@ -84,7 +86,7 @@ func (d *disk) scrubber() *scrub.Scrubber {
 			})
 			return err
 		},
-		Update: func(_ context.Context, volume string) (says scrub.Home, err error) {
+		Update: func(_ context.Context, volume string) (says scrub.PrimaryStatus, err error) {
 			d.with(volume, func(c *replica) {
 				c.asked++
 				var repaired bool
@@ -111,14 +113,14 @@ func ignore(api.Verification) error { return nil }
 
 func TestVerify(t *testing.T) {
 	rows := []string{"rows"}
-	away := func(int) (bool, scrub.Home, error) {
-		return false, scrub.Home{}, errors.New("n1 is away")
+	away := func(int) (bool, scrub.PrimaryStatus, error) {
+		return false, scrub.PrimaryStatus{}, errors.New("n1 is away")
 	}
-	full := func(int) (bool, scrub.Home, error) {
-		return false, scrub.Home{Fault: "no room"}, nil
+	full := func(int) (bool, scrub.PrimaryStatus, error) {
+		return false, scrub.PrimaryStatus{Fault: "no room"}, nil
 	}
-	slow := func(asked int) (bool, scrub.Home, error) {
-		return asked > 1000, scrub.Home{Busy: true}, nil
+	slow := func(asked int) (bool, scrub.PrimaryStatus, error) {
+		return asked > 1000, scrub.PrimaryStatus{Busy: true}, nil
 	}
 	for name, tt := range map[string]struct {
 		replica replica

@@ -114,9 +114,9 @@ func (e *Engine) LostVolumes(_ context.Context, names []string) (lost []string, 
 }
 
 // Saver returns an aside.Saver for the engine. It names the new volumes VOLUME.aside1, VOLUME.aside2 and so on.
-func (e *Engine) Saver() *aside.Keeper {
+func (e *Engine) Saver() *aside.Saver {
 	count := 0
-	return &aside.Keeper{
+	return &aside.Saver{
 		Engine: e,
 		Name: func(volume string) string {
 			count++
@@ -131,7 +131,7 @@ func (e *Engine) Saver() *aside.Keeper {
 type Node struct {
 	*Engine
 	Host  host.Host
-	Links *tunnel.Links
+	Links *tunnel.Tunnel
 }
 
 // New returns n nodes, the first of which is connected to all others. They are closed when the test ends.
@@ -140,8 +140,8 @@ func New(t testing.TB, n int) (nodes []*Node) {
 	for range n { // engines first, so that their directories are removed after the nodes have stopped
 		nodes = append(nodes, &Node{Engine: NewEngine(t)})
 	}
-	for i, linked := range p2ptest.NewLinked(t, n) {
-		nodes[i].Host, nodes[i].Links = linked.Host, linked.Links
+	for i, linked := range p2ptest.NewTunnelHosts(t, n) {
+		nodes[i].Host, nodes[i].Links = linked.Host, linked.Tunnel
 	}
 	return nodes
 }

@@ -61,7 +61,7 @@ func (x *run) gone(ctx context.Context, job string) error {
 
 // instances counts the instances of each task that run on nodes that are not frozen.
 func (x *run) instances(ctx context.Context) (map[string]int, error) {
-	all, err := x.lab.Copies(ctx)
+	all, err := x.lab.Instances(ctx)
 	nodes := x.cluster().Nodes
 	instances := map[string]int{}
 	for _, c := range all {

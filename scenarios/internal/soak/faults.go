@@ -218,7 +218,7 @@ func (inj *injector) awaitAgreement(ctx context.Context) error {
 // copyDisks takes the first backup of every node's disk.
 func (inj *injector) copyDisks(ctx context.Context) error {
 	for _, n := range inj.nodes {
-		if err := inj.lab.KeepCopy(ctx, n); err != nil {
+		if err := inj.lab.SnapshotDisk(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -228,13 +228,13 @@ func (inj *injector) copyDisks(ctx context.Context) error {
 // restoreDisk kills a host and starts it again with the last backup of its disk.
 func (inj *injector) restoreDisk(ctx context.Context, nodes []*lab.Node, d time.Duration) error {
 	return inj.destroy(ctx, nodes[0], d, func(n *lab.Node) error {
-		if err := inj.lab.PutBack(ctx, n); err != nil {
+		if err := inj.lab.RestoreDisk(ctx, n); err != nil {
 			return err
 		}
 		if err := inj.restart(ctx, n); err != nil {
 			return err
 		}
-		return inj.lab.KeepCopy(ctx, n)
+		return inj.lab.SnapshotDisk(ctx, n)
 	})
 }
 
@@ -264,7 +264,7 @@ func (inj *injector) wipe(ctx context.Context, nodes []*lab.Node, d time.Duratio
 				return err
 			}
 		}
-		return inj.lab.KeepCopy(ctx, n)
+		return inj.lab.SnapshotDisk(ctx, n)
 	})
 }
 

@@ -37,7 +37,7 @@ func (r *runner) quiet(ctx context.Context) error {
 }
 
 func (r *runner) dirs(ctx context.Context) (map[string]bool, error) {
-	instances, err := r.cfg.Lab.Copies(ctx)
+	instances, err := r.cfg.Lab.Instances(ctx)
 	all := map[string]bool{}
 	for _, c := range instances {
 		all[c.Dir] = true

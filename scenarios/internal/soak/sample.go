@@ -16,7 +16,7 @@ const (
 
 // instancesIn returns the running instances of a lab's tasks.
 func instancesIn(ctx context.Context, lab *lab.Lab) ([]Instance, error) {
-	seen, err := lab.Copies(ctx)
+	seen, err := lab.Instances(ctx)
 	all := make([]Instance, len(seen))
 	for i, c := range seen {
 		all[i] = instanceOf(c)
@@ -24,8 +24,8 @@ func instancesIn(ctx context.Context, lab *lab.Lab) ([]Instance, error) {
 	return all, err
 }
 
-func instanceOf(seen lab.Copy) Instance {
-	c := Instance{Copy: seen}
+func instanceOf(seen lab.Instance) Instance {
+	c := Instance{Instance: seen}
 	c.Env = nil // it would fill the reports, which print instances
 	for _, v := range seen.Env {
 		name, value, _ := strings.Cut(v, "=")

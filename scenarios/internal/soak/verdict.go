@@ -59,9 +59,9 @@ func verdict(accounts []Account, instances []Instance, names []string, judge fun
 			say("job %s wants %d tasks and has %d", j.Name, slots(&j), got)
 		}
 	}
-	var seen []lab.Copy
+	var seen []lab.Instance
 	for _, c := range instances {
-		seen = append(seen, c.Copy)
+		seen = append(seen, c.Instance)
 		if j := jobs[runs[c.Task].Job]; j != nil && c.Spec != j.Env[specVar] {
 			say("%s runs specification %s, and its job has %s", c.Task, c.Spec, j.Env[specVar])
 		}

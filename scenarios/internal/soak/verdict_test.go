@@ -28,8 +28,8 @@ func settled() (accounts []Account, instances []Instance, names []string) {
 		}})
 	}
 	instances = []Instance{
-		{Copy: lab.Copy{Dir: "/lab/n1/c0", Task: "web-1.0", Epoch: 1, Node: "node-a"}, Spec: "s1"},
-		{Copy: lab.Copy{Dir: "/lab/n2/c1", Task: "web-1.1", Epoch: 3, Node: "node-b"}, Spec: "s1"}, // kept from an earlier epoch
+		{Instance: lab.Instance{Dir: "/lab/n1/c0", Task: "web-1.0", Epoch: 1, Node: "node-a"}, Spec: "s1"},
+		{Instance: lab.Instance{Dir: "/lab/n2/c1", Task: "web-1.1", Epoch: 3, Node: "node-b"}, Spec: "s1"}, // kept from an earlier epoch
 	}
 	return accounts, instances, []string{"web-1", "still", "once"}
 }
@@ -59,14 +59,14 @@ func TestVerdict(t *testing.T) {
 		"its owner is dead": {func(a []Account, _ *[]Instance, _ *[]string) { a[1].ID = "another" }, "n2, which is dead"},
 		"nothing is of it":  {func(_ []Account, c *[]Instance, _ *[]string) { *c = (*c)[1:] }, "nothing on the machine is of it"},
 		"it runs twice": {func(_ []Account, c *[]Instance, _ *[]string) {
-			*c = append(*c, Instance{Copy: lab.Copy{Dir: "/lab/n2/c9", Task: "web-1.0"}})
+			*c = append(*c, Instance{Instance: lab.Instance{Dir: "/lab/n2/c9", Task: "web-1.0"}})
 		}, "web-1.0 runs twice"},
 		"it is another copy": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Dir = "/lab/n1/c9" },
 			"/lab/n1/c9 is of web-1.0@1"},
 		"it is at another node": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Node = "node-b" }, "web-1.0@1 at node-b"},
 		"it runs something old": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Spec = "s0" }, "runs specification s0"},
 		"something is left": {func(_ []Account, c *[]Instance, _ *[]string) {
-			*c = append(*c, Instance{Copy: lab.Copy{Task: "still.0", Epoch: 4}})
+			*c = append(*c, Instance{Instance: lab.Instance{Task: "still.0", Epoch: 4}})
 		},
 			"still.0@4, which no node says runs"},
 	}

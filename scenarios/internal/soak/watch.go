@@ -13,7 +13,7 @@ import (
 
 // An Instance is one running process of a task, with what its environment says.
 type Instance struct {
-	lab.Copy
+	lab.Instance
 	Incarnation string        // the job's incarnation: a job that is removed and made again has another one
 	Spec        string        // the specification that it was started with
 	Takes       api.Resources // what was reserved for it

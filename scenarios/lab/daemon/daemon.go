@@ -27,8 +27,8 @@ type Config struct {
 	Port   int    // where the search for free API ports begins
 }
 
-// An Order is a request to the lab daemon. Do names the operation, and the other fields are its arguments.
-type Order struct {
+// An Request is a request to the lab daemon. Do names the operation, and the other fields are its arguments.
+type Request struct {
 	Do     string        `json:"do"`                // add, kill, freeze, cut, slow, heal, list or down
 	Count  int           `json:"count,omitempty"`   // for add: the number of nodes
 	Nodes  []string      `json:"nodes,omitempty"`   // for kill, freeze, cut and slow: the names of nodes
@@ -117,7 +117,7 @@ func (s *server) open() (err error) {
 
 func (s *server) serve(ctx context.Context, c net.Conn) {
 	defer c.Close()
-	var o Order
+	var o Request
 	if json.NewDecoder(c).Decode(&o) != nil {
 		return
 	}
@@ -136,7 +136,7 @@ func (s *server) serve(ctx context.Context, c net.Conn) {
 	_ = json.NewEncoder(c).Encode(a) // if the client has gone, nobody needs it
 }
 
-func (s *server) do(ctx context.Context, o Order) error {
+func (s *server) do(ctx context.Context, o Request) error {
 	switch o.Do {
 	case "list":
 		return nil
@@ -240,7 +240,7 @@ func (s *server) named(names []string) ([]*lab.Node, error) {
 	return out, nil
 }
 
-func (s *server) cut(ctx context.Context, from []*lab.Node, o Order) error {
+func (s *server) cut(ctx context.Context, from []*lab.Node, o Request) error {
 	if s.noNetwork != nil {
 		return s.noNetwork
 	}
@@ -341,9 +341,9 @@ func (s *server) nodes() []Node {
 // ErrNoLab means that no lab is up.
 var ErrNoLab = errors.New("no lab is up")
 
-// Ask sends a request to the lab daemon in dir and waits until it is executed. It returns the state of the nodes afterwards, also if
+// Call sends a request to the lab daemon in dir and waits until it is executed. It returns the state of the nodes afterwards, also if
 // the request failed, and [ErrNoLab] if no daemon is there.
-func Ask(ctx context.Context, dir string, o Order) ([]Node, error) {
+func Call(ctx context.Context, dir string, o Request) ([]Node, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "unix", filepath.Join(dir, socket))
 	if err != nil {

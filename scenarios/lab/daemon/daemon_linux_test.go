@@ -26,7 +26,7 @@ func TestAskKeeperThatEnds(t *testing.T) {
 			c.Close()
 		}
 	}()
-	if _, err := Ask(t.Context(), dir, Order{Do: "list"}); !errors.Is(err, ErrNoLab) {
+	if _, err := Call(t.Context(), dir, Request{Do: "list"}); !errors.Is(err, ErrNoLab) {
 		t.Errorf("Ask = %v, want %v", err, ErrNoLab)
 	}
 }

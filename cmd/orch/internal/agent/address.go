@@ -24,18 +24,18 @@ const (
 
 // remembered holds the name and the advertised address of the node, as stored by earlier runs and as used in this one.
 type remembered struct {
-	identity.Kept                 // as stored in the data directory
-	name          string          // from --name, from an earlier run, or else the host name
-	at            presence.Choice // the address that the node advertises to the others
-	next          netip.Addr      // a different address that the last check found; invalid if none
-	worked        int             // checks at which other nodes were alive, counted until the address is stored
-	corrected     bool            // a node on probation has already tried a second address
+	identity.Settings                 // as stored in the data directory
+	name              string          // from --name, from an earlier run, or else the host name
+	at                presence.Choice // the address that the node advertises to the others
+	next              netip.Addr      // a different address that the last check found; invalid if none
+	worked            int             // checks at which other nodes were alive, counted until the address is stored
+	corrected         bool            // a node on probation has already tried a second address
 }
 
 // loadIdentity reads the name and the address that the node had before from the data directory. A name that is given now replaces
 // the stored one. The host name counts only on the first start, since constraints refer to nodes by name.
 func (a *agent) loadIdentity(cluster string) {
-	a.known.Kept = a.dir.Kept(cluster, a.Hostname, a.Log)
+	a.known.Settings = a.dir.Settings(cluster, a.Hostname, a.Log)
 	a.known.name = cmp.Or(a.Name, a.known.Name, a.Hostname)
 }
 
@@ -172,17 +172,17 @@ func addressTowards(ctx context.Context, member string, now presence.Choice) (ot
 }
 
 // toKeep returns the record for the data directory with the node's cluster, its name, and at as its address.
-func (a *agent) toKeep(at presence.Advertised) identity.Kept {
-	return identity.Kept{Cluster: a.node.to.secret.ClusterID(), Name: a.known.name, Advertised: at}
+func (a *agent) toKeep(at presence.Advertised) identity.Settings {
+	return identity.Settings{Cluster: a.node.to.secret.ClusterID(), Name: a.known.name, Advertised: at}
 }
 
 // store writes k to the data directory unless it is stored already. A failure is only logged.
-func (a *agent) store(k identity.Kept) {
-	if k == a.known.Kept {
+func (a *agent) store(k identity.Settings) {
+	if k == a.known.Settings {
 		return
 	}
-	a.known.Kept = k
-	if err := a.dir.Keep(k); err != nil {
+	a.known.Settings = k
+	if err := a.dir.SetSettings(k); err != nil {
 		a.Log.WithError(err).Warn("after the next start this node may have another name or address")
 	}
 }

@@ -15,7 +15,7 @@ func TestNodeKeepsItsNameWhenItsHostGetsAnother(t *testing.T) {
 		{"new", "n1", "n1"}, {"third", "", "n1"}} {
 		a := &agent{Config: Config{Hostname: start.host, Name: start.given, Log: testkit.Quiet()}, dir: dir}
 		a.loadIdentity("cluster")
-		a.store(identity.Kept{Cluster: "cluster", Name: a.known.name})
+		a.store(identity.Settings{Cluster: "cluster", Name: a.known.name})
 		if got := a.name(); got != start.want {
 			t.Errorf("on the host %s with --name %q, the node is %s, want %s", start.host, start.given, got, start.want)
 		}

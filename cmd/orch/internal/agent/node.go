@@ -124,7 +124,7 @@ func (a *agent) newPeer(ctx context.Context, to membership, probation bool) (*pe
 		a.Capacity.Memory = cmp.Or(a.Capacity.Memory, machine.Memory)
 	}
 	if a.known.Cluster != to.secret.ClusterID() {
-		a.known.Kept = identity.Kept{} // from another cluster
+		a.known.Settings = identity.Settings{} // from another cluster
 	}
 	if a.known.at, err = a.chooseAddress(ctx, to); err != nil {
 		return nil, err
@@ -198,10 +198,10 @@ func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
 	}
 	return docker.New(docker.Config{
 		Cluster: cluster, Node: a.dir.ID, Key: a.dir.Key, Allow: a.Allow,
-		Pulled:  filepath.Join(a.dir.Path, "images.json"),
-		Gateway: filepath.Join(a.dir.Path, "gateway"),
-		Warden:  filepath.Join(a.dir.Path, "warden"),
-		Log:     a.Log,
+		Pulled:   filepath.Join(a.dir.Path, "images.json"),
+		Gateway:  filepath.Join(a.dir.Path, "gateway"),
+		FenceDir: filepath.Join(a.dir.Path, "warden"),
+		Log:      a.Log,
 	})
 }
 

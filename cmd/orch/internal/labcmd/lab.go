@@ -54,7 +54,7 @@ func labDir() (string, error) {
 }
 
 // sendAndPrint sends a request to the lab daemon, and prints the state of the lab's nodes afterwards as a table.
-func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Order) error {
+func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Request) error {
 	nodes, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
@@ -64,12 +64,12 @@ func sendAndPrint(env *cli.Env, cmd *cobra.Command, o daemon.Order) error {
 
 // callDaemon sends a request to this user's lab daemon and returns the state of the nodes. If no lab is up, it returns a usage
 // error.
-func callDaemon(ctx context.Context, o daemon.Order) ([]daemon.Node, error) {
+func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 	dir, err := labDir()
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := daemon.Ask(ctx, dir, o)
+	nodes, err := daemon.Call(ctx, dir, o)
 	if errors.Is(err, daemon.ErrNoLab) {
 		return nil, &exit.UsageError{Text: err.Error(), Hint: "orch lab up makes one; root has a lab of its own: sudo orch lab ls"}
 	}
@@ -102,10 +102,10 @@ of their node.`,
 			if err := startDaemon(cmd.Context(), dir, driver); err != nil {
 				return err
 			}
-			nodes, err := daemon.Ask(cmd.Context(), dir, daemon.Order{Do: "add", Count: count})
+			nodes, err := daemon.Call(cmd.Context(), dir, daemon.Request{Do: "add", Count: count})
 			if err != nil {
 				// An error of this cleanup matters less than why the lab did not come up.
-				_, _ = daemon.Ask(context.WithoutCancel(cmd.Context()), dir, daemon.Order{Do: "down"})
+				_, _ = daemon.Call(context.WithoutCancel(cmd.Context()), dir, daemon.Request{Do: "down"})
 				return fmt.Errorf("the lab did not come up: %w", err)
 			}
 			apis := cli.Texts(nodes, func(n daemon.Node) string { return n.API })
@@ -123,7 +123,7 @@ of their node.`,
 // startDaemon starts the lab daemon in the background with dir as its directory, and returns when it accepts requests. It fails if a
 // lab is up already.
 func startDaemon(ctx context.Context, dir, driver string) error {
-	if _, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
+	if _, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
 	}
 	if err := removeLab(ctx, dir); err != nil {
@@ -161,7 +161,7 @@ func startDaemon(ctx context.Context, dir, driver string) error {
 		}
 	}()
 	return lab.Eventually(ctx, "the lab takes orders", func() error {
-		_, err := daemon.Ask(ctx, dir, daemon.Order{Do: "list"})
+		_, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"})
 		return err
 	})
 }
@@ -236,7 +236,7 @@ func newLabListCommand(env *cli.Env) *cobra.Command {
 		Example: "  orch lab ls -o json",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			nodes, err := callDaemon(cmd.Context(), daemon.Order{Do: "list"})
+			nodes, err := callDaemon(cmd.Context(), daemon.Request{Do: "list"})
 			if err != nil {
 				return err
 			}
@@ -254,7 +254,7 @@ func newLabFaultCommand(env *cli.Env, do, short string) *cobra.Command {
 		Example: "  orch lab " + do + " n3\n  orch lab heal      # undoes it",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return sendAndPrint(env, cmd, daemon.Order{Do: do, Nodes: args})
+			return sendAndPrint(env, cmd, daemon.Request{Do: do, Nodes: args})
 		},
 	}
 }
@@ -270,7 +270,7 @@ func newLabCutCommand(env *cli.Env) *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, to, both := strings.Cut(args[0], "/")
-			o := daemon.Order{Do: "cut", Nodes: strings.Split(from, ","), OneWay: oneWay}
+			o := daemon.Request{Do: "cut", Nodes: strings.Split(from, ","), OneWay: oneWay}
 			if both {
 				o.Others = strings.Split(to, ",")
 			}
@@ -293,7 +293,7 @@ func newLabSlowCommand(env *cli.Env) *cobra.Command {
 			if err != nil || by < 0 || by > time.Minute {
 				return exit.Usagef("%.80q is not a time of at most a minute, such as 200ms", args[last])
 			}
-			return sendAndPrint(env, cmd, daemon.Order{Do: "slow", Nodes: args[:last], Delay: by})
+			return sendAndPrint(env, cmd, daemon.Request{Do: "slow", Nodes: args[:last], Delay: by})
 		},
 	}
 }
@@ -304,7 +304,7 @@ func newLabHealCommand(env *cli.Env) *cobra.Command {
 		Short:   "Mend all links, and start all nodes that were killed or frozen",
 		Example: "  orch lab heal",
 		Args:    cli.NoArguments,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return sendAndPrint(env, cmd, daemon.Order{Do: "heal"}) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return sendAndPrint(env, cmd, daemon.Request{Do: "heal"}) },
 	}
 }
 
@@ -319,7 +319,7 @@ func newLabDownCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, err := callDaemon(cmd.Context(), daemon.Order{Do: "down"}); err != nil {
+			if _, err := callDaemon(cmd.Context(), daemon.Request{Do: "down"}); err != nil {
 				if !exists(dir) {
 					return err
 				}

@@ -30,7 +30,7 @@ type Client struct {
 }
 
 // Open opens a stream with the given protocol to another node. The caller must close it.
-func Open(ctx context.Context, via *tunnel.Links, to peer.ID, as protocol.ID) (*Client, error) {
+func Open(ctx context.Context, via *tunnel.Tunnel, to peer.ID, as protocol.ID) (*Client, error) {
 	s, err := via.Open(ctx, to, wire.Limits{}, as)
 	if err != nil {
 		return nil, err
