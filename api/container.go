@@ -73,12 +73,14 @@ type Ulimit struct {
 }
 
 var (
-	userName    = regexp.MustCompile(`^[^:[:cntrl:]]{0,128}(:[^:[:cntrl:]]{0,128})?$`) // as with Docker, both can be empty
-	extraName   = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
-	groupName   = regexp.MustCompile(`^[^:[:cntrl:]]{1,128}$`)
-	signalName  = regexp.MustCompile(`^((SIG)?[A-Z][A-Z0-9]{1,9}([+-][0-9]{1,2})?|[0-9]{1,2})$`)
-	sysctlName  = regexp.MustCompile(`^((net|fs\.mqueue)\.[A-Za-z0-9_./-]{1,200}|kernel\.(domainname|msg(max|mnb|mni)|sem|shm(all|max|mni|_rmid_forced)))$`)
-	tmpfsOption = regexp.MustCompile(`^(defaults|r[ow]|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime)|a?sync|dirsync|r?(private|shared|slave|unbindable)|size=\d+[kmgtKMGT%]?|mode=[0-7]+|(uid|gid)=\d+|nr_(inodes|blocks)=\d+[kmgKMG]?|mpol=[a-z0-9:=-]+)$`)
+	userName   = regexp.MustCompile(`^[^:[:cntrl:]]{0,128}(:[^:[:cntrl:]]{0,128})?$`) // as with Docker, both can be empty
+	extraName  = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,253}$`)
+	groupName  = regexp.MustCompile(`^[^:[:cntrl:]]{1,128}$`)
+	signalName = regexp.MustCompile(`^((SIG)?[A-Z][A-Z0-9]{1,9}([+-][0-9]{1,2})?|[0-9]{1,2})$`)
+	sysctlName = regexp.MustCompile(
+		`^((net|fs\.mqueue)\.[A-Za-z0-9_./-]{1,200}|kernel\.(domainname|msg(max|mnb|mni)|sem|shm(all|max|mni|_rmid_forced)))$`)
+	tmpfsOption = regexp.MustCompile(
+		`^(defaults|r[ow]|(no)?(suid|dev|exec|atime|diratime|relatime|strictatime)|a?sync|dirsync|r?(private|shared|slave|unbindable)|size=\d+[kmgtKMGT%]?|mode=[0-7]+|(uid|gid)=\d+|nr_(inodes|blocks)=\d+[kmgKMG]?|mpol=[a-z0-9:=-]+)$`)
 )
 
 // cleanUnlessEmpty returns [path.Clean] of dir, but "" for "".
@@ -183,7 +185,8 @@ func (j Job) validateExtraHosts(bad *fieldErrors) {
 
 func (j Job) validateAttended(bad *fieldErrors) {
 	if j.Attended && !j.Once() {
-		bad.add("attended", "only the program of a batch job with the restart policy \"no\" can wait for a client, since nobody would run it again")
+		bad.add("attended",
+			"only the program of a batch job with the restart policy \"no\" can wait for a client, since nobody would run it again")
 	}
 }
 
@@ -220,7 +223,8 @@ func (j Job) validateSysctls(bad *fieldErrors) {
 		at := "sysctls/" + PointerToken(name)
 		switch value := j.Sysctls[name]; {
 		case !sysctlName.MatchString(name):
-			bad.add(at, "%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*",
+			bad.add(at,
+				"%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*",
 				name)
 		case strings.HasPrefix(name, "net.") && slices.Contains(j.HostNamespaces, "network"):
 			bad.add(at, "the task uses the network of its node, which has its own settings")

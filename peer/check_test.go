@@ -70,7 +70,8 @@ func (c *cluster) unsettled(nodes ...*node) string {
 			return why
 		}
 		if got, want := n.agent.State().Table.Digest(), nodes[0].agent.State().Table.Digest(); got != want {
-			return fmt.Sprintf("the tables of %s and %s differ:\n%s", n.name, nodes[0].name, difference(n.agent.dump(), nodes[0].agent.dump()))
+			return fmt.Sprintf("the tables of %s and %s differ:\n%s", n.name,
+				nodes[0].name, difference(n.agent.dump(), nodes[0].agent.dump()))
 		}
 	}
 	return ""
@@ -114,8 +115,10 @@ func (c *cluster) wrongContainers(n *node, held []runtime.Container) string {
 		if i < 0 {
 			return fmt.Sprintf("%s does not show the container of %s", n.name, l.Task())
 		}
-		if j, err := n.agent.Job(c.t.Context(), l.Job); err != nil || j.CreatedAt.UnixMilli() != l.Incarnation || j.Template != shown[i].Hash {
-			return fmt.Sprintf("%s on %s has template %s of life %d, its job has template %s of life %d, %v", l.Task(), n.name, shown[i].Hash,
+		if j, err := n.agent.Job(c.t.Context(), l.Job); err != nil ||
+			j.CreatedAt.UnixMilli() != l.Incarnation || j.Template != shown[i].Hash {
+			return fmt.Sprintf("%s on %s has template %s of life %d, its job has template %s of life %d, %v",
+				l.Task(), n.name, shown[i].Hash,
 				l.Incarnation, j.Template, j.CreatedAt.UnixMilli(), err)
 		}
 	}

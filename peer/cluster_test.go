@@ -97,7 +97,8 @@ func inClusterOf(t *testing.T, engine string, count int, room api.Resources, f f
 	dir := testkit.MemoryDir(t) // is removed after the agents have ended, since they write until then
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{
-			t: t, dir: dir, engine: engine, net: memnet.New(1), secret: identity.NewSecret(), want: map[string]int{}, frozen: map[string]bool{},
+			t: t, dir: dir, engine: engine, net: memnet.New(1), secret: identity.NewSecret(),
+			want: map[string]int{}, frozen: map[string]bool{},
 			sights: newSights(),
 		}
 		t.Cleanup(c.end)
@@ -177,14 +178,16 @@ func (n *node) open(fresh bool) (*agent, error) {
 		}
 	}
 	a := &agent{
-		node: n, host: &muffled{Host: &dated{Host: h, node: n}}, driver: &handle{Driver: n.engine, name: n.c.engine, mood: &n.mood}, dir: dir,
+		node: n, host: &muffled{Host: &dated{Host: h, node: n}},
+		driver: &handle{Driver: n.engine, name: n.c.engine, mood: &n.mood}, dir: dir,
 		done: make(chan struct{}),
 	}
 	cfg := peer.Config{
 		Dir: dir, Secret: n.c.secret, Name: n.name, Advertise: nd.Addr(), GossipPort: memnet.GossipPort, PeerPort: memnet.PeerPort,
 		Profile: presence.ProfileLAN, Drivers: []runtime.Driver{a.driver}, Capacity: n.room, Labels: n.labels, Allow: api.Allowances(),
 		Version: api.Version{Version: "test"},
-		Seeds:   seeds, Fresh: fresh, Retention: n.c.retention, MaxRecords: n.c.maxRecords, Log: clusterLog(n.c.t), Host: a.host, Transport: tr,
+		Seeds:   seeds, Fresh: fresh, Retention: n.c.retention,
+		MaxRecords: n.c.maxRecords, Log: clusterLog(n.c.t), Host: a.host, Transport: tr,
 		Dial:  nd.Dial,
 		Stuck: func() { n.c.t.Errorf("at %s the loop of %s is stuck", clock(time.Now()), n.name) },
 	}

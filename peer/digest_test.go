@@ -58,8 +58,10 @@ func TestClusterSameTagNewImage(t *testing.T) {
 		registry.Digests["app:latest"] = digest("b")
 		before := c.nodes[0].agent.State().Table.Digest()
 		planned, err := c.nodes[1].agent.Plan(ctx, spec, false, api.WriteOptions{})
-		if err != nil || planned.Digest != digest("b") || planned.Plan.Action != "update" || c.nodes[0].agent.State().Table.Digest() != before {
-			t.Errorf("a dry run: got the digest %s and the action %s (%v), want an update to the new image that is not stored", planned.Digest,
+		if err != nil || planned.Digest != digest("b") || planned.Plan.Action != "update" ||
+			c.nodes[0].agent.State().Table.Digest() != before {
+			t.Errorf("a dry run: got the digest %s and the action %s (%v), want an update to the new image that is not stored",
+				planned.Digest,
 				planned.Plan.Action, err)
 		}
 		c.scale(c.nodes[1], "web", 4)

@@ -52,7 +52,8 @@ func TestClusterOldDisk(t *testing.T) {
 				back := c.now()
 				c.settle(time.Second, c.nodes...)
 				c.quiet(time.Minute, "after the node returned")
-				c.holds("the batch job is complete", jobIs(c.nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))
+				c.holds("the batch job is complete",
+					jobIs(c.nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))
 				c.wantStarts(back, 0, "after the node returned")
 			})
 		})

@@ -43,7 +43,8 @@ func TestClusterExec(t *testing.T) {
 			{"mail", api.JobNotFound, `"mail"`},
 			{"web.x", api.Invalid, "is not a task"},
 		} {
-			if _, err := c.exec(c.nodes[1], want.name, "", "date"); api.CodeOf(err) != want.code || !strings.Contains(err.Error(), want.text) {
+			if _, err := c.exec(c.nodes[1], want.name, "", "date"); api.CodeOf(err) != want.code ||
+				!strings.Contains(err.Error(), want.text) {
 				t.Errorf("%s: got %v, want %s with %q", want.name, err, want.code, want.text)
 			}
 		}

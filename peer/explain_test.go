@@ -36,7 +36,8 @@ func TestClusterExplainsAMove(t *testing.T) {
 			t.Fatalf("explain: %+v, %v", e, err)
 		}
 		s := e.Tasks[0]
-		if !strings.HasPrefix(s.Because, victim.name+" failed (") || s.Award == nil || s.Award.NodeName != s.Task.NodeName || s.Award.Epoch != 2 {
+		if !strings.HasPrefix(s.Because, victim.name+" failed (") || s.Award == nil ||
+			s.Award.NodeName != s.Task.NodeName || s.Award.Epoch != 2 {
 			t.Errorf("because %q, award %+v; want that %s failed, and the award to %s", s.Because, s.Award, victim.name, s.Task.NodeName)
 		}
 		if len(s.History) != 2 || s.History[0].NodeName != victim.name || s.History[0].Ended != "lost" || s.History[0].Until == nil ||
@@ -80,7 +81,8 @@ func TestClusterExplainsWhatWaits(t *testing.T) {
 		delete(c.want, "big")
 		c.within(20*time.Second, "every node explains why big does not run", allOf(
 			shows(c.nodes, (*agent).Explain, "big", func(e api.Explanation) bool {
-				return len(e.Tasks) == 2 && len(e.Refusals) == 1 && len(e.Refusals[0].Nodes) == 3 && slices.Equal(e.Refusals[0].Slots, []int{0, 1}) &&
+				return len(e.Tasks) == 2 && len(e.Refusals) == 1 && len(e.Refusals[0].Nodes) == 3 &&
+					slices.Equal(e.Refusals[0].Slots, []int{0, 1}) &&
 					e.Tasks[1].Task.Reason == "needs 64GiB; the best is n0 with 8GiB free of 8GiB (never fits on any node here)"
 			}),
 			jobIs(c.nodes, "big", func(j api.Job) bool { return strings.HasPrefix(j.Status.Reason, "big.0: needs 64GiB; ") }),
@@ -118,7 +120,8 @@ func TestClusterSaysWhatServes(t *testing.T) {
 						(task.State.Live() || strings.HasSuffix(task.Reason, "no such program; web.0@1 still runs on "+s.NodeName))
 				}),
 				jobIs(c.nodes, "web", func(j api.Job) bool {
-					return j.Status.State == want.State && j.Status.Running == want.Running && strings.Contains(j.Status.Reason, "no such program")
+					return j.Status.State == want.State && j.Status.Running == want.Running &&
+						strings.Contains(j.Status.Reason, "no such program")
 				}),
 			))
 		}
@@ -133,7 +136,9 @@ func TestClusterSaysWhatServes(t *testing.T) {
 		says("all nodes report the old copy", api.Status{State: api.JobUpdating, Running: 1}, "web.0@1 on "+owner.name)
 		time.Sleep(10 * time.Minute) // during which many starts fail
 		says("all nodes still report the old copy", api.Status{State: api.JobUpdating, Running: 1}, "web.0@1 on "+owner.name)
-		if !slices.ContainsFunc(owner.containers(), func(h runtime.Container) bool { return h.ID == old.ID && h.State == runtime.Running }) {
+		if !slices.ContainsFunc(owner.containers(), func(h runtime.Container) bool {
+			return h.ID == old.ID && h.State == runtime.Running
+		}) {
 			t.Errorf("the old copy %s does not run any more", old.ID)
 		}
 		owner.engine.Kill(old.ID, 1)

@@ -65,8 +65,10 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		of := prometheus.Labels{"job": job}
 		send(prometheus.CounterValue, float64(s.Connections), "orch_service_connections_total",
 			"Connections that this node has carried to a service.", of)
-		send(prometheus.GaugeValue, float64(s.Open), "orch_service_connections_open", "Connections that this node carries to a service now.", of)
-		send(prometheus.CounterValue, float64(s.Refused), "orch_service_refusals_total", "Connections to a service that reached no task.", of)
+		send(prometheus.GaugeValue, float64(s.Open), "orch_service_connections_open",
+			"Connections that this node carries to a service now.", of)
+		send(prometheus.CounterValue, float64(s.Refused), "orch_service_refusals_total",
+			"Connections to a service that reached no task.", of)
 		for direction, n := range map[string]int64{"to": s.Sent, "from": s.Received} {
 			send(prometheus.CounterValue, float64(n), "orch_service_bytes_total",
 				"Bytes on connections to a service that have ended, to and from its tasks.",

@@ -88,8 +88,9 @@ func openLimits() (network.ResourceManager, error) {
 		rcmgr.WithLimitPerSubnet(one(32), one(128)),
 		rcmgr.WithConnRateLimiters(&rate.Limiter{
 			// Loopback has no limit.
-			NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}},
-			SubnetRateLimiter:   rate.SubnetLimiter{IPv4SubnetLimits: calls(32), IPv6SubnetLimits: calls(128), GracePeriod: time.Minute},
+			NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netip.MustParsePrefix("127.0.0.0/8")},
+				{Prefix: netip.MustParsePrefix("::1/128")}},
+			SubnetRateLimiter: rate.SubnetLimiter{IPv4SubnetLimits: calls(32), IPv6SubnetLimits: calls(128), GracePeriod: time.Minute},
 		}))
 	if err != nil {
 		return nil, fmt.Errorf("open libp2p: %w", err)

@@ -107,10 +107,12 @@ func TestUnreadableRecords(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		stamp := gossip.Stamp{Major: 1 << 40, Minor: 1, Writer: "evil"}
 		for key, value := range map[string]string{
-			"j/poison": `{"spec":{"name":"other"}}`, "j/types": `{"spec":{"name":[1]}}`, "j/huge": `{"spec":{"name":"huge","replicas":1000000000}}`,
+			"j/poison": `{"spec":{"name":"other"}}`, "j/types": `{"spec":{"name":[1]}}`,
+			"j/huge": `{"spec":{"name":"huge","replicas":1000000000}}`,
 			"j/none": `nonsense`, "m/nobody": `{}`, "z/later": `{"a":1}`,
 		} {
-			testkit.Must(t, c.nodes[0].agent.State().Table.Put(t.Context(), gossip.Record{Key: key, Value: []byte(value), Stamp: stamp, Time: 1}))
+			testkit.Must(t,
+				c.nodes[0].agent.State().Table.Put(t.Context(), gossip.Record{Key: key, Value: []byte(value), Stamp: stamp, Time: 1}))
 		}
 		c.within(time.Minute, "all nodes have the records", onEach(c.nodes, func(n *node) string {
 			if dump := strings.Join(n.agent.dump(), "\n"); !strings.Contains(dump, "j/poison") || !strings.Contains(dump, "z/later") {

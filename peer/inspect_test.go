@@ -18,7 +18,8 @@ func TestClusterInspect(t *testing.T) {
 		c.run(30*time.Second, service("web", 6))
 		asked, other := c.nodes[1], c.nodes[2]
 		got, err := asked.agent.Cluster(t.Context())
-		if err != nil || got.ID != c.secret.ClusterID() || got.Nodes != (api.NodeCount{Known: 3, Alive: 3}) || got.Jobs != 1 || !got.Ready ||
+		if err != nil || got.ID != c.secret.ClusterID() ||
+			got.Nodes != (api.NodeCount{Known: 3, Alive: 3}) || got.Jobs != 1 || !got.Ready ||
 			!got.Synced ||
 			got.Isolated || got.Profile != "lan" || got.Versions["test"] != 3 || len(got.Alarms) != 0 {
 			t.Errorf("the cluster is %+v, %v", got, err)
@@ -82,7 +83,8 @@ func TestClusterJoinAgain(t *testing.T) {
 			err.Error() != want {
 			t.Errorf("joining another cluster: %v, want %s", err, want)
 		}
-		for _, bad := range []api.Joining{{Token: c.secret.Token()[:30], Peers: peers}, {Token: c.secret.Token(), Peers: []string{"a b"}}, {}} {
+		for _, bad := range []api.Joining{{Token: c.secret.Token()[:30], Peers: peers},
+			{Token: c.secret.Token(), Peers: []string{"a b"}}, {}} {
 			if _, err := n.agent.JoinCluster(ctx, bad); api.CodeOf(err) != api.Invalid {
 				t.Errorf("joining with %+v: got %v, want an error", bad, err)
 			}

@@ -313,7 +313,8 @@ func TestClusterLogsOfACrashingTask(t *testing.T) {
 	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
 		c.play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{
-				StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond, ExitCode: 1, Output: []string{s.Labels.Task().String()},
+				StartTakes: time.Second, Ends: true, RunFor: 300 * time.Millisecond,
+				ExitCode: 1, Output: []string{s.Labels.Task().String()},
 			}
 		})
 		web := service("web", 1)

@@ -55,7 +55,8 @@ func alarmed(nodes []*node, target *node, code, words string) func() string {
 func hasEvent(nodes []*node, kind api.EventType) func() string {
 	return onEach(nodes, func(n *node) string {
 		found := false
-		err := n.agent.Events(n.c.t.Context(), api.EventFilter{Types: []api.EventType{kind}}, func(api.Event) error { found = true; return nil })
+		err := n.agent.Events(n.c.t.Context(), api.EventFilter{Types: []api.EventType{kind}},
+			func(api.Event) error { found = true; return nil })
 		if err != nil || !found {
 			return fmt.Sprintf("no event %s: %v", kind, err)
 		}
@@ -93,7 +94,8 @@ func TestClusterAllTablesLost(t *testing.T) {
 					c.within(time.Minute, "the nodes are ready", ready(c.nodes))
 					c.submit(c.nodes[0], service("web", size))
 					c.pass(time.Minute)
-					c.holds("the new job has replaced its containers", allOf(running(size, "web", c.nodes...), running(size, "old", c.nodes...)))
+					c.holds("the new job has replaced its containers",
+						allOf(running(size, "web", c.nodes...), running(size, "old", c.nodes...)))
 					for _, n := range c.nodes {
 						testkit.Must(t, os.Remove(filepath.Join(n.path, "table.lost")))
 					}

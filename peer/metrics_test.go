@@ -55,7 +55,8 @@ func TestClusterMetrics(t *testing.T) {
 		wants("orch_auction_slots_total", "placed", tasks, c.nodes...)
 		wants("orch_capacity_cpus", "", 4*8, c.nodes...)
 		wants("orch_free_cpus", "", 4*8-tasks, c.nodes...)
-		for _, name := range []string{"orch_auction_duration_seconds", "orch_bids_total", "orch_sync_duration_seconds", "orch_table_records"} {
+		for _, name := range []string{"orch_auction_duration_seconds",
+			"orch_bids_total", "orch_sync_duration_seconds", "orch_table_records"} {
 			if got, _ := c.measured(name, "", c.nodes...); got == 0 {
 				t.Errorf("%s is 0", name)
 			}

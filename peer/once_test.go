@@ -63,7 +63,8 @@ func TestClusterEarlierRuns(t *testing.T) {
 			})
 			c.pass(time.Minute)
 			for _, n := range c.nodes {
-				if lines, faults, err := c.logs(n, api.LogOptions{Tail: -1}, "import"); len(lines) != 2*runs || len(faults) > 0 || err != nil {
+				if lines, faults, err := c.logs(n, api.LogOptions{Tail: -1}, "import"); len(lines) != 2*runs ||
+					len(faults) > 0 || err != nil {
 					t.Errorf("%s has the lines %q, %q, %v; want two of each of %d runs", n.name, lines, faults, err, runs)
 				}
 				if lines, _, err := c.logs(n, api.LogOptions{Tail: -1}, "import.1"); len(lines) != runs || err != nil {

@@ -194,7 +194,8 @@ func TestClusterFetchesBeforeItStops(t *testing.T) {
 			wrong.Image = "typo"
 			c.did(c.nodes[0].agent.Put(t.Context(), wrong, api.WriteOptions{}))
 			c.says(j.Name+".0", func(t api.Task) bool {
-				return strings.HasPrefix(t.Reason, api.NotYetReplaced) && strings.Contains(t.Reason, "fetches typo first (") && t.Stays == ""
+				return strings.HasPrefix(t.Reason, api.NotYetReplaced) &&
+					strings.Contains(t.Reason, "fetches typo first (") && t.Stays == ""
 			})
 			c.says(j.Name+".0", func(t api.Task) bool { return t.State == api.Running && strings.Contains(t.Stays, "no such image") })
 			c.pass(time.Minute)

@@ -92,7 +92,8 @@ func TestClusterTokenFeedsNoJobWithMore(t *testing.T) {
 		testkit.Must(t, n.agent.SetSecret(ci, "shop_script", []byte("date")))
 		c.run(10*time.Second, cron)
 		c.refused(api.Forbidden, "job shop-cron needs privileged")(nil, n.agent.SetSecret(ci, "shop_script", []byte("id")))
-		c.refused(api.Forbidden, "which shop-cron mounts")(n.agent.Submit(ci, inProject("shop", "shop-web", "shop_scripts"), api.WriteOptions{}))
+		c.refused(api.Forbidden, "which shop-cron mounts")(n.agent.Submit(ci,
+			inProject("shop", "shop-web", "shop_scripts"), api.WriteOptions{}))
 
 		testkit.Must(t, n.agent.SetSecret(ci, "shop_script", []byte("date"))) // as in a deploy that changes nothing
 		c.did(n.agent.Put(ci, cron, api.WriteOptions{}))
@@ -193,10 +194,13 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 				names, stored := []string{"shop-cron", "shop-vpn", "shop-a", "shop-b", "shop-c"}, 0
 				for range 120 {
 					name := pick(names...)
-					switch pick("put", "put", "put", "put", "put", "put", "put", "secret", "exec", "exec", "restart", "scale", "stop", "remove") {
+					switch pick("put", "put", "put", "put", "put", "put", "put",
+						"secret", "exec", "exec", "restart", "scale", "stop", "remove") {
 					case "put":
-						j := inProject("shop", name, strings.Fields(pick("", "", "", "shop_data", "shop_scripts", "shop_old", "shop_eu_data"))...)
-						j.Image, j.NetworkMode, j.Privileged = "ci", pick("", "", "", "", "job:shop-vpn", "job:shop-a"), random.IntN(10) == 0
+						j := inProject("shop", name,
+							strings.Fields(pick("", "", "", "shop_data", "shop_scripts", "shop_old", "shop_eu_data"))...)
+						j.Image, j.NetworkMode, j.Privileged = "ci",
+							pick("", "", "", "", "job:shop-vpn", "job:shop-a"), random.IntN(10) == 0
 						j.Resources.CPUs = []api.CPUs{10, 10, 20, 64000}[random.IntN(4)]
 						if _, err := n.agent.Put(ci, j, o); err == nil {
 							stored++

@@ -69,7 +69,8 @@ func TestClusterSchedule(t *testing.T) {
 		c.pass(20 * time.Minute)
 		want("while a run takes long", "00:40")
 		now, err := c.nodes[1].agent.Job(t.Context(), "report")
-		if err != nil || now.Status.State != api.JobRunning || now.Status.SkippedRun == nil || now.Status.SkippedRun.Format("15:04") != "00:50" {
+		if err != nil || now.Status.State != api.JobRunning ||
+			now.Status.SkippedRun == nil || now.Status.SkippedRun.Format("15:04") != "00:50" {
 			t.Errorf("a run was skipped, and the job is %+v, %v", now.Status, err)
 		}
 		next("1s")
@@ -114,7 +115,8 @@ func TestClusterScheduleOnce(t *testing.T) {
 		c.kill(taker)
 		ask := c.rest(taker)[0].agent
 		c.noStarts(5*time.Minute, "while the node that took the job is dead")
-		if j, err := ask.Job(t.Context(), "report"); err != nil || !strings.Contains(j.Status.Reason, "only node "+taker.name+" may begin") {
+		if j, err := ask.Job(t.Context(), "report"); err != nil ||
+			!strings.Contains(j.Status.Reason, "only node "+taker.name+" may begin") {
 			t.Errorf("the job is %+v, %v", j.Status, err)
 		}
 		c.did(ask.RemoveNode(t.Context(), taker.name))
@@ -176,7 +178,8 @@ func TestClusterScheduleWithAWrongClock(t *testing.T) {
 					c.pass(10 * time.Minute)
 					by := c.byID(record.WriterID(wrong.agent.State().View().Job("report").Stamp))
 					if got := c.minutes(begun); !slices.Equal(got, []string{minute}) || (by == wrong) != byWrong {
-						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator", what, got, minute, by.name, wrong.name)
+						t.Errorf("%s: tasks started at %q, want %s; %s began the run, and %s is the coordinator",
+							what, got, minute, by.name, wrong.name)
 					}
 				}
 				c.pass(time.Minute)

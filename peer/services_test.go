@@ -19,7 +19,8 @@ func TestClusterKnowsServices(t *testing.T) {
 		db.Replicas, mute.Ports = 2, nil
 		db.Labels = map[string]string{api.LabelProject: "shop"}
 		db.Ports = []api.Port{
-			{Target: 5432, Published: 5000, Protocol: "tcp", Mode: "host"}, {Target: 5432, Published: 5432, Protocol: "tcp", Mode: api.PortIngress},
+			{Target: 5432, Published: 5000, Protocol: "tcp", Mode: "host"},
+			{Target: 5432, Published: 5432, Protocol: "tcp", Mode: api.PortIngress},
 		}
 		c.submit(c.nodes[0], db)
 		c.submit(c.nodes[1], mute)

@@ -29,7 +29,8 @@ type reach struct {
 }
 
 func newSights() sights {
-	return sights{digests: map[*node]string{}, stamps: map[*node]map[string]gossip.Stamp{}, complete: map[*node]map[record.SlotKey]time.Time{}}
+	return sights{digests: map[*node]string{}, stamps: map[*node]map[string]gossip.Stamp{},
+		complete: map[*node]map[record.SlotKey]time.Time{}}
 }
 
 // pass lets time pass, and calls watch once a second.
@@ -166,7 +167,8 @@ func (c *cluster) checkFrozen() {
 			for other, ran := range running[slot] {
 				since, together := c.parted(other, h.node, h.At)
 				if other != h.node && h.At.Sub(since) > known/2 && since.Sub(together) > known && since.Sub(ran) > known {
-					c.t.Errorf("at %s %s started %s, which still runs on %s, unreachable since %s", clock(h.At), h.node.name, h.Labels.Task(), other.name,
+					c.t.Errorf("at %s %s started %s, which still runs on %s, unreachable since %s",
+						clock(h.At), h.node.name, h.Labels.Task(), other.name,
 						clock(since))
 				}
 			}

@@ -176,7 +176,8 @@ var behaviours = map[string]func(t *testing.T, r rig){
 			t.Errorf("List has %+v (%v), want it running", got, ok)
 		}
 		if got.Labels.Task() != spec.Labels.Task() || got.Labels.Incarnation != spec.Labels.Incarnation || got.Labels.Boot != "b1" ||
-			got.Labels.TemplateHash != "abc" || got.Labels.Resources != spec.Labels.Resources || got.Labels.StopTimeout != spec.Labels.StopTimeout {
+			got.Labels.TemplateHash != "abc" || got.Labels.Resources != spec.Labels.Resources ||
+			got.Labels.StopTimeout != spec.Labels.StopTimeout {
 			t.Errorf("labels came back as %+v, want %+v", got.Labels, spec.Labels)
 		}
 		if got.StartedAt.Before(before) || got.StartedAt.After(time.Now()) {

@@ -126,7 +126,8 @@ func testExecClientGone(t *testing.T, r rig, id string, command []string) {
 		before = marked(t, mark)
 		cancel()
 	}}
-	_, err := r.Exec(ctx, id, api.Exec{Command: command, Env: map[string]string{"MARK": mark}}, api.ExecClient{Stdout: ready, Stderr: ready})
+	_, err := r.Exec(ctx, id, api.Exec{Command: command, Env: map[string]string{"MARK": mark}},
+		api.ExecClient{Stdout: ready, Stderr: ready})
 	if !errors.Is(err, context.Canceled) || errors.Is(err, runtime.ErrLeftRunning) {
 		t.Errorf("got %v, want %v", err, context.Canceled)
 	}

@@ -10,7 +10,8 @@ import (
 
 func TestNext(t *testing.T) {
 	again := func(d time.Duration) runtime.Verdict { return runtime.Verdict{State: api.Running, Delay: d} }
-	failed, stopped, complete := runtime.Verdict{State: api.Failed}, runtime.Verdict{State: api.Stopped}, runtime.Verdict{State: api.Complete}
+	failed, stopped, complete := runtime.Verdict{State: api.Failed},
+		runtime.Verdict{State: api.Stopped}, runtime.Verdict{State: api.Complete}
 	for _, c := range []struct {
 		name           string
 		kind           api.JobType

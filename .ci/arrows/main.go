@@ -223,17 +223,23 @@ var arrows = map[string][]string{
 
 // pure are the packages whose functions only depend on their arguments. They do no I/O, start
 // nothing and draw nothing; the linter sees to it that they ask no clock.
-var pure = []string{"peer/core"}
+var pure = []string{
+	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
+	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
+	"peer/core/world",
+}
 
 // impure are the packages of the standard library that pure ones must not import.
-var impure = []string{"context", "io", "math/rand", "math/rand/v2", "net", "net/http", "os", "os/exec", "runtime", "sync", "sync/atomic", "syscall"}
+var impure = []string{"context", "io", "math/rand", "math/rand/v2", "net",
+	"net/http", "os", "os/exec", "runtime", "sync", "sync/atomic", "syscall"}
 
 // free are the packages without a network or a disk. They must not depend on a library of either, also not
 // through other packages.
-var free = []string{"bidding", "gossip", "gossip/members", "gossip/wire", "peer/core"}
+var free = append([]string{"bidding", "gossip", "gossip/members", "gossip/wire"}, pure...)
 
 // transport are the libraries by which nodes talk, keep their table, and run containers.
-var transport = []string{"github.com/docker/docker", "github.com/hashicorp/memberlist", "github.com/hashicorp/serf", "github.com/libp2p", "go.etcd.io/bbolt"}
+var transport = []string{"github.com/docker/docker", "github.com/hashicorp/memberlist",
+	"github.com/hashicorp/serf", "github.com/libp2p", "go.etcd.io/bbolt"}
 
 // commands are the packages that nobody imports, tests included.
 var commands = []string{"cmd/orch", "runtime/docker/tinyimage/tiny", "scenarios/bare", "scenarios/sim/run"}
@@ -336,12 +342,17 @@ func check(p pkg) (faults []string) {
 		case slices.Contains(pure, self) && slices.Contains(impure, path):
 			faults = append(faults, fmt.Sprintf("%s must not import %s: it only decides", self, path))
 		case self == "api" && !ours && !allowedInAPI(path):
-			faults = append(faults, fmt.Sprintf("%s must not import %s: it is the standard library without net/http, and libraries that parse sizes and image names", self, path))
+			faults = append(faults,
+				fmt.Sprintf(
+					"%s must not import %s: it is the standard library without net/http, and libraries that parse sizes and image names",
+					self, path))
 		}
 	}
 	for _, path := range p.Deps {
-		if slices.Contains(free, self) && slices.ContainsFunc(transport, func(lib string) bool { return strings.HasPrefix(path+"/", lib+"/") }) {
-			faults = append(faults, fmt.Sprintf("%s must not depend on %s: go list -deps ./%s shows through which package", self, path, self))
+		if slices.Contains(free, self) && slices.ContainsFunc(transport,
+			func(lib string) bool { return strings.HasPrefix(path+"/", lib+"/") }) {
+			faults = append(faults,
+				fmt.Sprintf("%s must not depend on %s: go list -deps ./%s shows through which package", self, path, self))
 		}
 	}
 	for _, path := range append(slices.Clone(p.TestImports), p.XTestImports...) {
@@ -356,5 +367,6 @@ func check(p pkg) (faults []string) {
 // allowedInAPI keeps the nouns free of everything that does something.
 func allowedInAPI(path string) bool {
 	first, _, _ := strings.Cut(path, "/")
-	return path == "github.com/docker/go-units" || path == "github.com/distribution/reference" || (!strings.Contains(first, ".") && path != "net/http")
+	return path == "github.com/docker/go-units" || path == "github.com/distribution/reference" ||
+		(!strings.Contains(first, ".") && path != "net/http")
 }

@@ -30,7 +30,8 @@ func TestSmoke(t *testing.T) {
 		t.Fatalf("create: %s %s", made.Status(), made.Body)
 	}
 	defer remove(context.WithoutCancel(ctx), t, c)
-	if h := made.Headers201; h.Location == nil || *h.Location != "/v1/jobs/hello" || h.ETag == nil || h.OrchDurable == nil || *h.OrchDurable != "1/1" {
+	if h := made.Headers201; h.Location == nil || *h.Location != "/v1/jobs/hello" ||
+		h.ETag == nil || h.OrchDurable == nil || *h.OrchDurable != "1/1" {
 		t.Errorf("headers of the answer: %+v", made.HTTPResponse.Header)
 	}
 	again, err := c.CreateJobWithResponse(ctx, nil, printer())
@@ -108,7 +109,8 @@ func remove(ctx context.Context, t *testing.T, c *orch.ClientWithResponses) {
 func awaitRunning(ctx context.Context, t *testing.T, c *orch.ClientWithResponses, want int) {
 	t.Helper()
 	await(ctx, t, fmt.Sprintf("%d tasks run", want), func() string {
-		tasks, err := c.ListTasksWithResponse(ctx, &orch.ListTasksParams{Job: pointer("hello"), State: pointer(orch.ListTasksParamsStateRunning)})
+		tasks, err := c.ListTasksWithResponse(ctx,
+			&orch.ListTasksParams{Job: pointer("hello"), State: pointer(orch.ListTasksParamsStateRunning)})
 		must(t, err)
 		if tasks.JSON200 == nil || len(*tasks.JSON200) != want {
 			return fmt.Sprintf("%s %s", tasks.Status(), tasks.Body)
@@ -125,7 +127,8 @@ func startNode(ctx context.Context, t *testing.T) *orch.ClientWithResponses {
 	log, err := os.Create(filepath.Join(dir, "log"))
 	must(t, err)
 	defer log.Close()
-	node := exec.Command(os.Getenv("ORCH_BIN"), "start", "--data-dir", filepath.Join(dir, "data"), "--name", "n1", "--profile", "fast", "--drivers", "process",
+	node := exec.Command(os.Getenv("ORCH_BIN"), "start", "--data-dir",
+		filepath.Join(dir, "data"), "--name", "n1", "--profile", "fast", "--drivers", "process",
 		"--bind", "127.0.0.1", "--advertise", "127.0.0.1", "--api", addr, "--gossip-port", freePort(t), "--peer-port", freePort(t))
 	node.Stdout, node.Stderr = log, log
 	must(t, node.Start())

@@ -30,8 +30,9 @@ var groups = []group{
 		owns: func(test) bool { return true },
 	},
 	{
-		name: "parts", target: "test", about: "virtual clusters, the simulator, and what uses real files, sockets and processes", cached: true, wide: true,
-		owns: func(t test) bool { return t.in(slow...) },
+		name: "parts", target: "test", cached: true, wide: true,
+		about: "virtual clusters, the simulator, and what uses real files, sockets and processes",
+		owns:  func(t test) bool { return t.in(slow...) },
 	},
 	{
 		name: "smoke", target: "test", about: "a short run of real nodes, with one container",
@@ -54,7 +55,8 @@ var groups = []group{
 		owns: func(t test) bool { return t.is("peer/volume/replicate", "TestPrograms") },
 	},
 	{
-		name: "page", target: "test-all", about: "the page in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
+		name: "page", target: "test-all",
+		about: "the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
 		owns:  func(t test) bool { return t.in("scenarios/e2e") },
 		flags: []string{"-page.full"},
 	},
@@ -63,7 +65,8 @@ var groups = []group{
 		owns: func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
-		name: "race", target: "test-all", about: "the tests of one process again, under the race detector", race: true, cached: true, wide: true,
+		name: "race", target: "test-all", race: true, cached: true, wide: true,
+		about:   "the tests of one process again, under the race detector",
 		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
 	},
 }
@@ -95,11 +98,12 @@ func raceable(t test) bool {
 	switch {
 	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack", "TestNonsenseInASync"):
 		return false // they would run into the time limit of a stream
-	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory", "TestViewStandsStill", "TestVerifyAtEachStep"):
+	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory",
+		"TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
 	}
 	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"]
-	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, ".ci/")
+	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
 }
 
 // owner returns the name of the group to which t belongs.

@@ -43,7 +43,8 @@ type event struct {
 }
 
 func newReport(out io.Writer, strict bool) *report {
-	return &report{out: out, strict: strict, output: map[id][]string{}, broken: map[string]bool{}, ended: map[id]bool{}, skips: map[string][]string{}}
+	return &report{out: out, strict: strict, output: map[id][]string{},
+		broken: map[string]bool{}, ended: map[id]bool{}, skips: map[string][]string{}}
 }
 
 // read adds the output of go test -json.

@@ -92,7 +92,8 @@ func TestReport(t *testing.T) {
 		events []event
 		want   string
 	}{
-		{"skips", false, skips, "skipped 1: no browser\n    p TestB\nskipped 1: only run by other tests\n    p TestC\n1 passed, 0 failed, 2 skipped\n"},
+		{"skips", false, skips,
+			"skipped 1: no browser\n    p TestB\nskipped 1: only run by other tests\n    p TestC\n1 passed, 0 failed, 2 skipped\n"},
 		{"skips in CI", true, skips, "skipped 1: only run by other tests\n    p TestC\nfailed: p TestB\n    skipped: no browser\n" +
 			"    In CI, only the skips in .ci/suite/skips.go are allowed.\n1 passed, 1 failed, 1 skipped\n"},
 		{"failure", false, slices.Concat(ran("TestA", "fail", "    n1 starts", "    a_test.go:1: got 1, want 2"), ran("", "fail", "FAIL")),
@@ -101,7 +102,8 @@ func TestReport(t *testing.T) {
 			"failed: p TestA\n    panic: test timed out\n    The test did not end.\n0 passed, 1 failed, 0 skipped\n"},
 		{"TestMain fails", false, slices.Concat(ran("TestA", "pass"), ran("", "fail", "a lab is left")),
 			"failed: p\n    a lab is left\n1 passed, 1 failed, 0 skipped\n"},
-		{"does not compile", false, []event{{Action: "build-output", ImportPath: "p.test", Output: "undefined: x\n"}, {Action: "fail", Package: "p", FailedBuild: "p.test"}},
+		{"does not compile", false, []event{{Action: "build-output", ImportPath: "p.test", Output: "undefined: x\n"},
+			{Action: "fail", Package: "p", FailedBuild: "p.test"}},
 			"failed: p\n    undefined: x\n0 passed, 1 failed, 0 skipped\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -137,7 +139,8 @@ func TestPropertyTestsHaveASeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(out)) {
-		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") && !strings.Contains(imports, "api/testkit") {
+		if pkg, imports, _ := strings.Cut(line, " "); strings.Contains(imports, "pgregory.net/rapid") &&
+			!strings.Contains(imports, "api/testkit") {
 			t.Errorf("the tests of %s draw other values in each run: import api/testkit", pkg)
 		}
 	}

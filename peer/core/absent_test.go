@@ -28,11 +28,13 @@ func TestAbsentMemberIsForgottenAfterAWeek(t *testing.T) {
 		others []members.Member
 		since  time.Time
 	}{
-		{"it died while this node was up", []members.Member{{ID: "a", Boot: "b1"}, {ID: away, Boot: "b2", Status: members.Failed, Since: died}}, died},
+		{"it died while this node was up",
+			[]members.Member{{ID: "a", Boot: "b1"}, {ID: away, Boot: "b2", Status: members.Failed, Since: died}}, died},
 		{"it was never seen since this node started", []members.Member{{ID: "a", Boot: "b1"}}, started},
 	} {
 		c, table, _ := aCore(t, started, &tt.others)
-		member := gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: started.Add(-10 * week).UnixMilli()}
+		member := gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`),
+			Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: started.Add(-10 * week).UnixMilli()}
 		c.Apply(started, table.Load(started, member).Changed, nil)
 		removal, err := write(c, change.Remove("web", api.WriteOptions{}), started.Add(time.Hour))
 		if err != nil {
@@ -70,7 +72,8 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 	const away = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
 	started := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, _ := aCore(t, started, &[]members.Member{{ID: "a", Boot: "b1"}})
-	c.Apply(started, table.Load(started, gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Changed, nil)
+	c.Apply(started, table.Load(started,
+		gossip.Record{Key: "m/" + away, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Changed, nil)
 	for _, tt := range []struct {
 		up, ago time.Duration
 		counts  bool
@@ -80,9 +83,11 @@ func TestAbsenceOutlastsRestarts(t *testing.T) {
 		{2 * time.Hour, 6 * 24 * time.Hour, true},
 	} {
 		now := started.Add(tt.up)
-		got := slices.ContainsFunc(c.TombstoneWitnesses(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now), func(p gossip.Member) bool { return p.ID == away })
+		got := slices.ContainsFunc(c.TombstoneWitnesses(map[string]int64{away: now.Add(-tt.ago).UnixMilli()}, now),
+			func(p gossip.Member) bool { return p.ID == away })
 		if got != tt.counts {
-			t.Errorf("this node is up for %v, and nobody has compared tables with the member for %v: it counts: %v, want %v", tt.up, tt.ago, got, tt.counts)
+			t.Errorf("this node is up for %v, and nobody has compared tables with the member for %v: it counts: %v, want %v",
+				tt.up, tt.ago, got, tt.counts)
 		}
 	}
 }

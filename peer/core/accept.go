@@ -41,7 +41,8 @@ func (c *Core) Accept(
 		if lost := w.RefuseDataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" {
 			st.DataElsewhere = lost
 		}
-		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot, Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
+		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
+			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
 		st.Rival = c.rival(from, k, now)
 		if c.faults.Standing != nil {
 			c.faults.Standing(&st)

@@ -62,7 +62,9 @@ func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member
 	t.Helper()
 	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{
-		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"}, Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
+		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64",
+		Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"},
+		Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
 		Cluster: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
 	})
 	c.SetContainers(nil, nil, now)
@@ -152,7 +154,8 @@ func TestAwardOfOldVersionIsRefused(t *testing.T) {
 		if !checks {
 			c.Plant(core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob = true }})
 		}
-		accepted, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
+		accepted, refusals := c.Accept("b",
+			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
 		if took := len(accepted) == 1; took == checks || checks && refusals[0].Code != bidding.CodeStaleJob {
 			t.Errorf("version check %v: the node accepted %d slots, refusals %+v", checks, len(accepted), refusals)
 		}
@@ -178,8 +181,10 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		} else if next != nil {
 			r = *next
 		}
-		slot := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
-		member := gossip.Record{Key: "m/" + other, Value: []byte(`{"name":"b"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
+		slot := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`),
+			Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
+		member := gossip.Record{Key: "m/" + other, Value: []byte(`{"name":"b"}`),
+			Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 		recs := []gossip.Record{r, slot, member}
 		if tt.unknown {
 			recs = recs[:2]
@@ -189,9 +194,11 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := c.Outcomes("b", bidding.Award{Slots: []bidding.AwardSlot{{Epoch: 1}}}, bidding.Answer{Slots: []bidding.AnswerSlot{{Record: told}}}, now)
+		got := c.Outcomes("b", bidding.Award{Slots: []bidding.AwardSlot{{Epoch: 1}}},
+			bidding.Answer{Slots: []bidding.AnswerSlot{{Record: told}}}, now)
 		if len(got) != 1 || got[0].Epoch != 1 || got[0].Unserved != tt.unserved {
-			t.Errorf("on_partition %s, owner unknown %v: got outcomes %+v, want one with Unserved %v", tt.policy, tt.unknown, got, tt.unserved)
+			t.Errorf("on_partition %s, owner unknown %v: got outcomes %+v, want one with Unserved %v",
+				tt.policy, tt.unknown, got, tt.unserved)
 		}
 	}
 }
@@ -203,7 +210,8 @@ func below() string { return ranked(1) }
 func ranked(rank int) string {
 	for id := 'b'; ; id++ {
 		alive := func(id api.NodeID) *world.Node { return &world.Node{ID: id, Alive: true, State: world.StateReady} }
-		if world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": alive("a"), api.NodeID(id): alive(api.NodeID(id))})[rank] == api.NodeID(id) {
+		if world.Ranks("web", api.FormatOne,
+			map[api.NodeID]*world.Node{"a": alive("a"), api.NodeID(id): alive(api.NodeID(id))})[rank] == api.NodeID(id) {
 			return string(id)
 		}
 	}
@@ -217,9 +225,11 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 		free string
 		code string // why the other node refuses; node a has no room
 		want bool
-	}{{"1000/1024", bidding.CodeNoRoom, true}, {"0/0", bidding.CodeNoRoom, false}, {"1000/1024", bidding.CodePortTaken, false}, {"1000/1024", bidding.CodeExcluded, false}} {
+	}{{"1000/1024", bidding.CodeNoRoom, true}, {"0/0", bidding.CodeNoRoom, false},
+		{"1000/1024", bidding.CodePortTaken, false}, {"1000/1024", bidding.CodeExcluded, false}} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": tt.free}}}
+		others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive,
+			Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": tt.free}}}
 		c, _, r := aCore(t, now, &others)
 		auctions := func() (n int) {
 			for _, a := range turn(c, now) {
@@ -242,11 +252,13 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 			auctions()
 			lot, _ := c.BeginAuction(of, now)
 			refusal := bidding.NodeRefusal{Node: api.NodeID(others[1].ID), Refusal: api.Refusal{Code: tt.code}}
-			c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Refusals: []bidding.NodeRefusal{refusal, {Node: "a", Refusal: api.Refusal{Code: bidding.CodeNoRoom}}}}}}, now)
+			c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0,
+				Refusals: []bidding.NodeRefusal{refusal, {Node: "a", Refusal: api.Refusal{Code: bidding.CodeNoRoom}}}}}}, now)
 		}
 		early := looks(4)
 		if got := looks(2); early != 0 || got > 0 != tt.want {
-			t.Errorf("free %s, refused with %s: got %d auctions in the first 4s and %d in the next 2s, want 0 and then some: %v", tt.free, tt.code, early, got, tt.want)
+			t.Errorf("free %s, refused with %s: got %d auctions in the first 4s and %d in the next 2s, want 0 and then some: %v",
+				tt.free, tt.code, early, got, tt.want)
 		}
 	}
 }
@@ -256,7 +268,8 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 // it acts all the same.
 func TestWhoWasStoppedWaits(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": "1000/1024"}}}
+	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive,
+		Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": "1000/1024"}}}
 	c, _, _ := aCore(t, now, &others)
 	acts := func(pause time.Duration) bool {
 		now = now.Add(pause)
@@ -268,7 +281,8 @@ func TestWhoWasStoppedWaits(t *testing.T) {
 	for _, look := range []struct {
 		after time.Duration
 		want  bool
-	}{{time.Second, true}, {6 * time.Second, false}, {time.Second, false}, {time.Second, true}, {4900 * time.Millisecond, true}, {4900 * time.Millisecond, true}, {6 * time.Second, false}, {6 * time.Second, true}, {6 * time.Second, true}} {
+	}{{time.Second, true}, {6 * time.Second, false}, {time.Second, false}, {time.Second, true}, {4900 * time.Millisecond, true},
+		{4900 * time.Millisecond, true}, {6 * time.Second, false}, {6 * time.Second, true}, {6 * time.Second, true}} {
 		if got := acts(look.after); got != look.want {
 			t.Errorf("at %s, %s after the look before: acts %v, want %v", now.Format("15:04:05.0"), look.after, got, look.want)
 		}
@@ -281,8 +295,10 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	first := ranked(0)
 	tags := map[string]string{"s": world.StateReady, "d": "fake", "synced": "yes"}
-	c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
-	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
+	c, table, r := aCore(t, now,
+		&[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
+	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`),
+		Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
 	c.Apply(now, table.Load(now, old).Changed, nil)
 	moves := func(looks int) (after int) {
 		for i := range looks {
@@ -310,7 +326,8 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	now = now.Add(5 * time.Second)
 	const before = 4
-	recs, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 5, Failures: before}}}, r, nil, now)
+	recs, refusals := c.Accept("b",
+		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 5, Failures: before}}}, r, nil, now)
 	if len(recs) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals[0])
 	}
@@ -318,7 +335,8 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 	life := int64(r.Stamp.Major)
 	c.Report(action.Report{Key: record.SlotKey{Job: "web", Incarnation: life}, Epoch: 5, State: api.Failed, Failed: true}, now)
 	spec := c.Job("web")
-	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}}, core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
+	bid := c.Bid("x", bidding.Call{Wire: wire.MaxVersion, Job: spec.Spec, Incarnation: life, TemplateHash: spec.Hash, Slots: []int{0}},
+		core.LocalFacts{}, now.Add(bidding.Backoff(before+1, 1)))
 	if bid.Refusal == nil || bid.Refusal.Code != bidding.CodeExcluded {
 		t.Errorf("at the next auction the node bids %+v, want a refusal with code %s", bid, bidding.CodeExcluded)
 	}
@@ -329,10 +347,12 @@ func TestWhoFailedLastIsNotNext(t *testing.T) {
 func TestOneTakesOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	first := "b"
-	for ; world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": {ID: "a", Alive: true, State: world.StateReady}, api.NodeID(first): {ID: api.NodeID(first), Alive: true, State: world.StateReady}})[0] == "a"; first += "b" {
+	for ; world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": {ID: "a", Alive: true, State: world.StateReady},
+		api.NodeID(first): {ID: api.NodeID(first), Alive: true, State: world.StateReady}})[0] == "a"; first += "b" {
 	}
 	c, _, r := aCore(t, now, &[]members.Member{
-		{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
+		{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive,
+			Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
 	takesCare := func(want bool, when string) {
 		t.Helper()
@@ -405,16 +425,19 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 		{world.StateReady, api.Accepted, ""},
 	} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": tt.owner}}})
+		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"},
+			{ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": tt.owner}}})
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 		spec.StartTimeout = api.Duration(30 * time.Second)
 		r := create(t, c, table, spec, now)
-		slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", r.Stamp.Major), Value: fmt.Appendf(nil, `{"state":%q}`, tt.task), Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
+		slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", r.Stamp.Major), Value: fmt.Appendf(nil, `{"state":%q}`, tt.task),
+			Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
 		c.Apply(now, table.Load(now, slot).Changed, nil)
 		for seq, after := range []time.Duration{5 * time.Second, 2 * time.Minute} {
 			now = now.Add(after)
-			recs, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: uint64(seq + 1), Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
+			recs, refusals := c.Accept("b",
+				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: uint64(seq + 1), Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 			got := ""
 			if len(recs) == 0 {
 				got = refusals[0].Code
@@ -430,7 +453,8 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 // auction waits for all bids. For other services neither is needed.
 func TestBidsTellWhatIsTaken(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	owned := map[api.TaskState]bool{api.Accepted: true, api.Running: true, api.Stopping: true, api.Complete: true, api.Failed: false, api.Stopped: false}
+	owned := map[api.TaskState]bool{api.Accepted: true, api.Running: true,
+		api.Stopping: true, api.Complete: true, api.Failed: false, api.Stopped: false}
 	for kind, change := range map[string]func(*api.Job){
 		"batch":   func(j *api.Job) { j.Type = api.BatchJob },
 		"frozen":  func(j *api.Job) { j.OnPartition = "freeze" },
@@ -442,7 +466,8 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 			spec.Name, spec.Driver = "once", "fake"
 			change(&spec)
 			life := int64(create(t, c, table, spec, now).Stamp.Major)
-			slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", life), Value: fmt.Appendf(nil, `{"state":%q}`, state), Stamp: gossip.Stamp{Major: 3, Mid: "b", Minor: 1, Writer: "b.b2"}, Time: now.UnixMilli()}
+			slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", life), Value: fmt.Appendf(nil, `{"state":%q}`, state),
+				Stamp: gossip.Stamp{Major: 3, Mid: "b", Minor: 1, Writer: "b.b2"}, Time: now.UnixMilli()}
 			c.Apply(now, table.Load(now, slot).Changed, nil)
 
 			want, wait := map[int]uint64{}, time.Duration(0)
@@ -452,10 +477,12 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 					want[0] = 3
 				}
 			}
-			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: life, Slots: []int{0, 1}}, core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
+			if got := c.Bid("b", bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: life, Slots: []int{0, 1}},
+				core.LocalFacts{}, now).Taken; !maps.Equal(got, want) {
 				t.Errorf("%s, %s: the bid says that slots %v are taken, want %v", kind, state, got, want)
 			}
-			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok || lot.Deadline != wait {
+			if lot, ok := c.BeginAuction(action.Auction{Job: "once", Incarnation: life, Slots: []int{0}}, now); !ok ||
+				lot.Deadline != wait {
 				t.Errorf("%s: the auction waits for %s, want %s", kind, lot.Deadline, wait)
 			}
 		}
@@ -474,9 +501,11 @@ func TestRivals(t *testing.T) {
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 			r := create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
-				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry}, core.LocalFacts{}, now)
+				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry},
+					core.LocalFacts{}, now)
 			}
-			_, refusals := c.Accept(from, bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
+			_, refusals := c.Accept(from,
+				bidding.Award{Wire: wire.MaxVersion, Boot: "b3", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 			if refusals[0] != nil && refusals[0].Code == bidding.CodeRival {
 				refused++
 			}

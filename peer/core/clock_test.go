@@ -16,7 +16,8 @@ func TestClockOff(t *testing.T) {
 		want   time.Duration
 	}{
 		{nil, 0}, {[]time.Duration{h}, h}, {[]time.Duration{-h}, h},
-		{[]time.Duration{0, h}, 0}, {[]time.Duration{-h, 0}, 0}, {[]time.Duration{h, h}, h}, {[]time.Duration{-h, -h}, h}, {[]time.Duration{-h, h}, 0},
+		{[]time.Duration{0, h}, 0}, {[]time.Duration{-h, 0}, 0}, {[]time.Duration{h, h}, h},
+		{[]time.Duration{-h, -h}, h}, {[]time.Duration{-h, h}, 0},
 		{[]time.Duration{0, 0, h}, 0}, {[]time.Duration{-h, -h, -h}, h}, {[]time.Duration{0, h, h}, h}, {[]time.Duration{0, -h, -h}, h},
 	} {
 		if got := core.ClockOff(tt.others...); got != tt.want {

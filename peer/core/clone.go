@@ -63,8 +63,8 @@ func (c *Core) SetOrigin(o Origin) {
 	}
 }
 
-// BeginCloneCheck keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or in the cluster of
-// one of the peers.
+// BeginCloneCheck keeps the agent from acting until it knows whether another agent has its node's key, at the recorded address or
+// in the cluster of one of the peers.
 func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
 	s := &c.standing
 	s.since, s.calls, s.Foreign, s.tied = now, slices.Clone(peers), false, time.Time{}
@@ -88,8 +88,8 @@ func (c *Core) Standing() (is members.Standing, original string) {
 	return cmp.Or(c.standing.is, members.Original), c.standing.Original
 }
 
-// OriginalAddresses returns the addresses at which this agent has to look for the original, while it checks whether it is a clone. Otherwise it
-// returns nil.
+// OriginalAddresses returns the addresses at which this agent has to look for the original, while it checks whether it is a clone.
+// Otherwise it returns nil.
 func (c *Core) OriginalAddresses() []string {
 	if c.standing.is != members.Checking {
 		return nil

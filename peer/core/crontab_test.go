@@ -45,7 +45,8 @@ func TestScheduleIsChecked(t *testing.T) {
 
 func TestSevenIsSunday(t *testing.T) {
 	s := newSafe(t)
-	for days, want := range map[string]string{"7": "0", "5-7": "5,6,0", "fri-7": "5,6,0", "1,7": "1,0", "1-7/2": "1,3,5,0", "2-7/2": "2,4,6", "*/7": "*/7", "1-5": "1-5"} {
+	for days, want := range map[string]string{"7": "0", "5-7": "5,6,0", "fri-7": "5,6,0",
+		"1,7": "1,0", "1-7/2": "1,3,5,0", "2-7/2": "2,4,6", "*/7": "*/7", "1-5": "1-5"} {
 		j := jobOf("", "nightly")
 		j.Type, j.Schedule = api.BatchJob, "0 3 * * "+days
 		next, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now)
@@ -58,7 +59,8 @@ func TestSevenIsSunday(t *testing.T) {
 func TestLocaltimeIsNoZone(t *testing.T) {
 	s, j := newSafe(t), jobOf("", "nightly")
 	j.Type, j.Schedule, j.TimeZone = api.BatchJob, "@daily", "localtime"
-	if _, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "another zone on each node") {
+	if _, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now); api.CodeOf(err) != api.Invalid ||
+		!strings.Contains(err.Error(), "another zone on each node") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

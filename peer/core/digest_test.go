@@ -52,22 +52,30 @@ func TestDigestOfAWrite(t *testing.T) {
 		asks      bool
 		want      string
 	}{
-		"a new image under the name":               {app("app:1", digestA), app("app:1", ""), api.WriteOptions{}, false, true, digestB},
-		"no answer about the same name":            {app("app:1", digestA), app("app:1", ""), api.WriteOptions{}, true, true, digestA},
-		"another name":                             {app("app:1", digestA), app("app:2", ""), api.WriteOptions{}, false, true, digestB},
-		"no answer about another name":             {app("app:1", digestA), app("app:2", ""), api.WriteOptions{}, true, true, ""},
-		"another name, and the digest that it had": {app("app:1", digestA), app("app:2", digestA), api.WriteOptions{}, false, true, digestB},
-		"a digest that a user gives":               {app("app:1", digestA), app("app:1", digestB), api.WriteOptions{}, false, false, digestB},
-		"what was read":                            {app("app:1", digestA), app("app:1", digestA), api.WriteOptions{}, false, false, digestA},
-		"read without a digest":                    {app("app:1", ""), app("app:1", ""), api.WriteOptions{KeepDigest: true}, false, false, ""},
-		"an earlier generation without a digest":   {app("app:2", digestA), app("app:1", ""), api.WriteOptions{KeepDigest: true}, false, false, ""},
-		"an earlier generation of the same image":  {app("app:2", digestA), app("app:1", digestA), api.WriteOptions{KeepDigest: true}, false, false, digestA},
-		"an older client":                          {app("app:1", digestA), app("app:1", ""), api.WriteOptions{Older: true}, false, false, digestA},
-		"an older client, and no digest":           {app("app:1", ""), app("app:1", ""), api.WriteOptions{Older: true}, false, false, ""},
-		"an older client with another image":       {app("app:1", digestA), app("app:2", ""), api.WriteOptions{Older: true}, false, true, digestB},
-		"never pulled":                             {app("app:1", digestA), never, api.WriteOptions{}, false, false, ""},
-		"an image with a digest":                   {app("app:1", digestA), app("app@"+digestB, digestA), api.WriteOptions{}, false, false, ""},
-		"no image":                                 {app("app:1", digestA), app("", digestA), api.WriteOptions{}, false, false, ""},
+		"a new image under the name":    {app("app:1", digestA), app("app:1", ""), api.WriteOptions{}, false, true, digestB},
+		"no answer about the same name": {app("app:1", digestA), app("app:1", ""), api.WriteOptions{}, true, true, digestA},
+		"another name":                  {app("app:1", digestA), app("app:2", ""), api.WriteOptions{}, false, true, digestB},
+		"no answer about another name":  {app("app:1", digestA), app("app:2", ""), api.WriteOptions{}, true, true, ""},
+		"another name, and the digest that it had": {app("app:1", digestA),
+			app("app:2", digestA), api.WriteOptions{}, false, true, digestB},
+		"a digest that a user gives": {app("app:1", digestA),
+			app("app:1", digestB), api.WriteOptions{}, false, false, digestB},
+		"what was read": {app("app:1", digestA),
+			app("app:1", digestA), api.WriteOptions{}, false, false, digestA},
+		"read without a digest": {app("app:1", ""),
+			app("app:1", ""), api.WriteOptions{KeepDigest: true}, false, false, ""},
+		"an earlier generation without a digest": {app("app:2", digestA),
+			app("app:1", ""), api.WriteOptions{KeepDigest: true}, false, false, ""},
+		"an earlier generation of the same image": {app("app:2", digestA),
+			app("app:1", digestA), api.WriteOptions{KeepDigest: true}, false, false, digestA},
+		"an older client": {app("app:1", digestA),
+			app("app:1", ""), api.WriteOptions{Older: true}, false, false, digestA},
+		"an older client, and no digest": {app("app:1", ""), app("app:1", ""), api.WriteOptions{Older: true}, false, false, ""},
+		"an older client with another image": {app("app:1", digestA),
+			app("app:2", ""), api.WriteOptions{Older: true}, false, true, digestB},
+		"never pulled":           {app("app:1", digestA), never, api.WriteOptions{}, false, false, ""},
+		"an image with a digest": {app("app:1", digestA), app("app@"+digestB, digestA), api.WriteOptions{}, false, false, ""},
+		"no image":               {app("app:1", digestA), app("", digestA), api.WriteOptions{}, false, false, ""},
 	} {
 		t.Run(what, func(t *testing.T) {
 			c, table, _ := aCore(t, now, new([]members.Member))
@@ -86,7 +94,8 @@ func TestDigestOfAWrite(t *testing.T) {
 			if got := next.Spec.Digest; got != tt.want || (len(asks) > 0) != tt.asks {
 				t.Errorf("got digest %q after asking for %q, want %q, asked: %t", got, asks, tt.want, tt.asks)
 			}
-			if got, want := next.Hash != c.Job("app").Hash, next.Spec.PinnedImage() != tt.old.PinnedImage() || next.Spec.Pull != tt.old.Pull; got != want {
+			if got, want := next.Hash != c.Job("app").Hash, next.Spec.PinnedImage() != tt.old.PinnedImage() ||
+				next.Spec.Pull != tt.old.Pull; got != want {
 				t.Errorf("the tasks are replaced: %t, want %t", got, want)
 			}
 		})

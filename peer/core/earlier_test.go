@@ -23,7 +23,8 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	put(t, s.Core, s.table, replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.now)
 	since := s.now.Add(-time.Minute)
 	failed := record.Assignment{
-		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.now, Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
+		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.now,
+		Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
 		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
 	}
 	learn(t, s.Core, s.table, &failed, s.now)

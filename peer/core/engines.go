@@ -126,9 +126,9 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 	return nil
 }
 
-// EvaluateComparison evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the same id, it
-// returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty. Of several nodes on
-// one engine, only the oldest gets a new id.
+// EvaluateComparison evaluates a comparison of engines that the caller has filled in. If an older node has another engine with the
+// same id, it returns a new id for this node's engine, and the node that keeps the present one. Otherwise both results are empty.
+// Of several nodes on one engine, only the oldest gets a new id.
 func (c *Core) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
 	var sibling bool
 	for _, other := range done.With[:done.older] {
@@ -168,8 +168,8 @@ type Split struct {
 	Names  []string        // the volumes that move to the new id
 }
 
-// SplitEngine returns the records that move this engine's volumes to the new id which [Core.EvaluateComparison] has returned. A volume that both
-// machines have stays listed on both, and tasks go on with the one that they have used.
+// SplitEngine returns the records that move this engine's volumes to the new id which [Core.EvaluateComparison] has returned. A
+// volume that both machines have stays listed on both, and tasks go on with the one that they have used.
 func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split, err error) {
 	var before, after []*record.Volume
 	for _, v := range c.volumesOf(done.Engine) {

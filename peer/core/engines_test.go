@@ -37,9 +37,11 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 	if member {
 		recs = append(recs, rec(record.MemberKey(ownOfID), `{"name":"own","engine":"TEMPLATE"}`, 2))
 	}
-	all := []members.Member{{ID: string(ownOfID), Boot: "b1", Status: members.Alive}, {ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
+	all := []members.Member{{ID: string(ownOfID), Boot: "b1", Status: members.Alive},
+		{ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
 	table := gossip.NewTable(record.Rules())
-	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own", Fresh: true, Started: now, Cluster: lone{table, &all}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own",
+		Fresh: true, Started: now, Cluster: lone{table, &all}, Log: testkit.Quiet()})
 	c.Apply(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
 	c.SetContainers(nil, nil, now)

@@ -31,9 +31,11 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 			t.Fatal(err)
 		}
 		v.job = *r
-		v.take(*r, gossip.Record{Key: "h/db/0", Value: []byte(tt.home), Stamp: gossip.Stamp{Mid: "0000000000000007.00000000000001", Minor: 1, Writer: "b.b1"}})
+		v.take(*r, gossip.Record{Key: "h/db/0", Value: []byte(tt.home),
+			Stamp: gossip.Stamp{Mid: "0000000000000007.00000000000001", Minor: 1, Writer: "b.b1"}})
 		refusal := v.award(1)
-		if (refusal != nil) != tt.waits || refusal != nil && (refusal.Code != bidding.CodeDataElsewhere || !strings.Contains(refusal.Reason, "b may still run the task of the job that was removed")) {
+		if (refusal != nil) != tt.waits || refusal != nil && (refusal.Code != bidding.CodeDataElsewhere ||
+			!strings.Contains(refusal.Reason, "b may still run the task of the job that was removed")) {
 			t.Errorf("%s: node a answers with %+v, want a refusal: %v", name, refusal, tt.waits)
 		}
 		if !tt.waits {

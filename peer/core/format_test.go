@@ -86,7 +86,8 @@ func TestWhatAnOlderClientDoesNotKnowStays(t *testing.T) {
 		t.Errorf("stored is %s, want the user and the tmpfs", r.Value)
 	}
 	spec.Volumes = mounting().Volumes
-	if _, err := put(spec, api.WriteOptions{Older: true}); api.CodeOf(err) != api.Invalid || !strings.Contains(err.Error(), "tmpfs/0: /data is") {
+	if _, err := put(spec, api.WriteOptions{Older: true}); api.CodeOf(err) != api.Invalid ||
+		!strings.Contains(err.Error(), "tmpfs/0: /data is") {
 		t.Errorf("a volume on the tmpfs: %v, want an error about it", err)
 	}
 }
@@ -109,8 +110,10 @@ func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
 		asked bool
 	}{{"of the second release", "2", false}, {"of this release", "3", true}} {
 		t.Run(tt.name, func(t *testing.T) {
-			tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
-			others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive}, {ID: old, Boot: "b2", Status: members.Alive, Tags: tags}}
+			tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.1.0",
+				"c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
+			others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
+				{ID: old, Boot: "b2", Status: members.Alive, Tags: tags}}
 			c, table, _ := aCore(t, now, &others)
 			spec := api.NewJob()
 			spec.Name, spec.Driver, spec.Restart.Policy = "web", "fake", "no"

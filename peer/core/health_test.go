@@ -53,8 +53,10 @@ func TestHealthIsRecorded(t *testing.T) {
 			healthy = now.Add(time.Duration(step.healthyAt) * time.Second)
 		}
 		a := c.Slot(k)
-		if a.Health != step.want || a.HealthReport != step.wantSays || !a.HealthyAt.Equal(healthy) || int(a.Stamp.Minor-before) != step.writes {
-			t.Errorf("step %d: got %s (%s) since %s after %d writes, want %+v", i, a.Health, a.HealthReport, a.HealthyAt, a.Stamp.Minor-before, step)
+		if a.Health != step.want || a.HealthReport != step.wantSays ||
+			!a.HealthyAt.Equal(healthy) || int(a.Stamp.Minor-before) != step.writes {
+			t.Errorf("step %d: got %s (%s) since %s after %d writes, want %+v",
+				i, a.Health, a.HealthReport, a.HealthyAt, a.Stamp.Minor-before, step)
 		}
 	}
 	c.Starting(action.Start{Key: k, Epoch: 1, Restarts: 1}, now)

@@ -48,7 +48,8 @@ func TestImages(t *testing.T) {
 	ch(change.Stop("db", api.WriteOptions{}))
 	check("the job has changed again, and is stopped", "pg:2", "pg:3", "seed:1")
 
-	unreadable("new", `{"format":99,"spec":{"name":"new","image":"app:2","more":[1],"volumes":[{"type":"image","source":"site:1"}]},"previous":{"image":"app:1"}}`)
+	unreadable("new",
+		`{"format":99,"spec":{"name":"new","image":"app:2","more":[1],"volumes":[{"type":"image","source":"site:1"}]},"previous":{"image":"app:1"}}`)
 	check("a job of a later format", "app:1", "app:2", "pg:2", "pg:3", "seed:1", "site:1")
 	ch(change.Remove("db", api.WriteOptions{}))
 	check("a job is removed", "app:1", "app:2", "site:1")
@@ -64,7 +65,8 @@ func TestImages(t *testing.T) {
 
 // A node that has not compared its table with others yet may lack jobs.
 func TestImagesOfANodeThatIsNotReady(t *testing.T) {
-	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a", Cluster: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
+	c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Name: "a",
+		Cluster: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet()})
 	if got, err := c.World(time.Time{}).Images(); err == nil {
 		t.Errorf("Images = %q, want an error", got)
 	}

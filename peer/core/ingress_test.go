@@ -42,12 +42,15 @@ func TestNoWriteTakesAnIngressPort(t *testing.T) {
 		"a stopped job changes":   {change.Replace(as(wiki, "stopped", withIngress(443, 444)), o), false},
 		"the holder changes":      {change.Replace(as(proxy, "proxy", withIngress(80, 443)), o), false},
 		"the holder restarts":     {change.Restart("proxy", o), false},
-		"a port of the node":      {change.Create(as(wiki, "new", func(j *api.Job) { j.Ports = []api.Port{{Target: 80, Published: 443}} }), o), false},
+		"a port of the node": {change.Create(as(wiki, "new", func(j *api.Job) {
+			j.Ports = []api.Port{{Target: 80, Published: 443}}
+		}), o), false},
 	} {
 		_, err := s.core.Editor().Next(tt.ch, s.now)
 		_, _, dry := s.core.DryRun(tt.ch, s.now)
 		for _, err := range []error{err, dry} {
-			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken || !strings.Contains(err.Error(), "port 443 of all nodes: it belongs to proxy")) {
+			if (err != nil) != tt.refused || err != nil && (api.CodeOf(err) != api.PortTaken ||
+				!strings.Contains(err.Error(), "port 443 of all nodes: it belongs to proxy")) {
 				t.Errorf("%s: got %v, want a refusal that names proxy: %v", what, err, tt.refused)
 			}
 		}
@@ -62,7 +65,9 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 	s.job("proxy", "", withIngress(443))
 	put(t, s.core, s.table, change.Of(action.RollBack{Job: "wiki", ETag: s.core.Job("wiki").ETag, Why: "it failed"}), s.now)
 	got := s.core.Job("wiki")
-	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) || got.Rollback.Why != "it failed; port 443 stays with proxy" {
-		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80", got.Spec.Command, got.Spec.Ports, got.Rollback.Why)
+	if len(got.Spec.Command) > 0 || !got.Spec.HasIngress(80) || got.Spec.HasIngress(443) ||
+		got.Rollback.Why != "it failed; port 443 stays with proxy" {
+		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80",
+			got.Spec.Command, got.Spec.Ports, got.Rollback.Why)
 	}
 }

@@ -100,6 +100,7 @@ func (c *Core) claimOfEarlier(k record.SlotKey, e *record.Earlier) []bidding.Cla
 func (c *Core) claimOf(j *record.Job, a *record.Assignment) bidding.Claim {
 	spec := j.SpecFor(a)
 	return bidding.Claim{
-		Job: a.Key.Job, Incarnation: a.Key.Incarnation, Slot: a.Key.Slot, Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec),
+		Job: a.Key.Job, Incarnation: a.Key.Incarnation, Slot: a.Key.Slot,
+		Epoch: a.Epoch(), Resources: spec.Resources, Ports: c.portsHere(spec),
 	}
 }

@@ -18,8 +18,10 @@ func TestLeftoverWaits(t *testing.T) {
 	died := started.Add(time.Hour)
 	left := runtime.Container{Labels: runtime.Labels{Job: "unknown", Incarnation: 7, Node: "dead"}}
 	for set, wait := range map[time.Duration]time.Duration{0: time.Minute, 20 * time.Second: 20 * time.Second} {
-		table, others := gossip.NewTable(record.Rules()), []members.Member{{ID: "b", Status: members.Alive, Tags: map[string]string{"synced": "yes"}}}
-		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Fresh: true, Started: started, Leftover: set, Cluster: lone{table, &others}, Log: testkit.Quiet()})
+		table, others := gossip.NewTable(record.Rules()),
+			[]members.Member{{ID: "b", Status: members.Alive, Tags: map[string]string{"synced": "yes"}}}
+		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Fresh: true,
+			Started: started, Leftover: set, Cluster: lone{table, &others}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, started)
 		turn(c, started)
 		others = append(others, members.Member{ID: "dead", Status: members.Failed, Since: died})

@@ -30,7 +30,8 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 	started := []time.Duration{2 * time.Hour, 10 * time.Second}[seed%2] // ago
 	c, table, _ := aCore(t, now.Add(-started), &others)
 	member := func(id string, status members.Status, state string, ago time.Duration) {
-		others = append(others, members.Member{ID: id, Boot: "b2", Status: status, Since: now.Add(-ago), Tags: map[string]string{"n": "node-" + id, "s": state, "r": "2", "synced": "yes"}})
+		others = append(others, members.Member{ID: id, Boot: "b2", Status: status, Since: now.Add(-ago),
+			Tags: map[string]string{"n": "node-" + id, "s": state, "r": "2", "synced": "yes"}})
 	}
 	member("b", members.Alive, world.StateReady, time.Hour)
 	member("c", members.Alive, world.StateReady, time.Hour)
@@ -79,15 +80,19 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 		for slot := range 5 {
 			k, owner := j.Slot(slot), owners[random.IntN(len(owners))]
 			if oneIn(2) && len(j.Spec.Volumes) > 0 {
-				take(gossip.Record{Key: k.Pin().Record(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner), Stamp: gossip.Stamp{Minor: 1, Writer: "b"}}, nil)
+				take(gossip.Record{Key: k.Pin().Record(), Value: fmt.Appendf(nil, `{"node":%q,"sources":["/srv"]}`, owner),
+					Stamp: gossip.Stamp{Minor: 1, Writer: "b"}}, nil)
 			}
 			if oneIn(5) {
 				continue
 			}
-			states := []api.TaskState{api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete}
+			states := []api.TaskState{api.Accepted, api.Pulling, api.Starting, api.Running,
+				api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete}
 			a := &record.Assignment{
-				State: states[random.IntN(len(states))], Hash: hashes[random.IntN(len(hashes))], AuctionReason: "first placement", Auction: "sheet", Auctioneer: "b",
-				AcceptedAt: now.Add(-time.Hour), Key: k, Stamp: gossip.Stamp{Major: 1 + random.Uint64N(3), Mid: owner, Minor: 1, Writer: "w"},
+				State: states[random.IntN(len(states))], Hash: hashes[random.IntN(len(hashes))],
+				AuctionReason: "first placement", Auction: "sheet", Auctioneer: "b",
+				AcceptedAt: now.Add(-time.Hour), Key: k,
+				Stamp: gossip.Stamp{Major: 1 + random.Uint64N(3), Mid: owner, Minor: 1, Writer: "w"},
 			}
 			if oneIn(3) {
 				a.Reason, a.FinishedAt = "exited with code 1", now.Add(-time.Minute)
@@ -125,7 +130,8 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 			for _, j := range w.AllJobs() {
 				job := status.Job(w, j)
 				states[string(job.Status.State)]++
-				shown = append(shown, asJSON(t, job), asJSON(t, status.History(w, j)), asJSON(t, status.PendingOf(w, job.Name, j.Incarnation())), asJSON(t, w.NodesOfJob(job.Name)))
+				shown = append(shown, asJSON(t, job), asJSON(t, status.History(w, j)),
+					asJSON(t, status.PendingOf(w, job.Name, j.Incarnation())), asJSON(t, w.NodesOfJob(job.Name)))
 				for _, k := range status.SlotsToShow(w, j, true) {
 					task := status.Task(w, j, k)
 					states[string(task.State)]++
@@ -143,13 +149,15 @@ func TestAWorldStaysAsItIs(t *testing.T) {
 		}
 		w := c.World(now)
 		before := all(w)
-		for _, state := range []string{"running", "pending", "updating", "degraded", "stopped", "complete", "failed", "lost", "stays", "auctioned"} {
+		for _, state := range []string{"running", "pending", "updating",
+			"degraded", "stopped", "complete", "failed", "lost", "stays", "auctioned"} {
 			if seed == 0 && states[state] == 0 {
 				t.Errorf("no job or task of the test is %s: %v", state, states)
 			}
 		}
 		for _, j := range c.World(now).AllJobs() {
-			c.EndAuction(action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation()}, "sheet-3", bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
+			c.EndAuction(action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation()}, "sheet-3",
+				bidding.Result{Unplaced: []bidding.UnplacedSlot{{Slot: 0, Why: "no node answers"}}}, now)
 			for i := range 5 {
 				if a := c.Slot(j.Slot(i)); a != nil {
 					next := *a
@@ -179,7 +187,8 @@ func running(b *testing.B, jobs int) *core.Core {
 	now := time.Now()
 	var others []members.Member
 	for i := range 30 {
-		others = append(others, members.Member{ID: fmt.Sprintf("12D3KooW%044d", i), Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "r": "2"}})
+		others = append(others, members.Member{ID: fmt.Sprintf("12D3KooW%044d", i), Boot: "b2",
+			Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "r": "2"}})
 	}
 	c, table, _ := aCore(b, now, &others)
 	for i := range jobs {
@@ -188,7 +197,8 @@ func running(b *testing.B, jobs int) *core.Core {
 		recs := []gossip.Record{r}
 		for slot := range j.Spec.Replicas {
 			r, errSlot := (*record.Assignment).Record(&record.Assignment{
-				State: api.Running, Hash: j.Hash, Key: j.Slot(slot), Stamp: gossip.Stamp{Major: 1, Mid: others[(i+slot)%len(others)].ID, Minor: 1, Writer: "w"},
+				State: api.Running, Hash: j.Hash, Key: j.Slot(slot), Stamp: gossip.Stamp{Major: 1,
+					Mid: others[(i+slot)%len(others)].ID, Minor: 1, Writer: "w"},
 			}, now)
 			recs, err = append(recs, r), errors.Join(err, errSlot)
 		}

@@ -192,8 +192,8 @@ func (c *Core) Alone() bool {
 	return true
 }
 
-// DurableDisks returns on how many nodes' disks a write has to be to count as durable: three, or all members if there are fewer. A node that is
-// alive and ready counts even if its member record has not arrived yet.
+// DurableDisks returns on how many nodes' disks a write has to be to count as durable: three, or all members if there are fewer. A
+// node that is alive and ready counts even if its member record has not arrived yet.
 func (c *Core) DurableDisks(now time.Time) int {
 	n := 0
 	for _, m := range c.index.Members {
@@ -212,9 +212,9 @@ func (c *Core) DurableDisks(now time.Time) int {
 	return max(1, min(durableDisks, n))
 }
 
-// TombstoneWitnesses lists the members that must have seen a tombstone before the table drops it: all that are not removed, except those that no
-// node has compared tables with for Config.Forget. Heard has the time of each member's last comparison in Unix ms, as [gossip.Meta] does,
-// so it does not matter how often this node restarts.
+// TombstoneWitnesses lists the members that must have seen a tombstone before the table drops it: all that are not removed, except
+// those that no node has compared tables with for Config.Forget. Heard has the time of each member's last comparison in Unix ms,
+// as [gossip.Meta] does, so it does not matter how often this node restarts.
 func (c *Core) TombstoneWitnesses(heard map[string]int64, now time.Time) []gossip.Member {
 	var nodes map[api.NodeID]*world.Node
 	if now.Sub(c.cfg.Started) > c.cfg.Forget/returnShare { // before that, this node has missed nobody for so long

@@ -21,7 +21,8 @@ func TestGuestMakesRoom(t *testing.T) {
 	for network, want := range map[string]bool{"": false, "job:vpn": true, "host": true} {
 		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 		runs := func(j *record.Job, hash string) {
-			a := record.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name, StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+			a := record.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name,
+				StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 			learn(t, c, table, &a, now)
 		}
 		vpn, app := api.NewJob(), api.NewJob()
@@ -36,9 +37,11 @@ func TestGuestMakesRoom(t *testing.T) {
 		runs(c.Job("app"), "old")
 		c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 			ID: "app", State: runtime.Running, StartedAt: now,
-			Labels: runtime.Labels{Job: "app", Incarnation: c.Job("app").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
+			Labels: runtime.Labels{Job: "app", Incarnation: c.Job("app").Incarnation(),
+				Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
 		}}}, nil, now)
-		accepted, refusals := c.Accept("b", bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
+		accepted, refusals := c.Accept("b",
+			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 		if len(accepted) != 1 {
 			t.Fatalf("with the network %q, the node refuses the slot: %+v", network, refusals[0])
 		}

@@ -110,7 +110,8 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		n.Contact = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.ReadsFormat, n.SetsAside = true, false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
+		n.Alive, n.Left, n.State, n.New, n.ReadsFormat, n.SetsAside = true,
+			false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)

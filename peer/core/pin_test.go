@@ -15,13 +15,15 @@ import (
 func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, table, r := aCore(t, now, new([]members.Member))
-	r.Value = []byte(`{"spec":{"name":"web","driver":"fake","image":"pg","volumes":[{"type":"bind","source":"/srv","target":"/data"}]},"updated_at":"2026-01-01T00:00:00Z"}`)
+	r.Value = []byte(
+		`{"spec":{"name":"web","driver":"fake","image":"pg","volumes":[{"type":"bind","source":"/srv","target":"/data"}]},"updated_at":"2026-01-01T00:00:00Z"}`)
 	r.Stamp.Minor++
 	c.Apply(now, table.Load(now, r).Changed, nil)
 	j := c.Job("web")
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
 		ID: "x", State: runtime.Running, StartedAt: now,
-		Labels: runtime.Labels{Cluster: "c", Job: "web", Incarnation: j.Incarnation(), Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
+		Labels: runtime.Labels{Cluster: "c", Job: "web", Incarnation: j.Incarnation(),
+			Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
 	}}}, nil, now)
 	for range 3 {
 		now = now.Add(time.Second)

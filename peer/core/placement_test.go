@@ -32,10 +32,13 @@ const (
 // in rack r2.
 func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.Record) {
 	t.Helper()
-	tags := map[string]string{members.TagName: "vps2", "s": world.StateReady, "d": "fake", "r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
+	tags := map[string]string{members.TagName: "vps2", "s": world.StateReady, "d": "fake",
+		"r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
 	own := map[string]string{members.TagName: "a", "s": world.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
-	c, table, _ := coreOf(t, here, now, &[]members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: own}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}})
-	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
+	c, table, _ := coreOf(t, here, now, &[]members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: own},
+		{ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}})
+	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`),
+		Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Replicas = "web", "fake", 2
 	ch(&spec)
@@ -65,7 +68,8 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 	if bid := c.Bid(here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
 		t.Errorf("the node bids %v, refusal %+v; want %q", bid.Scores, bid.Refusal, own)
 	}
-	_, refusals := c.Accept(there, bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
+	_, refusals := c.Accept(there,
+		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 	if refusals[0] == nil || refusals[0].Reason != own {
 		t.Errorf("the answer to the award is %+v, want %q", refusals[0], own)
 	}
@@ -75,7 +79,8 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 func TestAcceptKeepsToTheMaximum(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.MaxPerNode = 1 })
-	accepted, refusals := c.Accept(there, bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}, {Slot: 1, Epoch: 1}}}, r, nil, now)
+	accepted, refusals := c.Accept(there,
+		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}, {Slot: 1, Epoch: 1}}}, r, nil, now)
 	if len(accepted) != 1 || refusals[1] == nil || refusals[1].Code != bidding.CodeMaxPerNode {
 		t.Errorf("%d slots are accepted, refusals %+v; want one of each", len(accepted), refusals)
 	}
@@ -84,7 +89,8 @@ func TestAcceptKeepsToTheMaximum(t *testing.T) {
 func TestCallCountsCopiesByLabel(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
-	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(there), Minor: 1, Writer: string(there) + ".b2"}, Time: now.UnixMilli()}
+	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`),
+		Stamp: gossip.Stamp{Major: 1, Mid: string(there), Minor: 1, Writer: string(there) + ".b2"}, Time: now.UnixMilli()}
 	c.Apply(now, []gossip.Record{slot}, nil)
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if got := lot.Call.Zones; len(got) != 2 || got["r2"] != 1 || got[""] != 0 {
@@ -110,7 +116,8 @@ func TestDataWinsOverConstraints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`), Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
+	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`),
+		Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
 	c.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
 	if status.ShouldReplace(w, j, j.Slot(0)) {
@@ -197,7 +204,8 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	c, r := placed(t, now, func(j *api.Job) { j.Image = "web:arm" })
 	j := c.Job("web")
 	k := j.Slot(0)
-	if accepted, refusals := c.Accept(there, bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now); len(accepted) != 1 {
+	if accepted, refusals := c.Accept(there,
+		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node does not accept the slot: %+v", refusals[0])
 	}
 	c.Report(action.Report{Key: k, Epoch: 1, State: api.Failed, Failed: true, NoPlatform: true, Reason: "x"}, now)
@@ -220,7 +228,8 @@ func TestImageForOtherPlatforms(t *testing.T) {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
 	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
-	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}}, nil, now)
+	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}},
+		nil, now)
 	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")

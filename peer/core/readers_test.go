@@ -53,13 +53,15 @@ func (c *copying) asks() (asked []string, not string) {
 
 func TestReaderWaitsForACopy(t *testing.T) {
 	c := newCopying(t, 0, "3", nil)
-	for volume, want := range map[string]string{"data": "no machine has a copy of volume data: orch update db --copies 1 keeps one", "none": "there is no volume none, so there is no copy of it; orch volume ls lists all"} {
+	for volume, want := range map[string]string{"data": "no machine has a copy of volume data: orch update db --copies 1 keeps one",
+		"none": "there is no volume none, so there is no copy of it; orch volume ls lists all"} {
 		c.reader(volume)
 		if got := c.waits(); got != want {
 			t.Errorf("it waits, since %q, want %q", got, want)
 		}
 	}
-	if asked := turn(c.Core, c.now.Add(time.Minute)); slices.ContainsFunc(asked, func(a action.Action) bool { _, ok := a.(action.Auction); return ok }) {
+	if asked := turn(c.Core, c.now.Add(time.Minute)); slices.ContainsFunc(asked,
+		func(a action.Action) bool { _, ok := a.(action.Auction); return ok }) {
 		t.Errorf("nodes are asked although there is no copy: %v", asked)
 	}
 
@@ -69,7 +71,8 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("it waits, since %q, want %q", got, want)
 	}
 	c.pass(time.Minute)
-	if got, not := c.asks(); !slices.Equal(got, []string{"n2", "n3"}) || !strings.Contains(not, "n1 has no copy of volume data\n") || c.waits() != "" {
+	if got, not := c.asks(); !slices.Equal(got, []string{"n2", "n3"}) ||
+		!strings.Contains(not, "n1 has no copy of volume data\n") || c.waits() != "" {
 		t.Errorf("asked were %q, want those with copies: n2 n3. Not asked were\n%s\nand it waits, since %q", got, not, c.waits())
 	}
 	c.away("n2")
@@ -87,19 +90,22 @@ func TestReaderWaitsForACopy(t *testing.T) {
 func TestReadersEnd(t *testing.T) {
 	c := newCopying(t, 0, "3", nil)
 	own, _ := c.table.Get("v/data/engineofn1")
-	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
+	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+
+		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.take(own)
 	c.reader("data")
 	job, _ := c.table.Get(record.JobKey("backup"))
 	v := &vault{Core: c.Core, table: c.table, job: job, slot: c.Job("backup").Slot(0), now: c.now}
 	v.award(1)
-	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now, Labels: runtime.Labels{Job: "backup", Incarnation: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
+	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now,
+		Labels: runtime.Labels{Job: "backup", Incarnation: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
 	c.SetContainers([]action.Container{held}, nil, c.now)
 	if got := c.EndReaders([]string{"other"}, c.now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)
 	}
 	got := c.EndReaders([]string{"data"}, c.now)
-	if a := c.Slot(v.slot); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed || a.Reason != "node a has begun to use its copy of volume data, so nobody can read that any more" {
+	if a := c.Slot(v.slot); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
+		a.Reason != "node a has begun to use its copy of volume data, so nobody can read that any more" {
 		t.Errorf("%d tasks end, want 1; its record says %s: %s", len(got), a.State, a.Reason)
 	}
 }

@@ -22,7 +22,8 @@ type besideOld struct{ lone }
 func (besideOld) EverSynced() bool { return true }
 
 func (besideOld) Apart() []members.VersionConflict {
-	return []members.VersionConflict{{Node: members.Member{ID: coretest.Somebody, Tags: map[string]string{"n": "n2"}}, With: members.Member{ID: "a"}}}
+	return []members.VersionConflict{{Node: members.Member{ID: coretest.Somebody, Tags: map[string]string{"n": "n2"}},
+		With: members.Member{ID: "a"}}}
 }
 
 // TestMemberOfTheFirstRelease starts a node while one of the first release is alive.
@@ -50,13 +51,16 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		{"this node joins its cluster", nil, nil, false},
 	} {
 		table := gossip.NewTable(record.Rules())
-		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a", Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now, Cluster: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
+		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a",
+			Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now,
+			Cluster: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
 		c.Apply(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}
-		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) || !strings.Contains(c.World(now).NotReady.String(), "upgrade it to the second release (commit 3bdc99b) first")) {
+		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) ||
+			!strings.Contains(c.World(now).NotReady.String(), "upgrade it to the second release (commit 3bdc99b) first")) {
 			t.Errorf("%s: it says %q, want that n2 has to be upgraded", tt.name, c.World(now).NotReady.String())
 		}
 	}

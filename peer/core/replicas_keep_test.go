@@ -70,7 +70,8 @@ func TestHomeWithoutItsVolumeSendsNothing(t *testing.T) {
 	c.pass(time.Minute)
 	c.found.Lost, c.updates = []string{"data"}, 0
 	c.pass(5 * time.Minute)
-	keeps, loses := strings.Index(c.why(), "orch move db.0 n2 starts it with that copy"), strings.Index(c.why(), "orch move db.0 n1 --without-data")
+	keeps, loses := strings.Index(c.why(), "orch move db.0 n2 starts it with that copy"),
+		strings.Index(c.why(), "orch move db.0 n1 --without-data")
 	if c.updates != 0 || keeps < 0 || loses < keeps {
 		t.Errorf("%d updates, and it says %q; want none, and both ways out with that of the copy first", c.updates, c.why())
 	}
@@ -83,7 +84,8 @@ func TestMountsKeepAFailoverWaiting(t *testing.T) {
 	if want := "no copy has what is mounted at /srv/data/archive, so no other node takes over by itself"; c.why() != want {
 		t.Errorf("it says %q, want %q", c.why(), want)
 	}
-	if got, want := volumes.MountsLeftOutOf(c.World(c.now), c.Job("db").Slot(0)), "leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
+	if got, want := volumes.MountsLeftOutOf(c.World(c.now), c.Job("db").Slot(0)),
+		"leaves out what is mounted at /srv/data/archive, which stays on n1"; got != want {
 		t.Errorf("a move says %q, want %q", got, want)
 	}
 }
@@ -93,7 +95,8 @@ func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
 	c := newCopying(t, 0, "3", nil)
 	r, _ := c.table.Get("v/data/engineofn1")
 	r.Stamp.Minor, r.Stamp.Writer = 99, "other"
-	r.Value = []byte(`{"node":"` + string(nodeID("n1")) + `","chosen":-1,"copy":true,"driver":"local","options":{"type":"none","o":"bind","device":"/srv/photos"}}`)
+	r.Value = []byte(`{"node":"` + string(nodeID("n1")) +
+		`","chosen":-1,"copy":true,"driver":"local","options":{"type":"none","o":"bind","device":"/srv/photos"}}`)
 	c.take(r)
 	for source, refused := range map[string]bool{"/srv/photos": true, "/srv/photos/2026": true, "/srv/photos-old": false} {
 		j := &record.Job{Spec: api.Job{Volumes: []api.Volume{{Type: "bind", Source: source, Target: "/data"}}}}
@@ -113,10 +116,12 @@ func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 		w.Volumes = func(string) []*record.Volume {
 			return []*record.Volume{
 				{Key: record.VolumeKey{Name: "data", Engine: "engineofn2"}, Priority: 1, Failover: &record.Failover{}},
-				{Key: record.VolumeKey{Name: "data", Engine: "engineofn1"}, Node: nodeID("n1"), NodeName: "n1", AwaitsDemotion: true, Quorum: guard},
+				{Key: record.VolumeKey{Name: "data", Engine: "engineofn1"},
+					Node: nodeID("n1"), NodeName: "n1", AwaitsDemotion: true, Quorum: guard},
 			}
 		}
-		if got := status.WhyWaits(w, j, j.Slot(0)).String(); strings.Contains(got, "starts on n2 once n1 has been away for 10m0s") != waits {
+		if got := status.WhyWaits(w, j, j.Slot(0)).String(); strings.Contains(got,
+			"starts on n2 once n1 has been away for 10m0s") != waits {
 			t.Errorf("after %s it says %q, want that it waits: %t", away, got, waits)
 		}
 	}
@@ -137,7 +142,8 @@ func TestPickCopy(t *testing.T) {
 		{"a node with a copy uses its own", map[string]effect.ReplicaState{"n2": old, "n3": fresh}, "n2", "n2"},
 		{"a whole copy comes before a damaged one", map[string]effect.ReplicaState{"n2": damaged, "n3": old}, "n2", "n3"},
 		{"a silent node may have a whole one", map[string]effect.ReplicaState{"n2": damaged}, "n2", "bring n3 back"},
-		{"a damaged copy has to be named", map[string]effect.ReplicaState{"n2": damaged, "n3": {}}, "n4", "orch move db.0 n2 starts it with what is left"},
+		{"a damaged copy has to be named", map[string]effect.ReplicaState{"n2": damaged, "n3": {}},
+			"n4", "orch move db.0 n2 starts it with what is left"},
 		{"a damaged copy that is named", map[string]effect.ReplicaState{"n2": damaged, "n3": damaged}, "n3", "n3"},
 		{"none is whole", map[string]effect.ReplicaState{"n2": {}, "n3": {}}, "n2", "--without-data"},
 	} {

@@ -56,7 +56,8 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	t.Helper()
 	c := &copying{t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), failed: map[string]string{}}
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
-		tags := map[string]string{"n": name, "s": world.StateReady, "d": "fake", "v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "3"}
+		tags := map[string]string{"n": name, "s": world.StateReady, "d": "fake",
+			"v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "3"}
 		if name == "n4" {
 			tags["r"] = reads
 		}
@@ -65,7 +66,9 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	c.Core, c.table, _ = coreOf(t, nodeID("n1"), c.now, &c.others)
 	for id, name := range nodeNames {
 		zone := map[string]string{"n1": "a", "n2": "a", "n3": "b", "n4": "b"}[name]
-		m := record.Member{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name, Labels: map[string]string{"rack": zone}, Given: map[string]string{"rack": zone}, Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"}}
+		m := record.Member{ID: id, Name: name, OS: "linux", Arch: "amd64", Engine: "engineof" + name,
+			Labels: map[string]string{"rack": zone}, Given: map[string]string{"rack": zone},
+			Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"}}
 		r, err := m.Record(c.now)
 		if err != nil {
 			t.Fatal(err)
@@ -74,7 +77,8 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	}
 	c.SetEngine("engineofn1")
 	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Volumes, spec.Copies = "db", "fake", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}, copies
+	spec.Name, spec.Driver, spec.Volumes, spec.Copies = "db", "fake",
+		[]api.Volume{{Type: "volume", Source: "data", Target: "/data"}}, copies
 	if change != nil {
 		change(&spec)
 	}
@@ -82,7 +86,8 @@ func newCopying(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	v.slot = v.Job("db").Slot(0)
 	v.award(1)
 	v.make(t, 1)
-	c.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: c.now}}, c.now)
+	c.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running,
+		Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: c.now}}, c.now)
 	c.take(c.Outbox()...)
 	return c
 }
@@ -176,7 +181,8 @@ func TestCopyOfLostNodeIsReplaced(t *testing.T) {
 	}
 	c.away("n2")
 	c.pass(8 * time.Minute)
-	if got, why := c.copies(), c.why(); got != "n2 n3" || !strings.Contains(why, "has only an old copy of its data on n2, of 2026-01-01T00:0") || !strings.Contains(why, "away since") {
+	if got, why := c.copies(), c.why(); got != "n2 n3" ||
+		!strings.Contains(why, "has only an old copy of its data on n2, of 2026-01-01T00:0") || !strings.Contains(why, "away since") {
 		t.Errorf("after 8 minutes, copies on %q (%s); want n2 n3, and that the first is old", got, why)
 	}
 	c.pass(4 * time.Minute)
@@ -189,7 +195,8 @@ func TestCopyOfLostNodeIsReplaced(t *testing.T) {
 func TestCopiesLeaveNodesOfTheSecondReleaseAlone(t *testing.T) {
 	c := newCopying(t, 3, "2", nil)
 	c.pass(time.Minute)
-	if got, want := c.why(), "has 2 of 3 copies of its data: n4 runs an earlier release, which does not copy volumes"; c.copies() != "n2 n3" || got != want {
+	if got, want := c.why(),
+		"has 2 of 3 copies of its data: n4 runs an earlier release, which does not copy volumes"; c.copies() != "n2 n3" || got != want {
 		t.Errorf("copies on %q (%s), want n2 n3 (%s)", c.copies(), got, want)
 	}
 }
@@ -238,7 +245,8 @@ func TestReportsLeaveCopiesAlone(t *testing.T) {
 	if !ok {
 		t.Fatal("the node has no record of its volume")
 	}
-	r.Value, r.Stamp.Minor, r.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
+	r.Value, r.Stamp.Minor, r.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+
+		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
 	c.take(r)
 	for _, state := range []api.TaskState{api.Running, api.Stopped} {
 		c.Report(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: state, Reason: "late"}, c.now)

@@ -45,7 +45,8 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 	for _, id := range ids {
 		tags := maps.Clone(f.Tags())
 		tags["synced"], tags["f"], tags["s"] = "yes", "1000/1000", world.StateReady
-		f.nodes = append(f.nodes, members.Member{ID: string(id), Boot: "b1", Status: members.Alive, Started: f.now.UnixMilli(), Since: f.now, Tags: tags})
+		f.nodes = append(f.nodes,
+			members.Member{ID: string(id), Boot: "b1", Status: members.Alive, Started: f.now.UnixMilli(), Since: f.now, Tags: tags})
 	}
 	f.now = f.now.Add(time.Hour)
 	f.Wake(f.now)
@@ -68,7 +69,8 @@ func newFleet(t testing.TB, nodes, jobs, waiting int) *fleet {
 		if owner == ids[0] {
 			held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
 				ID: spec.Name, State: runtime.Running, StartedAt: f.now,
-				Labels: runtime.Labels{Job: spec.Name, Incarnation: j.Incarnation(), Epoch: 1, Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
+				Labels: runtime.Labels{Job: spec.Name, Incarnation: j.Incarnation(), Epoch: 1,
+					Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
 			}})
 		}
 	}
@@ -107,7 +109,8 @@ func (f *fleet) look() (auctions int) {
 		auctions++
 		left := bidding.UnplacedSlot{Slot: auction.Slots[0], Why: "no room"}
 		for _, n := range f.nodes {
-			left.Refusals = append(left.Refusals, bidding.NodeRefusal{Node: api.NodeID(n.ID), Refusal: api.Refusal{Code: bidding.CodeNoRoom, Retry: bidding.RetryCapacity}})
+			left.Refusals = append(left.Refusals,
+				bidding.NodeRefusal{Node: api.NodeID(n.ID), Refusal: api.Refusal{Code: bidding.CodeNoRoom, Retry: bidding.RetryCapacity}})
 		}
 		f.EndAuction(auction, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{left}}, f.now)
 	}

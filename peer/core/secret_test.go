@@ -48,7 +48,8 @@ func (s *safe) take(r *gossip.Record) {
 // set gives a secret a value of that size. The value stands for its sealed form too.
 func (s *safe) set(name, version string, size int) *gossip.Record {
 	s.t.Helper()
-	r, err := s.Editor().SetSecret(name, record.SealedValue{Version: version, Size: size, Sealed: bytes.Repeat([]byte(version), size)}, s.now)
+	r, err := s.Editor().SetSecret(name,
+		record.SealedValue{Version: version, Size: size, Sealed: bytes.Repeat([]byte(version), size)}, s.now)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -159,7 +160,8 @@ func TestAGoodValueOutlivesABadVersion(t *testing.T) {
 	spec.Command = []string{"crash"}
 	put(t, s.Core, s.table, change.Replace(spec, api.WriteOptions{}), s.now)
 	j := s.Job("db")
-	failed := record.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+	failed := record.Assignment{State: api.Failed, Hash: j.Hash, Replaces: j.Previous.Template,
+		Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	learn(t, s.Core, s.table, &failed, s.now)
 	s.set("pin", "b", 1)
 	s.follow()
@@ -209,7 +211,8 @@ func TestLimitsOfSecrets(t *testing.T) {
 	for i := 1; i < api.MaxSecrets; i++ {
 		s.set("x"+strings.Repeat("i", i%50)+string(rune('a'+i/50)), "a", 1)
 	}
-	if _, err := s.Editor().SetSecret("more", record.SealedValue{Version: "a", Sealed: []byte("a")}, s.now); api.CodeOf(err) != api.TableFull {
+	if _, err := s.Editor().SetSecret("more", record.SealedValue{Version: "a", Sealed: []byte("a")},
+		s.now); api.CodeOf(err) != api.TableFull {
 		t.Errorf("one secret too many: %v, want %s", err, api.TableFull)
 	}
 }

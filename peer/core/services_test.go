@@ -32,7 +32,8 @@ type services struct {
 func newServices(t *testing.T) *services {
 	now := time.Now()
 	member := func(id string, status members.Status) members.Member {
-		return members.Member{ID: id, Boot: "b2", Status: status, Since: now.Add(-time.Hour), Tags: map[string]string{"n": id, "s": world.StateReady, "r": "2", "synced": "yes"}}
+		return members.Member{ID: id, Boot: "b2", Status: status, Since: now.Add(-time.Hour),
+			Tags: map[string]string{"n": id, "s": world.StateReady, "r": "2", "synced": "yes"}}
 	}
 	self := member("a", members.Alive)
 	self.Boot = "b1"
@@ -62,7 +63,8 @@ func (s *services) job(name, project string, change func(*api.Job)) *record.Job 
 // runs writes the record of the first task of a job: it runs on a node and listens on port 80.
 func (s *services) runs(j *record.Job, on string, change func(*record.Assignment)) {
 	s.t.Helper()
-	a := &record.Assignment{State: api.Running, Hash: j.Hash, Listens: "80", Key: j.Slot(0), StartedAt: s.now, Stamp: gossip.Stamp{Major: 2, Mid: on, Minor: 1, Writer: on + ".b2"}}
+	a := &record.Assignment{State: api.Running, Hash: j.Hash, Listens: "80", Key: j.Slot(0),
+		StartedAt: s.now, Stamp: gossip.Stamp{Major: 2, Mid: on, Minor: 1, Writer: on + ".b2"}}
 	if change != nil {
 		change(a)
 	}
@@ -90,29 +92,47 @@ func TestTasksThatTakeConnections(t *testing.T) {
 		want   string // the tasks that take connections, and their ports
 		reason string
 	}{
-		"it runs":                            {"b", nil, "web.0@2 [80]", ""},
-		"on two ports":                       {"b", func(a *record.Assignment) { a.Listens = "80 443" }, "web.0@2 [80 443]", ""},
-		"it is healthy":                      {"b", func(a *record.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
-		"no check has passed":                {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
-		"all checks have failed":             {"b", func(a *record.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
-		"it was healthy":                     {"b", func(a *record.Assignment) { a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0) }, "", "is unhealthy"},
-		"unchecked, it is to end":            {"b", func(a *record.Assignment) { a.State, a.Health = api.Stopping, runtime.HealthStarting }, "", "is being stopped"},
-		"unchecked and deaf":                 {"b", func(a *record.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, "", "has not passed a health check"},
-		"unchecked, and its node has failed": {"c", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "does not answer"},
+		"it runs":                {"b", nil, "web.0@2 [80]", ""},
+		"on two ports":           {"b", func(a *record.Assignment) { a.Listens = "80 443" }, "web.0@2 [80 443]", ""},
+		"it is healthy":          {"b", func(a *record.Assignment) { a.Health = runtime.Healthy }, "web.0@2 [80]", ""},
+		"no check has passed":    {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "web.0@2 [80]", ""},
+		"all checks have failed": {"b", func(a *record.Assignment) { a.Health = runtime.Unhealthy }, "web.0@2 [80]", ""},
+		"it was healthy": {"b", func(a *record.Assignment) {
+			a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0)
+		}, "", "is unhealthy"},
+		"unchecked, it is to end": {"b", func(a *record.Assignment) {
+			a.State, a.Health = api.Stopping, runtime.HealthStarting
+		}, "", "is being stopped"},
+		"unchecked and deaf": {"b", func(a *record.Assignment) {
+			a.Listens, a.Health = "", runtime.HealthStarting
+		}, "", "has not passed a health check"},
+		"unchecked, and its node has failed": {"c",
+			func(a *record.Assignment) { a.Health = runtime.HealthStarting }, "", "does not answer"},
 		"a new copy is unchecked": {"b", func(a *record.Assignment) {
 			a.Health, a.Replaces, a.Earlier = runtime.HealthStarting, "old", earlier("a", "80")
 		}, "web.0@1 [80]", ""},
-		"it is paused":          {"b", func(a *record.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
-		"it starts":             {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "does not run yet"},
-		"it is to end":          {"b", func(a *record.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
-		"it listens nowhere":    {"b", func(a *record.Assignment) { a.Listens = "" }, "", "listens on no port"},
-		"its node has failed":   {"c", nil, "", "does not answer"},
-		"a new copy":            {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "80") }, "web.0@1 [80]", ""},
-		"a new copy starts":     {"b", func(a *record.Assignment) { a.State, a.Earlier = api.Starting, earlier("a", "80") }, "web.0@1 [80]", ""},
-		"it is deaf so far":     {"b", func(a *record.Assignment) { a.Listens, a.Earlier = "81", earlier("a", "80"); a.Earlier.Hash = a.Hash }, "web.0@1 [80]", ""},
-		"the old node is dead":  {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("c", "80") }, "web.0@2 [80]", ""},
-		"the old copy is deaf":  {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "") }, "web.0@2 [80]", ""},
-		"the new one failed":    {"b", func(a *record.Assignment) { a.State, a.Earlier = api.Failed, earlier("a", "80") }, "web.0@1 [80]", ""},
+		"it is paused":        {"b", func(a *record.Assignment) { a.Reason = runtime.Paused }, "", "is paused"},
+		"it starts":           {"b", func(a *record.Assignment) { a.State = api.Starting }, "", "does not run yet"},
+		"it is to end":        {"b", func(a *record.Assignment) { a.State = api.Stopping }, "", "is being stopped"},
+		"it listens nowhere":  {"b", func(a *record.Assignment) { a.Listens = "" }, "", "listens on no port"},
+		"its node has failed": {"c", nil, "", "does not answer"},
+		"a new copy": {"b", func(a *record.Assignment) {
+			a.Replaces, a.Earlier = "old", earlier("a", "80")
+		}, "web.0@1 [80]", ""},
+		"a new copy starts": {"b", func(a *record.Assignment) {
+			a.State, a.Earlier = api.Starting, earlier("a", "80")
+		}, "web.0@1 [80]", ""},
+		"it is deaf so far": {"b", func(a *record.Assignment) {
+			a.Listens, a.Earlier = "81", earlier("a", "80")
+			a.Earlier.Hash = a.Hash
+		}, "web.0@1 [80]", ""},
+		"the old node is dead": {"b", func(a *record.Assignment) {
+			a.Replaces, a.Earlier = "old", earlier("c", "80")
+		}, "web.0@2 [80]", ""},
+		"the old copy is deaf": {"b", func(a *record.Assignment) { a.Replaces, a.Earlier = "old", earlier("a", "") }, "web.0@2 [80]", ""},
+		"the new one failed": {"b", func(a *record.Assignment) {
+			a.State, a.Earlier = api.Failed, earlier("a", "80")
+		}, "web.0@1 [80]", ""},
 		"it has failed":         {"b", func(a *record.Assignment) { a.State = api.Failed }, "", "no task runs yet"},
 		"a later release wrote": {"b", func(a *record.Assignment) { a.Listens = "80/tcp 99999 443" }, "web.0@2 [443]", ""},
 	} {
@@ -128,7 +148,8 @@ func TestTasksThatTakeConnections(t *testing.T) {
 				t.Errorf("%s: %+v is not ready, and has no reason", name, task)
 			}
 		}
-		if words := strings.Join(ready, ", "); words != tt.want || !strings.Contains(got.Reason, tt.reason) || (got.Reason == "") != (tt.reason == "") {
+		if words := strings.Join(ready, ", "); words != tt.want ||
+			!strings.Contains(got.Reason, tt.reason) || (got.Reason == "") != (tt.reason == "") {
 			t.Errorf("%s: %q take connections, reason %q; want %q, %q", name, words, got.Reason, tt.want, tt.reason)
 		}
 	}
@@ -151,9 +172,11 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 		want   []int
 		reason string
 	}{
-		"it runs":                        {"d", expose, nil, both, ""},
-		"it listens on no TCP port":      {"d", expose, func(a *record.Assignment) { a.Listens = "" }, both, ""},
-		"it is not healthy yet":          {"d", expose, func(a *record.Assignment) { a.Listens, a.Health = "", runtime.HealthStarting }, both, ""},
+		"it runs":                   {"d", expose, nil, both, ""},
+		"it listens on no TCP port": {"d", expose, func(a *record.Assignment) { a.Listens = "" }, both, ""},
+		"it is not healthy yet": {"d", expose, func(a *record.Assignment) {
+			a.Listens, a.Health = "", runtime.HealthStarting
+		}, both, ""},
 		"it is to end":                   {"d", expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
 		"its job names no port":          {"d", nil, nil, nil, ""},
 		"its node is of an earlier kind": {"b", expose, nil, nil, ""},
@@ -161,7 +184,8 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 	} {
 		s := newServices(t)
 		s.runs(s.job("statsd", "", tt.expose), tt.on, tt.change)
-		if got := s.find("statsd"); !slices.Equal(got.UDPPorts, tt.want) || !strings.Contains(got.Reason, tt.reason) || (got.Reason == "") != (tt.reason == "") {
+		if got := s.find("statsd"); !slices.Equal(got.UDPPorts, tt.want) ||
+			!strings.Contains(got.Reason, tt.reason) || (got.Reason == "") != (tt.reason == "") {
 			t.Errorf("%s: UDP ports %d, reason %q; want %d, %q", name, got.UDPPorts, got.Reason, tt.want, tt.reason)
 		}
 	}
@@ -210,7 +234,8 @@ func TestNamesOfServices(t *testing.T) {
 	for _, one := range status.Services(s.core.World(s.now)) {
 		got = append(got, one.Job+"="+one.FullName())
 	}
-	want := []string{"default-api=api.default", "lone=lone.default", "web=web.default", "cache=cache.shop", "shop-db=db.shop", "other-db=other-db.shop", "shop-cache=shop-cache.shop"}
+	want := []string{"default-api=api.default", "lone=lone.default", "web=web.default",
+		"cache=cache.shop", "shop-db=db.shop", "other-db=other-db.shop", "shop-cache=shop-cache.shop"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the services are %q, want %q", got, want)
 	}
@@ -295,9 +320,11 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	j := s.core.Job("web")
 	s.runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
 	held := func(id string, epoch uint64, state runtime.State) action.Container {
-		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}}
+		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state,
+			Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}}
 	}
-	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited), held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
+	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited),
+		held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
 		got := ""
 		if h := s.core.RunningContainer(api.TaskID{Job: "web", Epoch: uint64(epoch)}); h != nil {

@@ -24,13 +24,15 @@ func TestAnOldFailureIsNoReason(t *testing.T) {
 		"it has just started":          {api.Running, api.DefaultMonitor - time.Second, "", why},
 		"it runs well":                 {api.Running, api.DefaultMonitor, "", ""},
 		"it was restarted a while ago": {api.Running, api.DefaultMonitor, "restarted in place: exited with code 1", ""},
-		"it could not be restarted":    {api.Running, api.DefaultMonitor, api.NotRestarted + "no such image", api.NotRestarted + "no such image"},
-		"it starts":                    {api.Starting, 0, "", why},
-		"it is paused":                 {api.Running, api.DefaultMonitor, "paused", "paused"},
-		"it stops, after a long run":   {api.Stopping, api.DefaultMonitor, "the job was stopped", "the job was stopped"},
+		"it could not be restarted": {api.Running, api.DefaultMonitor,
+			api.NotRestarted + "no such image", api.NotRestarted + "no such image"},
+		"it starts":                  {api.Starting, 0, "", why},
+		"it is paused":               {api.Running, api.DefaultMonitor, "paused", "paused"},
+		"it stops, after a long run": {api.Stopping, api.DefaultMonitor, "the job was stopped", "the job was stopped"},
 	} {
 		now := time.Now()
-		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour), Tags: map[string]string{"s": world.StateReady, "r": "2", "synced": "yes"}}}
+		others := []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Since: now.Add(-time.Hour),
+			Tags: map[string]string{"s": world.StateReady, "r": "2", "synced": "yes"}}}
 		c, table, _ := aCore(t, now.Add(-time.Hour), &others)
 		j := c.Job("web")
 		a := &record.Assignment{

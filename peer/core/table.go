@@ -178,8 +178,8 @@ func (c *Core) TokenOf(hash [32]byte, now time.Time) (api.Token, bool) {
 	return api.Token{}, false
 }
 
-// ChangedHistories returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has to write them
-// to disk, or to delete them if there are none.
+// ChangedHistories returns the names of the jobs whose earlier versions have changed since the last call, sorted. The caller has
+// to write them to disk, or to delete them if there are none.
 func (c *Core) ChangedHistories() []string {
 	changed := c.index.Versions.Changed
 	c.index.Versions.Changed = map[string]bool{}

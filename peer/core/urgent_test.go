@@ -54,7 +54,8 @@ func TestPressesForTasks(t *testing.T) {
 	} {
 		f := newFleet(t, 2, 1, 1)
 		j, owner := f.Job("job-0"), f.nodes[tt.owner].ID
-		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
+		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
+			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		learn(t, f.Core, f.table, &a, f.now)
 		if got := f.IsUrgent(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
@@ -71,7 +72,8 @@ func TestDelay(t *testing.T) {
 	}{{1, api.Accepted, 20 * time.Millisecond}, {2, api.Accepted, 0}, {1, api.Running, 0}, {1, api.Failed, 0}} {
 		f := newFleet(t, 2, 1, 1)
 		j, owner := f.Job("job-0"), f.nodes[0].ID
-		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
+		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
+			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
 		learn(t, f.Core, f.table, &a, f.now)
 		if got := f.SendDelay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)

@@ -13,14 +13,16 @@ import (
 
 // cifs is a volume on a file server.
 func cifs(addr, password string) api.Volume {
-	return api.Volume{Type: "volume", Source: "data", Target: "/data", Options: map[string]string{"type": "cifs", "device": "//nas/db", "o": "addr=" + addr + ",username=me,password=" + password}}
+	return api.Volume{Type: "volume", Source: "data", Target: "/data",
+		Options: map[string]string{"type": "cifs", "device": "//nas/db", "o": "addr=" + addr + ",username=me,password=" + password}}
 }
 
 func plainVolume() api.Volume { return api.Volume{Type: "volume", Source: "data", Target: "/data"} }
 
 // An engine never changes a volume, so a job that asks for other options would go on with the old ones.
 func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
-	disk := api.Volume{Type: "volume", Source: "data", Target: "/data", Driver: "local-persist", Options: map[string]string{"mountpoint": "/data"}}
+	disk := api.Volume{Type: "volume", Source: "data", Target: "/data",
+		Driver: "local-persist", Options: map[string]string{"mountpoint": "/data"}}
 	external := plainVolume()
 	external.External = true
 	for name, tt := range map[string]struct {
@@ -32,11 +34,13 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 		"another address":          {next: cifs("10.0.0.2", "hush"), want: []string{"data", "addr=10.0.0.1", "addr=10.0.0.2"}},
 		"another address, new job": {next: cifs("10.0.0.2", "hush"), fresh: true, want: []string{"addr=10.0.0.1", "addr=10.0.0.2"}},
 		"another password":         {next: cifs("10.0.0.1", "quiet"), want: []string{"password"}},
-		"another driver":           {next: disk, want: []string{"it has device=//nas/db driver=local o=addr", "asks for driver=local-persist mountpoint=/data"}},
-		"no options":               {next: plainVolume(), want: []string{"type=cifs, and the job asks for no such options"}},
-		"what there is":            {next: external},
-		"what there is, new job":   {next: plainVolume(), fresh: true},
-		"another volume":           {next: api.Volume{Type: "volume", Source: "data2", Target: "/data", Options: map[string]string{"type": "nfs"}}},
+		"another driver": {next: disk,
+			want: []string{"it has device=//nas/db driver=local o=addr", "asks for driver=local-persist mountpoint=/data"}},
+		"no options":             {next: plainVolume(), want: []string{"type=cifs, and the job asks for no such options"}},
+		"what there is":          {next: external},
+		"what there is, new job": {next: plainVolume(), fresh: true},
+		"another volume": {next: api.Volume{Type: "volume", Source: "data2",
+			Target: "/data", Options: map[string]string{"type": "nfs"}}},
 	} {
 		v := newVault(t)
 		spec := v.Job("db").Spec
@@ -47,7 +51,8 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 		}
 		v.take(*r)
 		v.take(gossip.Record{Key: "v/data/engineOfB", Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b.b2"},
-			Value: []byte(`{"node":"b","made":7,"shared":true,"driver":"local","options":{"type":"cifs","device":"//nas/db","o":"addr=10.0.0.1,username=me,password=hush"}}`)})
+			Value: []byte(
+				`{"node":"b","made":7,"shared":true,"driver":"local","options":{"type":"cifs","device":"//nas/db","o":"addr=10.0.0.1,username=me,password=hush"}}`)})
 		spec.Volumes = []api.Volume{tt.next}
 		ch := change.Replace(spec, api.WriteOptions{Format: api.FormatThree})
 		if tt.fresh {
@@ -79,15 +84,19 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.job = *r
-	v.take(*r, gossip.Record{Key: "v/data/" + ownEngine, Value: []byte(`{"node":"a","name":"a","shared":true,"made":7}`), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "a.b0"}},
-		gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","shared":true,"made":9}`), Stamp: gossip.Stamp{Major: 9, Minor: 1, Writer: "b.b2"}})
-	a := &record.Assignment{State: api.Running, Hash: v.Job("db").Hash, Key: v.slot, Stamp: gossip.Stamp{Major: 1, Mid: "b", Minor: 1, Writer: "b.b2"}}
+	v.take(*r, gossip.Record{Key: "v/data/" + ownEngine, Value: []byte(`{"node":"a","name":"a","shared":true,"made":7}`),
+		Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "a.b0"}},
+		gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","shared":true,"made":9}`),
+			Stamp: gossip.Stamp{Major: 9, Minor: 1, Writer: "b.b2"}})
+	a := &record.Assignment{State: api.Running, Hash: v.Job("db").Hash,
+		Key: v.slot, Stamp: gossip.Stamp{Major: 1, Mid: "b", Minor: 1, Writer: "b.b2"}}
 	ran, err := a.Record(v.now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	v.take(ran)
-	if refusal := v.award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere || !strings.Contains(refusal.Reason, "b has its volume data") {
+	if refusal := v.award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere ||
+		!strings.Contains(refusal.Reason, "b has its volume data") {
 		t.Errorf("node a, which has another volume of that name, answers with %+v, want %s", refusal, bidding.CodeDataElsewhere)
 	}
 }

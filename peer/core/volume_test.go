@@ -35,7 +35,8 @@ const ownEngine = "engineOfA"
 func newVault(t *testing.T) *vault {
 	t.Helper()
 	v := &vault{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive}, {ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "b", "s": world.StateReady, "synced": "yes", "r": "2"}}}
+	others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
+		{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "b", "s": world.StateReady, "synced": "yes", "r": "2"}}}
 	v.Core, v.table, _ = aCore(t, v.now, &others)
 	v.SetEngine(ownEngine)
 	spec := api.NewJob()
@@ -94,7 +95,8 @@ func TestOnlyUsedVolumesBind(t *testing.T) {
 			v.take(v.Outbox()...)
 		}
 		if tt.ran {
-			report(action.Report{Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}})
+			report(action.Report{Epoch: 1, State: api.Running,
+				Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}})
 		}
 		report(action.Report{Epoch: 1, State: api.Failed, Failed: true, Reason: "its port is taken"})
 		v.award(2)
@@ -121,7 +123,8 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 		v := newVault(t)
 		v.award(1)
 		v.make(t, 1)
-		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
+		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running,
+			Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
 		v.take(v.Outbox()...)
 		gone, _ := v.table.Get("v/data/" + ownEngine)
 		gone.Stamp.Mid, gone.Stamp.Writer, gone.Removed = "removed", "b.b2", true
@@ -146,13 +149,15 @@ func TestAJobWinsOverARemoval(t *testing.T) {
 			v.take(v.Outbox()...)
 		}
 		if copies, err := status.Volumes(v.World(v.now), "data"); (len(copies) == 1) != tt.volume || (discards == 0) != tt.volume {
-			t.Errorf("%s: the node deletes the volume %d times, and lists %+v, %v; want it to stay: %v", tt.name, discards, copies, err, tt.volume)
+			t.Errorf("%s: the node deletes the volume %d times, and lists %+v, %v; want it to stay: %v",
+				tt.name, discards, copies, err, tt.volume)
 		}
 	}
 }
 
 func onOtherEngine(major uint64) gossip.Record {
-	return gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","made":7}`), Stamp: gossip.Stamp{Major: major, Minor: 1, Writer: "b.b2"}}
+	return gossip.Record{Key: "v/data/engineOfB", Value: []byte(`{"node":"b","name":"b","made":7}`),
+		Stamp: gossip.Stamp{Major: major, Minor: 1, Writer: "b.b2"}}
 }
 
 func TestAVolumeIsMadeOnce(t *testing.T) {
@@ -169,7 +174,8 @@ func TestAVolumeIsMadeOnce(t *testing.T) {
 	if got := v.VolumesHere("db", []int{0}); !slices.Equal(got, []string{"data"}) {
 		t.Errorf("the engine must have %q, want data", got)
 	}
-	if _, refusal := v.award(2, "data"), v.award(3, "data"); refusal == nil || refusal.Code != bidding.CodeDataLost || !strings.Contains(refusal.Reason, "orch move db.0 a") {
+	if _, refusal := v.award(2, "data"), v.award(3, "data"); refusal == nil ||
+		refusal.Code != bidding.CodeDataLost || !strings.Contains(refusal.Reason, "orch move db.0 a") {
 		t.Errorf("without its volume, the node refuses with %+v, want %s and what to do", refusal, bidding.CodeDataLost)
 	}
 }
@@ -218,7 +224,8 @@ func TestVolumesAreWithdrawnTogether(t *testing.T) {
 func TestVolumesMove(t *testing.T) {
 	const other = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
 	v := newVault(t)
-	v.take(gossip.Record{Key: record.MemberKey(other), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
+	v.take(gossip.Record{Key: record.MemberKey(other), Value: []byte(`{"name":"n2","engine":"engineOfB"}`),
+		Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 	v.award(1)
 	v.make(t, 1)
 	recs, err := v.Volumes().Move(v.slot, api.Node{ID: other, Name: "n2"}, v.now)
@@ -226,7 +233,8 @@ func TestVolumesMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	v.take(recs...)
-	if copies, _ := status.Volumes(v.World(v.now), "data"); len(copies) != 2 || copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the copy on n2" {
+	if copies, _ := status.Volumes(v.World(v.now), "data"); len(copies) != 2 ||
+		copies[0].NodeName != "n2" || !copies[0].Used || copies[1].Reason != "tasks use the copy on n2" {
 		t.Errorf("after the move, the copies are %+v, want that of n2 first", copies)
 	}
 	if refusal := v.award(2); refusal == nil || refusal.Code != bidding.CodeDataElsewhere {
@@ -241,8 +249,10 @@ func TestOldCopiesAreNamed(t *testing.T) {
 		volume    api.Volume
 		says, fix string
 	}{
-		"a volume":    {api.Volume{Type: "volume", Source: "data", Target: "/data"}, "a has an old copy of its volume data, last used 112 days ago (2026-01-01)", "orch volume rm data --node a"},
-		"a directory": {api.Volume{Type: "bind", Source: "/srv", Target: "/data"}, "a has an old copy of its data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a to another place"},
+		"a volume": {api.Volume{Type: "volume", Source: "data", Target: "/data"},
+			"a has an old copy of its volume data, last used 112 days ago (2026-01-01)", "orch volume rm data --node a"},
+		"a directory": {api.Volume{Type: "bind", Source: "/srv", Target: "/data"},
+			"a has an old copy of its data (/srv), last used 112 days ago (2026-01-01)", "first move /srv on a to another place"},
 	} {
 		v := newVault(t)
 		spec := v.Job("db").Spec
@@ -255,7 +265,8 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			v.take(*r)
 			v.job = *r
 		}
-		v.take(gossip.Record{Key: record.MemberKey(second), Value: []byte(`{"name":"n2","engine":"engineOfB"}`), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
+		v.take(gossip.Record{Key: record.MemberKey(second), Value: []byte(`{"name":"n2","engine":"engineOfB"}`),
+			Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "b.b2"}})
 		v.award(1)
 		v.make(t, 1)
 		if tt.volume.Type == "bind" {
@@ -265,7 +276,8 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			}
 			v.take(home)
 		}
-		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running, Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
+		v.Report(action.Report{Key: v.slot, Epoch: 1, State: api.Running,
+			Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.now}}, v.now)
 		v.take(v.Outbox()...)
 		move := func(to api.Node) error {
 			recs, err := v.Volumes().Move(v.slot, to, v.now)
@@ -276,7 +288,8 @@ func TestOldCopiesAreNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		v.now = v.now.Add(112 * 24 * time.Hour)
-		if err := move(api.Node{}); err == nil || !strings.Contains(err.Error(), tt.says) || !strings.Contains(err.(*api.Error).Hint, tt.fix) {
+		if err := move(api.Node{}); err == nil || !strings.Contains(err.Error(), tt.says) ||
+			!strings.Contains(err.(*api.Error).Hint, tt.fix) {
 			t.Errorf("%s: moving the task to any node, while its own is lost: %+v, want %q and %q", name, err, tt.says, tt.fix)
 		}
 	}

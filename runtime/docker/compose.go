@@ -39,7 +39,8 @@ const composeTime = 3 * time.Second
 func (d *Driver) ComposeContainers(ctx context.Context) ([]api.ComposeContainer, error) {
 	var out []api.ComposeContainer
 	err := d.engine.Do(ctx, composeTime, func(ctx context.Context, conn *engine.Conn) error {
-		all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", composeProject))})
+		all, err := conn.ContainerList(ctx,
+			container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", composeProject))})
 		if err != nil {
 			return err
 		}

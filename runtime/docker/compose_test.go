@@ -41,7 +41,8 @@ func TestComposeContainers(t *testing.T) {
 	add("gone-meanwhile", "exited", "", 0)
 	add("never-started", "created", "always", 0)
 	f.mux.HandleFunc("GET /containers/json", func(w http.ResponseWriter, r *http.Request) {
-		if filter := r.URL.Query().Get("filters"); r.URL.Query().Get("all") != "1" || !strings.Contains(filter, "com.docker.compose.project") {
+		if filter := r.URL.Query().Get("filters"); r.URL.Query().Get("all") != "1" ||
+			!strings.Contains(filter, "com.docker.compose.project") {
 			t.Errorf("the engine was asked for all=%s and %s", r.URL.Query().Get("all"), filter)
 		}
 		fmt.Fprintf(w, "[%s]", strings.Join(list, ","))

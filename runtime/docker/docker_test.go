@@ -67,7 +67,8 @@ func TestLabelsAndConfinement(t *testing.T) {
 		!strings.HasSuffix(h.CapDrop[0], "NET_RAW") || len(h.Binds) > 0 || h.RestartPolicy.Name != "no" {
 		t.Errorf("it is not confined: %+v", h)
 	}
-	if h.LogConfig.Type != "json-file" || h.LogConfig.Config["max-size"] == "" || in.Config.StopTimeout == nil || *in.Config.StopTimeout != 1 {
+	if h.LogConfig.Type != "json-file" || h.LogConfig.Config["max-size"] == "" ||
+		in.Config.StopTimeout == nil || *in.Config.StopTimeout != 1 {
 		t.Errorf("logs %+v, stop timeout %v", h.LogConfig, in.Config.StopTimeout)
 	}
 	if p := h.PortBindings["80/tcp"]; len(p) != 1 || p[0].HostPort != fmt.Sprint(port) || len(h.PortBindings["53/udp"]) != 1 {
@@ -167,7 +168,8 @@ func TestPortConflict(t *testing.T) {
 	other := web
 	other.Labels.Job = "other"
 	_, err := r.Start(t.Context(), other, nil)
-	if want := fmt.Sprintf("start other.0@1: port %d is in use on this node by another container", port); err == nil || err.Error() != want {
+	if want := fmt.Sprintf("start other.0@1: port %d is in use on this node by another container", port); err == nil ||
+		err.Error() != want {
 		t.Errorf("Start: %v, want %s", err, want)
 	}
 	r.discard(t, c.ID)
@@ -219,7 +221,8 @@ func TestNoSuchImageOrProgram(t *testing.T) {
 			t.Errorf("%s: the error is %q, want none of the client's preface", what, err)
 		}
 	}
-	for name, want := range map[string]bool{"localhost:1/none:v1": false, r.image: true, "docker.io/" + r.image: true, "Not An Image": false} {
+	for name, want := range map[string]bool{"localhost:1/none:v1": false,
+		r.image: true, "docker.io/" + r.image: true, "Not An Image": false} {
 		awaitImage(t, r.Driver, name, want)
 	}
 	r.nothingLeft(t)

@@ -95,7 +95,8 @@ func (d *Driver) startExec(ctx context.Context, in container.InspectResponse, e 
 			return err
 		}
 		x.id = created.ID
-		x.streams, err = conn.ContainerExecAttach(ctx, x.id, container.ExecAttachOptions{Tty: options.Tty, ConsoleSize: options.ConsoleSize})
+		x.streams, err = conn.ContainerExecAttach(ctx, x.id,
+			container.ExecAttachOptions{Tty: options.Tty, ConsoleSize: options.ConsoleSize})
 		return err
 	})
 	return x, err
@@ -117,7 +118,8 @@ func execOptions(e api.Exec, env []string) container.ExecOptions {
 func (x *execution) control(ctx context.Context, e api.Exec, from <-chan api.ExecControl) {
 	for c := (api.ExecControl{Rows: e.Rows, Cols: e.Cols}); ; {
 		if e.TTY && c.Rows > 0 && c.Cols > 0 {
-			_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error { // the command goes on with the old size
+			_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+				// the command goes on with the old size
 				size := container.ResizeOptions{Height: uint(c.Rows), Width: uint(c.Cols)}
 				if x.id == "" {
 					return conn.ContainerResize(ctx, x.container, size)

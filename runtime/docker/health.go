@@ -53,7 +53,8 @@ func healthOf(in container.InspectResponse) (runtime.Health, string) {
 	}
 	report := ""
 	if n := len(h.Log); n > 0 && h.Log[n-1].ExitCode != 0 {
-		report = runtime.CheckReport(h.Log[n-1].ExitCode, engine.Readable(errors.New(h.Log[n-1].Output))) // it may be an error of the engine
+		// it may be an error of the engine
+		report = runtime.CheckReport(h.Log[n-1].ExitCode, engine.Readable(errors.New(h.Log[n-1].Output)))
 	}
 	return runtime.Health(h.Status), withPingHint(report)
 }

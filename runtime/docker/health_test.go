@@ -128,7 +128,8 @@ func TestHealthByCommand(t *testing.T) {
 			spec := r.spec(name, tt.steps...)
 			spec.Image, spec.Check = tt.image, tt.check
 			c := awaitHealth(t, r, r.start(t, spec).ID, tt.want)
-			if !strings.HasSuffix(c.HealthReport, tt.report) || tt.report == "" && tt.want != runtime.HealthStarting && c.HealthReport != "" {
+			if !strings.HasSuffix(c.HealthReport, tt.report) ||
+				tt.report == "" && tt.want != runtime.HealthStarting && c.HealthReport != "" {
 				t.Errorf("the report is %q, want %q", c.HealthReport, tt.report)
 			}
 			r.stop(t, c.ID)

@@ -171,7 +171,8 @@ func TestNoImageForThePlatform(t *testing.T) {
 		f.handle("POST /containers/create", http.StatusNotFound, `{"message":"No such image: ghcr.io/a/b:v1"}`)
 		f.handle("POST /images/create", http.StatusOK, `{"error":"`+said+`"}`)
 		_, err := f.driver(t).Start(t.Context(), f.spec(), nil)
-		if got, want := errors.Is(err, runtime.ErrNoPlatform), said != "manifest unknown"; got != want || !strings.Contains(err.Error(), said) {
+		if got, want := errors.Is(err, runtime.ErrNoPlatform), said != "manifest unknown"; got != want ||
+			!strings.Contains(err.Error(), said) {
 			t.Errorf("%s: got %v, which says that there is none for the platform: %v, want %v", said, err, got, want)
 		}
 	}

@@ -59,7 +59,8 @@ func TestFilesOfAnotherImage(t *testing.T) {
 	if _, err := r.Start(t.Context(), spec, nil); err == nil || !strings.Contains(err.Error(), "mount /none of the image "+files) {
 		t.Errorf("with a path that the image does not have: %v", err)
 	}
-	left, err := r.cli.ContainerList(t.Context(), container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("ancestor", files))})
+	left, err := r.cli.ContainerList(t.Context(),
+		container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("ancestor", files))})
 	if err != nil || len(left) > 0 {
 		t.Errorf("containers of the image are left: %+v, %v", left, err)
 	}

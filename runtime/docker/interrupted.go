@@ -92,7 +92,8 @@ func servedBefore(ctx context.Context, cli *client.Client, end time.Time) (bool,
 		select {
 		case m := <-messages:
 			switch m.Action {
-			case events.ActionKill, events.ActionDie, events.ActionStop, events.ActionDisconnect, events.ActionUnmount, events.ActionDestroy,
+			case events.ActionKill, events.ActionDie, events.ActionStop,
+				events.ActionDisconnect, events.ActionUnmount, events.ActionDestroy,
 				events.ActionOOM:
 				// The engine also sends these about containers that it stops while it
 				// starts.

@@ -23,9 +23,10 @@ import (
 )
 
 const (
-	inspectTime    = 2 * time.Second // how long List waits for one inspection; an engine that is busy with a container does not answer for it
-	maxInspections = 8               // how many containers to inspect at the same time
-	eventTime      = time.Second     // how long the engine may take to send its past events about one container
+	// how long List waits for one inspection; an engine that is busy with a container does not answer for it
+	inspectTime    = 2 * time.Second
+	maxInspections = 8           // how many containers to inspect at the same time
+	eventTime      = time.Second // how long the engine may take to send its past events about one container
 
 	startNoted = 500 * time.Millisecond // how much later than the real start of a program an engine may note its start time
 )

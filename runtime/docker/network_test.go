@@ -321,7 +321,8 @@ func TestNetworkOfAProgramWithLibraries(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Skipf("this machine cannot build with cgo: %v\n%s", err, out)
 	}
-	d := newDriver(t, docker.Config{Cluster: dockertest.Cluster(t, cli), Node: node, Key: key, Gateway: t.TempDir(), GatewayProgram: program})
+	d := newDriver(t,
+		docker.Config{Cluster: dockertest.Cluster(t, cli), Node: node, Key: key, Gateway: t.TempDir(), GatewayProgram: program})
 	g, err := d.OpenNetwork(t.Context())
 	testkit.Must(t, err)
 	defer g.Close()

@@ -37,7 +37,8 @@ func TestOptionsFromInside(t *testing.T) {
 		{"readonlytmpfs", api.ContainerOptions{ReadOnly: true, Tmpfs: []string{"/run:size=64k,mode=1777"}},
 			[]string{"touch", "/run/x", "cat", "/proc/mounts"},
 			`^\n?(.|\n)*tmpfs /run tmpfs rw,\S*size=64k`},
-		{"tmpfs", api.ContainerOptions{Tmpfs: []string{"/run"}}, []string{"cat", "/proc/mounts"}, `tmpfs /run tmpfs rw,nosuid,nodev,noexec`},
+		{"tmpfs", api.ContainerOptions{Tmpfs: []string{"/run"}},
+			[]string{"cat", "/proc/mounts"}, `tmpfs /run tmpfs rw,nosuid,nodev,noexec`},
 		{"ulimit", api.ContainerOptions{Ulimits: map[string]api.Ulimit{"nofile": {Soft: 99, Hard: 123}, "core": {}}},
 			[]string{"cat", "/proc/self/limits"},
 			`core file size\s+0\s+0\s(.|\n)*open files\s+\d+\s+123\s`}, // a program in Go raises its soft limit for files
@@ -46,7 +47,8 @@ func TestOptionsFromInside(t *testing.T) {
 			[]string{"cat", "/proc/sys/net/core/somaxconn"}, `^1234\n`,
 		},
 		{"shm", api.ContainerOptions{ShmSize: 1 << 20}, []string{"cat", "/proc/mounts"}, `shm /dev/shm tmpfs \S*size=1024k`},
-		{"groups", api.ContainerOptions{User: "1000:1000", GroupAdd: []string{"4321"}}, []string{"cat", "/proc/self/status"}, `Groups:\t.*4321`},
+		{"groups", api.ContainerOptions{User: "1000:1000", GroupAdd: []string{"4321"}},
+			[]string{"cat", "/proc/self/status"}, `Groups:\t.*4321`},
 		{"capdrop", api.ContainerOptions{CapDrop: []string{"ALL"}}, []string{"cat", "/proc/self/status"}, `CapEff:\t0+\n`},
 	}
 	ids := make([]string, len(tests))

@@ -27,7 +27,8 @@ func TestProxies(t *testing.T) {
 		{"none", `{"auths":{}}`, nil, nil},
 		{"all",
 			`{"proxies":{"default":{"httpProxy":"http://p:1","httpsProxy":"http://p:2","ftpProxy":"http://p:3","allProxy":"socks5://p:4","noProxy":"*.lan,db"}}}`, nil, []string{
-				"HTTP_PROXY=http://p:1", "http_proxy=http://p:1", "HTTPS_PROXY=http://p:2", "https_proxy=http://p:2", "FTP_PROXY=http://p:3",
+				"HTTP_PROXY=http://p:1", "http_proxy=http://p:1", "HTTPS_PROXY=http://p:2",
+				"https_proxy=http://p:2", "FTP_PROXY=http://p:3",
 				"ftp_proxy=http://p:3",
 				"ALL_PROXY=socks5://p:4", "all_proxy=socks5://p:4", "NO_PROXY=*.lan,db,web,.shop", "no_proxy=*.lan,db,web,.shop",
 			}},

@@ -113,7 +113,8 @@ func (d *Driver) renewResolvConf(in container.InspectResponse, dns netip.Addr) e
 	}
 	for _, bind := range in.HostConfig.Binds {
 		file, rest, _ := strings.Cut(bind, ":")
-		if folder, err := filepath.Abs(d.cfg.Gateway); err == nil && strings.HasPrefix(rest, resolvConf+":") && filepath.Dir(file) == folder {
+		if folder, err := filepath.Abs(d.cfg.Gateway); err == nil &&
+			strings.HasPrefix(rest, resolvConf+":") && filepath.Dir(file) == folder {
 			return d.writeResolvConf(file, dns)
 		}
 	}

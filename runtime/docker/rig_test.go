@@ -88,7 +88,8 @@ func newDriver(t testing.TB, cfg docker.Config) *docker.Driver {
 func (r rig) spec(job string, steps ...string) runtime.Spec {
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: r.cluster, Node: node, Job: job, Incarnation: 1763842000000, Epoch: 1, Boot: "b1", TemplateHash: "abc", LockFile: "/run/orch.lock",
+			Cluster: r.cluster, Node: node, Job: job, Incarnation: 1763842000000,
+			Epoch: 1, Boot: "b1", TemplateHash: "abc", LockFile: "/run/orch.lock",
 			Resources: api.Resources{CPUs: 100, Memory: 64 << 20}, Ports: []api.Port{}, StopTimeout: api.Duration(time.Second),
 		},
 		Image: r.image, Pull: "missing", Command: steps,

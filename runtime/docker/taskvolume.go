@@ -20,7 +20,8 @@ import (
 // volumes that tasks have inherited from earlier releases are not listed.
 func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err error) {
 	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
-		ours := filters.NewArgs(filters.Arg("label", labelCluster+"="+d.cfg.Cluster), filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
+		ours := filters.NewArgs(filters.Arg("label", labelCluster+"="+d.cfg.Cluster),
+			filters.Arg("label", labelNode+"="+string(d.cfg.Node)))
 		running, err := conn.ContainerList(ctx, container.ListOptions{Filters: ours})
 		if err != nil {
 			return err
@@ -59,7 +60,8 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 func (d *Driver) RemoveTaskVolume(ctx context.Context, name string) error {
 	return d.engine.Do(ctx, engine.RemoveTime, func(ctx context.Context, conn *engine.Conn) error {
 		v, err := conn.VolumeInspect(ctx, name)
-		if err == nil && (v.Labels[labelCluster] != d.cfg.Cluster || v.Labels[labelNode] != string(d.cfg.Node) || v.Labels[labelPath] == "") {
+		if err == nil && (v.Labels[labelCluster] != d.cfg.Cluster ||
+			v.Labels[labelNode] != string(d.cfg.Node) || v.Labels[labelPath] == "") {
 			return fmt.Errorf("volume %s is not of a task of this node", name)
 		}
 		if err == nil {

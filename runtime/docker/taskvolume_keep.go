@@ -140,7 +140,8 @@ func kept(labels map[string]string, mounts []container.MountPoint) []container.M
 		if said {
 			return !slices.Contains(strings.Split(paths, ":"), m.Destination)
 		}
-		return m.Type != mount.TypeVolume || !m.RW || !unnamed.MatchString(m.Name) // those that are not writable are copies of files of the job
+		// those that are not writable are copies of files of the job
+		return m.Type != mount.TypeVolume || !m.RW || !unnamed.MatchString(m.Name)
 	})
 }
 

@@ -55,7 +55,8 @@ func TestTidy(t *testing.T) {
 	cfg := docker.Config{Cluster: r.cluster, Node: node, Log: log, Pulled: filepath.Join(t.TempDir(), "images.json")}
 	pull := func(name, policy string) {
 		t.Helper()
-		if err := newDriver(t, cfg).Prepare(t.Context(), runtime.Spec{Image: name, Pull: policy}, nil); err != nil { // each time another agent
+		if err := newDriver(t, cfg).Prepare(t.Context(), runtime.Spec{Image: name, Pull: policy}, nil); err != nil {
+			// each time another agent
 			t.Fatalf("Prepare: %v", err)
 		}
 	}
@@ -151,9 +152,11 @@ func TestRemoveFiles(t *testing.T) {
 	for others, want := range map[string]int{`[]`: 1, "[" + listed(fakeID, "12D3KooWOther", "running") + "]": 0} {
 		f := newFake(t)
 		f.handle("GET /containers/json", http.StatusOK, others)
-		f.handle("GET /containers/"+fakeID+"/json", http.StatusOK, fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{}}`, fakeID))
+		f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
+			fmt.Sprintf(`{"Id":%q,"State":{"Status":"running"},"Config":{}}`, fakeID))
 		f.handle("GET /images/json", http.StatusOK,
-			fmt.Sprintf(`[{"Id":%q,"RepoTags":["orch-files:1"]},{"Id":%q,"RepoTags":["app:1"]},{"Id":"sha256:3","RepoTags":["orch-files:3"]}]`,
+			fmt.Sprintf(
+				`[{"Id":%q,"RepoTags":["orch-files:1"]},{"Id":%q,"RepoTags":["app:1"]},{"Id":"sha256:3","RepoTags":["orch-files:3"]}]`,
 				one, two))
 		f.handle("GET /images/orch-files:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, one))
 		f.handle("GET /images/app:1/json", http.StatusOK, fmt.Sprintf(`{"Id":%q}`, two))

@@ -181,7 +181,8 @@ func TestStops(t *testing.T) {
 		{"in time", fake.Behaviour{StopTakes: 5 * time.Second}, nil, 5 * time.Second, 143},
 		{"too slow", fake.Behaviour{StopTakes: time.Hour}, nil, 10 * time.Second, 137},
 		{"hang", fake.Behaviour{HangStop: true}, context.DeadlineExceeded, time.Minute, 0},
-		{"ends by itself meanwhile", fake.Behaviour{HangStop: true, Ends: true, RunFor: 4 * time.Second, ExitCode: 1}, nil, 4 * time.Second, 1},
+		{"ends by itself meanwhile",
+			fake.Behaviour{HangStop: true, Ends: true, RunFor: 4 * time.Second, ExitCode: 1}, nil, 4 * time.Second, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

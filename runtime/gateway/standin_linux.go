@@ -55,7 +55,8 @@ func (s *server) standIn() {
 		return
 	}
 	for what, k := range s.sockets {
-		if !strings.HasPrefix(what, "udp ") || !strings.HasSuffix(what, fmt.Sprint(":", s.dnsPort)) { // other datagrams wait for the next agent
+		if !strings.HasPrefix(what, "udp ") || !strings.HasSuffix(what, fmt.Sprint(":", s.dnsPort)) {
+			// other datagrams wait for the next agent
 			continue
 		}
 		fd, err := unix.FcntlInt(uintptr(k.fd), unix.F_DUPFD_CLOEXEC, 0)

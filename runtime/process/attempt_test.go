@@ -41,7 +41,8 @@ func FuzzAttempt(f *testing.F) {
 			return
 		}
 		l := c.Labels
-		if name := fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Incarnation, l.Slot, l.Epoch); name != id || l.Cluster != cluster || l.Node != node || c.PID < 0 {
+		if name := fmt.Sprintf("%s.%d.%d.%d", l.Job, l.Incarnation, l.Slot, l.Epoch); name != id ||
+			l.Cluster != cluster || l.Node != node || c.PID < 0 {
 			t.Errorf("it was read as %+v", c)
 		}
 		if !json.Valid([]byte(end)) && c.State != runtime.Running {

@@ -58,7 +58,8 @@ func TestHealth(t *testing.T) {
 				t.Errorf("at first, its health is %q", c.Health)
 			}
 			for range 2 {
-				if c := awaitHealth(t, d, c.ID, tt.want); !strings.HasPrefix(c.HealthReport, tt.report) || tt.report == "" && c.HealthReport != "" {
+				if c := awaitHealth(t, d, c.ID, tt.want); !strings.HasPrefix(c.HealthReport, tt.report) ||
+					tt.report == "" && c.HealthReport != "" {
 					t.Errorf("the report is %q, want %q", c.HealthReport, tt.report)
 				}
 				d = open(t, dir)

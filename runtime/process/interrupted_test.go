@@ -44,7 +44,10 @@ func TestEndsWithoutAnAgent(t *testing.T) {
 		{"done, and the agent alone was away", diligent, func(t *testing.T, dir string, _ int) { work(t, dir) }, false},
 		{"ended before the machine restarted", diligent, func(t *testing.T, dir string, leader int) {
 			work(t, dir)
-			testkit.Await(t, "the exit code is written", func() bool { _, err := os.Stat(filepath.Join(dir, id, "exit")); return err == nil })
+			testkit.Await(t, "the exit code is written", func() bool {
+				_, err := os.Stat(filepath.Join(dir, id, "exit"))
+				return err == nil
+			})
 			writeLeader(t, filepath.Join(dir, id), leader, earlierBoot)
 		}, true},
 	} {
@@ -74,7 +77,9 @@ func TestEndsBeforeAnAgent(t *testing.T) {
 		next bool
 	}{
 		{"asked to end", func(_ *process.Driver, c runtime.Container) error { return syscall.Kill(-c.PID, syscall.SIGTERM) }, true},
-		{"stopped by the agent", func(d *process.Driver, c runtime.Container) error { return d.Stop(context.Background(), c.ID, soon) }, false},
+		{"stopped by the agent", func(d *process.Driver, c runtime.Container) error {
+			return d.Stop(context.Background(), c.ID, soon)
+		}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := open(t, t.TempDir())

@@ -53,7 +53,8 @@ func playAgent(dir string) {
 func spec(job string, command ...string) runtime.Spec {
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: cluster, Node: node, Job: job, Incarnation: 17, Slot: 3, Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc",
+			Cluster: cluster, Node: node, Job: job, Incarnation: 17, Slot: 3,
+			Epoch: 2, Boot: "b1", LockFile: "/run/lock", TemplateHash: "abc",
 		},
 		Command: command,
 	}
@@ -246,11 +247,13 @@ func TestStartErrors(t *testing.T) {
 		spec func(*runtime.Spec)
 		want string
 	}{
-		{"absent", func(s *runtime.Spec) { s.Command = []string{"/no/such"} }, `start web.3@2: cannot run "/no/such": no such file or directory`},
+		{"absent", func(s *runtime.Spec) { s.Command = []string{"/no/such"} },
+			`start web.3@2: cannot run "/no/such": no such file or directory`},
 		{"not in PATH", func(s *runtime.Spec) { s.Command = []string{"foo"}; s.Env = map[string]string{"PATH": "/nowhere:."} },
 			`cannot run "foo": no such file or directory in PATH (/nowhere:.)`},
 		{"builtin", func(s *runtime.Spec) { s.Command = []string{"exit", "3"} }, `cannot run "exit": no such file or directory in PATH`},
-		{"relative", func(s *runtime.Spec) { s.Command = []string{"./foo"} }, `cannot run "./foo": use an absolute path, or a name in PATH`},
+		{"relative", func(s *runtime.Spec) { s.Command = []string{"./foo"} },
+			`cannot run "./foo": use an absolute path, or a name in PATH`},
 		{
 			"no working directory", func(s *runtime.Spec) { s.Options.WorkingDir = "/no/such" },
 			"cannot use the working directory /no/such: no such file or directory",

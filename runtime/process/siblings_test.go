@@ -20,7 +20,8 @@ func ownCluster() string { return "siblings" + time.Now().Format("150405.0000000
 func siblingSpec(cluster string, command ...string) runtime.Spec {
 	return runtime.Spec{
 		Labels: runtime.Labels{
-			Cluster: cluster, Job: "web", Incarnation: 7, Slot: 2, Epoch: 3, Node: "dead", Boot: "b", LockFile: "/some/lock", TemplateHash: "h",
+			Cluster: cluster, Job: "web", Incarnation: 7, Slot: 2, Epoch: 3,
+			Node: "dead", Boot: "b", LockFile: "/some/lock", TemplateHash: "h",
 		},
 		Command: command,
 	}
@@ -48,7 +49,8 @@ func TestSiblings(t *testing.T) {
 		t.Fatalf("siblings = %v, %v, want one", got, err)
 	}
 	l, want := got[0].Labels, spec.Labels
-	if l.Task() != want.Task() || l.Incarnation != want.Incarnation || l.Node != want.Node || l.LockFile != want.LockFile || l.Boot != want.Boot {
+	if l.Task() != want.Task() || l.Incarnation != want.Incarnation ||
+		l.Node != want.Node || l.LockFile != want.LockFile || l.Boot != want.Boot {
 		t.Errorf("labels = %+v, want %+v", l, want)
 	}
 	if err := stranger.Reap(t.Context(), got[0]); err == nil {

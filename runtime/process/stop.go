@@ -83,7 +83,8 @@ func (d *Driver) awaitEnd(ctx context.Context, a attempt) (*ending, error) {
 // call finish at once; all get the same answer. An error means that processes may be left,
 // as when they do not die within patience.
 func (d *Driver) finish(ctx context.Context, a attempt, observed *ending, patience time.Duration) (*ending, error) {
-	dying, cancel := context.WithTimeout(ctx, patience) // it does not bound the reading of the process table, which is slow on a busy machine
+	// it does not bound the reading of the process table, which is slow on a busy machine
+	dying, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	d.mu.Lock()
 	live := d.liveState(a.id)

@@ -47,7 +47,8 @@ const (
 // checkRun checks that a container belongs to the run that was due. One of two nodes may go by a wrong clock.
 func (s *Sim) checkRun(h *host, c *runtime.Container) {
 	if c.Labels.Job == jobTimed && s.plan.Nodes > 2 && c.Labels.Incarnation != epoch.Add(firstRun).UnixMilli() {
-		s.violate("rerun", "%s starts %s for the run %s, which was never due", h.name, c.Labels.Task(), time.UnixMilli(c.Labels.Incarnation).UTC())
+		s.violate("rerun", "%s starts %s for the run %s, which was never due",
+			h.name, c.Labels.Task(), time.UnixMilli(c.Labels.Incarnation).UTC())
 	}
 }
 

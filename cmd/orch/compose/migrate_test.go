@@ -22,7 +22,8 @@ func TestMoving(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
-			file := "services:\n  db: {image: db, x-orch-copies: 1, volumes: " + tt.volumes + "}\n  other: {image: other, volumes: " + tt.other + "}\n"
+			file := "services:\n  db: {image: db, x-orch-copies: 1, volumes: " +
+				tt.volumes + "}\n  other: {image: other, volumes: " + tt.other + "}\n"
 			for name, content := range map[string]string{"compose.yaml": file, "data/app.conf": "a = 1\n", "data/app.db": "\x00"} {
 				put(t, filepath.Join(dir, name), content, 0o644)
 			}

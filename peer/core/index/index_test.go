@@ -26,8 +26,10 @@ func TestJobStamps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		life := rapid.Uint64Range(1, 1<<53).Draw(t, "life")
 		writer := rapid.StringMatching(`[a-z]{1,3}\.[a-z]{1,3}`)
-		update := gossip.Stamp{Major: life, Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "version"), Writer: writer.Draw(t, "writer")}
-		removal := gossip.Stamp{Major: life, Mid: record.RemovedMid, Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "removed"), Writer: writer.Draw(t, "remover")}
+		update := gossip.Stamp{Major: life, Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "version"),
+			Writer: writer.Draw(t, "writer")}
+		removal := gossip.Stamp{Major: life, Mid: record.RemovedMid,
+			Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "removed"), Writer: writer.Draw(t, "remover")}
 		if removal.Compare(update) <= 0 {
 			t.Fatalf("removal %+v does not win over update %+v", removal, update)
 		}
@@ -41,7 +43,8 @@ func TestJobStamps(t *testing.T) {
 		gone.Stamp, gone.Removed = removal, true
 		live := coretest.Job("web", 3)
 		live.Stamp = update
-		all := []gossip.Record{coretest.Encode(t, (*record.Job).Record, j), coretest.Encode(t, (*record.Job).Record, gone), coretest.Encode(t, (*record.Job).Record, live)}
+		all := []gossip.Record{coretest.Encode(t, (*record.Job).Record, j),
+			coretest.Encode(t, (*record.Job).Record, gone), coretest.Encode(t, (*record.Job).Record, live)}
 		x := newIndex(testkit.Quiet())
 		for _, r := range rapid.Permutation(all).Draw(t, "order") {
 			apply(x, r)
@@ -64,15 +67,18 @@ func TestIndex(t *testing.T) {
 	j := coretest.Job("web", 2)
 	k := j.Slot(1)
 	slot := func(epoch, n uint64, owner string) gossip.Record {
-		return coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".b"}})
+		return coretest.Encode(t, (*record.Assignment).Record,
+			&record.Assignment{State: api.Running, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: owner, Minor: n, Writer: owner + ".b"}})
 	}
-	member := coretest.Encode(t, (*record.Member).Record, &record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+	member := coretest.Encode(t, (*record.Member).Record,
+		&record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 	for i, step := range []struct {
 		r    gossip.Record
 		want bool
 	}{
 		{coretest.Encode(t, (*record.Job).Record, j), true}, {coretest.Encode(t, (*record.Job).Record, j), false},
-		{slot(2, 1, "n1"), true}, {slot(2, 1, "n1"), false}, {slot(1, 9, "n9"), false}, {slot(2, 2, "n1"), true}, {slot(2, 1, "n2"), true}, {slot(3, 1, "n1"), true},
+		{slot(2, 1, "n1"), true}, {slot(2, 1, "n1"), false}, {slot(1, 9, "n9"), false},
+		{slot(2, 2, "n1"), true}, {slot(2, 1, "n2"), true}, {slot(3, 1, "n1"), true},
 		{member, true}, {member, false}, {gossip.Record{Key: "z/later"}, false},
 		{gossip.Record{Key: "j/web", Value: []byte("{"), Stamp: gossip.Stamp{Major: 7, Minor: 9, Writer: "w"}}, false},
 	} {
@@ -111,7 +117,8 @@ func planAround(x *index.Index, now time.Time) {
 	coretest.Observe(&w)
 	_ = coretest.Strings(plan.Plan(&w))
 	l := reconcile.State{
-		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Busy: map[record.SlotKey]bool{}, IncarnationsKnown: true,
+		Self: "n", Now: now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{},
+		Busy: map[record.SlotKey]bool{}, IncarnationsKnown: true,
 		Trusted: func(api.NodeID) bool { return true }, Changed: w.Changed,
 	}
 	for _, j := range w.Jobs {
@@ -130,7 +137,8 @@ func FuzzDecodeJob(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, value := range []string{string(good), "null", "{}", `{"spec":{"name":"web","replicas":-1}}`, `{"spec":{"name":"web","start_timeout":"-1s"},"restart_seq":1}`, `{"spec":null,"previous":null}`} {
+	for _, value := range []string{string(good), "null", "{}", `{"spec":{"name":"web","replicas":-1}}`,
+		`{"spec":{"name":"web","start_timeout":"-1s"},"restart_seq":1}`, `{"spec":null,"previous":null}`} {
 		f.Add("j/web", []byte(value), uint64(7), "")
 	}
 	f.Add("j/web", good, uint64(math.MaxUint64), "removed")
@@ -141,9 +149,11 @@ func FuzzDecodeJob(f *testing.F) {
 		}
 		x := newIndex(testkit.Quiet())
 		apply(x, r)
-		apply(x, coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
+		apply(x, coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
+			Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}}))
 		for _, j := range x.SortedJobs() {
-			if key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) || j.Incarnation() < 0 || j.Spec.Replicas > api.MaxReplicas {
+			if key != record.JobKey(j.Spec.Name) || !api.ValidJobName(j.Spec.Name) ||
+				j.Incarnation() < 0 || j.Spec.Replicas > api.MaxReplicas {
 				t.Errorf("%q was read as %+v", key, j)
 			}
 		}
@@ -152,7 +162,8 @@ func FuzzDecodeJob(f *testing.F) {
 }
 
 func FuzzDecodeAssignment(f *testing.F) {
-	for _, value := range []string{`{"state":"running","template_hash":"x"}`, `{"state":"accepted","restarts":-1,"failures":-1}`, `{"state":"failed","failures":9223372036854775807}`,
+	for _, value := range []string{`{"state":"running","template_hash":"x"}`,
+		`{"state":"accepted","restarts":-1,"failures":-1}`, `{"state":"failed","failures":9223372036854775807}`,
 		"null", `{"state":"complete","ran_epoch":3}`, `{"state":"?","exit_code":null,"started_at":"0001-01-01T00:00:00Z"}`} {
 		f.Add("a/web/7/0", []byte(value), uint64(1), "n")
 	}
@@ -198,7 +209,8 @@ func TestUnreadableRecords(t *testing.T) {
 	if apply(x, readable); x.Job("web") == nil || !x.CanRead("web") {
 		t.Error("the readable version after the unreadable one is not used")
 	}
-	gone := gossip.Record{Key: "j/web", Value: []byte("?"), Stamp: gossip.Stamp{Major: 7, Mid: record.RemovedMid, Minor: 4, Writer: "n1.b"}, Removed: true}
+	gone := gossip.Record{Key: "j/web", Value: []byte("?"),
+		Stamp: gossip.Stamp{Major: 7, Mid: record.RemovedMid, Minor: 4, Writer: "n1.b"}, Removed: true}
 	if apply(x, gone); x.Job("web") == nil || !x.Job("web").Removed || !x.CanRead("web") {
 		t.Errorf("after an unreadable removal: got %+v, want the job removed", x.Job("web"))
 	}
@@ -208,7 +220,8 @@ func TestUnreadableRecords(t *testing.T) {
 	}
 
 	k := record.SlotKey{Job: "web", Incarnation: 7, Slot: 1}
-	apply(x, gossip.Record{Key: record.SlotKey.Record(k), Value: []byte(`{"state":"hibernating"}`), Stamp: gossip.Stamp{Major: 5, Mid: "n2", Minor: 1, Writer: "n2.b"}})
+	apply(x, gossip.Record{Key: record.SlotKey.Record(k), Value: []byte(`{"state":"hibernating"}`),
+		Stamp: gossip.Stamp{Major: 5, Mid: "n2", Minor: 1, Writer: "n2.b"}})
 	if a := x.Slot(k); a == nil || !a.Unreadable || a.Epoch() != 5 || a.Owner() != "n2" || !a.State.Live() {
 		t.Errorf("unreadable record of a slot: got %+v, want its epoch, its owner and a live state", a)
 	}

@@ -16,7 +16,8 @@ func TestHomesMerge(t *testing.T) {
 	rec := func(node string, stamp gossip.Stamp) gossip.Record {
 		return gossip.Record{Key: "h/pg/0", Value: []byte(`{"node":"` + node + `"}`), Stamp: stamp}
 	}
-	early, late := gossip.Stamp{Mid: record.PinMid(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 9), Minor: 7, Writer: "b"}, gossip.Stamp{Mid: record.PinMid(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 10), Minor: 1, Writer: "a"}
+	early, late := gossip.Stamp{Mid: record.PinMid(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 9), Minor: 7, Writer: "b"},
+		gossip.Stamp{Mid: record.PinMid(record.SlotKey{Job: "pg", Incarnation: 1 << 40}, 10), Minor: 1, Writer: "a"}
 	for _, tt := range []struct {
 		name  string
 		recs  []gossip.Record
@@ -40,7 +41,8 @@ func TestHomesMerge(t *testing.T) {
 			t.Errorf("%q is accepted as the key of a home", key)
 		}
 	}
-	if got := (record.PinKey{Job: "pg", Slot: 3}).Record(); !strings.HasPrefix(got, "h/") || record.Rules().Parent(got) != "" || !record.Rules().Keep(gossip.Record{Key: got}, gossip.Record{}) {
+	if got := (record.PinKey{Job: "pg", Slot: 3}).Record(); !strings.HasPrefix(got, "h/") ||
+		record.Rules().Parent(got) != "" || !record.Rules().Keep(gossip.Record{Key: got}, gossip.Record{}) {
 		t.Errorf("record %s does not stay when its job is removed", got)
 	}
 }

@@ -34,14 +34,17 @@ func TestGlobalJobWants(t *testing.T) {
 		{"a task failed on a cordoned node", cordon, api.Failed, true},
 		{"the node does not have the driver", func(n *world.Node) { n.Drivers = nil }, "", false},
 		{"the node cannot use the driver any more", func(n *world.Node) { n.Drivers = nil }, api.Running, true},
-		{"the node does not meet a constraint", func(n *world.Node) { n.Record = &record.Member{Labels: map[string]string{"zone": "us"}} }, api.Running, false},
+		{"the node does not meet a constraint", func(n *world.Node) {
+			n.Record = &record.Member{Labels: map[string]string{"zone": "us"}}
+		}, api.Running, false},
 		{"the node does not read the job", func(n *world.Node) { n.ReadsFormat = 0 }, "", false},
 		{"the node is starting", func(n *world.Node) { n.State = world.StateStarting }, "", false},
 	} {
 		w := newPlanWorld()
 		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, api.FormatThree
 		w.job.Spec.Constraints = []string{"node.labels.zone!=us"}
-		n := &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, ReadsFormat: api.FormatThree, Drivers: []string{"process"}}
+		n := &world.Node{ID: id, Alive: true, State: world.StateReady,
+			Member: true, ReadsFormat: api.FormatThree, Drivers: []string{"process"}}
 		tt.node(n)
 		w.Nodes[id] = n
 		if tt.record != "" {

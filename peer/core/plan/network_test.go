@@ -21,7 +21,8 @@ func TestGuests(t *testing.T) {
 	}
 	data := func(w world, j *record.Job, at api.NodeID) { // on one node
 		j.Spec.Volumes = []api.Volume{{Type: "bind", Source: "/d", Target: "/d"}}
-		w.homes[j.Slot(0).Pin()] = &record.Pin{Node: at, NodeName: string(at), Sources: []string{"/d"}, Key: j.Slot(0).Pin(), Stamp: gossip.Stamp{Major: 7}}
+		w.homes[j.Slot(0).Pin()] = &record.Pin{Node: at, NodeName: string(at),
+			Sources: []string{"/d"}, Key: j.Slot(0).Pin(), Stamp: gossip.Stamp{Major: 7}}
 	}
 	for _, tt := range []struct {
 		what   string
@@ -30,17 +31,22 @@ func TestGuests(t *testing.T) {
 		why    string // app.0 waits
 	}{
 		{"the other task runs", func(world) {}, "place app[0]: first placement", ""},
-		{"the other task is starting", func(w world) { w.put(w.job, 0, 2, "b", api.Starting); w.changed[w.job.Slot(0)] = w.Now }, "", "waits for the network of web.0"},
+		{"the other task is starting", func(w world) {
+			w.put(w.job, 0, 2, "b", api.Starting)
+			w.changed[w.job.Slot(0)] = w.Now
+		}, "", "waits for the network of web.0"},
 		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "", "web.0, whose network it uses, is not to run"},
 		{"there is no other job", func(w world) { w.app.Spec.NetworkMode = "job:vpn" }, "", "there is no job vpn, whose network it uses"},
 		{"both run on one node", func(w world) { w.put(w.app, 0, 1, "b", api.Running) }, "", ""},
-		{"the other task has moved", func(w world) { w.put(w.app, 0, 1, "c", api.Running) }, "move app[0]: b runs web.0, whose network it uses", ""},
+		{"the other task has moved", func(w world) { w.put(w.app, 0, 1, "c", api.Running) },
+			"move app[0]: b runs web.0, whose network it uses", ""},
 		{"the other task moves, and its earlier copy goes on", func(w world) {
 			w.put(w.app, 0, 1, "c", api.Running)
 			w.put(w.job, 0, 2, "b", api.Running).Earlier = &record.Earlier{Epoch: 1, Node: "c", StartedAt: w.Now}
 		}, "", ""},
 		{"it has data there", func(w world) { data(w, w.app, "b") }, "place app[0]: first placement", ""},
-		{"it has data on another node", func(w world) { data(w, w.app, "c") }, "move web[0]: app.0 uses its network, and c has the data (/d)",
+		{"it has data on another node", func(w world) { data(w, w.app, "c") },
+			"move web[0]: app.0 uses its network, and c has the data (/d)",
 			"c has its data (/d), but b runs web.0, whose network it uses: orch move app.0 b starts it there, with what that has"},
 		{"both have data, on two nodes", func(w world) { data(w, w.app, "c"); data(w, w.job, "b") }, "",
 			"c has its data (/d), but b runs web.0, whose network it uses: orch move app.0 b starts it there, with what that has"},
@@ -73,7 +79,8 @@ func TestGuests(t *testing.T) {
 			for _, j := range []*record.Job{w.job, w.app} {
 				w.Self = w.Coordinator(j)
 				clear(w.Memory)
-				plan = append(plan, slices.DeleteFunc(coretest.Strings(w.plan()), func(s string) bool { return !strings.Contains(s, " "+j.Spec.Name+"[") })...)
+				plan = append(plan, slices.DeleteFunc(coretest.Strings(w.plan()),
+					func(s string) bool { return !strings.Contains(s, " "+j.Spec.Name+"[") })...)
 			}
 			if got := strings.Join(plan, "; "); got != tt.plan {
 				t.Errorf("the plan is %q, want %q", got, tt.plan)

@@ -101,7 +101,8 @@ func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
 	}
 	bound := slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return w.PreferredNodes(j, j.Slot(i)) == nil })
 	switch {
-	case len(bound) > 0 && len(j.Spec.BindingVolumes(bound[0])) > 0 && w.BoundNodes(j, j.Slot(bound[0])) == nil: // a sidecar with new volumes
+	case len(bound) > 0 && len(j.Spec.BindingVolumes(bound[0])) > 0 && w.BoundNodes(j, j.Slot(bound[0])) == nil:
+		// a sidecar with new volumes
 		return bound[:1]
 	case len(bound) > 0:
 		return bound[:min(len(bound), maxBoundSlots)]

@@ -29,7 +29,8 @@ func drawWorld(t *rapid.T) *planWorld {
 	for _, id := range ids {
 		n := &world.Node{ID: id, Alive: rapid.Bool().Draw(t, "alive"), Member: rapid.IntRange(0, 5).Draw(t, "member") > 0}
 		if n.Alive {
-			n.State = rapid.SampledFrom([]string{world.StateReady, world.StateReady, world.StateReady, world.StateDraining, world.StateLeaving, world.StateStarting}).Draw(t, "state")
+			n.State = rapid.SampledFrom([]string{world.StateReady, world.StateReady, world.StateReady,
+				world.StateDraining, world.StateLeaving, world.StateStarting}).Draw(t, "state")
 			n.New = rapid.IntRange(0, 3).Draw(t, "new") == 0
 		} else {
 			n.Left = rapid.IntRange(0, 3).Draw(t, "left") == 0
@@ -61,7 +62,8 @@ func drawWorld(t *rapid.T) *planWorld {
 }
 
 func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) {
-	states := []api.TaskState{"", api.Accepted, api.Pulling, api.Starting, api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed}
+	states := []api.TaskState{"", api.Accepted, api.Pulling, api.Starting,
+		api.Running, api.Running, api.Running, api.Stopping, api.Stopped, api.Failed}
 	if j.Spec.Type == api.BatchJob {
 		states = append(states, api.Complete)
 	}
@@ -76,8 +78,10 @@ func drawSlot(t *rapid.T, w *planWorld, j *record.Job, i int, ids []api.NodeID) 
 	}
 	if rapid.IntRange(0, 2).Draw(t, "remembered") == 0 {
 		w.Memory[k] = vacant(world.Vacancy{
-			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin, StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-coretest.DrawAge(t, "silent")),
-			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))), AskAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
+			Since: w.Now.Add(-coretest.DrawAge(t, "since")), Patience: plan.PatienceMin,
+			StepIn: rapid.Bool().Draw(t, "take over"), StepInSince: w.Now.Add(-coretest.DrawAge(t, "silent")),
+			RetryAt: w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "retry"))),
+			AskAt:   w.Now.Add(time.Duration(rapid.IntRange(-1, 1).Draw(t, "ask"))),
 		})
 	}
 	if rapid.IntRange(0, 3).Draw(t, "no taker") == 0 {
@@ -151,17 +155,21 @@ func checkAuction(t *rapid.T, w *planWorld, a action.Auction) {
 	}
 	ranks := world.Ranks(a.Job, api.FormatOne, w.Nodes)
 	coordinator := ranks[0] == w.Self
-	oldest := slices.IndexFunc(ranks, func(id api.NodeID) bool { return !w.Nodes[id].New }) // makes repairs for the new nodes that rank above it
+	// makes repairs for the new nodes that rank above it
+	oldest := slices.IndexFunc(ranks, func(id api.NodeID) bool { return !w.Nodes[id].New })
 	for _, i := range a.Slots {
 		k := j.Slot(i)
 		rec := w.slots[k]
 		switch c := w.Condition(j, k); {
 		case c == world.Undecided, c == world.Done:
 			t.Fatalf("%s: slot %d must not be auctioned in condition %d", a, i, c)
-		case c == world.Unserved && (a.Move || !coordinator && !w.Memory[k].Vacancy.StepIn && !(rec != nil && oldest >= 0 && ranks[oldest] == w.Self) || w.Now.Before(w.Memory[k].Vacancy.RetryAt)):
+		case c == world.Unserved && (a.Move || !coordinator && !w.Memory[k].Vacancy.StepIn &&
+			!(rec != nil && oldest >= 0 && ranks[oldest] == w.Self) || w.Now.Before(w.Memory[k].Vacancy.RetryAt)):
 			t.Fatalf("%s: this node must not place slot %d now: it is coordinator: %v, and remembers %+v", a, i, coordinator, w.Memory[k])
-		case c == world.Served && (!a.Move || !coordinator || rec.State != api.Running || w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
-			t.Fatalf("%s: this node must not move slot %d now: the task is %s, and the node is coordinator: %v", a, i, rec.State, coordinator)
+		case c == world.Served && (!a.Move || !coordinator || rec.State != api.Running ||
+			w.Memory[k] != nil && w.Now.Before(w.Memory[k].MoveAt)):
+			t.Fatalf("%s: this node must not move slot %d now: the task is %s, and the node is coordinator: %v",
+				a, i, rec.State, coordinator)
 		case c == world.Served && rec.Hash == j.Hash && !w.Nodes[rec.Owner()].Moving():
 			t.Fatalf("%s: slot %d need not move", a, i)
 		}

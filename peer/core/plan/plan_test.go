@@ -52,7 +52,8 @@ func newPlanWorld() *planWorld {
 // put writes the record of a slot, as of an hour ago.
 func (w *planWorld) put(j *record.Job, slot int, epoch uint64, owner api.NodeID, state api.TaskState) *record.Assignment {
 	k := j.Slot(slot)
-	a := &record.Assignment{State: state, Hash: j.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 1, Writer: string(owner) + ".boot"}}
+	a := &record.Assignment{State: state, Hash: j.Hash, Key: k,
+		Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 1, Writer: string(owner) + ".boot"}}
 	w.slots[k], w.changed[k] = a, w.Now.Add(-time.Hour)
 	return a
 }
@@ -119,7 +120,8 @@ func TestPlan(t *testing.T) {
 		{"no replicas", func(w *planWorld) { w.job.Spec.Replicas = 0; clear(w.slots) }, nil},
 		{"the job is stopped", func(w *planWorld) { w.job.Stopped = true; clear(w.slots) }, nil},
 		{"an auction of the job is under way", func(w *planWorld) { w.Auctions["web"] = true; w.die(0) }, nil},
-		{"an auction of another job is under way", func(w *planWorld) { w.Auctions["db"] = true; w.die(0) }, []string{"place web[0]: node $0 failed"}},
+		{"an auction of another job is under way", func(w *planWorld) { w.Auctions["db"] = true; w.die(0) },
+			[]string{"place web[0]: node $0 failed"}},
 
 		{"owner died", func(w *planWorld) { w.die(0) }, []string{"place web[0]: node $0 failed"}},
 		{"owner is starting, and only gossip reaches it", func(w *planWorld) {
@@ -143,7 +145,10 @@ func TestPlan(t *testing.T) {
 			w.die(0)
 			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now })
 		}, []string{"place web[0]: node $0 failed"}},
-		{"owner died, and failover_after has not passed", func(w *planWorld) { w.job.Spec.FailoverAfter = api.Duration(time.Second + 1); w.die(0) }, nil},
+		{"owner died, and failover_after has not passed", func(w *planWorld) {
+			w.job.Spec.FailoverAfter = api.Duration(time.Second + 1)
+			w.die(0)
+		}, nil},
 		{"owner died, and failover_after has passed", func(w *planWorld) { w.job.Spec.FailoverAfter = api.Duration(time.Second); w.die(0) },
 			[]string{"place web[0]: node $0 failed"}},
 		{"owner died, and its name and the reason are known", func(w *planWorld) {
@@ -195,8 +200,10 @@ func TestPlan(t *testing.T) {
 			failed(w, 3, 0)
 			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now})
 		}, nil},
-		{"the task was stopped, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: it was stopped"}},
-		{"the task is stopping, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopping }, []string{"place web[0]: it was stopping"}},
+		{"the task was stopped, and is wanted again",
+			func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: it was stopped"}},
+		{"the task is stopping, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopping },
+			[]string{"place web[0]: it was stopping"}},
 		{"not running after twice the start timeout", func(w *planWorld) {
 			w.slot(0).State = api.Pulling
 			w.changed[w.job.Slot(0)] = w.Now.Add(-2*time.Duration(w.job.Spec.StartTimeout) - 1)
@@ -226,7 +233,8 @@ func TestPlan(t *testing.T) {
 			w.waits(0, 0)
 			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
 		}, []string{"move web[1]: node is draining"}},
-		{"update: an old task is about to be restarted", func(w *planWorld) { w.waits(0, 0); w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
+		{"update: an old task is about to be restarted",
+			func(w *planWorld) { w.waits(0, 0); w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
 		{"update: a new task exits, so the old ones stay", func(w *planWorld) {
 			w.waits(0, 0)
 			w.job.Hash, w.slot(0).Hash = "new", "new"
@@ -244,8 +252,12 @@ func TestPlan(t *testing.T) {
 			w.slot(0).State = api.Complete
 			w.node(0, func(n *world.Node) { n.State = world.StateDraining })
 		}, nil},
-		{"complete, and the job has changed since", func(w *planWorld) { batch(w); w.slot(0).State, w.slot(0).Hash = api.Complete, "old" }, nil},
-		{"a batch task is stopping: the next attempt waits for its end", func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping }, nil},
+		{"complete, and the job has changed since", func(w *planWorld) {
+			batch(w)
+			w.slot(0).State, w.slot(0).Hash = api.Complete, "old"
+		}, nil},
+		{"a batch task is stopping: the next attempt waits for its end",
+			func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping }, nil},
 		{"a batch task was stopping when its owner announced a restart", func(w *planWorld) {
 			batch(w)
 			w.slot(0).State = api.Stopping
@@ -256,8 +268,14 @@ func TestPlan(t *testing.T) {
 			[]string{"place web[0]: it was stopping"}},
 
 		{"update", func(w *planWorld) { w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
-		{"update: two at a time", func(w *planWorld) { w.job.Hash = "new"; w.job.Spec.MaxParallel = 2 }, []string{"move web[0 1]: the job has changed"}},
-		{"update: all at once", func(w *planWorld) { w.job.Hash = "new"; w.job.Spec.MaxParallel = 9 }, []string{"move web[0 1 2]: the job has changed"}},
+		{"update: two at a time", func(w *planWorld) {
+			w.job.Hash = "new"
+			w.job.Spec.MaxParallel = 2
+		}, []string{"move web[0 1]: the job has changed"}},
+		{"update: all at once", func(w *planWorld) {
+			w.job.Hash = "new"
+			w.job.Spec.MaxParallel = 9
+		}, []string{"move web[0 1 2]: the job has changed"}},
 		{"update: one is being replaced", func(w *planWorld) {
 			w.job.Hash = "new"
 			w.slot(2).State, w.slot(2).Hash = api.Starting, "new"
@@ -268,7 +286,10 @@ func TestPlan(t *testing.T) {
 			w.slot(2).State, w.slot(2).Hash = api.Pulling, "new"
 			w.recent(2)
 		}, []string{"move web[0]: the job has changed"}},
-		{"update: the first is done", func(w *planWorld) { w.job.Hash = "new"; w.slot(0).Hash = "new" }, []string{"move web[1]: the job has changed"}},
+		{"update: the first is done", func(w *planWorld) {
+			w.job.Hash = "new"
+			w.slot(0).Hash = "new"
+		}, []string{"move web[1]: the job has changed"}},
 		{"update: a new task fails, so the old ones stay", func(w *planWorld) {
 			w.job.Hash = "new"
 			w.slot(0).State, w.slot(0).Hash, w.slot(0).Failures = api.Failed, "new", 9
@@ -312,9 +333,15 @@ func TestPlan(t *testing.T) {
 			w.node(0, func(n *world.Node) { n.Alive, n.State, n.AbsentSince = false, "", w.Now.Add(-5*time.Second) })
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Second)
 		}, []string{"place web[0]: node $0 failed"}},
-		{"update: no node takes the first, so the next is tried", func(w *planWorld) { w.job.Hash = "new"; w.moveAt(w.job.Slot(0), w.Now.Add(1)) },
+		{"update: no node takes the first, so the next is tried", func(w *planWorld) {
+			w.job.Hash = "new"
+			w.moveAt(w.job.Slot(0), w.Now.Add(1))
+		},
 			[]string{"move web[1]: the job has changed"}},
-		{"update: no node took the first a while ago, so it is tried again", func(w *planWorld) { w.job.Hash = "new"; w.moveAt(w.job.Slot(0), w.Now) },
+		{"update: no node took the first a while ago, so it is tried again", func(w *planWorld) {
+			w.job.Hash = "new"
+			w.moveAt(w.job.Slot(0), w.Now)
+		},
 			[]string{"move web[0]: the job has changed"}},
 		{"update: a slot that cannot be moved from a draining node does not hold it up", func(w *planWorld) {
 			w.job.Hash = "new"
@@ -335,13 +362,16 @@ func TestPlan(t *testing.T) {
 				w.moveAt(w.job.Slot(i), w.Now.Add(1))
 			}
 		}, nil},
-		{"update: an unserved slot comes first", func(w *planWorld) { w.job.Hash = "new"; w.die(1) }, []string{"place web[1]: node $1 failed"}},
+		{"update: an unserved slot comes first", func(w *planWorld) { w.job.Hash = "new"; w.die(1) },
+			[]string{"place web[1]: node $1 failed"}},
 		{"update: a slot that cannot be placed does not hold it up", func(w *planWorld) {
 			w.job.Hash = "new"
 			w.die(1)
 			w.Memory[w.job.Slot(1)] = vacant(world.Vacancy{RetryAt: w.Now.Add(1)})
 		}, []string{"move web[0]: the job has changed"}},
-		{"owner drains", func(w *planWorld) { w.node(1, func(n *world.Node) { n.State = world.StateDraining }) }, []string{"move web[1]: node is draining"}},
+		{"owner drains", func(w *planWorld) {
+			w.node(1, func(n *world.Node) { n.State = world.StateDraining })
+		}, []string{"move web[1]: node is draining"}},
 		{"owner is about to leave", func(w *planWorld) { w.node(1, func(n *world.Node) { n.State = world.StateLeaving }) },
 			[]string{"move web[1]: node is leaving"}},
 		{"owner of a batch task drains", func(w *planWorld) {
@@ -361,13 +391,27 @@ func TestPlan(t *testing.T) {
 			w.die(0)
 		}, nil},
 		{"this node is the coordinator, but new: it leaves repairs to others", func(w *planWorld) { w.renew(w.Self); w.die(0) }, nil},
-		{"the coordinator is new: the next rank repairs", func(w *planWorld) { w.renew(w.Self); w.Self = w.owner[0]; w.die(1) }, []string{"place web[1]: node $1 failed"}},
-		{"the coordinator is new: the next rank places no new slots", func(w *planWorld) { w.renew(w.Self); w.Self = w.owner[0]; w.job.Spec.Replicas = 4 }, nil},
-		{"the coordinator is new, and so is the next rank", func(w *planWorld) { w.renew(w.Self, w.owner[0]); w.Self = w.owner[0]; w.die(1) }, nil},
-		{"the coordinator is new: the third rank leaves repairs to the second", func(w *planWorld) { w.renew(w.Self); w.Self = w.owner[1]; w.die(2) }, nil},
+		{"the coordinator is new: the next rank repairs", func(w *planWorld) {
+			w.renew(w.Self)
+			w.Self = w.owner[0]
+			w.die(1)
+		}, []string{"place web[1]: node $1 failed"}},
+		{"the coordinator is new: the next rank places no new slots", func(w *planWorld) {
+			w.renew(w.Self)
+			w.Self = w.owner[0]
+			w.job.Spec.Replicas = 4
+		}, nil},
+		{"the coordinator is new, and so is the next rank", func(w *planWorld) {
+			w.renew(w.Self, w.owner[0])
+			w.Self = w.owner[0]
+			w.die(1)
+		}, nil},
+		{"the coordinator is new: the third rank leaves repairs to the second",
+			func(w *planWorld) { w.renew(w.Self); w.Self = w.owner[1]; w.die(2) }, nil},
 		{"this node is new, but alone", func(w *planWorld) { w.renew(w.Self); w.die(0); w.die(1); w.die(2) },
 			[]string{"place web[0 1 2]: node $0 failed; node $1 failed; node $2 failed"}},
-		{"the job was removed and created again: the old records do not count", func(w *planWorld) { w.job.Stamp.Major++ }, []string{"place web[0 1 2]: first placement"}},
+		{"the job was removed and created again: the old records do not count",
+			func(w *planWorld) { w.job.Stamp.Major++ }, []string{"place web[0 1 2]: first placement"}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -430,7 +474,8 @@ func TestPlanOfOthers(t *testing.T) {
 	expect("before the node has waited long enough")
 	w.Now = w.Now.Add(1)
 	expect("when it has waited long enough", "ask 2 higher ranks about web[0]")
-	if got, want := w.plan()[0], (action.AskHigher{Job: "web", Incarnation: 7, Slots: []int{0}, Higher: higher}); !reflect.DeepEqual(got, want) {
+	if got, want := w.plan()[0],
+		(action.AskHigher{Job: "web", Incarnation: 7, Slots: []int{0}, Higher: higher}); !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
 	m.AskAt, m.Asked = w.Now.Add(5*time.Second), 1 // a higher rank takes care of it

@@ -34,10 +34,16 @@ func TestPlanOfAnUpdate(t *testing.T) {
 		{"it has proved itself", func(w *planWorld) { w.updated(api.Running).Replaces = "" }, []string{"move web[1]: the job has changed"}},
 		{"it has failed", func(w *planWorld) { w.updated(api.Failed) }, []string{"roll back web"}},
 		{"it has not come to run once", func(w *planWorld) { a := w.updated(api.Failed); a.StartedAt, a.Failures = time.Time{}, 1 }, nil},
-		{"it has not come to run twice", func(w *planWorld) { a := w.updated(api.Failed); a.StartedAt, a.Failures = time.Time{}, 2 }, []string{"roll back web"}},
+		{"it has not come to run twice", func(w *planWorld) {
+			a := w.updated(api.Failed)
+			a.StartedAt, a.Failures = time.Time{}, 2
+		}, []string{"roll back web"}},
 		{"it was good before it failed", func(w *planWorld) { w.updated(api.Failed).Replaces = "" }, nil},
 		{"this is a rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Rollback = &record.Rollback{} }, nil},
-		{"the job wants no rollback", func(w *planWorld) { w.updated(api.Failed); w.job.Spec.Update.FailureAction = api.FailurePause }, nil},
+		{"the job wants no rollback", func(w *planWorld) {
+			w.updated(api.Failed)
+			w.job.Spec.Update.FailureAction = api.FailurePause
+		}, nil},
 		{"few may fail, and few have", func(w *planWorld) {
 			w.updated(api.Failed).Failures = 5 // it is tried again later
 			w.changed[w.job.Slot(0)] = w.Now
@@ -48,7 +54,9 @@ func TestPlanOfAnUpdate(t *testing.T) {
 	} {
 		w := newPlanWorld()
 		tt.change(w)
-		got := slices.DeleteFunc(coretest.Strings(w.plan()), func(s string) bool { return s != "roll back web" && !slices.Contains(tt.want, s) })
+		got := slices.DeleteFunc(coretest.Strings(w.plan()), func(s string) bool {
+			return s != "roll back web" && !slices.Contains(tt.want, s)
+		})
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
@@ -62,7 +70,8 @@ func TestPlanOfAGlobalUpdate(t *testing.T) {
 		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Spec.Driver = api.GlobalJob, 1, "fake"
 		before, old := w.job.AsRead(), w.job.Hash
 		nodes := []api.NodeID{}
-		for _, id := range []api.NodeID{"12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN", "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"} {
+		for _, id := range []api.NodeID{"12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW",
+			"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN", "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"} {
 			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, Member: true, Drivers: []string{"fake"}, ReadsFormat: 2}
 			w.put(w.job, api.NodeIndex(id), 1, id, api.Running)
 			nodes = append(nodes, id)

@@ -24,7 +24,8 @@ func TestReconcileServes(t *testing.T) {
 			w.held("c2", 2, state).Labels.TemplateHash = "old"
 		}
 	}
-	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: coretest.Now}, &record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
+	mine, others := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", StartedAt: coretest.Now},
+		&record.Earlier{Epoch: 1, Node: "third", ContainerID: "c1"}
 	known := func(w *localWorld, runs bool, restarts int) *record.Earlier { // its specification is known
 		e := &record.Earlier{Epoch: 2, Node: me, ContainerID: "c2", Hash: w.job.Hash}
 		w.EarlierRestarts[w.job.Slot(0)] = reconcile.Restarts{Epoch: 2, Count: restarts, At: w.Now.Add(-time.Second)}
@@ -41,7 +42,8 @@ func TestReconcileServes(t *testing.T) {
 		{"the copy has exited", with(runtime.Exited, failed("other", mine)), []string{"nothing serves web.0@3"}},
 		{"the copy is gone", failed("other", mine), []string{"nothing serves web.0@3"}},
 		{"the engine does not answer", func(w *localWorld) { failed("other", mine)(w); w.unlisted() }, nil},
-		{"the next attempt is starting", with(runtime.Exited, func(w *localWorld) { w.record(3, "other", api.Starting).Earlier = mine }), nil},
+		{"the next attempt is starting",
+			with(runtime.Exited, func(w *localWorld) { w.record(3, "other", api.Starting).Earlier = mine }), nil},
 		{"the copy is healthy", func(w *localWorld) {
 			with(runtime.Running, failed("other", mine))(w)
 			w.Containers[0].Health = runtime.Healthy

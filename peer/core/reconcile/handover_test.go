@@ -53,9 +53,12 @@ func TestNodesHearOfAnEndBeforeIt(t *testing.T) {
 		}), nil},
 		{"it is not healthy yet", replaced(0, func(_ *localWorld, h *action.Container) { h.Health = runtime.HealthStarting }), nil},
 		{"it is ill", replaced(0, func(_ *localWorld, h *action.Container) { h.Health = runtime.Unhealthy }), []string{stop}},
-		{"a short grace", replaced(300*time.Millisecond, func(_ *localWorld, h *action.Container) { h.Labels.StopTimeout = api.Duration(200 * time.Millisecond) }),
+		{"a short grace", replaced(300*time.Millisecond, func(_ *localWorld, h *action.Container) {
+			h.Labels.StopTimeout = api.Duration(200 * time.Millisecond)
+		}),
 			[]string{"stop web.0@2: the attempt that follows it runs [c2] (grace 200ms)"}},
-		{"the job is stopped", replaced(0, func(w *localWorld, _ *action.Container) { w.job.Stopped = true }), []string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
+		{"the job is stopped", replaced(0, func(w *localWorld, _ *action.Container) { w.job.Stopped = true }),
+			[]string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
 		{"it leaves, and others serve", leaves(0, 2), nil},
 		{"it left a second ago", leaves(time.Second, 2), []string{end}},
 		{"it leaves, and nobody else serves", leaves(0, 1), []string{end}},
@@ -88,13 +91,17 @@ func TestEarlierCopyGoesOnUntilTheNextListens(t *testing.T) {
 		listens string
 		ran     time.Duration
 		want    bool // the node says that the task is good
-	}{{"", 299 * time.Second, false}, {"", 300 * time.Second, true}, {"443", 29 * time.Second, false}, {"443", 30 * time.Second, true}, {"80", time.Hour, false}} {
+	}{{"", 299 * time.Second, false}, {"", 300 * time.Second, true},
+		{"443", 29 * time.Second, false}, {"443", 30 * time.Second, true}, {"80", time.Hour, false}} {
 		w := newLocalWorld()
 		a := w.running(3, "c3")
 		a.Listens, a.Earlier = tt.listens, &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: a.Hash, Listens: "80"}
 		h := w.held("c3", 3, runtime.Running)
 		h.StartedAt, h.Address = w.Now.Add(-tt.ran), netip.MustParseAddr("10.0.0.2") // the driver has not looked yet
-		got := slices.ContainsFunc(reconcile.Reconcile(&w.State), func(a action.Action) bool { r, ok := a.(action.Report); return ok && r.Proven })
+		got := slices.ContainsFunc(reconcile.Reconcile(&w.State), func(a action.Action) bool {
+			r, ok := a.(action.Report)
+			return ok && r.Proven
+		})
 		if got != tt.want {
 			t.Errorf("after %s, with the ports %q: the node says that the task is good: %v, want %v", tt.ran, tt.listens, got, tt.want)
 		}

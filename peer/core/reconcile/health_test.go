@@ -43,15 +43,24 @@ func TestReconcileHealth(t *testing.T) {
 			_, h := runs(w, runtime.Healthy, runtime.Healthy)
 			h.HealthReport = "GET :80/: 503"
 		}, nil},
-		{"the checks begin anew after those of a healthy task", func(w *localWorld) { runs(w, runtime.Healthy, runtime.HealthStarting) }, nil},
-		{"the checks begin anew after those of an unhealthy task", func(w *localWorld) { runs(w, runtime.Unhealthy, runtime.HealthStarting) }, nil},
+		{"the checks begin anew after those of a healthy task", func(w *localWorld) {
+			runs(w, runtime.Healthy, runtime.HealthStarting)
+		}, nil},
+		{"the checks begin anew after those of an unhealthy task", func(w *localWorld) {
+			runs(w, runtime.Unhealthy, runtime.HealthStarting)
+		}, nil},
 		{"the engine did not say how a healthy task is", func(w *localWorld) { runs(w, runtime.Healthy, "") }, nil},
-		{"the node cannot check it", func(w *localWorld) { _, h := runs(w, "", ""); h.HealthReport = "out of reach" }, []string{"report web.0@2 running [c2]"}},
+		{"the node cannot check it", func(w *localWorld) {
+			_, h := runs(w, "", "")
+			h.HealthReport = "out of reach"
+		}, []string{"report web.0@2 running [c2]"}},
 		{"the node cannot check it, as the record says", func(w *localWorld) {
 			a, h := runs(w, "", "")
 			a.HealthReport, h.HealthReport = "out of reach", "out of reach"
 		}, nil},
-		{"unhealthy: the record comes first", func(w *localWorld) { runs(w, runtime.Healthy, runtime.Unhealthy) }, []string{"report web.0@2 running [c2]"}},
+		{"unhealthy: the record comes first", func(w *localWorld) {
+			runs(w, runtime.Healthy, runtime.Unhealthy)
+		}, []string{"report web.0@2 running [c2]"}},
 		{"unhealthy, as the record says", func(w *localWorld) { runs(w, runtime.Unhealthy, runtime.Unhealthy) },
 			[]string{"stop web.0@2: unhealthy: GET :80/: 503 [c2] (grace 4s)"}},
 		{"unhealthy, and it never was healthy", func(w *localWorld) {
@@ -65,7 +74,10 @@ func TestReconcileHealth(t *testing.T) {
 			w.job.Spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 			late(w)
 		}, nil},
-		{"unhealthy, and its engine does not answer", func(w *localWorld) { runs(w, runtime.Healthy, runtime.Unhealthy); w.unlisted() }, nil},
+		{"unhealthy, and its engine does not answer", func(w *localWorld) {
+			runs(w, runtime.Healthy, runtime.Unhealthy)
+			w.unlisted()
+		}, nil},
 		{"unhealthy, and paused", func(w *localWorld) {
 			a, h := runs(w, runtime.Unhealthy, runtime.Unhealthy)
 			a.Reason, h.Reason = runtime.Paused, runtime.Paused

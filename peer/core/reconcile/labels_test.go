@@ -27,11 +27,13 @@ func TestLabelStamp(t *testing.T) {
 		l := &reconcile.State{Self: me}
 		h := &action.Container{Container: runtime.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}}
 		label := (*reconcile.State).LabelStamp(l, h)
-		written := gossip.Stamp{Major: epoch, Mid: string(me), Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "n"), Writer: string(me) + "." + boot.Draw(t, "later boot")}
+		written := gossip.Stamp{Major: epoch, Mid: string(me), Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "n"),
+			Writer: string(me) + "." + boot.Draw(t, "later boot")}
 		if label.Compare(written) >= 0 {
 			t.Fatalf("label %+v wins over record %+v of the same epoch", label, written)
 		}
-		earlier := gossip.Stamp{Major: epoch - 1, Mid: rapid.StringMatching(`[a-z]{1,3}`).Draw(t, "owner"), Minor: math.MaxUint64, Writer: "z"}
+		earlier := gossip.Stamp{Major: epoch - 1,
+			Mid: rapid.StringMatching(`[a-z]{1,3}`).Draw(t, "owner"), Minor: math.MaxUint64, Writer: "z"}
 		if label.Compare(earlier) <= 0 {
 			t.Fatalf("label %+v loses against record %+v of an earlier epoch", label, earlier)
 		}
@@ -46,8 +48,10 @@ func TestContainersOfAnUnreadableJob(t *testing.T) {
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false
-	l := &reconcile.State{Self: "me", Now: coretest.Now, Jobs: map[string]*record.Job{}, Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
-		Unreadable: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true }, IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return coretest.Now }}
+	l := &reconcile.State{Self: "me", Now: coretest.Now, Jobs: map[string]*record.Job{},
+		Slots: map[record.SlotKey]*record.Assignment{}, Containers: []action.Container{held, ended},
+		Unreadable: func(string) (int64, bool) { return 7, unread }, Trusted: func(api.NodeID) bool { return true },
+		IncarnationsKnown: true, Changed: func(record.SlotKey) time.Time { return coretest.Now }}
 	if got := coretest.Strings(reconcile.Reconcile(l)); len(got) != 2 {
 		t.Errorf("job that nobody knows: got %q, want one container stopped and the other removed", got)
 	}

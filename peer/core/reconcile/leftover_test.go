@@ -47,8 +47,10 @@ func TestLeftover(t *testing.T) {
 	}{
 		{"the dead node still has the slot", container(0), job(7, false, false), owned("dead", 3), true, false, ""},
 		{"the slot has no record", container(0), job(7, false, false), nil, true, false, ""},
-		{"another node runs the slot, with a higher epoch", container(0), job(7, false, false), owned("other", 4), true, false, "the slot is another node's"},
-		{"another node runs the slot, with a lower epoch", container(0), job(7, false, false), owned("other", 1), true, false, "the slot is another node's"},
+		{"another node runs the slot, with a higher epoch", container(0),
+			job(7, false, false), owned("other", 4), true, false, "the slot is another node's"},
+		{"another node runs the slot, with a lower epoch", container(0),
+			job(7, false, false), owned("other", 1), true, false, "the slot is another node's"},
 		{"another node has the slot, and does not run it yet", container(0), job(7, false, false), accepted("other", 4), true, false, ""},
 		{"the job was scaled down", container(2), job(7, false, false), owned("dead", 3), true, false, "the slot is not wanted"},
 		{"the job is stopped", container(0), job(7, false, true), owned("dead", 3), true, false, "the slot is not wanted"},
@@ -60,11 +62,13 @@ func TestLeftover(t *testing.T) {
 		{"this node does not know the life of the job, but others may", container(0), job(6, false, false), nil, false, false, ""},
 		{"exited, and another node runs the slot", exited(0, 0), job(7, false, false), owned("other", 4), true, false, ""},
 		{"exited, and the slot is not wanted", exited(2, record.LogsKept), job(7, false, false), nil, true, false, ""},
-		{"exited more than a day ago", exited(0, record.LogsKept+1), job(7, false, false), owned("dead", 3), true, false, "its logs were kept long enough"},
+		{"exited more than a day ago", exited(0, record.LogsKept+1), job(7, false, false),
+			owned("dead", 3), true, false, "its logs were kept long enough"},
 		{"exited, and the job was removed", exited(0, 0), job(7, true, false), nil, true, false, "its job was removed"},
 		{"exited, and nobody knows the job", exited(0, 0), nil, nil, true, false, "nobody knows its job"},
 		{"exited, and this node does not know the job, but others may", exited(0, record.LogsKept+1), nil, nil, false, true, ""},
-		{"exited, and the node is gone for good", exited(0, 0), job(7, false, false), owned("dead", 3), true, true, "its node is gone for good"},
+		{"exited, and the node is gone for good", exited(0, 0), job(7, false, false),
+			owned("dead", 3), true, true, "its node is gone for good"},
 		{"running, and the node is gone for good", container(0), job(7, false, false), accepted("other", 4), true, true, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

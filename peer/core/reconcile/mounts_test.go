@@ -25,7 +25,8 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 		t.Fatalf("got %v, want a report", got)
 	}
 	r, ok := got[0].(action.Report)
-	if !ok || r.State != api.Starting || !strings.Contains(r.Reason, "nothing is mounted at /mnt/data") || !strings.Contains(r.Reason, "orch move web.0 n1") {
+	if !ok || r.State != api.Starting || !strings.Contains(r.Reason, "nothing is mounted at /mnt/data") ||
+		!strings.Contains(r.Reason, "orch move web.0 n1") {
 		t.Fatalf("got %+v, want a report that names the disk, and what to do", got)
 	}
 	a.State, a.Reason = r.State, r.Reason

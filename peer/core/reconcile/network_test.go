@@ -16,9 +16,11 @@ import (
 func TestReconcileGuest(t *testing.T) {
 	vpn := coretest.Job("vpn", 1)
 	lender := func(w *localWorld, id string, state runtime.State, network string) {
-		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now, Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
+		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now,
+			Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
 		w.Containers = append(w.Containers, h)
-		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7, StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
+		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7,
+			StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
 		w.Busy[vpn.Slot(0)] = true // it is not what this test is about
 	}
 	guest := func(then func(*localWorld)) func(*localWorld) {
@@ -35,7 +37,10 @@ func TestReconcileGuest(t *testing.T) {
 	}
 	again := "stop web.0@2: vpn.0, whose network it uses, has started again [c2] (grace 4s)"
 	runLocal(t, []localTest{
-		{"the other task runs", guest(func(w *localWorld) { w.record(2, me, api.Accepted); lender(w, "v1", runtime.Running, "n1") }), []string{"start web.0@2 (restarts 0)"}},
+		{"the other task runs", guest(func(w *localWorld) {
+			w.record(2, me, api.Accepted)
+			lender(w, "v1", runtime.Running, "n1")
+		}), []string{"start web.0@2 (restarts 0)"}},
 		{"the other task is starting", guest(func(w *localWorld) { w.record(2, me, api.Accepted); lender(w, "v1", runtime.Created, "") }),
 			[]string{"report web.0@2 accepted: waits for the network of vpn.0"}},
 		{"it has waited for long", guest(func(w *localWorld) {
@@ -47,8 +52,10 @@ func TestReconcileGuest(t *testing.T) {
 			[]string{"report web.0@2 stopped: vpn.0, whose network it uses, does not run here any more"}},
 		{"both share a network", guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Running, "n1") }), nil},
 		{"the other task has ended", guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Exited, "") }), nil},
-		{"the other task has started again", guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
-		{"so it seems, since it is younger", guest(func(w *localWorld) { runs(w, ""); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
+		{"the other task has started again",
+			guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
+		{"so it seems, since it is younger",
+			guest(func(w *localWorld) { runs(w, ""); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
 		{"an engine that is busy does not say", guest(func(w *localWorld) {
 			runs(w, "").PID = 0
 			w.Slots[w.job.Slot(0)].PID = 0

@@ -125,7 +125,9 @@ func TestReconcileProperties(t *testing.T) {
 				if rec == nil || rec.Owner() != me || rec.Epoch() != a.Epoch || rec.State.Final() {
 					t.Fatalf("%s: the node has no such attempt: the record is %+v", a, rec)
 				}
-				if a.State == api.Stopped && slices.ContainsFunc(w.Containers, func(h action.Container) bool { return h.Key() == k && h.State != runtime.Exited }) {
+				if a.State == api.Stopped && slices.ContainsFunc(w.Containers, func(h action.Container) bool {
+					return h.Key() == k && h.State != runtime.Exited
+				}) {
 					t.Fatalf("%s: a container of the slot has not exited", a)
 				}
 				reports[k]++
@@ -147,7 +149,8 @@ func TestReconcileProperties(t *testing.T) {
 				about[a.Container.ID]++
 			case action.Serve:
 				k = a.Key
-				if rec := w.Slots[k]; rec == nil || rec.Epoch() != a.Epoch || !rec.State.Final() || a.Container == nil && rec.Earlier == nil {
+				if rec := w.Slots[k]; rec == nil || rec.Epoch() != a.Epoch ||
+					!rec.State.Final() || a.Container == nil && rec.Earlier == nil {
 					t.Fatalf("%s: the record does not call for that: %+v", a, rec)
 				}
 				if a.Container != nil {
@@ -206,13 +209,16 @@ func checkStop(t *rapid.T, w *localWorld, s action.Stop) {
 	if j == nil && !w.IncarnationsKnown {
 		t.Fatalf("%s: other nodes may know the job", s)
 	}
-	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Incarnation || !j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
+	if a == nil || j == nil || j.Incarnation() != s.Container.Labels.Incarnation ||
+		!j.Wants(s.Container.Labels.Slot) || s.Container.State == runtime.Created {
 		return
 	}
-	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Container.Labels.Epoch && (s.Container.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {
+	if a.Owner() == me && a.State.Live() && a.Epoch() == s.Container.Labels.Epoch &&
+		(s.Container.Health != runtime.Unhealthy || a.Health != runtime.Unhealthy) {
 		t.Fatalf("%s: by the record, the task is %s on this node", s, a.State)
 	}
-	unhealthy := s.Container.Health == runtime.Unhealthy && (s.Container.ID == a.ContainerID || a.Earlier != nil && s.Container.ID == a.Earlier.ContainerID)
+	unhealthy := s.Container.Health == runtime.Unhealthy &&
+		(s.Container.ID == a.ContainerID || a.Earlier != nil && s.Container.ID == a.Earlier.ContainerID)
 	followed := a.State == api.Running && w.alive[a.Owner()] || a.Owner() == me && (a.StopFirst || a.State == api.Stopping)
 	ended := a.State.Final() && a.Owner() == me || a.State == api.Complete
 	if !unhealthy && !followed && !ended && !j.Spec.StopFirst() {
@@ -252,14 +258,16 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			l := a.Container.Labels
 			w.changed[a.Container.Key()] = w.Now
 			w.Slots[a.Container.Key()] = &record.Assignment{
-				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Container.ID, PID: a.Container.PID, StartedAt: a.Container.StartedAt,
+				State: api.Running, Hash: l.TemplateHash, ContainerID: a.Container.ID,
+				PID: a.Container.PID, StartedAt: a.Container.StartedAt,
 				Key: a.Container.Key(), Stamp: (*reconcile.State).LabelStamp(&w.State, &a.Container),
 			}
 		case action.Serve:
 			w.write(a.Key, func(rec *record.Assignment) {
 				old := rec.Earlier
 				if rec.Earlier = nil; a.Container != nil {
-					rec.Earlier = &record.Earlier{Epoch: a.Container.Labels.Epoch, Node: me, Hash: a.Container.Labels.TemplateHash, ContainerID: a.Container.ID, StartedAt: a.Container.StartedAt}
+					rec.Earlier = &record.Earlier{Epoch: a.Container.Labels.Epoch, Node: me,
+						Hash: a.Container.Labels.TemplateHash, ContainerID: a.Container.ID, StartedAt: a.Container.StartedAt}
 					if a.Container.Health == runtime.Healthy {
 						rec.Earlier.HealthyAt = w.Now
 					}

@@ -29,10 +29,12 @@ type localWorld struct {
 }
 
 func newLocalWorld() *localWorld {
-	w := &localWorld{job: coretest.Job("web", 2), changed: map[record.SlotKey]time.Time{}, alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
+	w := &localWorld{job: coretest.Job("web", 2), changed: map[record.SlotKey]time.Time{},
+		alive: map[api.NodeID]bool{me: true, "other": true, "aaa": true}}
 	w.State = reconcile.State{
-		Self: me, Boot: "boot", Now: coretest.Now, Jobs: map[string]*record.Job{"web": w.job}, Slots: map[record.SlotKey]*record.Assignment{},
-		Busy: map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
+		Self: me, Boot: "boot", Now: coretest.Now, Jobs: map[string]*record.Job{"web": w.job},
+		Slots: map[record.SlotKey]*record.Assignment{},
+		Busy:  map[record.SlotKey]bool{}, EarlierRestarts: map[record.SlotKey]reconcile.Restarts{}, IncarnationsKnown: true,
 		Trusted: func(id api.NodeID) bool { return w.alive[id] },
 		Changed: func(k record.SlotKey) time.Time { return w.changed[k] },
 	}
@@ -42,7 +44,8 @@ func newLocalWorld() *localWorld {
 // record writes the record of slot 0, and notes that it has changed just now.
 func (w *localWorld) record(epoch uint64, owner api.NodeID, state api.TaskState) *record.Assignment {
 	k := w.job.Slot(0)
-	a := &record.Assignment{State: state, Hash: w.job.Hash, Key: k, Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 3, Writer: string(owner) + ".boot"}}
+	a := &record.Assignment{State: state, Hash: w.job.Hash, Key: k,
+		Stamp: gossip.Stamp{Major: epoch, Mid: string(owner), Minor: 3, Writer: string(owner) + ".boot"}}
 	w.Slots[k], w.changed[k] = a, w.Now
 	return a
 }
@@ -89,7 +92,8 @@ func (w *localWorld) change() {
 func (w *localWorld) held(id string, epoch uint64, state runtime.State) *action.Container {
 	h := action.Container{Driver: "fake", Container: runtime.Container{
 		ID: id, State: state, PID: 5, StartedAt: w.Now.Add(-time.Minute),
-		Labels: runtime.Labels{Job: "web", Incarnation: 7, Epoch: epoch, Node: me, Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
+		Labels: runtime.Labels{Job: "web", Incarnation: 7, Epoch: epoch, Node: me,
+			Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
 	}}
 	if state == runtime.Exited {
 		h.PID, h.FinishedAt, h.ExitCode = 0, w.Now.Add(-time.Minute), 1
@@ -163,13 +167,21 @@ func TestReconcileOwn(t *testing.T) {
 	runLocal(t, []localTest{
 		{"nothing", func(*localWorld) {}, nil},
 		{"accepted by this node", func(w *localWorld) { w.record(2, me, api.Accepted) }, []string{"start web.0@2 (restarts 0)"}},
-		{"an earlier run of the agent began to start it", func(w *localWorld) { w.record(2, me, api.Starting).Restarts = 2 }, []string{"start web.0@2 (restarts 2)"}},
+		{"an earlier run of the agent began to start it", func(w *localWorld) {
+			w.record(2, me, api.Starting).Restarts = 2
+		}, []string{"start web.0@2 (restarts 2)"}},
 		{"accepted by another node", func(w *localWorld) { w.record(2, "other", api.Accepted) }, nil},
 		{"its container runs", func(w *localWorld) { w.record(2, me, api.Starting); w.held("c2", 2, runtime.Running) },
 			[]string{"report web.0@2 running [c2]"}},
 		{"its container runs, as the record says", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running) }, nil},
-		{"it runs in another container than the record says", func(w *localWorld) { w.running(2, "c1"); w.held("c2", 2, runtime.Running) }, []string{"report web.0@2 running [c2]"}},
-		{"it runs as another process than the record says", func(w *localWorld) { w.running(2, "c2").PID = 6; w.held("c2", 2, runtime.Running) },
+		{"it runs in another container than the record says", func(w *localWorld) {
+			w.running(2, "c1")
+			w.held("c2", 2, runtime.Running)
+		}, []string{"report web.0@2 running [c2]"}},
+		{"it runs as another process than the record says", func(w *localWorld) {
+			w.running(2, "c2").PID = 6
+			w.held("c2", 2, runtime.Running)
+		},
 			[]string{"report web.0@2 running [c2]"}},
 		{"paused", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running).Reason = runtime.Paused },
 			[]string{"report web.0@2 running: paused [c2]"}},
@@ -179,7 +191,10 @@ func TestReconcileOwn(t *testing.T) {
 		}, nil},
 		{"not paused any more", func(w *localWorld) { w.running(2, "c2").Reason = runtime.Paused; w.held("c2", 2, runtime.Running) },
 			[]string{"report web.0@2 running [c2]"}},
-		{"its container was created but never started", func(w *localWorld) { w.record(2, me, api.Starting); w.held("c2", 2, runtime.Created) },
+		{"its container was created but never started", func(w *localWorld) {
+			w.record(2, me, api.Starting)
+			w.held("c2", 2, runtime.Created)
+		},
 			[]string{"stop web.0@2: it was left half started [c2] (grace 0s)"}},
 		{"it ran, and its engine does not answer", func(w *localWorld) { w.running(2, "c2"); w.unlisted() }, nil},
 		{"its container was being created, and its engine does not answer", func(w *localWorld) {
@@ -192,7 +207,10 @@ func TestReconcileOwn(t *testing.T) {
 			w.waits("exited with code 1, restarts in 1s (1 of 3)").FinishedAt = w.Now.Add(-time.Minute)
 			w.unlisted()
 		}, nil},
-		{"accepted before its job changed", func(w *localWorld) { w.record(2, me, api.Accepted); w.change() }, []string{"start web.0@2 (restarts 0)"}},
+		{"accepted before its job changed", func(w *localWorld) {
+			w.record(2, me, api.Accepted)
+			w.change()
+		}, []string{"start web.0@2 (restarts 0)"}},
 		{"accepted before its job changed twice", func(w *localWorld) { w.record(2, me, api.Accepted); w.change(); w.change() },
 			[]string{"report web.0@2 stopped: its job has changed, and this node no longer has the specification that it was started with"}},
 		{"something is being done to its containers", func(w *localWorld) {
@@ -211,7 +229,8 @@ func TestReconcileOwn(t *testing.T) {
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Duration(w.job.Spec.StartTimeout))
 		}, []string{"start web.0@2 (restarts 0)"}},
 
-		{"exited: the restart comes after a second", exited(1, time.Second-1), []string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+		{"exited: the restart comes after a second", exited(1, time.Second-1),
+			[]string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
 		{"exited: the record says so already", func(w *localWorld) {
 			exited(1, time.Second-1)(w)
 			w.waits("exited with code 1, restarts in 1s (1 of 3)")
@@ -222,7 +241,8 @@ func TestReconcileOwn(t *testing.T) {
 			exited(1, time.Second)(w)
 			w.waits("exited with code 1, restarts in 1s (1 of 3)")
 		}, []string{"start web.0@2 (restarts 1)"}},
-		{"exited: the engine's clock is a second ahead", exited(1, -time.Second), []string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
+		{"exited: the engine's clock is a second ahead", exited(1, -time.Second),
+			[]string{"report web.0@2 starting: exited with code 1, restarts in 1s (1 of 3) [c2]"}},
 		{"exited: the clock was set back an hour since", exited(1, -time.Hour), []string{"start web.0@2 (restarts 1)"}},
 		{"exited: the restart is due", exited(1, time.Second), []string{"start web.0@2 (restarts 1)"}},
 		{"exited with code 0: a service is restarted too", exited(0, time.Second), []string{"start web.0@2 (restarts 1)"}},
@@ -230,7 +250,10 @@ func TestReconcileOwn(t *testing.T) {
 			exited(1, 4*time.Second-1)(w)
 			w.Slots[w.job.Slot(0)].Restarts = 2
 		}, []string{"report web.0@2 starting: exited with code 1, restarts in 4s (3 of 3) [c2]"}},
-		{"exited the third time: the restart is due", func(w *localWorld) { exited(1, 4*time.Second)(w); w.Slots[w.job.Slot(0)].Restarts = 2 },
+		{"exited the third time: the restart is due", func(w *localWorld) {
+			exited(1, 4*time.Second)(w)
+			w.Slots[w.job.Slot(0)].Restarts = 2
+		},
 			[]string{"start web.0@2 (restarts 3)"}},
 		{"exited, and no restarts are left", func(w *localWorld) { exited(7, 0)(w); w.Slots[w.job.Slot(0)].Restarts = 3 },
 			[]string{"report web.0@2 failed: exited with code 7 [c2] (failed)"}},
@@ -263,7 +286,8 @@ func TestReconcileOwn(t *testing.T) {
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed) (over)"}},
 		{"batch: exited with code 0", batch(exited(0, 0)), []string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"batch: exited with code 1", batch(exited(1, time.Second)), []string{"start web.0@2 (restarts 1)"}},
-		{"batch: interrupted by a shutdown, and exited with code 0", batch(func(w *localWorld) { exited(0, 0)(w); w.Containers[0].Interrupted = true }),
+		{"batch: interrupted by a shutdown, and exited with code 0",
+			batch(func(w *localWorld) { exited(0, 0)(w); w.Containers[0].Interrupted = true }),
 			[]string{"start web.0@2 (restarts 1)"}},
 		{"batch: interrupted by a shutdown, and no restarts are left", batch(func(w *localWorld) {
 			exited(143, 0)(w)
@@ -273,7 +297,10 @@ func TestReconcileOwn(t *testing.T) {
 			exited(0, 0)(w)
 			w.job.Spec.Restart.Policy, w.Containers[0].Interrupted = "no", true
 		}), []string{"report web.0@2 failed: interrupted when its machine restarted; it may not have finished its work [c2]"}},
-		{"interrupted by a shutdown: a service is restarted as after any exit", func(w *localWorld) { exited(0, time.Second-1)(w); w.Containers[0].Interrupted = true },
+		{"interrupted by a shutdown: a service is restarted as after any exit", func(w *localWorld) {
+			exited(0, time.Second-1)(w)
+			w.Containers[0].Interrupted = true
+		},
 			[]string{"report web.0@2 starting: exited with code 0, restarts in 1s (1 of 3) [c2]"}},
 		{"batch: exited before the node saw it run", batch(func(w *localWorld) {
 			w.record(2, me, api.Starting)
@@ -343,16 +370,24 @@ func TestReconcileOwn(t *testing.T) {
 			w.held("c1", 1, runtime.Running)
 			w.held("c2", 2, runtime.Running)
 		}, []string{"stop web.0@1: let go [c1] (grace 4s)", "stop web.0@2: let go [c2] (grace 4s)"}},
-		{"let go, but it completed by itself", func(w *localWorld) { w.exitsWhileLetGo("boot") }, []string{"report web.0@2 complete: exited with code 0 [c2]"}},
+		{"let go, but it completed by itself", func(w *localWorld) { w.exitsWhileLetGo("boot") },
+			[]string{"report web.0@2 complete: exited with code 0 [c2]"}},
 		{"let go, told to stop, and exited with code 0", func(w *localWorld) {
 			w.exitsWhileLetGo("boot")
 			w.StopRequested = map[string]time.Time{"c2": w.Now.Add(-2 * time.Minute)}
 		},
 			[]string{"report web.0@2 stopped: let go"}},
-		{"let go, and interrupted by a shutdown", func(w *localWorld) { w.exitsWhileLetGo("boot"); w.Containers[0].Interrupted = true }, []string{"report web.0@2 stopped: let go"}},
-		{"let go, but it completed before it was told to stop", func(w *localWorld) { w.exitsWhileLetGo("boot"); w.StopRequested = map[string]time.Time{"c2": w.Now} },
+		{"let go, and interrupted by a shutdown", func(w *localWorld) {
+			w.exitsWhileLetGo("boot")
+			w.Containers[0].Interrupted = true
+		}, []string{"report web.0@2 stopped: let go"}},
+		{"let go, but it completed before it was told to stop", func(w *localWorld) {
+			w.exitsWhileLetGo("boot")
+			w.StopRequested = map[string]time.Time{"c2": w.Now}
+		},
 			[]string{"report web.0@2 complete: exited with code 0 [c2]"}},
-		{"let go, and maybe told to stop by an earlier run of the agent", func(w *localWorld) { w.exitsWhileLetGo("old") }, []string{"report web.0@2 stopped: let go"}},
+		{"let go, and maybe told to stop by an earlier run of the agent",
+			func(w *localWorld) { w.exitsWhileLetGo("old") }, []string{"report web.0@2 stopped: let go"}},
 		{"let go, and its container is gone", func(w *localWorld) {
 			a := w.running(2, "c2")
 			a.State, a.Reason = api.Stopping, "let go"
@@ -400,7 +435,10 @@ func TestReconcileSuperseded(t *testing.T) {
 	batch := func(w *localWorld) { w.job.Spec.Type = api.BatchJob }
 	old := func(w *localWorld) { w.held("c1", 1, runtime.Running).Labels.TemplateHash = "old" }
 	runLocal(t, []localTest{
-		{"the new copy is starting: the old one stays", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, "other", api.Starting) }, nil},
+		{"the new copy is starting: the old one stays", func(w *localWorld) {
+			w.held("c1", 1, runtime.Running)
+			w.record(2, "other", api.Starting)
+		}, nil},
 		{"the new copy runs", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, "other", api.Running) },
 			[]string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
 		{"the new copy ran on a node that is dead", func(w *localWorld) {
@@ -416,7 +454,10 @@ func TestReconcileSuperseded(t *testing.T) {
 		}, []string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
 		{"the new copy failed", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, "other", api.Failed) },
 			[]string{"serve web.0@2 by web.0@1"}},
-		{"exited, while the new copy starts", func(w *localWorld) { w.held("c1", 1, runtime.Exited); w.record(2, "other", api.Starting) }, nil},
+		{"exited, while the new copy starts", func(w *localWorld) {
+			w.held("c1", 1, runtime.Exited)
+			w.record(2, "other", api.Starting)
+		}, nil},
 		{"more exited containers than are kept", func(w *localWorld) {
 			for epoch := range uint64(record.ExitedKept + 2) {
 				w.held(fmt.Sprintf("c%d", epoch+1), epoch+1, runtime.Exited)
@@ -445,7 +486,11 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.record(2, "other", api.Starting)
 			w.job.Spec.Replicas = 0
 		}, []string{"stop web.0@1: not wanted [c1] (grace 4s)"}},
-		{"batch: the old copy stops at once", func(w *localWorld) { batch(w); w.held("c1", 1, runtime.Running); w.record(2, "other", api.Accepted) },
+		{"batch: the old copy stops at once", func(w *localWorld) {
+			batch(w)
+			w.held("c1", 1, runtime.Running)
+			w.record(2, "other", api.Accepted)
+		},
 			[]string{"stop web.0@1: superseded [c1] (grace 4s)"}},
 		{"batch: the old copy stops even if the new owner is dead", func(w *localWorld) {
 			batch(w)
@@ -463,7 +508,11 @@ func TestReconcileSuperseded(t *testing.T) {
 			[]string{"start web.0@2 (restarts 0)"}},
 		{"the new copy runs on this node", func(w *localWorld) { old(w); w.running(2, "c2"); w.held("c2", 2, runtime.Running) },
 			[]string{"stop web.0@1: the attempt that follows it runs [c1] (grace 4s)"}},
-		{"the new copy runs on this node, and the record does not say so yet", func(w *localWorld) { old(w); w.record(2, me, api.Starting); w.held("c2", 2, runtime.Running) },
+		{"the new copy runs on this node, and the record does not say so yet", func(w *localWorld) {
+			old(w)
+			w.record(2, me, api.Starting)
+			w.held("c2", 2, runtime.Running)
+		},
 			[]string{"report web.0@2 running [c2]"}},
 		{"the new copy exited on this node before it was seen to run", func(w *localWorld) {
 			old(w)
@@ -478,7 +527,8 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.held("c1", 1, runtime.Exited).Labels.TemplateHash = "old"
 			w.record(2, me, api.Accepted).StopFirst = true
 		}, []string{"start web.0@2 (restarts 0)"}},
-		{"batch: the old copy on this node stops before the new one starts", func(w *localWorld) { batch(w); old(w); w.record(2, me, api.Accepted) },
+		{"batch: the old copy on this node stops before the new one starts",
+			func(w *localWorld) { batch(w); old(w); w.record(2, me, api.Accepted) },
 			[]string{"stop web.0@1: superseded [c1] (grace 4s)"}},
 		{"batch: the old copy on this node stops before the new one is restarted", func(w *localWorld) {
 			batch(w)
@@ -486,7 +536,10 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.running(2, "c2")
 			w.held("c2", 2, runtime.Exited)
 		}, []string{"stop web.0@1: superseded [c1] (grace 4s)"}},
-		{"a container is adopted: nothing is started beside it", func(w *localWorld) { w.record(1, me, api.Accepted); w.held("c2", 2, runtime.Running) },
+		{"a container is adopted: nothing is started beside it", func(w *localWorld) {
+			w.record(1, me, api.Accepted)
+			w.held("c2", 2, runtime.Running)
+		},
 			[]string{"adopt web.0@2 [c2]"}},
 		{"batch: the old copy on this node has exited", func(w *localWorld) {
 			batch(w)
@@ -494,18 +547,27 @@ func TestReconcileSuperseded(t *testing.T) {
 			w.record(2, me, api.Accepted)
 		}, []string{"start web.0@2 (restarts 0)"}},
 
-		{"awarded to this node while it runs an up-to-date copy: the copy is kept", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.record(2, me, api.Accepted) },
+		{"awarded to this node while it runs an up-to-date copy: the copy is kept", func(w *localWorld) {
+			w.held("c1", 1, runtime.Running)
+			w.record(2, me, api.Accepted)
+		},
 			[]string{"report web.0@2 running [c1]"}},
 		{"a kept copy goes on", func(w *localWorld) { w.held("c1", 1, runtime.Running); w.running(2, "c1") }, nil},
 		{"a kept copy of a batch job goes on", func(w *localWorld) { batch(w); w.held("c1", 1, runtime.Running); w.running(2, "c1") }, nil},
-		{"a kept copy exited: it is restarted under the new epoch", func(w *localWorld) { w.held("c1", 1, runtime.Exited); w.running(2, "c1") },
+		{"a kept copy exited: it is restarted under the new epoch", func(w *localWorld) {
+			w.held("c1", 1, runtime.Exited)
+			w.running(2, "c1")
+		},
 			[]string{"start web.0@2 (restarts 1)"}},
 		{"a kept copy of a batch job exited with code 0", func(w *localWorld) {
 			batch(w)
 			w.held("c1", 1, runtime.Exited).ExitCode = 0
 			w.running(2, "c1")
 		}, []string{"report web.0@2 complete: exited with code 0 [c1]"}},
-		{"awarded to this node again after a copy exited: a new one is started", func(w *localWorld) { w.held("c1", 1, runtime.Exited); w.record(3, me, api.Accepted) },
+		{"awarded to this node again after a copy exited: a new one is started", func(w *localWorld) {
+			w.held("c1", 1, runtime.Exited)
+			w.record(3, me, api.Accepted)
+		},
 			[]string{"start web.0@3 (restarts 0)"}},
 		{"two up-to-date copies: one is kept", func(w *localWorld) {
 			w.held("c0", 1, runtime.Running)
@@ -521,14 +583,32 @@ func TestReconcileLabels(t *testing.T) {
 	adopt := []string{"adopt web.0@2 [c2]"}
 	runLocal(t, []localTest{
 		{"no record", func(w *localWorld) { w.held("c2", 2, runtime.Running) }, adopt},
-		{"the record has a lower epoch", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.record(1, "other", api.Running) }, adopt},
-		{"this node's own record has a lower epoch", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.record(1, me, api.Failed) }, adopt},
-		{"the same epoch, and this node's copy wins", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.record(2, "aaa", api.Running) }, adopt},
-		{"the same epoch, and another node's copy wins", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.record(2, "other", api.Running) },
+		{"the record has a lower epoch", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.record(1, "other", api.Running)
+		}, adopt},
+		{"this node's own record has a lower epoch", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.record(1, me, api.Failed)
+		}, adopt},
+		{"the same epoch, and this node's copy wins", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.record(2, "aaa", api.Running)
+		}, adopt},
+		{"the same epoch, and another node's copy wins", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.record(2, "other", api.Running)
+		},
 			[]string{"stop web.0@2: the attempt that follows it runs [c2] (grace 4s)"}},
-		{"the same epoch, and another node's copy wins but does not run yet", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.record(2, "other", api.Accepted) }, nil},
+		{"the same epoch, and another node's copy wins but does not run yet", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			w.record(2, "other", api.Accepted)
+		}, nil},
 		{"exited, and there is no record", func(w *localWorld) { w.held("c2", 2, runtime.Exited) }, adopt},
-		{"exited, and the record has a higher epoch", func(w *localWorld) { w.held("c2", 2, runtime.Exited); w.record(3, "other", api.Running) }, nil},
+		{"exited, and the record has a higher epoch", func(w *localWorld) {
+			w.held("c2", 2, runtime.Exited)
+			w.record(3, "other", api.Running)
+		}, nil},
 		{"exited, and the slot is not wanted", func(w *localWorld) { w.held("c2", 2, runtime.Exited); w.job.Stopped = true }, nil},
 		{"not wanted", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stopped = true },
 			[]string{"stop web.0@2: not wanted [c2] (grace 4s)"}},
@@ -540,7 +620,11 @@ func TestReconcileLabels(t *testing.T) {
 
 		{"nobody knows its job", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs) },
 			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
-		{"this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Running); clear(w.Jobs); w.IncarnationsKnown = false }, nil},
+		{"this node does not know its job, but others may", func(w *localWorld) {
+			w.held("c2", 2, runtime.Running)
+			clear(w.Jobs)
+			w.IncarnationsKnown = false
+		}, nil},
 		{"nobody knows its life of the job", func(w *localWorld) { w.held("c2", 2, runtime.Running); w.job.Stamp.Major = 6 },
 			[]string{"stop web.0@2: nobody knows its job [c2] (grace 4s)"}},
 		{"this node does not know its life of the job, but others may", func(w *localWorld) {
@@ -573,8 +657,18 @@ func TestReconcileLabels(t *testing.T) {
 			w.held("c2", 2, runtime.Running)
 			w.job.Removed, w.job.Stamp.Major, w.IncarnationsKnown = true, 6, false
 		}, nil},
-		{"exited: its job was removed", func(w *localWorld) { w.held("c2", 2, runtime.Exited); w.job.Removed = true }, []string{"remove web.0@2 [c2]"}},
-		{"exited: nobody knows its job", func(w *localWorld) { w.held("c2", 2, runtime.Exited); clear(w.Jobs) }, []string{"remove web.0@2 [c2]"}},
-		{"exited: this node does not know its job, but others may", func(w *localWorld) { w.held("c2", 2, runtime.Exited); clear(w.Jobs); w.IncarnationsKnown = false }, nil},
+		{"exited: its job was removed", func(w *localWorld) {
+			w.held("c2", 2, runtime.Exited)
+			w.job.Removed = true
+		}, []string{"remove web.0@2 [c2]"}},
+		{"exited: nobody knows its job", func(w *localWorld) {
+			w.held("c2", 2, runtime.Exited)
+			clear(w.Jobs)
+		}, []string{"remove web.0@2 [c2]"}},
+		{"exited: this node does not know its job, but others may", func(w *localWorld) {
+			w.held("c2", 2, runtime.Exited)
+			clear(w.Jobs)
+			w.IncarnationsKnown = false
+		}, nil},
 	})
 }

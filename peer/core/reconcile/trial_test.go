@@ -15,7 +15,8 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 	// next has a copy run that follows another one, which answers on port 80.
 	next := func(ran time.Duration, listens, replaces string, change func(*localWorld)) func(*localWorld) {
 		return func(w *localWorld) {
-			w.job.Spec.Ports = []api.Port{{Published: 80, Target: 8080, Mode: api.PortIngress}, {Published: 443, Target: 8443}, {Published: 80, Target: 53, Protocol: "udp"}}
+			w.job.Spec.Ports = []api.Port{{Published: 80, Target: 8080, Mode: api.PortIngress},
+				{Published: 443, Target: 8443}, {Published: 80, Target: 53, Protocol: "udp"}}
 			a, h := w.running(3, "c3"), w.held("c3", 3, runtime.Running)
 			a.Listens, a.RequiredPorts, a.Replaces, a.StartedAt = listens, "80 22", replaces, w.Now.Add(-ran)
 			a.Earlier = &record.Earlier{Epoch: 2, Node: "other", ContainerID: "c2", Hash: "x", Listens: "8080 9000"}
@@ -34,8 +35,10 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 		{"a new form listens elsewhere", next(4*time.Minute, "8443", "x", nil), nil},
 		{"a new form listens elsewhere for longer than its start timeout", next(6*time.Minute, "8443", "x", nil),
 			[]string{"report web.0@3 failed: did not listen on port 8080, which its job publishes, within its start timeout [c3] (failed)"}},
-		{"the job does not publish the port any more", next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports = w.job.Spec.Ports[1:] }), good},
-		{"the job leads the port elsewhere now", next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports[0].Target = 8443 }), good},
+		{"the job does not publish the port any more",
+			next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports = w.job.Spec.Ports[1:] }), good},
+		{"the job leads the port elsewhere now",
+			next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports[0].Target = 8443 }), good},
 		{"it is paused", next(6*time.Minute, "8443", "x", func(w *localWorld) {
 			w.Slots[w.job.Slot(0)].Reason, w.Containers[0].Reason = runtime.Paused, runtime.Paused
 		}), nil},

@@ -50,7 +50,8 @@ func TestScheduleNext(t *testing.T) {
 func TestScheduleLast(t *testing.T) {
 	now := time.Date(2026, 8, 1, 12, 0, 30, 0, time.UTC)
 	for schedule, want := range map[string]time.Time{
-		"* * * * *": now.Truncate(time.Minute), "0 3 1 * *": time.Date(2026, 8, 1, 3, 0, 0, 0, time.UTC), "0 0 29 2 *": time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC),
+		"* * * * *": now.Truncate(time.Minute), "0 3 1 * *": time.Date(2026, 8, 1, 3, 0, 0, 0, time.UTC),
+		"0 0 29 2 *": time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC),
 	} {
 		s, err := record.ParseSchedule(api.Job{Schedule: schedule}, time.LoadLocation)
 		if err != nil {

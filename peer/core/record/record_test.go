@@ -45,7 +45,8 @@ func TestHostileSlotKeys(t *testing.T) {
 		"a//7/0", "a/Web/7/0", "a/we.b/7/0", "a/../7/0", "a/-/7/0", "a/web\x00/7/0", "a/web/7/0\n", "a/" + strings.Repeat("w", 64) + "/7/0",
 		"a/web/x/0", "a/web/7.0/0", "a/web/0x7/0", "a/web/9223372036854775808/0", "a/web/-7/0",
 		"a/web/7/-1", "a/web/7/-0", "a/web/7/128063081818016", "a/web/7/99999999999999999999", "a/web/7/1e3", "a/web/7/٣",
-		"a/web/+7/0", "a/web/07/0", "a/web/7/+0", "a/web/7/00", "a/web/7/1_0", // another spelling of a key would make a second record of the slot
+		// another spelling of a key would make a second record of the slot
+		"a/web/+7/0", "a/web/07/0", "a/web/7/+0", "a/web/7/00", "a/web/7/1_0",
 	} {
 		if k, err := record.ParseSlotKey(key); err == nil {
 			t.Errorf("%q is accepted as the key of slot %+v", key, k)
@@ -74,7 +75,8 @@ func TestRecordRoundTrips(t *testing.T) {
 
 	code := 3
 	a := &record.Assignment{
-		State: api.Failed, Hash: "h", Failures: 2, StopFirst: true, RanEpoch: 1, Auction: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
+		State: api.Failed, Hash: "h", Failures: 2, StopFirst: true, RanEpoch: 1,
+		Auction: "x", Auctioneer: "n", Reason: "why", ContainerID: "c", PID: 9,
 		ExitCode: &code, Restarts: 3, AcceptedAt: coretest.Now.UTC(), StartedAt: coretest.Now.UTC(), FinishedAt: coretest.Now.UTC(),
 		Key: j.Slot(2), Stamp: gossip.Stamp{Major: 5, Mid: "n", Minor: 2, Writer: "n.boot"},
 	}
@@ -85,7 +87,8 @@ func TestRecordRoundTrips(t *testing.T) {
 		t.Errorf("got epoch %d, ran %d, owner %s, want 5, 1 and n", a.Epoch(), a.Ran(), a.Owner())
 	}
 
-	m := &record.Member{ID: coretest.Somebody, Name: "one", Address: "127.0.0.1:7071", Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
+	m := &record.Member{ID: coretest.Somebody, Name: "one", Address: "127.0.0.1:7071",
+		Labels: map[string]string{"zone": "a"}, OS: "linux", Arch: "arm64",
 		Draining: true, Cordoned: true, Given: map[string]string{"zone": "a"},
 		Stamp: gossip.Stamp{Major: 8, Mid: record.RemovedMid, Minor: 2, Writer: "n1.b"}, Removed: true}
 	if got, err := record.DecodeMember(coretest.Encode(t, (*record.Member).Record, m)); err != nil || !reflect.DeepEqual(got, m) {
@@ -94,8 +97,10 @@ func TestRecordRoundTrips(t *testing.T) {
 }
 
 func TestDecodeMemberRefuses(t *testing.T) {
-	for _, key := range []string{"m/n1", "m/", "m/../x", "m/" + coretest.Somebody + "x", coretest.Somebody, "j/" + coretest.Somebody, "m/" + strings.Repeat("1", 1<<10)} {
-		r := coretest.Encode(t, (*record.Member).Record, &record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
+	for _, key := range []string{"m/n1", "m/", "m/../x", "m/" + coretest.Somebody + "x",
+		coretest.Somebody, "j/" + coretest.Somebody, "m/" + strings.Repeat("1", 1<<10)} {
+		r := coretest.Encode(t, (*record.Member).Record,
+			&record.Member{ID: coretest.Somebody, Name: "one", Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "n1.b"}})
 		r.Key = key
 		if m, err := record.DecodeMember(r); err == nil || len(err.Error()) > 300 {
 			t.Errorf("%.80q: got %+v, %v, want a short error", key, m, err)
@@ -105,7 +110,8 @@ func TestDecodeMemberRefuses(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	job := coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 1))
-	slot := coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running, Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}})
+	slot := coretest.Encode(t, (*record.Assignment).Record, &record.Assignment{State: api.Running,
+		Key: record.SlotKey{Job: "web", Incarnation: 7}, Stamp: gossip.Stamp{Major: 1, Mid: "n", Minor: 1, Writer: "n.b"}})
 	for what, change := range map[string]func(*gossip.Record){
 		"no value":                    func(r *gossip.Record) { r.Value = nil },
 		"null":                        func(r *gossip.Record) { r.Value = []byte("null") },
@@ -220,7 +226,8 @@ func TestWants(t *testing.T) {
 		i    int
 		want bool
 	}{
-		"first": {j, 0, true}, "last": {j, 1, true}, "beyond": {j, 2, false}, "stopped": {&stopped, 0, false}, "removed": {&removed, 0, false}, "none": {nil, 0, false},
+		"first": {j, 0, true}, "last": {j, 1, true}, "beyond": {j, 2, false},
+		"stopped": {&stopped, 0, false}, "removed": {&removed, 0, false}, "none": {nil, 0, false},
 	} {
 		if got := test.j.Wants(test.i); got != test.want {
 			t.Errorf("%s: got %v, want %v", what, got, test.want)
@@ -270,7 +277,8 @@ func TestETags(t *testing.T) {
 // that the writer has stored.
 func TestStoredHashIsUsed(t *testing.T) {
 	r := coretest.Encode(t, (*record.Job).Record, coretest.Job("web", 2))
-	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
+	r.Value = []byte(
+		`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
 	j, err := record.DecodeJob(r, time.LoadLocation)
 	if err != nil || j.Hash != "of-the-future" || j.Unknown == "" {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)

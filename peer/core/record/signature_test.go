@@ -11,7 +11,8 @@ import (
 
 // TestSign wants a record to name the token of its own version only, and to stay readable.
 func TestSign(t *testing.T) {
-	m := &record.Member{ID: coretest.Somebody, Name: "vps1", Labels: map[string]string{}, Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
+	m := &record.Member{ID: coretest.Somebody, Name: "vps1", Labels: map[string]string{},
+		Given: map[string]string{"zone": "eu"}, Stamp: gossip.Stamp{Major: 1}}
 	plain, err := m.Record(coretest.Now)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,8 @@ import (
 
 func TestPastAt(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 1, 1, 3, minute, 0, 0, time.UTC) }
-	copies := []api.VolumeCopy{{Node: "home"}, {Node: "a", Past: []time.Time{at(10), at(20)}}, {Node: "b", Past: []time.Time{at(15), at(20), at(30)}}}
+	copies := []api.VolumeCopy{{Node: "home"}, {Node: "a", Past: []time.Time{at(10), at(20)}},
+		{Node: "b", Past: []time.Time{at(15), at(20), at(30)}}}
 	for _, tt := range []struct {
 		want   int // minute; negative is now
 		node   api.NodeID

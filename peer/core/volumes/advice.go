@@ -29,8 +29,8 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 	return names
 }
 
-// VolumesLeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the task moves to
-// a node without its data. It returns "" if there are none.
+// VolumesLeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the
+// task moves to a node without its data. It returns "" if there are none.
 func VolumesLeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
 	j := w.Index.Jobs[k.Job]
 	if j == nil || node == "" {
@@ -103,8 +103,8 @@ func NodeWithoutData(w *world.World, k record.SlotKey) (api.NodeID, error) {
 	return "", api.Errorf(api.NotMovable, "each node that could run %s has data of it", k).WithHint("%s", w.AdviseReplica(k))
 }
 
-// KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now. They begin
-// a new [Manager.Term], so replicas with newer data set these aside, and follow the primary again.
+// KeepPrimary returns the records by which a user decides that tasks go on with the data that the primary of the volumes has now.
+// They begin a new [Manager.Term], so replicas with newer data set these aside, and follow the primary again.
 func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record, error) {
 	var out []*record.Volume
 	for _, name := range volumes {
@@ -123,8 +123,8 @@ func LostAtPrimary(w *world.World, k record.SlotKey, primary api.NodeID, lost []
 		WithHint("%s; %s", w.AdviseReplica(k), reason.New(reason.StartsEmpty, k, w.NameOf(primary)))
 }
 
-// MountsLeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on the node on
-// when the task moves. It returns "" if there are no mounts.
+// MountsLeftOut returns a text for users that says that the data of these mount points, which lie below a task's volumes, stay on
+// the node on when the task moves. It returns "" if there are no mounts.
 func MountsLeftOut(w *world.World, mounts []string, on api.NodeID) string {
 	if len(mounts) == 0 {
 		return ""

@@ -11,7 +11,8 @@ import (
 // FuzzResourcesTag decodes resources as a node gossips them. The result must stay the same when it
 // is encoded again, as gossip and as JSON.
 func FuzzResourcesTag(f *testing.F) {
-	for _, tag := range []string{world.EncodeResources(api.Resources{CPUs: 1500, Memory: 1 << 30}), "", "1", "-1/5", "1000000000/1", "9223372036854775807/8796093022207", "9007199254740993/1"} {
+	for _, tag := range []string{world.EncodeResources(api.Resources{CPUs: 1500, Memory: 1 << 30}),
+		"", "1", "-1/5", "1000000000/1", "9223372036854775807/8796093022207", "9007199254740993/1"} {
 		f.Add(tag)
 	}
 	f.Fuzz(func(t *testing.T, tag string) {

@@ -159,7 +159,8 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 	restarts := 0
 	if fresh {
 		if before != nil && !before.State.Final() && !lost {
-			out = append(out, b.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), b.Name(after.Owner()))))
+			out = append(out,
+				b.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), b.Name(after.Owner()))))
 		}
 		out = append(out, b.placed(after, at))
 	} else {

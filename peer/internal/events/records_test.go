@@ -108,13 +108,16 @@ func TestSlotEvents(t *testing.T) {
 		{"restarted in place, and running before it was seen", attemptOf(1, "a", 2, api.Running),
 			attemptOf(1, "a", 4, api.Running, restarts(1), reason("oom")), false,
 			[]string{"task.exited web.0@1 on a: oom; started again in place (1)", "task.running web.0@1 on a"}},
-		{"the health checks begin", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false,
+		{"the health checks begin", attemptOf(1, "a", 2, api.Running),
+			attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false,
 			[]string{}},
 		{"healthy", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)), false,
 			[]string{"task.healthy web.0@1 on a"}},
-		{"still healthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)),
+		{"still healthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)),
+			attemptOf(1, "a", 3, api.Running, health(runtime.Healthy)),
 			false, []string{}},
-		{"unhealthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)), attemptOf(1, "a", 3, api.Running, health(runtime.Unhealthy)),
+		{"unhealthy", attemptOf(1, "a", 2, api.Running, health(runtime.Healthy)),
+			attemptOf(1, "a", 3, api.Running, health(runtime.Unhealthy)),
 			false,
 			[]string{"task.unhealthy web.0@1 on a: GET :80/: 503"}},
 		{"failed", attemptOf(2, "b", 2, api.Running), failed, false,
@@ -171,7 +174,8 @@ func TestJobEvents(t *testing.T) {
 		{"created and stopped", nil, jobOf(7, 2, stopped), []string{"job.created web created with 3 replicas", "job.stopped web stopped"}},
 		{"created after a removal", jobOf(7, 1, removed), jobOf(8, 1), []string{"job.created web created with 3 replicas"}},
 		{"scaled", jobOf(7, 1), jobOf(7, 2, five), []string{"job.updated web scaled from 3 to 5"}},
-		{"command changed, and restarted", jobOf(7, 1), jobOf(7, 2, changed), []string{"job.updated web to be restarted, its tasks changed"}},
+		{"command changed, and restarted", jobOf(7, 1), jobOf(7, 2, changed),
+			[]string{"job.updated web to be restarted, its tasks changed"}},
 		{"written without a change", jobOf(7, 1), jobOf(7, 2), []string{"job.updated web changed"}},
 		{"stopped", jobOf(7, 1), jobOf(7, 2, stopped), []string{"job.stopped web stopped"}},
 		{"started again", jobOf(7, 2, stopped), jobOf(7, 3), []string{"job.updated web wanted again"}},
@@ -327,8 +331,10 @@ func TestEventsReplayToTheLastView(t *testing.T) {
 					seen[e.UID], last = true, e
 				}
 				prev = next
-				if !slices.Contains(lastEvents[next.State], last.Type) || last.Epoch != next.Epoch() || string(last.Node) != next.Stamp.Mid {
-					t.Fatalf("the record says %s@%d on %s, but the last event %s %s", next.State, next.Epoch(), next.Stamp.Mid, last.Type, last.Message)
+				if !slices.Contains(lastEvents[next.State], last.Type) ||
+					last.Epoch != next.Epoch() || string(last.Node) != next.Stamp.Mid {
+					t.Fatalf("the record says %s@%d on %s, but the last event %s %s",
+						next.State, next.Epoch(), next.Stamp.Mid, last.Type, last.Message)
 				}
 				if next.State.Final() {
 					key := fmt.Sprint(next.Epoch(), next.Owner(), next.State)

@@ -32,10 +32,12 @@ func (l *Loop) openVolumes() {
 	l.replicator = replicate.Open(replicate.Config{
 		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Accepts: l.acceptsReplica,
 		Locks: turns, Log: l.log,
-		Aside: keeper, Known: l.volumeFacts, Notify: l.announce, Fault: l.noteFault, Now: l.cfg.Now, Dir: filepath.Join(l.cfg.Dir.Path, "copies"),
+		Aside: keeper, Known: l.volumeFacts, Notify: l.announce, Fault: l.noteFault,
+		Now: l.cfg.Now, Dir: filepath.Join(l.cfg.Dir.Path, "copies"),
 	})
 	l.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels, Prepare: l.prepareJob, Removed: l.isRemoved, Locks: turns,
+		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels,
+		Prepare: l.prepareJob, Removed: l.isRemoved, Locks: turns,
 		Aside: keeper, Log: l.log,
 		Vacate: l.replicator.Vacate, Left: func(name string) time.Time { return l.volumeFacts(name).Left },
 	})

@@ -116,7 +116,8 @@ func (l *Loop) endReaders(ctx context.Context, volumes []string) {
 	for _, h := range ends {
 		ending.Go(func() {
 			if err := l.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
-				l.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn("a task that reads a copy of a volume cannot be ended")
+				l.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
+					"a task that reads a copy of a volume cannot be ended")
 			}
 		})
 	}

@@ -146,7 +146,9 @@ func (l *Loop) hasVolumes(ctx context.Context, driver runtime.Driver, call biddi
 	if err != nil {
 		return 0
 	}
-	return len(slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) || tableLost && l.isReplica(ctx, name) }))
+	return len(slices.DeleteFunc(names, func(name string) bool {
+		return slices.Contains(lost, name) || tableLost && l.isReplica(ctx, name)
+	}))
 }
 
 // isReplica reports whether a named volume of the engine is a whole replica of one on another node.

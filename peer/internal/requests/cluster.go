@@ -28,7 +28,8 @@ func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 	v := rq.viewOf(w)
 	c := api.Cluster{
 		ID: rq.cfg.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
-		Profile: string(rq.cfg.Profile), Versions: map[string]int{}, Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
+		Profile: string(rq.cfg.Profile), Versions: map[string]int{},
+		Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
 	}
 	for _, n := range w.Nodes {
 		if n.Alive && n.Version != "" {
@@ -66,7 +67,8 @@ func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
 		raise("unreadable", "node %s %s", rq.cfg.Name, why)
 	}
 	if since := rq.state.Table.FullSince(); !since.IsZero() {
-		raise("table_full", "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
+		raise("table_full",
+			"the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
 	}
 	if rq.state.Membership.Isolated() && rq.state.Membership.SawOtherSecret() {
 		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
@@ -100,7 +102,8 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 			return api.Joined{}, err
 		}
 		if rq.cfg.Move == nil {
-			return api.Joined{}, api.Errorf(api.NotSupported, "this program cannot change the cluster of node %s while it runs", rq.cfg.Name)
+			return api.Joined{}, api.Errorf(api.NotSupported,
+				"this program cannot change the cluster of node %s while it runs", rq.cfg.Name)
 		}
 		return rq.cfg.Move(ctx, secret, j)
 	}

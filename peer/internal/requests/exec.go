@@ -161,7 +161,8 @@ func (rq *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClien
 // execThere has another node run a command.
 func (rq *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	unreachable := func(err error) error {
-		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v", rq.state.NameOf(node), q.task().Slot(), err)
+		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v",
+			rq.state.NameOf(node), q.task().Slot(), err)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

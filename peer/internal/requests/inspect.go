@@ -91,9 +91,11 @@ func containers(driver string, list []runtime.Container) []api.Container {
 	for i, c := range list {
 		l := c.Labels
 		out[i] = api.Container{
-			ID: c.ID, Driver: driver, Node: l.Node, Attempt: l.Task().String(), Job: l.Job, Life: l.Incarnation, Index: l.Slot, Epoch: l.Epoch,
+			ID: c.ID, Driver: driver, Node: l.Node, Attempt: l.Task().String(),
+			Job: l.Job, Life: l.Incarnation, Index: l.Slot, Epoch: l.Epoch,
 			Hash: l.TemplateHash, Boot: l.Boot, State: string(c.State), PID: c.PID, Resources: l.Resources, Ports: l.Ports,
-			StopTimeout: l.StopTimeout, StartedAt: record.TimeOrNil(c.StartedAt), FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason,
+			StopTimeout: l.StopTimeout, StartedAt: record.TimeOrNil(c.StartedAt),
+			FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason,
 		}
 		if out[i].Ports == nil {
 			out[i].Ports = []api.Port{}

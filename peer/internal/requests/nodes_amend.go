@@ -23,7 +23,8 @@ func (rq *Requests) DrainNode(ctx context.Context, id string, d api.Draining) (a
 	if err != nil {
 		return n, err
 	}
-	if _, err = rpc.Drain.Call(ctx, rq.state.RPC, n.ID, rpc.DrainRequest{Drain: true, Draining: d, By: api.CallerOf(ctx).Name}); err == nil {
+	if _, err = rpc.Drain.Call(ctx, rq.state.RPC, n.ID,
+		rpc.DrainRequest{Drain: true, Draining: d, By: api.CallerOf(ctx).Name}); err == nil {
 		n.Status = api.NodeDraining
 	}
 	return n, err

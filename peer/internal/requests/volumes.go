@@ -105,7 +105,9 @@ func (rq *Requests) RemoveVolume(ctx context.Context, name, node string) ([]api.
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(c api.VolumeCopy) bool {
-		return !slices.ContainsFunc(recs, func(r gossip.Record) bool { return r.Key == record.VolumeKey{Name: name, Engine: c.Engine}.Record() })
+		return !slices.ContainsFunc(recs, func(r gossip.Record) bool {
+			return r.Key == record.VolumeKey{Name: name, Engine: c.Engine}.Record()
+		})
 	}), nil
 }
 

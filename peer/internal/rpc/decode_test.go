@@ -73,7 +73,8 @@ func FuzzRequest(f *testing.F) {
 	for _, s := range samples() {
 		addJSON(f, s.request)
 	}
-	addJSON(f, rpc.Logs.Request(rpc.LogsRequest{Job: "web", Options: api.LogOptions{Tail: -1, Follow: true, Since: aMoment.Add(time.Hour)}}),
+	addJSON(f, rpc.Logs.Request(rpc.LogsRequest{Job: "web",
+		Options: api.LogOptions{Tail: -1, Follow: true, Since: aMoment.Add(time.Hour)}}),
 		rpc.RestoreJob.Request(rpc.RestoreJobRequest{Restoring: &api.Restoring{Job: "web", File: "aside-1.json"}}))
 	f.Add([]byte(`{"op":1}`))
 	e := servesAll()

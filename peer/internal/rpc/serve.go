@@ -62,7 +62,8 @@ func (e *Endpoint) serveRequest(ctx context.Context, s *p2p.Stream, req request)
 		defer time.AfterFunc(sendTimeout, cancel).Stop() // not every transport has deadlines
 		return s.Send(r)
 	}
-	last, err := e.dispatch(ctx, NodeID(s.Conn().RemotePeer()), req.op, req.body, func(resp any) error { return send(response{body: resp}) })
+	last, err := e.dispatch(ctx, NodeID(s.Conn().RemotePeer()), req.op,
+		req.body, func(resp any) error { return send(response{body: resp}) })
 	return send(response{responseHead{Error: err, Last: true}, last})
 }
 

@@ -27,7 +27,8 @@ type sample struct {
 
 func of[Req, Resp any](op rpc.Op[Req, Resp], req Req, resp Resp) sample {
 	return sample{
-		op: op.String(), protocol: op.Protocol(), request: op.Request(req), response: op.Response(resp, nil, true), readResponse: op.ReadResponse,
+		op: op.String(), protocol: op.Protocol(), request: op.Request(req),
+		response: op.Response(resp, nil, true), readResponse: op.ReadResponse,
 		handle: func(e *rpc.Endpoint) { op.Handle(e, func(context.Context, Req) (Resp, error) { return resp, nil }) },
 	}
 }
@@ -52,7 +53,8 @@ func samples() []sample {
 		of(rpc.Time, none, rpc.TimeResponse{Time: 1763842000000}),
 		of(rpc.Goodbye, rpc.GoodbyeRequest{For: time.Minute, Boot: "b1"}, none),
 		of(rpc.Release, rpc.ReleaseRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Owner: "n", Stamp: stamp}, none),
-		of(rpc.RestartTask, rpc.AttemptRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2}, rpc.TaskResponse{Task: &api.Task{ID: "web.1"}}),
+		of(rpc.RestartTask, rpc.AttemptRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2},
+			rpc.TaskResponse{Task: &api.Task{ID: "web.1"}}),
 		of(rpc.Coordinates, job, rpc.CoordinatesResponse{Coordinates: true}),
 		of(rpc.Announce, rpc.AnnounceRequest{Event: &api.Event{Message: "<full>"}}, none),
 		of(rpc.CompareEngine, rpc.EngineRequest{Engine: "e1", Volumes: names}, volumes),

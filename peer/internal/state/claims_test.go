@@ -23,7 +23,8 @@ func TestClaim(t *testing.T) {
 			[]string{"unsigned", "left", "copied"}},
 		{"a later list", []string{"unsigned", "left"}, "unsigned", []string{"proven", "unsigned", "left"}, nil},
 		{"no records", []string{}, "", []string{"proven"}, nil},
-		{"an agent of the first release ran since", []string{}, "unsigned", []string{"proven", "unsigned", "left"}, []string{"unsigned", "left"}},
+		{"an agent of the first release ran since", []string{}, "unsigned",
+			[]string{"proven", "unsigned", "left"}, []string{"unsigned", "left"}},
 		{"renamed", []string{}, "copied", []string{"proven", "copied"}, []string{"copied"}},
 		{"renamed and then superseded", []string{"copied"}, "proven", []string{"proven", "copied"}, nil},
 	} {

@@ -59,7 +59,8 @@ func TestChecks(t *testing.T) {
 				started := time.Now().Add(-tt.age)
 				checks := health.New()
 				checks.Keep([]health.Task{
-					{ID: "a", StartedAt: started, Check: tt.check, Probe: func(context.Context) error { return tt.does(time.Since(started)) }},
+					{ID: "a", StartedAt: started, Check: tt.check,
+						Probe: func(context.Context) error { return tt.does(time.Since(started)) }},
 				})
 				if is, _ := checks.Of("a"); is != "starting" {
 					t.Errorf("before the first check it is %s, want starting", is)

@@ -28,7 +28,8 @@ func TestWatch(t *testing.T) {
 		tick++
 	}
 	task := func(name string, node api.NodeID, epoch uint64, cpus api.CPUs) Instance {
-		return Instance{Instance: lab.Instance{Dir: name + string(node), Task: name, Epoch: epoch, Node: node}, Takes: api.Resources{CPUs: cpus}}
+		return Instance{Instance: lab.Instance{Dir: name + string(node), Task: name, Epoch: epoch, Node: node},
+			Takes: api.Resources{CPUs: cpus}}
 	}
 	look()                                                      // never seen before, so it is still being placed
 	look(task("web.0", "a", 1, 150), task("cold.0", "a", 1, 0)) // there
@@ -50,7 +51,8 @@ func TestWatch(t *testing.T) {
 		t.Errorf("faults where there are none: %v", w.faults)
 	}
 	// of another job of that name
-	look(task("web.0", "b", 2, 0), task("cold.0", "a", 1, 0), Instance{Instance: lab.Instance{Dir: "x", Task: "cold.0"}, Incarnation: "2000"})
+	look(task("web.0", "b", 2, 0), task("cold.0", "a", 1, 0),
+		Instance{Instance: lab.Instance{Dir: "x", Task: "cold.0"}, Incarnation: "2000"})
 	if len(w.faults) > 0 {
 		t.Errorf("faults where there are none: %v", w.faults)
 	}

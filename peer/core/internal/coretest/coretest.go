@@ -16,7 +16,8 @@ import (
 
 // DrawAge draws a duration from either side of the core's timeouts.
 func DrawAge(t *rapid.T, what string) time.Duration {
-	return rapid.SampledFrom([]time.Duration{0, time.Second, 20 * time.Second, 59 * time.Second, 2 * time.Minute, 9 * time.Minute, time.Hour}).Draw(t, what)
+	return rapid.SampledFrom([]time.Duration{0, time.Second, 20 * time.Second,
+		59 * time.Second, 2 * time.Minute, 9 * time.Minute, time.Hour}).Draw(t, what)
 }
 
 // Now is the time at which tests decide.

@@ -14,8 +14,10 @@ func TestErrorsOfPorts(t *testing.T) {
 		far      = "port 80 cannot be published on 203.0.113.9: this node does not have that address"
 	)
 	for _, tt := range []struct{ name, message, want string }{
-		{"container", endpoint + "Bind for 0.0.0.0:80 failed: port is already allocated", "port 80 is in use on this node by another container"},
-		{"container, 28", since28 + "Bind for :::80 failed: port is already allocated", "port 80 is in use on this node by another container"},
+		{"container", endpoint + "Bind for 0.0.0.0:80 failed: port is already allocated",
+			"port 80 is in use on this node by another container"},
+		{"container, 28", since28 + "Bind for :::80 failed: port is already allocated",
+			"port 80 is in use on this node by another container"},
 		{
 			"program", endpoint + "Error starting userland proxy: listen tcp4 0.0.0.0:80: bind: address already in use",
 			"port 80/tcp is in use on this node by another program",

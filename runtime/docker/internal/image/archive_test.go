@@ -42,7 +42,8 @@ func TestLoadImageRefuses(t *testing.T) {
 			map[string]string{"c.json": config, "manifest.json": manifest, blob(list): list, "index.json": signed("nginx:latest")},
 			"2 images",
 		},
-		"another image": {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest}, "it has the image " + hash(config)},
+		"another image": {hash("other"), map[string]string{"c.json": config, "manifest.json": manifest},
+			"it has the image " + hash(config)},
 		"another index": {
 			hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list},
 			"it has the image",

@@ -44,7 +44,8 @@ func TestImageDir(t *testing.T) {
 		"one that the engine started":    {socket: managed, files: own, want: "/big/docker/containerd/daemon" + snapshots},
 		"an older engine with its own":   {files: own, want: "/big/docker/containerd/daemon" + snapshots},
 		"an older one with the system's": {files: map[string]string{shared: ""}, want: "/var/lib/containerd" + snapshots},
-		"a container shows the root":     {socket: shared, mounts: mount("/big/docker", "/ssd/containerd"), want: "/ssd/containerd" + snapshots},
+		"a container shows the root": {socket: shared,
+			mounts: mount("/big/docker", "/ssd/containerd"), want: "/ssd/containerd" + snapshots},
 		"a container of another engine": {
 			socket: shared, mounts: mount("/big/docker2", "/ssd/containerd"), want: "/var/lib/containerd" + snapshots,
 		},

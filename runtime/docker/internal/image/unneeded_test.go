@@ -42,13 +42,15 @@ func TestUnneeded(t *testing.T) {
 			name: "needed under its full name", note: noted(ago(2*day), app1), image: of("app:1"),
 			inventory: inventory{Needed: []string{"docker.io/library/app:1"}},
 		},
-		{name: "needed by its digest", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{"app:9@" + two}}},
+		{name: "needed by its digest", note: noted(ago(2*day), app1),
+			image: of("app:1"), inventory: inventory{Needed: []string{"app:9@" + two}}},
 		{name: "needed by its ID", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Needed: []string{one}}},
 		{
 			name: "needed by the beginning of its ID", note: noted(ago(2*day), app1), image: of("app:1"),
 			inventory: inventory{Needed: []string{"111111111111"}},
 		},
-		{name: "used by a container", note: noted(ago(2*day), app1), image: of("app:1"), inventory: inventory{Used: map[string]bool{one: true}}},
+		{name: "used by a container", note: noted(ago(2*day), app1),
+			image: of("app:1"), inventory: inventory{Used: map[string]bool{one: true}}},
 		{
 			name: "a process job has no image", note: noted(ago(day), app1), image: of("app:1"), inventory: inventory{Needed: []string{""}},
 			since: ago(day), removed: true,

@@ -10,7 +10,8 @@ import (
 
 // TestPauseAt checks how often tasks are polled: one that needs a minute to listen is seen within a second.
 func TestPauseAt(t *testing.T) {
-	for age, most := range map[time.Duration]time.Duration{0: 250 * time.Millisecond, time.Minute: time.Second, time.Hour: 2 * time.Second} {
+	for age, most := range map[time.Duration]time.Duration{0: 250 * time.Millisecond,
+		time.Minute: time.Second, time.Hour: 2 * time.Second} {
 		if got := pauseAt(age); got <= 0 || got > most {
 			t.Errorf("at the age of %s, the pause is %s, want at most %s", age, got, most)
 		}

@@ -61,7 +61,8 @@ func (r *Credentials) Try(ctx context.Context, image string, call func(auth stri
 	case noAuth != nil:
 		err = fmt.Errorf("%w (no credentials: %w)", err, noAuth)
 	case refusal.MatchString(err.Error()):
-		err = engine.WithKind(runtime.ErrRefused, fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain))
+		err = engine.WithKind(runtime.ErrRefused,
+			fmt.Errorf("%w (if the name is right, orch login %s lets all nodes have it)", err, domain))
 	}
 	return err
 }
@@ -79,7 +80,8 @@ func (r *Credentials) sharedCredentials(domain string) string {
 		return ""
 	}
 	// The encoding cannot fail.
-	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username, Password: l.Password, ServerAddress: domain})
+	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username,
+		Password: l.Password, ServerAddress: domain})
 	return encoded
 }
 

@@ -153,7 +153,8 @@ func do(step, word string) error {
 		return dns.ListenAndServe(word+":53", "udp", dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 			m := new(dns.Msg).SetReply(q)
 			if ask := q.Question[0]; ask.Qtype == dns.TypeA {
-				m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(word)}}
+				m.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET},
+					A: net.ParseIP(word)}}
 			}
 			_ = w.WriteMsg(m) // without an answer the test fails
 		}))
