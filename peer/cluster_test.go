@@ -232,13 +232,17 @@ func (n *node) stop() {
 // their tasks go on running.
 func (c *cluster) kill(victims ...*node) {
 	synctest.Wait() // no agent is writing to its disk
-	for _, n := range victims {
-		a := n.agent
+	// All disks are read before any agent ends. Otherwise the later victims could see the first one die, and replace its tasks.
+	names, disks := make([]string, len(victims)), make([][]byte, len(victims))
+	for i, n := range victims {
+		names[i], disks[i] = n.name, n.snapshot()
+		n.agent.driver.lost.Store(true)
+	}
+	c.net.Kill(names...)
+	for i, n := range victims {
+		a, disk := n.agent, disks[i]
 		n.agent = nil
 		c.died(n)
-		disk := n.snapshot()
-		c.net.Kill(n.name)
-		a.driver.lost.Store(true)
 		a.cancel()
 		over := make(chan struct{})
 		n.old = over

@@ -86,27 +86,29 @@ func (nd *Node) Name() string { return nd.name }
 // Addr returns the address of the host.
 func (nd *Node) Addr() netip.Addr { return nd.addr }
 
-// Kill ends the process as kill -9 does: its connections are reset, and its ports refuse. The
-// code of the process can no longer reach anything; the caller has to stop it.
-func (n *Net) Kill(name string) {
+// Kill ends processes as kill -9 does: their connections are reset, and their ports refuse. They end
+// at once, so that none can react to the end of another. The code of such a process can no longer
+// reach anything; the caller has to stop it.
+func (n *Net) Kill(names ...string) {
 	n.mu.Lock()
-	node := n.nodes[name]
-	if node == nil || node.dead {
-		n.mu.Unlock()
-		return
-	}
-	node.dead = true
-	var broken []*link
-	for l := range n.links {
-		if l.ends[0] == name || l.ends[1] == name {
-			broken = append(broken, l)
+	broken := map[*link]string{} // by a process that has ended
+	for _, name := range names {
+		node := n.nodes[name]
+		if node == nil || node.dead {
+			continue
 		}
+		node.dead = true
+		for l := range n.links {
+			if l.ends[0] == name || l.ends[1] == name {
+				broken[l] = name
+			}
+		}
+		// The listeners are not closed, since the code of the dead process would report that as an
+		// error. Nothing reaches them any more.
+		node.listeners = map[int]*listener{}
 	}
-	// The listeners are not closed, since the code of the dead process would report that as an
-	// error. Nothing reaches them any more.
-	node.listeners = map[int]*listener{}
 	n.mu.Unlock()
-	for _, l := range broken {
+	for l, name := range broken {
 		l.reset(name)
 	}
 }
