@@ -44,7 +44,7 @@ COUNT ?= 5
 stress: build ## the tests of the packages that differ from BASE=HEAD, COUNT=5 times on busy cores
 	@$(SUITE) -changed '$(BASE)' -count $(COUNT) -busy test-all
 
-page: build ## of test-all: the page in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute
+page: build ## of test-all: the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute
 	@$(SUITE) page
 
 race: ## of test-all: the tests of one process under the race detector
@@ -117,8 +117,10 @@ sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the sa
 bench: build ## measure: repair, a cluster of thirty, jobs beside a plain program, a busy machine, idle cost, and the cores
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 60m ./...
 
-docs: ## .github/docs/commands.md, from the help of the commands
-	UPDATE_GOLDEN=1 go test -count=1 -run '^TestDocs$$' ./cmd/orch
+docs: ## the generated files: the OpenAPI document, and the pages of commands, Compose keys and metrics
+	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest
+	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
+	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch
 
 clean: ## remove what was built
 	rm -rf bin .cache .ci/client/orch
