@@ -45,7 +45,7 @@ func (c *Core) forgetSlots() {
 
 // slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.
 type slotState struct {
-	recordDataAt time.Time          // no action.RecordData is executed before this time; the last may have failed
+	recordDataAt time.Time          // no action.RecordPin is executed before this time; the last may have failed
 	restarts     reconcile.Restarts // starts of an earlier instance on this node
 	reclaims     reclaims           // how often this node has reclaimed the slot
 	due          dueFor             // since when a scheduled run is due; only for the first slot of a job

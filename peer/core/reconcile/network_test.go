@@ -15,7 +15,7 @@ import (
 // TestReconcileGuest has web.0 use the network of vpn.0.
 func TestReconcileGuest(t *testing.T) {
 	vpn := coretest.Job("vpn", 1)
-	lender := func(w *localWorld, id string, state runtime.State, network string) {
+	owner := func(w *localWorld, id string, state runtime.State, network string) {
 		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now,
 			Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
 		w.Containers = append(w.Containers, h)
@@ -23,7 +23,7 @@ func TestReconcileGuest(t *testing.T) {
 			StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}
 		w.Busy[vpn.Slot(0)] = true // it is not what this test is about
 	}
-	guest := func(then func(*localWorld)) func(*localWorld) {
+	sidecar := func(then func(*localWorld)) func(*localWorld) {
 		return func(w *localWorld) {
 			w.Jobs["vpn"], w.job.Spec.NetworkMode = vpn, "job:vpn"
 			then(w)
@@ -37,35 +37,35 @@ func TestReconcileGuest(t *testing.T) {
 	}
 	again := "stop web.0@2: vpn.0, whose network it uses, has started again [c2] (grace 4s)"
 	runLocal(t, []localTest{
-		{"the other task runs", guest(func(w *localWorld) {
+		{"the other task runs", sidecar(func(w *localWorld) {
 			w.record(2, me, api.Accepted)
-			lender(w, "v1", runtime.Running, "n1")
+			owner(w, "v1", runtime.Running, "n1")
 		}), []string{"start web.0@2 (restarts 0)"}},
-		{"the other task is starting", guest(func(w *localWorld) { w.record(2, me, api.Accepted); lender(w, "v1", runtime.Created, "") }),
+		{"the other task is starting", sidecar(func(w *localWorld) { w.record(2, me, api.Accepted); owner(w, "v1", runtime.Created, "") }),
 			[]string{"report web.0@2 accepted: waits for the network of vpn.0"}},
-		{"it has waited for long", guest(func(w *localWorld) {
+		{"it has waited for long", sidecar(func(w *localWorld) {
 			w.record(2, me, api.Accepted).Reason = "waits for the network of vpn.0"
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Hour)
-			lender(w, "v1", runtime.Exited, "")
+			owner(w, "v1", runtime.Exited, "")
 		}), nil},
-		{"the other task runs elsewhere", guest(func(w *localWorld) { w.record(2, me, api.Accepted) }),
+		{"the other task runs elsewhere", sidecar(func(w *localWorld) { w.record(2, me, api.Accepted) }),
 			[]string{"report web.0@2 stopped: vpn.0, whose network it uses, does not run here any more"}},
-		{"both share a network", guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Running, "n1") }), nil},
-		{"the other task has ended", guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Exited, "") }), nil},
+		{"both share a network", sidecar(func(w *localWorld) { runs(w, "n1"); owner(w, "v1", runtime.Running, "n1") }), nil},
+		{"the other task has ended", sidecar(func(w *localWorld) { runs(w, "n1"); owner(w, "v1", runtime.Exited, "") }), nil},
 		{"the other task has started again",
-			guest(func(w *localWorld) { runs(w, "n1"); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
+			sidecar(func(w *localWorld) { runs(w, "n1"); owner(w, "v1", runtime.Running, "n2") }), []string{again}},
 		{"so it seems, since it is younger",
-			guest(func(w *localWorld) { runs(w, ""); lender(w, "v1", runtime.Running, "n2") }), []string{again}},
-		{"an engine that is busy does not say", guest(func(w *localWorld) {
+			sidecar(func(w *localWorld) { runs(w, ""); owner(w, "v1", runtime.Running, "n2") }), []string{again}},
+		{"an engine that is busy does not say", sidecar(func(w *localWorld) {
 			runs(w, "").PID = 0
 			w.Slots[w.job.Slot(0)].PID = 0
-			lender(w, "v1", runtime.Running, "n2")
+			owner(w, "v1", runtime.Running, "n2")
 		}), nil},
-		{"it was stopped for that", guest(func(w *localWorld) {
+		{"it was stopped for that", sidecar(func(w *localWorld) {
 			w.running(2, "c2")
 			h := w.held("c2", 2, runtime.Exited)
 			h.FinishedAt, w.StopRequested = w.Now, map[string]time.Time{"c2": w.Now.Add(-time.Second)}
-			lender(w, "v1", runtime.Running, "n2")
+			owner(w, "v1", runtime.Running, "n2")
 		}), []string{"start web.0@2 (restarts 1)"}},
 	})
 }
