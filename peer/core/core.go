@@ -52,7 +52,7 @@ type Config struct {
 	Allow     []string   // which of [api.Allowances] this node grants to tasks
 	PublishOn netip.Addr // where ports without an address are published; the zero Addr is all addresses
 	OwnPorts  []int      // ports that jobs cannot have: this agent listens there, or commands look for one
-	Snap      bool       // the container engine was installed from snap
+	Snap      bool       // Docker was installed from snap, where tasks cannot start; users get an alarm
 	MaxStarts int        // how many attempts the node starts at a time
 
 	Started   time.Time

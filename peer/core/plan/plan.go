@@ -99,13 +99,13 @@ func auctionedTogether(w *world.World, j *record.Job, slots []int) []int {
 			return slices.ContainsFunc(j.Spec.BindingVolumes(i), func(name string) bool { return pending[name] })
 		})
 	}
-	bound := slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return w.PreferredNodes(j, j.Slot(i)) == nil })
+	tied := slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return w.PreferredNodes(j, j.Slot(i)) == nil })
 	switch {
-	case len(bound) > 0 && len(j.Spec.BindingVolumes(bound[0])) > 0 && w.BoundNodes(j, j.Slot(bound[0])) == nil:
-		// a sidecar with new volumes
-		return bound[:1]
-	case len(bound) > 0:
-		return bound[:min(len(bound), maxBoundSlots)]
+	case len(tied) > 0 && len(j.Spec.BindingVolumes(tied[0])) > 0 && w.BoundNodes(j, j.Slot(tied[0])) == nil:
+		// Something other than data ties the slot, such as the owner of its network, so its volumes have no record yet.
+		return tied[:1]
+	case len(tied) > 0:
+		return tied[:min(len(tied), maxBoundSlots)]
 	case len(slots) > 0 && len(j.Spec.BindingVolumes(slots[0])) > 0:
 		return slots[:1]
 	}

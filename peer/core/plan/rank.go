@@ -57,10 +57,10 @@ func stepsIn(w *world.World, v *world.Vacancy, higher []api.NodeID) bool {
 	return v.StepIn && (w.Now.Sub(v.StepInSince) >= stepInAfter || !slices.ContainsFunc(higher, connected))
 }
 
-// standsIn reports whether all nodes that rank higher have only just started and do not act yet, while this node does. Then
-// this node at once places a slot whose owner has died: if both act in the end, a task runs twice for a moment. Slots that
-// never ran wait for the new nodes, since many may join while a job is placed.
-func standsIn(w *world.World, higher []api.NodeID) bool {
+// higherRanksAreNew reports whether all nodes that rank higher have only just started and do not act yet, while this node does. Then this
+// node repairs at once what a death has left unserved. That is worth the risk that a new node does so too, and that a task runs
+// twice for a moment. Slots that never ran wait for the new nodes, since many may join while a job is placed.
+func higherRanksAreNew(w *world.World, higher []api.NodeID) bool {
 	return len(higher) > 0 && !w.Node(w.Self).New && !slices.ContainsFunc(higher, func(id api.NodeID) bool { return !w.Node(id).New })
 }
 

@@ -32,7 +32,8 @@ type State struct {
 	// Unreadable reports whether this release cannot read the latest record of a job, and of which incarnation that is. It
 	// may be nil.
 	Unreadable func(job string) (incarnation int64, ok bool)
-	// EarlierRun reports whether an incarnation was an earlier run of the job. It may be nil.
+	// EarlierRun reports whether an ended incarnation is a past run of a batch job that still exists, so that its containers are
+	// kept for their logs. It may be nil.
 	EarlierRun func(job string, incarnation int64) bool
 	// IncarnationsKnown says that the table is complete enough to conclude that a job which it lacks was removed.
 	IncarnationsKnown bool
@@ -81,7 +82,7 @@ func Reconcile(s *State) []action.Action {
 			own = s.ownAttempt(k, a, bySlot[k])
 		}
 		if len(own) == 0 || a.State.Final() { // one start at a time
-			own = append(own, s.oldInstance(k, a, bySlot[k])...)
+			own = append(own, s.tendEarlierInstance(k, a, bySlot[k])...)
 		}
 		out = append(out, own...)
 	}

@@ -14,9 +14,10 @@ import (
 // healthy, for as long as its job says, and it listens where the old one does. Until then the old instance goes on serving.
 // A task of a new version that does not get so far within its start timeout has failed, and its job is rolled back.
 
-// hasProved reports whether the new instance c of attempt a had shown that it is good as long ago as age. If it does not
-// listen where the old instance does, it may have no reason to, as when it opens a port at random. Such an instance is good
-// after [record.ListenWait] or, if clients would miss the port, after its start timeout.
+// hasProved reports whether container c, the new instance of attempt a, has passed its trial and is good. The container was last
+// seen running age ago, so only the time until then counts. An instance that lacks a port of the earlier one may never open it,
+// as when the port was chosen at random. So it passes all the same after [record.ListenWait] or, if clients would miss the port,
+// after its start timeout.
 func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Duration) bool {
 	since := c.StartedAt
 	switch c.Health {
@@ -64,22 +65,22 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 	return nil
 }
 
-// oldInstance returns the actions for this node's old instance of slot k, while the slot's latest attempt a is not good.
-// The record names the instance that serves the slot, and that one is looked after like any task: it is stopped if it turns
-// unhealthy, and restarted if it exits. Once a has ended, this node also keeps that part of the record up to date. If two
-// nodes have an old instance, the record names the first to write.
-func (s *State) oldInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+// tendEarlierInstance returns the actions for the earlier instance of slot k on this node, which serves the slot until its latest attempt
+// a is good. It is looked after like any task: stopped if it turns unhealthy, and restarted if it exits. If a has ended, no owner
+// writes the slot's record any more, so this node notes there which instance serves. If two nodes have an earlier instance, the
+// record goes on naming that of the node which wrote first.
+func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	e := a.Earlier
 	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] ||
 		e != nil && e.Node != s.Self || e == nil && !a.State.Final() {
 		return nil
 	}
-	c := s.findOldInstance(k, a, containers)
+	c := s.findEarlierInstance(k, a, containers)
 	switch {
 	case c == nil && e == nil:
 		return nil
 	case c == nil:
-		return s.restartOldInstance(k, a, containers)
+		return s.restartEarlierInstance(k, a, containers)
 	case a.State.Final() && (e == nil || e.ContainerID != c.ID || c.StartedAt.After(e.StartedAt) ||
 		e.HealthyAt.IsZero() && c.Health == runtime.Healthy):
 		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Container: c}}
@@ -90,9 +91,9 @@ func (s *State) oldInstance(k record.SlotKey, a *record.Assignment, containers [
 	return nil
 }
 
-// findOldInstance returns the running container of an attempt before a that serves slot k on this node, or nil. It prefers
+// findEarlierInstance returns the running container of an attempt before a that serves slot k on this node, or nil. It prefers
 // the one that the record names, and then the newest.
-func (s *State) findOldInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) (serving *action.Container) {
+func (s *State) findEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) (serving *action.Container) {
 	e, own := a.Earlier, action.ContainerOf(a, containers)
 	for i := range containers {
 		c := &containers[i]
@@ -116,9 +117,9 @@ type Restarts struct {
 	At    time.Time // when the last restart was
 }
 
-// restartOldInstance returns the actions for an old instance of slot k that no longer runs. It is restarted as the restart
+// restartEarlierInstance returns the actions for an old instance of slot k that no longer runs. It is restarted as the restart
 // policy of its version says.
-func (s *State) restartOldInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	e, restarts, code, ended := a.Earlier, s.EarlierRestarts[k], -1, time.Time{}
 	if restarts.Epoch != e.Epoch {
 		restarts = Restarts{}

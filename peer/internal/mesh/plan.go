@@ -119,7 +119,7 @@ func (p *plan) service(t target) (*api.NamedService, int, error) {
 	return s, t.port, nil
 }
 
-// nameOf returns the job behind t, or else the name that t has for tasks of all projects.
+// nameOf returns what messages call t, a destination of connections: the job that serves it, or else its full name in DNS.
 func (p *plan) nameOf(t target) string {
 	switch {
 	case t.job != "":

@@ -33,18 +33,18 @@ type AttemptRequest struct {
 	Epoch       uint64 `json:"epoch,omitempty"`
 }
 
-// TimeResponse is the response to [Time].
+// TimeResponse has the wall clock of the node that serves [Time].
 type TimeResponse struct {
 	Time int64 `json:"time,omitempty"` // in Unix milliseconds
 }
 
-// GoodbyeRequest is the request of [Goodbye].
+// GoodbyeRequest says, in [Goodbye], that an agent stops and when it means to be back.
 type GoodbyeRequest struct {
 	For  time.Duration `json:"for,omitempty"`  // how long the others should wait for the caller
 	Boot string        `json:"boot,omitempty"` // the caller's boot, which ends
 }
 
-// ReleaseRequest is the request of [Release].
+// ReleaseRequest names the attempt that its owner is asked to stop by [Release].
 type ReleaseRequest struct {
 	Job         string       `json:"job,omitempty"`
 	Incarnation int64        `json:"life,omitempty"`
@@ -54,17 +54,17 @@ type ReleaseRequest struct {
 	Stamp       gossip.Stamp `json:"stamp,omitzero"`  // of the job as the caller knows it
 }
 
-// CoordinatesResponse is the response to [Coordinates].
+// CoordinatesResponse says whether a node acts as the coordinator of the job that [Coordinates] asks about.
 type CoordinatesResponse struct {
 	Coordinates bool `json:"on,omitempty"`
 }
 
-// AnnounceRequest is the request of [Announce].
+// AnnounceRequest has the event that [Announce] hands to another node.
 type AnnounceRequest struct {
 	Event *api.Event `json:"event,omitempty"`
 }
 
-// EngineRequest is the request of [CompareEngine].
+// EngineRequest names the volumes that [CompareEngine] looks for on a container engine.
 type EngineRequest struct {
 	Engine  string   `json:"id,omitempty"` // the id that both engines have
 	Volumes []string `json:"names,omitempty"`
@@ -80,12 +80,12 @@ type VolumesResponse struct {
 	Volumes []api.VolumeCopy `json:"volumes,omitempty"`
 }
 
-// LeasesRequest is the request of [RequestLeases].
+// LeasesRequest names the volumes whose leases a voter is asked to grant by [RequestLeases].
 type LeasesRequest struct {
 	Requests []effect.LeaseRequest `json:"pleas,omitempty"`
 }
 
-// LeasesResponse is the response to [RequestLeases].
+// LeasesResponse names the volumes whose leases a voter has granted to [RequestLeases].
 type LeasesResponse struct {
 	Granted []string `json:"names,omitempty"` // the volumes on which the voter grants a lease
 }
@@ -116,20 +116,20 @@ func (r ReplicaStateResponse) Decode() effect.ReplicaState {
 	return s
 }
 
-// ReplicateNowResponse is the response to [ReplicateNow].
+// ReplicateNowResponse says how a primary stands with the update of a replica that [ReplicateNow] asks for.
 type ReplicateNowResponse struct {
 	Busy  bool   `json:"on,omitempty"`    // an update is under way or due
 	Fault string `json:"fault,omitempty"` // why the caller's replica is not up to date
 }
 
-// PromoteRequest is the request of [Promote].
+// PromoteRequest names the replicas that [Promote] makes primaries.
 type PromoteRequest struct {
 	Planned bool     `json:"on,omitempty"` // the primary hands the volumes over in a migration
 	Volumes []string `json:"names,omitempty"`
 	Damaged bool     `json:"damaged,omitempty"` // promote the replicas even if they are damaged
 }
 
-// VerifyRequest is the request of [Verify].
+// VerifyRequest names the replica that [Verify] reads against its checksums.
 type VerifyRequest struct {
 	Repair  bool     `json:"on,omitempty"`    // have the primary send damaged files again
 	Volumes []string `json:"names,omitempty"` // exactly one
@@ -140,32 +140,32 @@ type VerifyResponse struct {
 	Verification *api.Verification `json:"verified,omitempty"`
 }
 
-// CheckVolumesRequest is the request of [CheckVolumes].
+// CheckVolumesRequest names the volumes of a migration that [CheckVolumes] asks about.
 type CheckVolumesRequest struct {
 	Send    bool     `json:"on,omitempty"` // the node is to send the volumes, not to receive them
 	Volumes []string `json:"names,omitempty"`
 }
 
-// CheckVolumesResponse is the response to [CheckVolumes].
+// CheckVolumesResponse says what [CheckVolumes] has found out about the volumes of a migration.
 type CheckVolumesResponse struct {
 	Volumes []api.VolumeCopy `json:"volumes,omitempty"` // those that a sender has lost, or that a receiver has with other data
 	Mounts  []string         `json:"names,omitempty"`   // the mount points below the volumes of a sender
 }
 
-// CreateVolumeRequest is the request of [CreateVolume].
+// CreateVolumeRequest describes the volume that [CreateVolume] makes.
 type CreateVolumeRequest struct {
 	Volume  *api.Volume `json:"volume,omitempty"`
 	Project string      `json:"project,omitempty"` // to which the new volume belongs
 }
 
-// RestoreVolumeRequest is the request of [RestoreVolume].
+// RestoreVolumeRequest names the snapshot from which [RestoreVolume] makes a new volume.
 type RestoreVolumeRequest struct {
 	From   []string    `json:"names,omitempty"`  // exactly one volume, of which the node has a replica
 	Volume *api.Volume `json:"volume,omitempty"` // the volume to make
 	At     time.Time   `json:"at,omitzero"`      // the snapshot time
 }
 
-// RemoveVolumeRequest is the request of [RemoveTaskVolume].
+// RemoveVolumeRequest names the anonymous volume that [RemoveTaskVolume] deletes.
 type RemoveVolumeRequest struct {
 	Name string `json:"id,omitempty"`
 }
@@ -175,19 +175,19 @@ type TaskResponse struct {
 	Task *api.Task `json:"task,omitempty"`
 }
 
-// DrainRequest is the request of [Drain].
+// DrainRequest says whether [Drain] begins or ends the drain of a node.
 type DrainRequest struct {
 	Drain    bool         `json:"on,omitempty"` // false has the node take tasks again
 	Draining api.Draining `json:"draining,omitzero"`
 	By       string       `json:"by,omitempty"` // the name of the token with which the user asks
 }
 
-// CordonRequest is the request of [Cordon].
+// CordonRequest says who has asked a node by [Cordon] to take no new tasks.
 type CordonRequest struct {
 	By string `json:"by,omitempty"` // the name of the token with which the user asks
 }
 
-// LabelRequest is the request of [Label].
+// LabelRequest has the change that [Label] makes to a node's labels.
 type LabelRequest struct {
 	Change api.LabelChange `json:"labels,omitempty"`
 	By     string          `json:"by,omitempty"` // the name of the token with which the user asks
@@ -203,14 +203,14 @@ type SecretRequest struct {
 	Token string `json:"secret,omitempty"` // the secret, written as a join token
 }
 
-// RestoreJobRequest is the request of [RestoreJob].
+// RestoreJobRequest names the quarantined job that [RestoreJob] creates again.
 type RestoreJobRequest struct {
 	Restoring *api.Restoring   `json:"restoring,omitempty"`
 	Options   api.WriteOptions `json:"options,omitzero"`
 	By        string           `json:"by,omitempty"` // the name of the token with which the user asks
 }
 
-// WrittenResponse is the response to [RestoreJob].
+// WrittenResponse has the job that [RestoreJob] has stored.
 type WrittenResponse struct {
 	Written *api.Written `json:"written,omitempty"`
 }
@@ -220,7 +220,7 @@ type QuarantinedResponse struct {
 	Jobs []api.Aside `json:"asides,omitempty"`
 }
 
-// DigestResponse is the response to [Digest].
+// DigestResponse has the hash of a node's table, which [Digest] asks for.
 type DigestResponse struct {
 	Digest *api.Digest `json:"digest,omitempty"`
 }
@@ -240,38 +240,38 @@ type ComposeResponse struct {
 	Containers []api.ComposeContainer `json:"compose,omitempty"`
 }
 
-// UsageResponse is the response to [Usage].
+// UsageResponse has the processor time and memory that a machine uses, which [Usage] asks for.
 type UsageResponse struct {
 	Usage *api.Usage `json:"usage,omitempty"`
 }
 
-// PortsRequest is the request of [ClosedPorts].
+// PortsRequest has the ingress ports that [ClosedPorts] asks about.
 type PortsRequest struct {
 	Ports []string `json:"names,omitempty"` // as ":80" or "127.0.0.1:80"
 }
 
-// PortsResponse is the response to [ClosedPorts].
+// PortsResponse has the ingress ports that a node cannot open, which [ClosedPorts] asks for.
 type PortsResponse struct {
 	Closed []api.ClosedPort `json:"closed,omitempty"`
 }
 
-// PendingResponse is the response to [Pending].
+// PendingResponse has a coordinator's reasons why slots wait, which [Pending] asks for.
 type PendingResponse struct {
 	Slots map[int]status.Pending `json:"pending,omitempty"`
 }
 
-// AuctionRequest is the request of [AuctionRecord].
+// AuctionRequest names the auction whose record [AuctionRecord] returns.
 type AuctionRequest struct {
 	Slot int    `json:"slot,omitempty"` // the part that is sent if the whole record is too large
 	ID   string `json:"id,omitempty"`
 }
 
-// AuctionResponse is the response to [AuctionRecord].
+// AuctionResponse has the record of one auction, which [AuctionRecord] asks for.
 type AuctionResponse struct {
 	Record *api.Sheet `json:"sheet,omitempty"`
 }
 
-// AuctionsResponse is the response to [Auctions].
+// AuctionsResponse has the auctions of a slot that [Auctions] lists.
 type AuctionsResponse struct {
 	Auctions []AuctionRef `json:"auctions,omitempty"`
 }
@@ -283,7 +283,7 @@ type AuctionRef struct {
 	Node api.NodeID `json:"node"`
 }
 
-// LogsRequest is the request of [Logs] and [GrepLogs].
+// LogsRequest names the attempt whose log [Logs] and [GrepLogs] stream.
 type LogsRequest struct {
 	Job         string         `json:"job,omitempty"`
 	Incarnation int64          `json:"life,omitempty"`
