@@ -55,6 +55,24 @@ const CopiesData = "copies its data "
 // AwaitsNetwork begins the Reason of a sidecar task that waits for the task whose network it joins to run.
 const AwaitsNetwork = "waits for the network of "
 
+// ReasonCode tells programs what a sentence about a task says, so that they need not read it. Most sentences have no code, and nodes
+// up to release 0.3.0 send none.
+type ReasonCode string
+
+// The codes of Task.Reason. Each is about the first part of the reason, before any semicolon.
+const (
+	ReasonNotRestarted   ReasonCode = "not_restarted"    // see NotRestarted
+	ReasonNotYetReplaced ReasonCode = "not_yet_replaced" // see NotYetReplaced
+	ReasonCopiesData     ReasonCode = "copies_data"      // see CopiesData
+	ReasonAwaitsNetwork  ReasonCode = "awaits_network"   // see AwaitsNetwork
+)
+
+// The codes of Task.Unknown.
+const (
+	ReasonNodeSilent   ReasonCode = "node_silent"   // the task's node is away, or its agent is starting
+	ReasonEngineSilent ReasonCode = "engine_silent" // the container engine of the task's node does not answer
+)
+
 // Task is one of the tasks of a job, as far as the node that answers knows.
 type Task struct {
 	ID           string     `json:"id"`      // "web.3"
@@ -98,6 +116,10 @@ type Task struct {
 	NotCopied string `json:"not_copied,omitempty"`
 	// Over says that the task of a service has ended, and starts again only when its job is changed or restarted.
 	Over bool `json:"over,omitempty"`
+	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data or awaits_network.
+	ReasonCode ReasonCode `json:"reason_code,omitempty"`
+	// UnknownCode says for programs why the state is not known: node_silent or engine_silent.
+	UnknownCode ReasonCode `json:"unknown_code,omitempty"`
 }
 
 // Copy is an earlier attempt at a task that still runs.

@@ -52,7 +52,7 @@ func (a *Auction) jobFrameSize() int { return awardOverhead + sizeInJSON(len(a.l
 // frameSize estimates how many bytes the slot adds to an award or to its response, whichever is larger.
 func (s *slotState) frameSize() int {
 	const escaped = 6 // bytes that JSON needs for a control character
-	return slotOverhead + sizeInJSON(max(typicalRecord, len(s.Record)+len(s.Pin))) + escaped*len(s.Reason)
+	return slotOverhead + sizeInJSON(max(typicalRecord, len(s.Record)+len(s.Pin))) + escaped*len(s.Reason) + len(s.ReasonCode)
 }
 
 // sizeInJSON returns the length of a byte slice of that size as a quoted base64 string.

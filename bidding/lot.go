@@ -30,13 +30,14 @@ type Lot struct {
 
 // LotSlot is one slot of a Lot.
 type LotSlot struct {
-	Slot     int
-	Epoch    uint64 // to award; above that of the record and of all awards without a response
-	Failures int    // failed attempts in a row before this one
-	Record   []byte // the slot's encoded record as the auctioneer knows it; nil if there is none
-	Pin      []byte // the slot's encoded pin, as in [AwardSlot]
-	Reason   string
-	Barred   []api.NodeID // nodes that must not get the slot now
+	Slot       int
+	Epoch      uint64 // to award; above that of the record and of all awards without a response
+	Failures   int    // failed attempts in a row before this one
+	Record     []byte // the slot's encoded record as the auctioneer knows it; nil if there is none
+	Pin        []byte // the slot's encoded pin, as in [AwardSlot]
+	Reason     string
+	ReasonCode string       // as in [AwardSlot]
+	Barred     []api.NodeID // nodes that must not get the slot now
 }
 
 // Outcome is what came of one awarded slot, by the records in the response.

@@ -71,6 +71,8 @@ type AwardSlot struct {
 	// StopFirst allows the node to stop its own old instance of the slot before it starts the
 	// new one. It is set when no node can take the slot beside the old instance.
 	StopFirst bool `json:"stop_first"`
+	// ReasonCode says for the receiver what Reason means. Most reasons have none, and releases up to 0.3.0 send none.
+	ReasonCode string `json:"reason_code,omitempty"`
 }
 
 // Answer is the response to an Award: the node's current records, whatever it has decided.

@@ -80,9 +80,11 @@ func (c *Core) acceptedRecord(
 ) (gossip.Record, error) {
 	a := &record.Assignment{
 		State: api.Accepted, Hash: j.Hash, Failures: s.Failures, StopFirst: stopFirst, Auction: aw.Auction, Auctioneer: from,
-		AuctionReason: s.Reason, WinReason: reason.Cut(s.Won, 100), Reason: s.Reason, AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
+		WinReason: reason.Cut(s.Won, 100), AcceptedAt: w.Now, Key: k, Prepared: c.isPrepared(j),
 		Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)},
 	}
+	a.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
+	a.SetReason(reason.FromText(s.Reason))
 	old := c.index.Slot(k)
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run

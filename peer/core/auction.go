@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -33,11 +34,11 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 	lot.JobRecord = record.Marshal(job)
 	holders := w.PreferredNodesOf(j, a.Slots)
 	for _, i := range a.Slots {
-		reason := a.Reason
+		why := reason.FromText(a.Reason)
 		if !a.Move {
-			reason = w.WhyUnserved(j, c.index.Slot(j.Slot(i))).String()
+			why = w.WhyUnserved(j, c.index.Slot(j.Slot(i)))
 		}
-		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, reason))
+		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, why))
 	}
 	index.Own(c.index.Owned, &c.auctions)[a.Job] = true
 	return lot, true
@@ -97,11 +98,12 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 
 // lotSlot returns what an auction says about slot i of j: the epoch to award, the slot's record and pin, and its failures. Holders are
 // the nodes that data tie the auction's slots to.
-func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, reason string) bidding.LotSlot {
+func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeID, why *reason.Reason) bidding.LotSlot {
 	k := j.Slot(i)
 	a := c.index.Slot(k)
 	s := bidding.LotSlot{
-		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Reason: reason, Barred: w.BarredNodes(j, k, holders),
+		Slot: i, Epoch: max(w.MemoryOf(k).Unanswered+1, c.nextEpoch(j, a)), Barred: w.BarredNodes(j, k, holders),
+		Reason: why.String(), ReasonCode: string(why.Kind()),
 	}
 	if r, ok := c.cfg.Cluster.Get(k.Pin().Record()); ok {
 		s.Pin = record.Marshal(r)

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -67,7 +68,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	lot.Dry = true
 	holders := w.PreferredNodesOf(next, a.Slots)
 	for _, i := range a.Slots {
-		lot.Slots = append(lot.Slots, c.lotSlot(w, next, i, holders, a.Reason))
+		lot.Slots = append(lot.Slots, c.lotSlot(w, next, i, holders, reason.FromText(a.Reason)))
 	}
 	return job, lot, nil
 }

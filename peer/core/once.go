@@ -65,10 +65,10 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 		}
 		if a == nil || a.Epoch() < s.Epoch {
 			note := &record.Assignment{
-				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, AuctionReason: s.Reason,
-				WinReason: reason.Cut(s.Won, 100), Key: k,
+				State: record.Awarded, Hash: j.Hash, Auction: aw.Auction, Auctioneer: c.cfg.ID, WinReason: reason.Cut(s.Won, 100), Key: k,
 				Stamp: gossip.Stamp{Major: s.Epoch, Mid: string(to), Writer: string(c.writer)},
 			}
+			note.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
 			c.put(note.Record, now)
 		}
 		r, err := c.index.Slot(k).Record(now)
@@ -101,7 +101,8 @@ func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time
 		return gossip.Record{}, false
 	}
 	no := *a
-	no.State, no.Declined, no.Reason, no.FinishedAt = api.Stopped, true, reason.Cut(why, 200), now
+	no.State, no.Declined, no.FinishedAt = api.Stopped, true, now
+	no.SetReason(reason.FromText(reason.Cut(why, 200)))
 	no.Stamp = c.writer.Next(a.Stamp)
 	r, err := no.Record(now)
 	if err != nil {

@@ -65,7 +65,9 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 		a := *mine
 		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
 		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
-		a.AuctionReason, a.Reason, a.WinReason = reason.New(reason.RanAllAlong, w.NameOf(other.Owner())).String(), "", ""
+		a.SetAuctionReason(reason.New(reason.RanAllAlong, w.NameOf(other.Owner())))
+		a.SetReason(nil)
+		a.WinReason = ""
 		c.put(a.Record, l.Now)
 		l.Slots[k], w.Surpluses = c.index.Slot(k), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -68,7 +69,8 @@ func (c *Core) Release(r action.Release, now time.Time) {
 			if !j.Lifecycle().Batch {
 				a.Replaces = a.LastGood()
 			}
-			a.State, a.Reason = api.Stopping, "let go, to be placed anew"
+			a.State = api.Stopping
+			a.SetReason(reason.FromText("let go, to be placed anew"))
 		})
 	}
 }

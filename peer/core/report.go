@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -23,10 +24,11 @@ func (c *Core) noteStarting(s action.Start, now time.Time) {
 
 // markStarting changes a to say that its attempt is being started, or restarted in place.
 func markStarting(a *record.Assignment, s action.Start) {
-	a.State, a.Restarts, a.Reason, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, "", nil, time.Time{}
+	a.State, a.Restarts, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, nil, time.Time{}
 	a.Health, a.HealthReport, a.HealthyAt = "", "", time.Time{}
+	a.SetReason(nil)
 	if s.Restarts > 0 {
-		a.Reason = "restarted in place: " + s.Why
+		a.SetReason(reason.New(reason.Restarted, s.Why))
 	}
 }
 
@@ -35,8 +37,8 @@ func (c *Core) report(r action.Report, now time.Time) {
 	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 		steady := a.SteadyAt(now)
 		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
-		if r.Reason != "" || a.State != r.State && !inPlace || a.Reason == runtime.Paused {
-			a.Reason = r.Reason
+		if r.Reason != "" || a.State != r.State && !inPlace || a.Paused() {
+			a.SetReason(reason.Stored(r.Reason, r.Kind))
 		}
 		a.State = r.State
 		if h := r.Container; h != nil {
@@ -106,9 +108,10 @@ func (c *Core) countFailure(a *record.Assignment, steady bool, now time.Time) {
 func (c *Core) adopt(ad action.Adopt, now time.Time) {
 	l := ad.Container.Labels
 	a := &record.Assignment{
-		State: api.Running, Hash: l.TemplateHash, Reason: "found running", ContainerID: ad.Container.ID, PID: ad.Container.PID,
+		State: api.Running, Hash: l.TemplateHash, ContainerID: ad.Container.ID, PID: ad.Container.PID,
 		AcceptedAt: ad.Container.StartedAt, StartedAt: ad.Container.StartedAt, Key: ad.Container.Key(),
 	}
+	a.SetReason(reason.FromText("found running"))
 	a.Stamp.Major, a.Stamp.Mid, a.Stamp.Writer = l.Epoch, string(c.cfg.ID), string(c.cfg.ID)+"."+l.Boot
 	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
 	c.volumes.SettleData(a, now)

@@ -233,6 +233,7 @@ func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow
 // why.
 func (c *Core) notRestarted(s action.Start, why error, now time.Time) {
 	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
-		a.State, a.Restarts, a.Reason = api.Running, a.Restarts-1, api.NotRestarted+why.Error()
+		a.State, a.Restarts = api.Running, a.Restarts-1
+		a.SetReason(reason.New(reason.NotRestarted, why))
 	})
 }

@@ -12,7 +12,7 @@ func (p Plan) Warnings(selinux bool) []Finding {
 		func(f Finding) bool { return subject(f.Key) == "ipv4_address" || subject(f.Key) == "ipv6_address" })
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool {
 		return f.Refused ||
-			!selinux && strings.Contains(f.Text, "SELinux") ||
+			!selinux && f.selinux ||
 			fixed && subject(f.Key) == "ipam" // the warning about the addresses says the same
 	})
 }
@@ -24,6 +24,8 @@ type Finding struct {
 	Text    string
 	Refused bool     // the project cannot run like this
 	Also    []string // FILE:LINE of the same key in other services with the same warning
+
+	selinux bool // the warning matters only on a machine that enforces SELinux
 }
 
 // String returns the finding as one line.

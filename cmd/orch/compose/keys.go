@@ -23,6 +23,7 @@ type key struct {
 	note    string     // for users: what orch does with the key, or what to do instead
 	set     func(part) // see [key.sets]
 	fields  []string   // see [key.becomes]
+	selinux bool       // see [key.ifSELinux]
 }
 
 func honoured(path, note string) key { return key{path: path, verdict: isHonoured, note: note} }
@@ -43,6 +44,12 @@ func (k key) sets(set func(p part)) key {
 // the error shows the one that is last in the table.
 func (k key) becomes(fields ...string) key {
 	k.fields = fields
+	return k
+}
+
+// ifSELinux marks an ignored key whose warning matters only on a machine that enforces SELinux.
+func (k key) ifSELinux() key {
+	k.selinux = true
 	return k
 }
 
@@ -123,7 +130,7 @@ var keys = []key{
 	honoured("services.volumes.bind.create_host_path", "`orch deploy` makes the directory"),
 	ignored("services.volumes.bind.propagation", "tasks do not see what is mounted there later"),
 	ignored("services.volumes.bind.recursive", "tasks also see what is mounted below the directory"),
-	ignored("services.volumes.bind.selinux", "orch changes no SELinux labels: use chcon on the machine"),
+	ignored("services.volumes.bind.selinux", "orch changes no SELinux labels: use chcon on the machine").ifSELinux(),
 	honoured("services.volumes.volume", ""),
 	ignored("services.volumes.volume.labels", "volumes get no labels"),
 	ignored("services.volumes.volume.nocopy", "a new volume begins with what the image has there"),

@@ -117,20 +117,24 @@ func (p Plan) Refused() []Finding {
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return !f.Refused })
 }
 
-func (m *maker) warn(path []string, text string, args ...any) { m.add(path, false, text, args...) }
+func (m *maker) warn(path []string, text string, args ...any) {
+	m.add(path, Finding{Text: fmt.Sprintf(text, args...)})
+}
 
-func (m *maker) refuse(path []string, text string, args ...any) { m.add(path, true, text, args...) }
+func (m *maker) refuse(path []string, text string, args ...any) {
+	m.add(path, Finding{Text: fmt.Sprintf(text, args...), Refused: true})
+}
 
-// add adds a finding about the value at that path in the Compose files. A warning with the text and the key of an earlier one
+// add adds f as a finding about the value at that path in the Compose files. A warning with the text and the key of an earlier one
 // only adds its line to that.
-func (m *maker) add(path []string, refused bool, text string, args ...any) {
-	f := Finding{Where: m.where(path), Key: strings.Join(path, "."), Text: fmt.Sprintf(text, args...), Refused: refused}
-	if refused {
+func (m *maker) add(path []string, f Finding) {
+	f.Where, f.Key = m.where(path), strings.Join(path, ".")
+	if f.Refused {
 		f.Text += m.unset(path)
 	}
 	same := func(o Finding) bool { return o.Text == f.Text && subject(o.Key) == subject(f.Key) }
 	i := slices.IndexFunc(m.plan.Findings, same)
-	if refused || f.Where == "" || i < 0 {
+	if f.Refused || f.Where == "" || i < 0 {
 		m.plan.Findings = append(m.plan.Findings, f)
 		return
 	}
@@ -153,7 +157,7 @@ func (m *maker) checkKeys() {
 		case !known:
 			m.refuse(path, "orch does not know this key")
 		case k.verdict == isIgnored:
-			m.warn(path, "ignored: %s", k.note)
+			m.add(path, Finding{Text: "ignored: " + k.note, selinux: k.selinux})
 		case k.verdict == isRefused:
 			m.refuse(path, "not supported: %s", k.note)
 		}

@@ -49,13 +49,14 @@ type RecordPin struct {
 
 func (a RecordPin) String() string { return "keep the data of " + a.Key.String() }
 
-// Report writes what this node observes of one of its attempts into the record of the slot. The fields after Reason change
+// Report writes what this node observes of one of its attempts into the record of the slot. The fields after Kind change
 // nothing if they are zero.
 type Report struct {
 	Key       record.SlotKey
 	Epoch     uint64
 	State     api.TaskState
 	Reason    string
+	Kind      reason.Kind // of Reason; see [Report.Because]
 	Container *runtime.Container
 	Ended     time.Time // when the task ended, if it is to be started again later
 	Failed    bool      // the attempt counts as one more failure of the slot
@@ -65,6 +66,12 @@ type Report struct {
 	// NoPlatform says that the image does not exist for this machine's platform. Then this node takes no tasks with the image,
 	// and Failed does not count, so that other nodes can take the task at once.
 	NoPlatform bool
+}
+
+// Because returns the report with why as its reason: both the sentence and its kind.
+func (a Report) Because(why *reason.Reason) Report {
+	a.Reason, a.Kind = why.String(), why.Kind()
+	return a
 }
 
 func (a Report) String() string {

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -115,7 +116,8 @@ func (e *Editor) runsBefore(next, old *record.Job, now time.Time) *record.Runs {
 		}
 		ended := *a
 		if !a.State.Final() {
-			ended.State, ended.Reason, ended.FinishedAt = api.Stopped, "its job was started again", now
+			ended.State, ended.FinishedAt = api.Stopped, now
+			ended.SetReason(reason.FromText("its job was started again"))
 		}
 		run.Tasks = append(run.Tasks, record.RunTask{Slot: k.Slot, Stamp: a.Stamp, Ended: ended})
 	}

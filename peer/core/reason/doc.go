@@ -2,8 +2,8 @@
 // declines a task.
 //
 // A [Reason] is a [Code] with the facts of the case. Code in the core decides by [Reason.Is], so that the wording can change
-// without a change of behaviour. The exceptions are texts that records store and other nodes read back: [FirstPlacement], and
-// those that begin with [NoDisk], [NoMembers] or [NoWholeCopy].
+// without a change of behaviour. Where a sentence is stored or sent, its [Kind] goes with it, and the reader decides by that.
+// Releases up to 0.3.0 know no kinds, and read the beginnings of some sentences. These must stay, and a test pins them.
 //
 // All codes are in words.go, the only file of the core that names commands. The sentences use the words that users know, such as
 // "copy" for a replica and "home" for a primary.

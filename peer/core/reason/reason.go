@@ -12,20 +12,31 @@ import (
 type Reason struct {
 	code  Code
 	facts []any
+	kind  Kind // set only by [Stored]
 }
 
 // A Code identifies one kind of reason. Its value is the sentence for users, as a format with a fmt verb for each fact.
 type Code string
 
 // New returns a reason with that code. It needs one fact for each verb in the code.
-func New(code Code, facts ...any) *Reason { return &Reason{code, facts} }
+func New(code Code, facts ...any) *Reason { return &Reason{code: code, facts: facts} }
 
 // FromText wraps a finished sentence, as a record or another node has it, in a reason. It returns nil if text is "".
-func FromText(text string) *Reason {
+func FromText(text string) *Reason { return Stored(text, "") }
+
+// Stored is like [FromText] for a sentence that comes with its kind.
+func Stored(text string, kind Kind) *Reason {
 	if text == "" {
 		return nil
 	}
-	return New("%s", text)
+	return &Reason{code: "%s", facts: []any{text}, kind: kind}
+}
+
+// FromError returns a reason with the text of err. If err is or wraps an [Error], it has the kind of that error's reason.
+func FromError(err error) *Reason {
+	var known Error
+	errors.As(err, &known)
+	return Stored(err.Error(), known.Why.Kind())
 }
 
 // Is reports whether r has that code. It is false if r is nil.
@@ -39,8 +50,13 @@ func (r *Reason) String() string {
 	return strings.TrimSuffix(fmt.Sprintf(string(r.code), r.facts...), ": ")
 }
 
-// Err returns an error whose text is the sentence of r.
-func (r *Reason) Err() error { return errors.New(r.String()) }
+// Err returns r as an [Error].
+func (r *Reason) Err() error { return Error{r} }
+
+// An Error is an error whose text is the sentence of a reason.
+type Error struct{ Why *Reason }
+
+func (e Error) Error() string { return e.Why.String() }
 
 // Join joins the texts that are not "" with semicolons. It may overwrite the elements of texts.
 func Join(texts ...string) string {

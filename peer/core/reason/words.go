@@ -4,18 +4,8 @@ import "github.com/exitae337/orchestergo/api"
 
 // This file has the sentences that users read. No other file of the core names commands.
 
-// FirstPlacement is why a slot is placed that no node has ever had. Records have it as text.
-const FirstPlacement = "first placement"
-
-// Beginnings of sentences, by which nodes recognize a reason that they have only as text.
-const (
-	// NoDisk begins the reason of an attempt that is not started before the disk with its data is mounted.
-	NoDisk = "waits for the disk of its data: "
-	// NoMembers begins the reason of an attempt that waits until a quorum grants its node the lease of its volumes.
-	NoMembers = "waits until it reaches enough other machines: "
-	// NoWholeCopy begins the reason why a primary that has lost its data does not hand its tasks over to a damaged replica.
-	NoWholeCopy = "no copy is whole of "
-)
+// FirstPlacement is why a slot is placed that no node has ever had.
+const FirstPlacement Code = "first placement"
 
 // RanAllAlong is why a node reclaims a slot after a partition. Its fact is the node with the replacement.
 const RanAllAlong Code = "it ran all along, so its replacement on %s stops"
@@ -225,7 +215,7 @@ const (
 	UseReplicaOfTime   Code = "%s has a copy of its volume %s, of %s; orch move %s %[1]s starts it with that copy"
 	UseReplica         Code = "%s has a copy of its volume %s; orch move %s %[1]s starts it with that copy"
 	ReplicaDamaged     Code = "%s has a damaged copy of its volume %s; orch move %s %[1]s starts it with what is left"
-	NoneWhole          Code = NoWholeCopy + "%s; %s"
+	NoneWhole          Code = "no copy is whole of %s; %s"
 	ReplicaAway        Code = "%s has a copy of its volume %s, and is away: bring that machine back"
 	StartsEmpty        Code = "orch move %s %s --without-data starts it with empty volumes"
 
@@ -238,8 +228,6 @@ const (
 	ReplicaSurplus  Code = "one more than --copies %d asks for; orch volume rm %s --node %s removes it"
 	UpgradeNode     Code = "%s runs an earlier release, which may delete copies and their history: upgrade it"
 	StaysSince      Code = "stays, since %s"
-
-	AdviceToMove = "orch move "
 )
 
 // What the list of volumes says of a volume that ties no task to its node, or that its node has trouble with.
@@ -288,14 +276,19 @@ const (
 
 // What the status of a task or job says beside its state.
 const (
-	OfTask        Code = "%s: %s"
-	TaskIs        Code = "%s %s"
-	TaskFailed    Code = "%s failed: %s"
-	Unchecked     Code = "has not passed a health check yet"
-	AwaitsPort    Code = "new: counts as good once it listens on port %d"
-	AwaitsTime    Code = "new: counts as good once it has run for %s"
-	CutOff        Code = "has no network: %s"
-	NoQuorum      Code = NoMembers + "its data have copies, and while %s is cut off, another one may take over"
+	OfTask       Code = "%s: %s"
+	TaskIs       Code = "%s %s"
+	TaskFailed   Code = "%s failed: %s"
+	Paused       Code = "paused"
+	Restarted    Code = "restarted in place: %s"
+	NotRestarted Code = api.NotRestarted + "%s"
+	OwnerSilent  Code = "node %s is %s"
+	Unchecked    Code = "has not passed a health check yet"
+	AwaitsPort   Code = "new: counts as good once it listens on port %d"
+	AwaitsTime   Code = "new: counts as good once it has run for %s"
+	CutOff       Code = "has no network: %s"
+	NoQuorum     Code = "waits until it reaches enough other machines: " +
+		"its data have copies, and while %s is cut off, another one may take over"
 	Migrating     Code = api.CopiesData + "%s"
 	HasMoved      Code = "its data were moved to %s"
 	AsFarAsKnown  Code = "still runs as far as is known: %s"
@@ -352,7 +345,7 @@ const (
 	LacksNetworkOwner    Code = "does not run the task whose network it uses"
 	VolumeLost           Code = "has lost its volume %s: its container engine does not have it any more; " +
 		"orch move %s %s starts the task there with an empty one"
-	DiskMissing Code = NoDisk + "nothing is mounted at %s. If the data are in that directory now, " +
+	DiskMissing Code = "waits for the disk of its data: nothing is mounted at %s. If the data are in that directory now, " +
 		"orch move %s %s starts it with them"
 	FailedTwice    Code = "generation %d failed too, so it waits for another update or orch restart %s"
 	RunsClockWrong Code = "its tasks run at most once, and only node %s may begin the next run, whose clock is wrong: " +
@@ -390,3 +383,6 @@ const (
 		"or orch move %s %s --without-data starts it with those copies that are whole there, and empty volumes for the rest"
 	TryRestart = "orch restart %s runs all tasks of the job anew"
 )
+
+// MoveCommand is how advice to move a task begins. Package record looks for it in sentences that come without a [Kind].
+const MoveCommand = "orch move "

@@ -134,12 +134,12 @@ func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.
 	}
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &c.Container}
 	if c.Reason == runtime.Paused {
-		r.Reason = c.Reason
+		r = r.Because(reason.New(reason.Paused))
 	}
 	r.Proven = s.hasProved(a, c, s.ListAge)
 	lost := s.whyNetworkLost(k, a, c)
 	switch {
-	case r.Proven, a.State != api.Running, a.ContainerID != c.ID, a.PID != c.PID, (a.Reason == runtime.Paused) != (r.Reason != ""),
+	case r.Proven, a.State != api.Running, a.ContainerID != c.ID, a.PID != c.PID, a.Paused() != (c.Reason == runtime.Paused),
 		a.HealthChanged(&c.Container), a.Listens != a.ListensOn(&c.Container),
 		a.AnonymousVolumes != a.AnonymousVolumesOf(&c.Container):
 		return []action.Action{r}

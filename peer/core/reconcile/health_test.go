@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -80,7 +81,8 @@ func TestReconcileHealth(t *testing.T) {
 		}, nil},
 		{"unhealthy, and paused", func(w *localWorld) {
 			a, h := runs(w, runtime.Unhealthy, runtime.Unhealthy)
-			a.Reason, h.Reason = runtime.Paused, runtime.Paused
+			a.SetReason(reason.New(reason.Paused))
+			h.Reason = runtime.Paused
 		}, nil},
 
 		{"stopped: the restart comes after a second", func(w *localWorld) { stopped(w, 143) },

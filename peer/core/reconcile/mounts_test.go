@@ -29,7 +29,8 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 		!strings.Contains(r.Reason, "orch move web.0 n1") {
 		t.Fatalf("got %+v, want a report that names the disk, and what to do", got)
 	}
-	a.State, a.Reason = r.State, r.Reason
+	wantKind(t, r)
+	a.State, a.Reason, a.ReasonKind = r.State, r.Reason, r.Kind
 	if got = reconcile.Reconcile(&w.State); len(got) != 0 {
 		t.Errorf("once the record says so, got %v", got)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -44,7 +45,7 @@ func TestReconcileGuest(t *testing.T) {
 		{"the other task is starting", sidecar(func(w *localWorld) { w.record(2, me, api.Accepted); owner(w, "v1", runtime.Created, "") }),
 			[]string{"report web.0@2 accepted: waits for the network of vpn.0"}},
 		{"it has waited for long", sidecar(func(w *localWorld) {
-			w.record(2, me, api.Accepted).Reason = "waits for the network of vpn.0"
+			w.record(2, me, api.Accepted).SetReason(reason.New(reason.AwaitsNetworkOwner, "vpn.0"))
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Hour)
 			owner(w, "v1", runtime.Exited, "")
 		}), nil},

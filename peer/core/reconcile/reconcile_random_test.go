@@ -277,7 +277,7 @@ func (w *localWorld) carryOut(actions []action.Action) {
 			})
 		case action.Report:
 			w.write(a.Key, func(rec *record.Assignment) {
-				rec.State, rec.Reason = a.State, a.Reason
+				rec.State, rec.Reason, rec.ReasonKind = a.State, a.Reason, a.Kind
 				if a.Proven {
 					rec.Replaces = ""
 				}

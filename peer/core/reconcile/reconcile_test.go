@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -144,6 +145,9 @@ func runLocal(t *testing.T, tests []localTest) {
 			var got []string
 			for _, a := range reconcile.Reconcile(&w.State) {
 				got = append(got, say(a))
+				if r, ok := a.(action.Report); ok {
+					wantKind(t, r)
+				}
 			}
 			if !slices.Equal(got, test.want) {
 				t.Errorf("\n got %q\nwant %q", got, test.want)
@@ -186,10 +190,13 @@ func TestReconcileOwn(t *testing.T) {
 		{"paused", func(w *localWorld) { w.running(2, "c2"); w.held("c2", 2, runtime.Running).Reason = runtime.Paused },
 			[]string{"report web.0@2 running: paused [c2]"}},
 		{"paused, as the record says", func(w *localWorld) {
-			w.running(2, "c2").Reason = runtime.Paused
+			w.running(2, "c2").SetReason(reason.New(reason.Paused))
 			w.held("c2", 2, runtime.Running).Reason = runtime.Paused
 		}, nil},
-		{"not paused any more", func(w *localWorld) { w.running(2, "c2").Reason = runtime.Paused; w.held("c2", 2, runtime.Running) },
+		{"not paused any more", func(w *localWorld) {
+			w.running(2, "c2").SetReason(reason.New(reason.Paused))
+			w.held("c2", 2, runtime.Running)
+		},
 			[]string{"report web.0@2 running [c2]"}},
 		{"its container was created but never started", func(w *localWorld) {
 			w.record(2, me, api.Starting)

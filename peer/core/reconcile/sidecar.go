@@ -55,7 +55,7 @@ func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers 
 		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 		return []action.Action{r}
 	}
-	r := action.Report{Key: k, Epoch: a.Epoch(), State: a.State, Reason: api.AwaitsNetwork + slot.String()}
+	r := action.Report{Key: k, Epoch: a.Epoch(), State: a.State}.Because(reason.New(reason.AwaitsNetworkOwner, slot))
 	if r.State == api.Running {
 		r.State = api.Starting
 	}

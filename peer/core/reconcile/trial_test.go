@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -40,7 +41,8 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 		{"the job leads the port elsewhere now",
 			next(time.Minute, "8443", "x", func(w *localWorld) { w.job.Spec.Ports[0].Target = 8443 }), good},
 		{"it is paused", next(6*time.Minute, "8443", "x", func(w *localWorld) {
-			w.Slots[w.job.Slot(0)].Reason, w.Containers[0].Reason = runtime.Paused, runtime.Paused
+			w.Slots[w.job.Slot(0)].SetReason(reason.New(reason.Paused))
+			w.Containers[0].Reason = runtime.Paused
 		}), nil},
 		{"the same form on another node listens elsewhere", next(4*time.Minute, "8443", "", nil), nil},
 		{"the same form has had its start timeout", next(6*time.Minute, "8443", "", nil), good},

@@ -36,16 +36,16 @@ func (s *State) mayWrite(k record.SlotKey, runs bool) bool {
 // awaitQuorum returns the actions that make the attempt a wait until a quorum grants this node the leases for its volumes.
 // Its container c, which may be nil, is stopped if it still runs.
 func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) (out []action.Action) {
-	why := reason.New(reason.NoQuorum, s.Name).String()
+	why := reason.New(reason.NoQuorum, s.Name)
 	if !a.AwaitsQuorum() {
 		state := a.State
 		if state == api.Running {
 			state = api.Starting
 		}
-		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why})
+		out = append(out, action.Report{Key: k, Epoch: a.Epoch(), State: state}.Because(why))
 	}
 	if c != nil && c.State != runtime.Exited {
-		out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: reason.FromText(why)})
+		out = append(out, action.Stop{Container: *c, Grace: s.grace(c), Why: why})
 	}
 	return out
 }
@@ -53,13 +53,13 @@ func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Co
 // awaitDisk returns the report that the attempt a waits until a file system is mounted at point, or nothing if its record
 // says so already. A task that started on the bare mount point would begin with no data.
 func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
-	why := reason.New(reason.DiskMissing, point, k, s.Name).String()
+	why := reason.New(reason.DiskMissing, point, k, s.Name)
 	state := a.State
 	if state == api.Running {
 		state = api.Starting
 	}
-	if a.State == state && a.Reason == why {
+	if a.State == state && a.Reason == why.String() {
 		return nil
 	}
-	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state, Reason: why}}
+	return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: state}.Because(why)}
 }

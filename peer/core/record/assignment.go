@@ -102,6 +102,13 @@ type Assignment struct {
 	// ReplicationError says why the task's volumes have fewer replicas than its job wants, or stale ones.
 	ReplicationError string `json:"not_copied,omitempty"`
 
+	// The next three fields say what the sentences in Reason, AuctionReason and MigrationError mean. Nodes decide by them, and not by
+	// the sentences. Only SetReason, SetAuctionReason and SetMigrationError change a sentence, so that its kind always fits.
+
+	ReasonKind    reason.Kind `json:"reason_code,omitempty"`
+	AuctionKind   reason.Kind `json:"because_code,omitempty"`
+	MigrationKind reason.Kind `json:"not_carried_code,omitempty"`
+
 	// Over means that the program of a service has ended, and does not start again before the job's template changes. If it has
 	// ended well, the state is Stopped. Batch jobs never set it.
 	Over bool `json:"over,omitempty"`
@@ -143,6 +150,30 @@ type Earlier struct {
 	StartedAt   time.Time  `json:"started_at,omitzero"` // zero while the instance does not run, and is to be started again
 	Listens     string     `json:"listens,omitempty"`   // TCP ports on which the instance can be reached, such as "80 443"
 	HealthyAt   time.Time  `json:"healthy_at,omitzero"` // when the instance last became healthy
+}
+
+// SetReason records why the attempt is in its state. Nil clears the reason.
+func (a *Assignment) SetReason(why *reason.Reason) { a.Reason, a.ReasonKind = why.String(), why.Kind() }
+
+// SetAuctionReason records why the slot was auctioned.
+func (a *Assignment) SetAuctionReason(why *reason.Reason) {
+	a.AuctionReason, a.AuctionKind = why.String(), why.Kind()
+}
+
+// SetMigrationError records why the task's volumes cannot migrate, in a sentence that is cut after n bytes. Nil clears the error.
+func (a *Assignment) SetMigrationError(why *reason.Reason, n int) {
+	a.MigrationError, a.MigrationKind = reason.Cut(why.String(), n), why.Kind()
+}
+
+// Paused reports whether the attempt's container is paused.
+func (a *Assignment) Paused() bool { return a.ReasonKind == reason.KindPaused }
+
+// WhyEnded returns the reason of an attempt that was restarted in place, without the words before the colon that say so.
+func (a *Assignment) WhyEnded() string {
+	if _, why, ok := strings.Cut(a.Reason, ": "); ok && a.ReasonKind == reason.KindRestarted {
+		return why
+	}
+	return a.Reason
 }
 
 // Epoch returns the number of the attempt. It rises with each award of the slot.
@@ -205,17 +236,17 @@ func (a *Assignment) RestartPending() bool { return a.State == api.Starting && !
 
 // AwaitsDisk reports whether the attempt's start waits until the disk with its data is mounted.
 func (a *Assignment) AwaitsDisk() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoDisk)
+	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsDisk
 }
 
 // AwaitsQuorum reports whether the attempt's start waits until a quorum of voters grants its node the lease of its volumes.
 func (a *Assignment) AwaitsQuorum() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, reason.NoMembers)
+	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsQuorum
 }
 
 // AwaitsNetwork reports whether the attempt is a sidecar whose start waits until the task whose network it joins is running.
 func (a *Assignment) AwaitsNetwork() bool {
-	return (a.State == api.Starting || a.State == api.Accepted) && strings.HasPrefix(a.Reason, api.AwaitsNetwork)
+	return (a.State == api.Starting || a.State == api.Accepted) && a.ReasonKind == reason.KindAwaitsNetwork
 }
 
 // Stuck reports whether the attempt should be running or proven by now, so that a coordinator may give it up. Unchanged is for
@@ -233,13 +264,13 @@ func (a *Assignment) Stuck(spec api.Job, unchanged time.Duration) bool {
 	return !spec.Frozen() && !a.AwaitsDisk() && !a.AwaitsQuorum() && !a.AwaitsNetwork() && late && unchanged > patience
 }
 
-// CurrentReason returns a.Reason if that still holds for a task that runs well, as when the task is paused, and "" if it only
+// CurrentReason returns the attempt's reason if that still holds for a task that runs well, as when it is paused, and nil if it only
 // tells of the past.
-func (a *Assignment) CurrentReason() string {
-	if a.Unreadable || a.Reason == runtime.Paused || strings.HasPrefix(a.Reason, api.NotRestarted) {
-		return a.Reason
+func (a *Assignment) CurrentReason() *reason.Reason {
+	if a.Unreadable || a.Paused() || a.ReasonKind == reason.KindNotRestarted {
+		return reason.Stored(a.Reason, a.ReasonKind)
 	}
-	return ""
+	return nil
 }
 
 // EarlierStillRuns reports whether the slot's old instance still runs, and has the template that j wants now. That is so when a
@@ -286,6 +317,7 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 	}
 	a.Failures, a.Restarts = max(a.Failures, 0), max(a.Restarts, 0)
 	a.Key, a.Stamp = key, r.Stamp
+	a.deriveKinds()
 	return a, nil
 }
 

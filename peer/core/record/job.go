@@ -86,7 +86,7 @@ type Awarder struct {
 // partition. Then the user's change wins, see [AutoWriter].
 type Rollback struct {
 	From uint64 `json:"from"` // the version that failed
-	Why  string `json:"why"`  // the failure, as a sentence for users
+	Why  string `json:"why"`  // the failure, as a sentence for users that begins with the task and a colon
 }
 
 // Incarnation returns when the job was created, in Unix milliseconds. It tells apart jobs of the same name.

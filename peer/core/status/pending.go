@@ -12,6 +12,8 @@ type Pending struct {
 	AuctionID string `json:"sheet"`           // the id of the auction in which no node took the slot
 	Epoch     uint64 `json:"epoch,omitempty"` // the epoch of the attempt that stays; 0 if the slot is unserved
 	Soon      string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
+	// Code is the code of Soon, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
+	Code api.ReasonCode `json:"code,omitempty"`
 }
 
 // Sentence returns p as a sentence about the named task, for the reason of its job, or "" if p has no Why.
@@ -43,13 +45,14 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 			continue
 		}
 		if m.Vacancy != nil && m.Vacancy.AuctionID != "" {
-			out[i] = Pending{Why: WhyWaits(w, j, k).String(), AuctionID: m.Vacancy.AuctionID}
+			why := WhyWaits(w, j, k)
+			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: m.Vacancy.AuctionID}
 		} else if m.Stay == (world.Stay{}) {
 			continue
 		} else if why := whyStays(w, j, k); why != nil {
 			out[i] = Pending{Why: why.String(), Epoch: w.Slots(k).Epoch()}
 		} else if soon := whyReplacedSoon(w, j, k); soon != nil {
-			out[i] = Pending{Soon: soon.String(), Epoch: w.Slots(k).Epoch()}
+			out[i] = Pending{Soon: soon.String(), Code: soon.Kind().Public(), Epoch: w.Slots(k).Epoch()}
 		}
 	}
 	return out

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // Services lists the services of the cluster, sorted by project and name: every job but batch jobs, and which of its tasks
@@ -183,7 +182,7 @@ func whyClosed(w *world.World, j *record.Job, a *record.Assignment) *reason.Reas
 		return reason.New(reason.HasEnded, a.Reason)
 	case a.State != api.Running:
 		return reason.New(reason.NotRunning, a.State)
-	case a.Reason == runtime.Paused:
+	case a.Paused():
 		return reason.New(reason.OfHealth, "paused")
 	}
 	return nil

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -78,11 +77,11 @@ func whyDataStays(w *world.World, j *record.Job, a *record.Assignment) *reason.R
 		return whySidecarStays(w, j, a)
 	}
 	of := cmp.Or(h.DataOf, a.Key)
-	why := cmp.Or(w.WhyNotMigratable(jobOf(w, j, of), of), reason.FromText(a.MigrationError))
+	why := cmp.Or(w.WhyNotMigratable(jobOf(w, j, of), of), reason.Stored(a.MigrationError, a.MigrationKind))
 	if why == nil {
 		return nil // its node migrates the volumes, and the task follows them
 	}
-	if strings.Contains(why.String(), reason.AdviceToMove) { // which is better advice than to copy the data by hand
+	if kind := why.Kind(); kind == reason.KindAdvisesMove || kind == reason.KindNoWholeCopy { // better advice than to copy the data by hand
 		return reason.New(reason.StaysSince, why)
 	}
 	return reason.New(reason.DataStays, h.Why, why, of.Job, of)

@@ -37,7 +37,7 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		t.Home = h.Nodes[0]
 	}
 	waits := WhyWaits(w, j, k)
-	t.Reason = cmp.Or(whyAtMostOnce(w, j, k), waits).String()
+	setReason(&t, cmp.Or(whyAtMostOnce(w, j, k), waits))
 	a := w.Slots(k)
 	if a == nil {
 		return t
@@ -51,7 +51,7 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	showAttempt(w, &t, j, a)
 	if t.State == api.Lost {
 		once := whyAtMostOnce(w, j, k)
-		if t.Reason = once.String(); once == nil {
+		if setReason(&t, once); once == nil {
 			t.Reason = reason.Join("node "+t.NodeName+" failed", waits.String())
 		}
 		t.Auction = cmp.Or(AuctionID(w, k), t.Auction)
@@ -63,6 +63,11 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 		t.Reason = reason.Join(t.Reason, s.Attempt+" still runs on "+s.NodeName)
 	}
 	return t
+}
+
+// setReason makes why the reason of t, and sets its code. More text may be joined to the sentence afterwards.
+func setReason(t *api.Task, why *reason.Reason) {
+	t.Reason, t.ReasonCode = why.String(), why.Kind().Public()
 }
 
 // showAttempt adds to t what the record a of its slot says, and the reasons that follow from it.
@@ -79,21 +84,23 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if t.State == api.Running {
 		t.Health, t.HealthReport = string(a.Health), a.HealthReport
 	}
+	why := reason.Stored(t.Reason, reason.Kind(t.ReasonCode))
 	switch {
 	case a.RunsWell(&j.Spec, w.Now): // what happened before would look like a present fault
-		t.Reason = a.CurrentReason()
+		why = a.CurrentReason()
 	case a.Reason != "":
-		t.Reason = a.Reason
-	case a.State.Live() && a.AuctionReason != "" && a.AuctionReason != reason.FirstPlacement:
-		t.Reason = a.AuctionReason // it came from another node, and users want to know why
+		why = reason.Stored(a.Reason, a.ReasonKind)
+	case a.State.Live() && a.AuctionReason != "" && a.AuctionKind != reason.KindFirstPlacement:
+		why = reason.FromText(a.AuctionReason) // it came from another node, and users want to know why
 	}
 	if a.Migration != "" {
-		t.Reason = reason.New(reason.Migrating, a.Migration).String()
+		why = reason.New(reason.Migrating, a.Migration)
 	}
-	t.Reason = cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(w, j, a), reason.FromText(t.Reason)).String()
+	setReason(t, cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(w, j, a), why))
 	t.Reason = reason.Join(t.Reason, whyNotRolledBack(w, j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
-	t.Unknown = whyUnknown(w, j, a).String()
+	unknown := whyUnknown(w, j, a)
+	t.Unknown, t.UnknownCode = unknown.String(), unknown.Kind().Public()
 	if t.State == api.Running {
 		t.Reason = reason.Join(t.Reason, whyDataOlder(w, j, a.Key).String())
 	}
@@ -109,12 +116,12 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	}
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
-		t.Reason = reason.New(reason.AsFarAsKnown, strings.TrimSuffix("node "+t.NodeName+" is away, "+n.Reason, ", ")).String()
+		setReason(t, reason.New(reason.AsFarAsKnown, ownerAway(t.NodeName, n)))
 		if h := w.AbsentHolders(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
 			t.Reason = reason.Join(t.Reason, h.Why.String())
 		}
 	case t.State == api.Running && t.Unknown != "":
-		t.Reason = reason.New(reason.AsFarAsKnown, t.Unknown).String()
+		setReason(t, reason.New(reason.AsFarAsKnown, t.Unknown))
 	case t.Unknown != "":
 		t.Reason = reason.Join(t.Reason, t.Unknown)
 	}
@@ -216,10 +223,15 @@ func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason
 	case n.Alive && n.State != world.StateStarting, !w.Wants(j, a.Key.Slot), TaskState(w, j, a.Key) == api.Lost:
 		return nil
 	case n.Alive:
-		return reason.FromText("node " + w.NameOf(n.ID) + " is starting")
+		return reason.New(reason.OwnerSilent, w.NameOf(n.ID), "starting")
 	default:
-		return reason.FromText(strings.TrimSuffix("node "+w.NameOf(n.ID)+" is away, "+n.Reason, ", "))
+		return ownerAway(w.NameOf(n.ID), n)
 	}
+}
+
+// ownerAway says that the node n, which has that name, is away, and why if that is known.
+func ownerAway(name string, n *world.Node) *reason.Reason {
+	return reason.New(reason.OwnerSilent, name, strings.TrimSuffix("away, "+n.Reason, ", "))
 }
 
 // whyEngineSilent says that the engine which runs the attempt a does not answer, or returns nil.

@@ -103,7 +103,7 @@ func (m *Manager) missingDiskOf(g record.VolumeGroup) string {
 func WarnedOfDamage(w *world.World, k record.SlotKey, to api.NodeID) bool {
 	return slices.ContainsFunc(w.GroupOf(k).Slots, func(k record.SlotKey) bool {
 		a, j := w.Slots(k), w.Index.Jobs[k.Job]
-		return a != nil && j != nil && w.MigratesTo(j, k) == to && strings.HasPrefix(a.MigrationError, reason.NoWholeCopy)
+		return a != nil && j != nil && w.MigratesTo(j, k) == to && a.MigrationKind == reason.KindNoWholeCopy
 	})
 }
 

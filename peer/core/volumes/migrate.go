@@ -61,7 +61,7 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 		switch t := m.migrations[name]; {
 		case wanted[name]:
 		case t.flow == nil:
-			m.noteMigration(t.VolumeGroup, "", "", w.Now)
+			m.noteMigration(t.VolumeGroup, "", nil, w.Now)
 			delete(m.migrations, name)
 		case !t.committed:
 			t.flow.Cancel()

@@ -30,9 +30,9 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 		t.retryAt = f.Now.Add(min(migratePause<<min(t.tries-1, 10), migratePauseMax))
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 			Warn("volumes were not copied to another node, trying again")
-		why := ""
+		var why *reason.Reason
 		if t.tries > 1 { // a single failure may be transient, and users are not told
-			why = err.Error()
+			why = reason.FromError(err)
 		}
 		m.noteMigration(a.VolumeGroup, "", why, f.Now)
 	})
@@ -40,12 +40,13 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 	return f
 }
 
-// noteMigration writes the progress of a migration, and why it has failed, to the records of the group's slots. Empty texts clear them.
-func (m *Manager) noteMigration(g record.VolumeGroup, progress, failure string, now time.Time) {
+// noteMigration writes the progress of a migration, and why it has failed, to the records of the group's slots. "" and nil clear them.
+func (m *Manager) noteMigration(g record.VolumeGroup, progress string, failure *reason.Reason, now time.Time) {
 	for _, k := range g.Slots {
 		if s := m.index.Slot(k); s != nil {
 			m.host.UpdateSlot(k, s.Epoch(), now, func(s *record.Assignment) {
-				s.Migration, s.MigrationError = reason.Cut(progress, maxStatusText), reason.Cut(failure, maxStatusText)
+				s.Migration = reason.Cut(progress, maxStatusText)
+				s.SetMigrationError(failure, maxStatusText)
 			})
 		}
 	}
@@ -77,7 +78,7 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	}
 	name, e := m.host.World(f.Now).NameOf(to), m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
 	f.OnProgress = func(_ api.TaskState, detail string) {
-		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, "", f.Now)
+		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, nil, f.Now)
 	}
 	f.OnProgress("", "first it gets what the task needs")
 	if err := f.Do(e); e.Newer {
@@ -184,7 +185,7 @@ func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, giv
 		return err
 	}
 	t.committed = true
-	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stops, to go on there", "", f.Now)
+	m.noteMigration(a.VolumeGroup, "to "+m.host.World(f.Now).NameOf(to)+": stops, to go on there", nil, f.Now)
 	if err := f.lockSlots(a.Slots); err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 func (w *World) WhyUnserved(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case a == nil:
-		return reason.FromText(reason.FirstPlacement)
+		return reason.New(reason.FirstPlacement)
 	case a.Declined:
 		return reason.New(reason.AwardDeclined, a.Reason)
 	case a.State == api.Failed:

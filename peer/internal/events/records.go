@@ -167,9 +167,8 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 		restarts = before.Restarts
 	}
 	if after.Restarts > restarts && !after.State.Final() {
-		why := strings.TrimPrefix(after.Reason, "restarted in place: ")
 		out = append(out, b.event(api.EventTaskExited, after, at,
-			fmt.Sprintf("%s; started again in place (%d)", cmp.Or(why, "ended"), after.Restarts)))
+			fmt.Sprintf("%s; started again in place (%d)", cmp.Or(after.WhyEnded(), "ended"), after.Restarts)))
 	}
 	changed := fresh || before.State != after.State
 	switch after.State {
@@ -223,7 +222,7 @@ func (b Builder) placed(a *record.Assignment, at time.Time) api.Event {
 	e.UID = UID(e.Type, a.Key, a.Ran(), a.Owner())
 	e.Message = AttemptOf(a) + " → " + e.NodeName
 	why := a.WinReason
-	if a.AuctionReason != reason.FirstPlacement {
+	if a.AuctionKind != reason.KindFirstPlacement {
 		why = reason.Join(why, a.AuctionReason)
 	}
 	if why != "" {

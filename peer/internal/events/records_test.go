@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/runtime"
@@ -63,7 +64,7 @@ func attemptOf(epoch uint64, owner string, n uint64, state api.TaskState, change
 	return a
 }
 
-func reason(text string) func(*record.Assignment) {
+func because(text string) func(*record.Assignment) {
 	return func(a *record.Assignment) { a.Reason = text }
 }
 
@@ -79,7 +80,7 @@ func health(h runtime.Health) func(*record.Assignment) {
 
 func TestSlotEvents(t *testing.T) {
 	three := 3
-	failed := attemptOf(2, "b", 3, api.Failed, reason("exited with code 3"), func(a *record.Assignment) {
+	failed := attemptOf(2, "b", 3, api.Failed, because("exited with code 3"), func(a *record.Assignment) {
 		a.Failures, a.ExitCode, a.FinishedAt = 2, &three, dawn.Add(time.Hour)
 	})
 	done := attemptOf(1<<53-1, "a", 3, api.Complete, func(a *record.Assignment) { a.RanEpoch = 1 })
@@ -94,7 +95,7 @@ func TestSlotEvents(t *testing.T) {
 		{"accepted after a failure", nil, attemptOf(2, "a", 1, api.Accepted,
 			func(a *record.Assignment) { a.WinReason, a.AuctionReason = "0.871 before b 0.693", "node c failed" }), false,
 			[]string{"task.placed web.0@2 → a  0.871 before b 0.693; node c failed"}},
-		{"the image is being pulled", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Pulling, reason("41% of 68MiB")), false,
+		{"the image is being pulled", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Pulling, because("41% of 68MiB")), false,
 			[]string{"task.pulling web.0@1 on a: 41% of 68MiB"}},
 		{"the pull goes on", attemptOf(1, "a", 2, api.Pulling), attemptOf(1, "a", 3, api.Pulling), false, []string{}},
 		{"still starting", attemptOf(1, "a", 1, api.Accepted), attemptOf(1, "a", 2, api.Starting), false, []string{}},
@@ -103,10 +104,12 @@ func TestSlotEvents(t *testing.T) {
 		{"running, and first seen now", nil, attemptOf(1, "a", 7, api.Running), false,
 			[]string{"task.placed web.0@1 → a", "task.running web.0@1 on a  after 1.5s"}},
 		{"restarted in place", attemptOf(1, "a", 2, api.Running),
-			attemptOf(1, "a", 3, api.Starting, restarts(1), reason("restarted in place: exited with code 3")), false,
+			attemptOf(1, "a", 3, api.Starting, restarts(1), func(a *record.Assignment) {
+				a.SetReason(reason.New(reason.Restarted, "exited with code 3"))
+			}), false,
 			[]string{"task.exited web.0@1 on a: exited with code 3; started again in place (1)"}},
 		{"restarted in place, and running before it was seen", attemptOf(1, "a", 2, api.Running),
-			attemptOf(1, "a", 4, api.Running, restarts(1), reason("oom")), false,
+			attemptOf(1, "a", 4, api.Running, restarts(1), because("oom")), false,
 			[]string{"task.exited web.0@1 on a: oom; started again in place (1)", "task.running web.0@1 on a"}},
 		{"the health checks begin", attemptOf(1, "a", 2, api.Running),
 			attemptOf(1, "a", 3, api.Running, health(runtime.HealthStarting)), false,
@@ -125,7 +128,7 @@ func TestSlotEvents(t *testing.T) {
 		{"the same failure again", failed, failed, false, []string{}},
 		{"complete", attemptOf(1, "a", 2, api.Running), done, false, []string{"task.complete web.0@1 on a"}},
 		{"stopping", attemptOf(1, "a", 2, api.Running), attemptOf(1, "a", 3, api.Stopping), false, []string{}},
-		{"stopped", attemptOf(1, "a", 2, api.Stopping), attemptOf(1, "a", 3, api.Stopped, reason("not wanted")), false,
+		{"stopped", attemptOf(1, "a", 2, api.Stopping), attemptOf(1, "a", 3, api.Stopped, because("not wanted")), false,
 			[]string{"task.stopped web.0@1 on a: not wanted"}},
 		{"moved to another node", attemptOf(1, "a", 2, api.Running), attemptOf(2, "b", 1, api.Accepted), false,
 			[]string{"task.superseded web.0@1 on a: by web.0@2 on b", "task.placed web.0@2 → b"}},
@@ -142,7 +145,7 @@ func TestSlotEvents(t *testing.T) {
 		!e.Time.Equal(dawn.Add(time.Hour)) {
 		t.Errorf("got event %+v of the failure", e)
 	}
-	long := teller.Slot(nil, attemptOf(1, "a", 1, api.Failed, reason(strings.Repeat("ü", 100_000))), false, dawn)[1]
+	long := teller.Slot(nil, attemptOf(1, "a", 1, api.Failed, because(strings.Repeat("ü", 100_000))), false, dawn)[1]
 	if len(long.Message) > 600 {
 		t.Errorf("a message has %d bytes, want at most 600", len(long.Message))
 	}
@@ -275,7 +278,7 @@ func drawRecords(t *rapid.T) []*record.Assignment {
 		n, restart := uint64(0), 0
 		write := func(s api.TaskState) {
 			n++
-			out = append(out, attemptOf(epoch, owner, n, s, restarts(restart), reason(fmt.Sprint(s, n))))
+			out = append(out, attemptOf(epoch, owner, n, s, restarts(restart), because(fmt.Sprint(s, n))))
 		}
 		write(api.Accepted)
 		for rapid.IntRange(0, 5).Draw(t, "goes on") > 0 {

@@ -1,11 +1,11 @@
 package events
 
 import (
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -59,7 +59,7 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 		until := now
 		if since := t.cfg.Core.GoneSince(old.Owner()); !since.IsZero() {
 			a.Ended, until = "lost", since
-		} else if strings.HasPrefix(next.AuctionReason, t.builder.Name(old.Owner())+" failed") {
+		} else if next.AuctionKind == reason.KindOwnerFailed(t.builder.Name(old.Owner())) {
 			a.Ended = "lost" // as the auctioneer says; this node has yet to see it
 		} else {
 			a.Ended = "moved"

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -122,7 +121,7 @@ func failedLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record
 		epochs = epochs[max(0, len(epochs)-1):]
 	}
 	// This node may have started since, or have heard of the next attempt before it heard of the failure.
-	if j.Rollback != nil && strings.HasPrefix(j.Rollback.Why, k.String()+": ") && a.Hash == j.Hash && a.Ran() > 1 {
+	if j.Rollback != nil && j.Rollback.CausedBy(k) && a.Hash == j.Hash && a.Ran() > 1 {
 		epochs = append(epochs, a.Ran()-1)
 	}
 	for _, epoch := range epochs {

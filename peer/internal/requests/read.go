@@ -1,7 +1,6 @@
 package requests
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
@@ -188,10 +187,12 @@ func explain(t *api.Task, known status.Pending) {
 	switch {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt
 	case known.Epoch != 0:
-		t.Stays, t.Reason = known.Why, cmp.Or(known.Soon, t.Reason)
+		if t.Stays = known.Why; known.Soon != "" {
+			t.Reason, t.ReasonCode = known.Soon, known.Code
+		}
 	default:
 		if t.State == api.Pending || t.Reason == "" {
-			t.Reason = known.Why
+			t.Reason, t.ReasonCode = known.Why, known.Code
 		}
 		t.Auction = known.AuctionID
 	}

@@ -37,7 +37,8 @@ func AsError(err error) *api.Error {
 	return api.Errorf(api.Internal, "%v", err)
 }
 
-// IsUnknown reports whether err comes from a node that does not know the operation, since it runs an earlier release.
+// IsUnknown reports whether err comes from a node that does not know the operation, since it runs an earlier release. Those
+// releases have no code of its own for that, so only the sentence tells it from other bad requests.
 func IsUnknown(err error) bool {
 	return api.CodeOf(err) == api.BadRequest && strings.Contains(err.Error(), "does not know the question")
 }

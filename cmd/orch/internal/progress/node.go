@@ -151,7 +151,7 @@ func allStay(left []api.Task, node api.Node) bool {
 // adds the others to it.
 func migrationLines(tasks []api.Task, said map[string]bool) (lines []string) {
 	for _, t := range tasks {
-		if line := t.ID + " " + t.Reason; strings.HasPrefix(t.Reason, api.CopiesData) && !said[line] {
+		if line := t.ID + " " + t.Reason; reasonCode(t) == api.ReasonCopiesData && !said[line] {
 			said[line] = true
 			lines = append(lines, line)
 		}

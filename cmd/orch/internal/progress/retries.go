@@ -3,7 +3,6 @@ package progress
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -43,7 +42,7 @@ func (s Status) ShouldRetry() bool {
 			return false
 		case t.TemplateHash == s.Job.Template && (t.State == api.Failed || inBackoff(t)):
 			failed++
-		case t.State == api.Pending && t.Reason != "" && !strings.HasPrefix(t.Reason, api.AwaitsNetwork):
+		case t.State == api.Pending && t.Reason != "" && reasonCode(t) != api.ReasonAwaitsNetwork:
 			refused++
 		case t.MayRun():
 			others++

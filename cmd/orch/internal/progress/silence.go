@@ -25,21 +25,9 @@ func engineAway(ctx context.Context, c api.Service, driver string) (bool, error)
 	}), err
 }
 
-// asFarAsKnown begins the Reason of a running task whose node is away. Nodes of earlier releases say it only there,
-// and not in Task.Unknown.
-const asFarAsKnown = "still runs as far as is known: "
-
-// withUnknown returns t with Unknown set if its Reason says that nobody knows whether it runs.
-func withUnknown(t api.Task) api.Task {
-	if why, ok := strings.CutPrefix(t.Reason, asFarAsKnown); ok && t.Unknown == "" {
-		t.Unknown = why
-	}
-	return t
-}
-
 // awaitsNode reports whether the state of t is unknown because its node is unreachable, rather than because the node's engine does
 // not answer. That ends by itself: the node comes back, or the task is declared lost and starts elsewhere.
-func awaitsNode(t api.Task) bool { return strings.HasPrefix(t.Unknown, "node ") }
+func awaitsNode(t api.Task) bool { return unknownCode(t) == api.ReasonNodeSilent }
 
 // A silence tracks for how long the tasks of a wait have been unchanged while a Docker engine does not answer.
 type silence struct {

@@ -96,7 +96,7 @@ func (s Status) Outcome() Outcome {
 			} else {
 				bad++
 			}
-		case t.State == api.Pending && t.Reason != "" && !strings.HasPrefix(t.Reason, api.AwaitsNetwork):
+		case t.State == api.Pending && t.Reason != "" && reasonCode(t) != api.ReasonAwaitsNetwork:
 			refused++
 		default:
 			busy++
@@ -327,4 +327,4 @@ func taskText(t api.Task) string {
 }
 
 // replacedLater reports whether t is replaced as soon as its next instance can start.
-func replacedLater(t api.Task) bool { return strings.HasPrefix(t.Reason, api.NotYetReplaced) }
+func replacedLater(t api.Task) bool { return reasonCode(t) == api.ReasonNotYetReplaced }

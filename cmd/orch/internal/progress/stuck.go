@@ -2,7 +2,6 @@ package progress
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -25,11 +24,11 @@ type stuckMove struct {
 // lasts reports whether the move of t has been failing for so long that waiting is useless. It is called after each poll. Time in
 // which the volumes are being migrated never makes it true.
 func (s *stuckMove) lasts(now time.Time, t api.Task) bool {
-	if t.State == api.Running || t.State == api.Stopping || strings.HasPrefix(t.Reason, api.CopiesData) {
+	if t.State == api.Running || t.State == api.Stopping || reasonCode(t) == api.ReasonCopiesData {
 		s.waits = time.Time{}
 	}
 	switch {
-	case strings.HasPrefix(t.Reason, api.CopiesData):
+	case reasonCode(t) == api.ReasonCopiesData:
 	case t.Stays != "":
 		patience := stuckWait
 		if t.Stays == s.earlier {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -21,7 +20,7 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 		if t = withUnknown(t); hasFailed(t) {
 			failed = t.Attempt
 		}
-		if t.State == api.Running && t.Restarts < restarted.Restarts && strings.HasPrefix(t.Reason, api.NotRestarted) {
+		if t.State == api.Running && t.Restarts < restarted.Restarts && reasonCode(t) == api.ReasonNotRestarted {
 			refused = t.Reason
 		}
 		if t.State == api.Running && t.Unknown == "" && (t.Epoch > restarted.Epoch || t.Restarts >= restarted.Restarts) {

@@ -1,0 +1,62 @@
+package record
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/exitae337/orchestergo/peer/core/reason"
+)
+
+// This file has all that a node knows of the sentences in records of release 0.3.0 (585abb0) and earlier. The texts are literals,
+// since they must not follow a change of today's wording.
+
+// deriveKinds gives each sentence of a that has no kind the one that its words imply. Earlier releases write no kinds, and drop
+// those of a record that they write again.
+func (a *Assignment) deriveKinds() {
+	a.ReasonKind = cmp.Or(a.ReasonKind, kindOfReason(a.Reason))
+	a.AuctionKind = cmp.Or(a.AuctionKind, kindOfAuctionReason(a.AuctionReason))
+	a.MigrationKind = cmp.Or(a.MigrationKind, kindOfMigrationError(a.MigrationError))
+}
+
+func kindOfReason(text string) reason.Kind {
+	switch {
+	case text == "paused":
+		return reason.KindPaused
+	case strings.HasPrefix(text, "waits for the disk of its data: "):
+		return reason.KindAwaitsDisk
+	case strings.HasPrefix(text, "waits until it reaches enough other machines: "):
+		return reason.KindAwaitsQuorum
+	case strings.HasPrefix(text, "waits for the network of "):
+		return reason.KindAwaitsNetwork
+	case strings.HasPrefix(text, "not restarted: "):
+		return reason.KindNotRestarted
+	case strings.HasPrefix(text, "restarted in place: "):
+		return reason.KindRestarted
+	}
+	return ""
+}
+
+func kindOfAuctionReason(text string) reason.Kind {
+	if text == "first placement" {
+		return reason.KindFirstPlacement
+	}
+	// "n1 failed" or "n1 failed (how at when)", but not "attempt @2 failed: why" or "its last award was declined: it failed".
+	if node, rest, ok := strings.Cut(text, " failed"); ok && !strings.Contains(node, ": ") && (rest == "" || strings.HasPrefix(rest, " (")) {
+		return reason.KindOwnerFailed(node)
+	}
+	return ""
+}
+
+func kindOfMigrationError(text string) reason.Kind {
+	switch {
+	case strings.HasPrefix(text, "no copy is whole of "):
+		return reason.KindNoWholeCopy
+	case strings.Contains(text, reason.MoveCommand):
+		return reason.KindAdvisesMove
+	}
+	return ""
+}
+
+// CausedBy reports whether the failure of the task in slot k has caused the rollback. Only the sentence says so, since release 0.3.0
+// refuses to change a job whose record has a field that it does not know.
+func (r *Rollback) CausedBy(k SlotKey) bool { return strings.HasPrefix(r.Why, k.String()+": ") }
