@@ -51,7 +51,7 @@ const (
 	TableFull       Code = "table_full"       // the cluster has as many records as it can keep
 	TooMany         Code = "too_many"         // the node has too many open streams
 	Unauthorized    Code = "unauthorized"     // the token is missing or wrong, was removed, or has expired
-	// the role of the token does not allow it, or the request comes from a web page of another origin
+	// Forbidden says that the role of the token does not allow it, or that the request comes from a web page of another origin.
 	Forbidden     Code = "forbidden"
 	WrongHost     Code = "wrong_host"     // the header Host has a name that this node does not answer to
 	WrongMethod   Code = "wrong_method"   // the path does not have that method

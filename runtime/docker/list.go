@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// how long List waits for one inspection; an engine that is busy with a container does not answer for it
+	// inspectTime is how long List waits for one inspection. An engine that is busy with a container does not answer for it.
 	inspectTime    = 2 * time.Second
 	maxInspections = 8           // how many containers to inspect at the same time
 	eventTime      = time.Second // how long the engine may take to send its past events about one container

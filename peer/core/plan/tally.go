@@ -44,7 +44,8 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 				w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 				continue
 			}
-			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) || a != nil && a.State.Live() && higherRanksAreNew(w, higher) {
+			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) ||
+				a != nil && a.State.Live() && higherRanksAreNew(w, higher) {
 				t.open = append(t.open, i)
 			} else if w.Now.Sub(v.Since) >= v.Patience && !w.Now.Before(v.AskAt) {
 				t.ask = append(t.ask, i)

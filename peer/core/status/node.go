@@ -21,7 +21,7 @@ func Node(w *world.World, n *world.Node) api.Node {
 		Address: n.GossipAddress(), Version: n.Version, Status: OfNode(n),
 		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...),
 		Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
-		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(w, n)), Cordoned: n.Cordoned(),
+		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
 	if n.Record != nil {
@@ -54,7 +54,7 @@ func OfNode(n *world.Node) api.NodeStatus {
 }
 
 // driverFault says which drivers of n do not work, why, and since when. It returns "" if all work.
-func driverFault(w *world.World, n *world.Node) string {
+func driverFault(n *world.Node) string {
 	var first time.Time
 	for _, since := range n.LostDrivers {
 		if first.IsZero() || since.Before(first) {

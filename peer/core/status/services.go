@@ -144,7 +144,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 		if a == nil {
 			continue
 		}
-		why := cmp.Or(whyClosed(w, j, a), a.WhyUnhealthy())
+		why := cmp.Or(whyClosed(j, a), a.WhyUnhealthy())
 		if e := w.Earlier(j, k); e != nil && !a.Good() {
 			add(k, e.Epoch, e.Node, e.Listens, nil)
 			if out[len(out)-1].Ready {
@@ -168,13 +168,13 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 // ready. Health checks that the node makes itself use no names, so with those a task waits until it is healthy.
 func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	return whyClosed(w, j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open &&
+	return whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open &&
 		w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
 // whyClosed says why the attempt a can get no connections even if its node is alive: it is stopping, does not run, or is
 // paused. It returns nil otherwise.
-func whyClosed(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+func whyClosed(j *record.Job, a *record.Assignment) *reason.Reason {
 	switch {
 	case !j.Wants(a.Key.Slot), a.State == api.Stopping:
 		return reason.New(reason.Ending)

@@ -96,7 +96,7 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if a.Migration != "" {
 		why = reason.New(reason.Migrating, a.Migration)
 	}
-	setReason(t, cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(w, j, a), why))
+	setReason(t, cmp.Or(whyReplacedSoon(w, j, a.Key), w.WhyNoNetwork(j, a), whyUnproven(j, a), why))
 	t.Reason = reason.Join(t.Reason, whyNotRolledBack(w, j, a).String())
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
 	unknown := whyUnknown(w, j, a)
@@ -196,7 +196,7 @@ func EarlierRuns(w *world.World, j *record.Job, i int) (out []record.SlotKey) {
 
 // whyUnproven says what the attempt a still has to show before it counts as good: that it listens on a port, or that it
 // keeps running. It returns nil if there is nothing.
-func whyUnproven(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
+func whyUnproven(j *record.Job, a *record.Assignment) *reason.Reason {
 	if !a.Unproven() {
 		return nil
 	}
