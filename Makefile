@@ -2,7 +2,7 @@
 # `make demo` shows it, `make test` proves it.
 
 VERSION := $(shell git describe --tags --match 'v*' 2>/dev/null | sed 's/^v//')
-VERSION := $(or $(VERSION),0.1.0-dev)
+VERSION := $(or $(VERSION),0.4.0-dev)
 COMMIT  := $(or $(shell git rev-parse --short HEAD 2>/dev/null),unknown)
 
 # All is compiled in one way, or a fresh machine would compile every module anew for each

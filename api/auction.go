@@ -37,7 +37,7 @@ type SheetBid struct {
 	Terms     []Term    `json:"terms"` // the first score is the weighted mean of these
 	Free      Resources `json:"free"`  // what the node had free before the auction
 	HasImage  bool      `json:"has_image"`
-	StopFirst bool      `json:"stop_first"` // the node runs the old copy, and would stop it first
+	StopFirst bool      `json:"stop_first"` // the node runs the old task, and would stop it first
 	Refusal   *Refusal  `json:"refusal"`    // why the node takes no task, or no more of them
 	TookMS    float64   `json:"took_ms"`
 }

@@ -111,16 +111,16 @@ type Job struct {
 	UpdatedAt   time.Time   `json:"updated_at,omitzero"`
 	Coordinator NodeID      `json:"coordinator,omitempty"` // the node that places its tasks, as far as the node that answers knows
 	Status      *Status     `json:"status,omitempty"`
-	RolledBack  *RolledBack `json:"rolled_back,omitempty"` // why the job has an earlier form again; nil if a person wanted it so
+	RolledBack  *RolledBack `json:"rolled_back,omitempty"` // why the job has an earlier version again; nil if a person wanted it so
 
 	Durability *Durability `json:"durability,omitempty"` // only in the answer to a write that too few nodes have on disk yet
 	Plan       *Plan       `json:"plan,omitempty"`       // only in the answer to a dry run
 }
 
-// RolledBack says that a job went back to an earlier form by itself, since a task failed soon after
+// RolledBack says that a job went back to an earlier version by itself, since a task failed soon after
 // the job was changed.
 type RolledBack struct {
-	From   uint64 `json:"from"` // the generation that failed
+	From   uint64 `json:"from"` // the version that failed
 	Reason string `json:"reason"`
 }
 
@@ -165,7 +165,7 @@ func JobStates() []JobState {
 type Status struct {
 	State   JobState `json:"state"`
 	Wanted  int      `json:"wanted"`  // how many tasks the job should have
-	Running int      `json:"running"` // includes tasks whose earlier copy still runs, and those whose agent restarts
+	Running int      `json:"running"` // includes tasks whose old container still runs, and those whose agent restarts
 	Pending int      `json:"pending"` // tasks that wait for a node, are starting, or were lost with their node
 	Failed  int      `json:"failed"`
 	Reason  string   `json:"reason,omitempty"` // why some tasks do not run
@@ -292,13 +292,13 @@ func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 // UpdateConfig says how tasks are replaced when their job changes. Names and values are those of
 // Compose. What is empty has the usual value.
 type UpdateConfig struct {
-	// Monitor is how long a task in a new form has to run, and to be healthy, before it counts as good; 10s by default.
+	// Monitor is how long a task of a new version has to run, and to be healthy, before it counts as good; 10s by default.
 	Monitor *Duration `json:"monitor,omitempty"`
-	// Order is "start-first" (the default), which stops the old copy of a task when the new one is good, or "stop-first", which
+	// Order is "start-first" (the default), which stops the old task when the new one is good, or "stop-first", which
 	// stops it before the new one starts.
 	Order string `json:"order,omitempty"`
 	// FailureAction says what happens when a new task fails before it is good: "rollback" (the default) gives the job its earlier
-	// form again, "pause" replaces no more tasks, and "continue" goes on.
+	// version again, "pause" replaces no more tasks, and "continue" goes on.
 	FailureAction string `json:"failure_action,omitempty"`
 	// MaxFailureRatio is the share of the tasks that may fail before the failure action applies; 0 by default.
 	MaxFailureRatio float64 `json:"max_failure_ratio,omitempty"`

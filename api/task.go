@@ -103,7 +103,7 @@ type Task struct {
 	CreatedAt    time.Time  `json:"created_at"`
 	StartedAt    *time.Time `json:"started_at"`
 	FinishedAt   *time.Time `json:"finished_at"`
-	// Unproven says that the task runs in a new form, and not yet for as long as its job's update.monitor says.
+	// Unproven says that the task runs a new version of its job, and not yet for as long as the job's update.monitor says.
 	Unproven     bool   `json:"unproven,omitempty"`
 	Serving      *Copy  `json:"serving,omitempty"`       // an earlier attempt that keeps running until this one runs
 	Health       string `json:"health,omitempty"`        // of a running task with health checks: "starting", "healthy" or "unhealthy"

@@ -87,7 +87,7 @@ type PlanSlot struct {
 	Node      NodeID  `json:"node"` // the node that would get it; empty if none would
 	NodeName  string  `json:"node_name"`
 	Score     float64 `json:"score"`      // of the node's bid, if the task would be created or moved
-	StopFirst bool    `json:"stop_first"` // the old copy would have to stop before the new one starts
+	StopFirst bool    `json:"stop_first"` // the old task would have to stop before the new one starts
 	Reason    string  `json:"reason"`     // why it would be moved, or why no node would take it
 }
 
@@ -106,6 +106,6 @@ type Generation struct {
 	Image      string    `json:"image"`
 	Digest     string    `json:"digest,omitempty"` // which image of that name; empty if each node decides
 	Replicas   int       `json:"replicas"`
-	Reason     string    `json:"reason,omitempty"` // why it failed, or why the job went back to this form by itself
+	Reason     string    `json:"reason,omitempty"` // why it failed, or why the job went back to this version by itself
 	Changed    []string  `json:"changed"`          // the fields that differ from the next older version in this list
 }

@@ -48,7 +48,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(float64(len(jobs)), "orch_jobs", "Jobs in the cluster that are not removed.")
 	for _, s := range taskStates {
 		send(prometheus.GaugeValue, float64(states[s]), "orch_tasks",
-			"Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an earlier copy serves.",
+			"Wanted slots in the cluster, by the state of their tasks, as this node sees it; running are also those that an old task serves.",
 			prometheus.Labels{"state": string(s)})
 	}
 	for _, h := range []runtime.Health{runtime.HealthStarting, runtime.Healthy, runtime.Unhealthy} {

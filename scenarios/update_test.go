@@ -29,7 +29,7 @@ func TestUpdateThatCrashes(t *testing.T) {
 	before := pids()
 
 	failed := types(6, "update", "web", "--", "sh", "-c", "sleep 2; exit 3")
-	says(t, "the update", failed.Stderr, "The job went back to its earlier form", "exited with code 3")
+	says(t, "the update", failed.Stderr, "The job went back to its earlier version", "exited with code 3")
 	for _, p := range before {
 		if err := syscall.Kill(p, 0); err != nil {
 			t.Errorf("process %d of the old version: %v", p, err)
@@ -41,7 +41,7 @@ func TestUpdateThatCrashes(t *testing.T) {
 		t.Errorf("then the processes are %d, want %d as before", after, before)
 	}
 	history := types(0, "history", "web", "-o", "wide")
-	says(t, "the history", history.Stdout, "generation 2 failed: web.", "exited with code 3")
+	says(t, "the history", history.Stdout, "version 2 failed: web.", "exited with code 3")
 	events := types(0, "events", "--since", "5m")
-	says(t, "the events", events.Stdout, "web goes back, since generation 2 failed")
+	says(t, "the events", events.Stdout, "web goes back, since version 2 failed")
 }

@@ -123,7 +123,7 @@ func TestFirstRelease(t *testing.T) {
 	}
 	refused, err := lab.Orch(ctx, "scale", "--api", n1.APIAddr(), "web=7")
 	must(t, err)
-	if want := "runs the first release of orch: upgrade it to the second release (commit 3bdc99b) first"; refused.Code == 0 ||
+	if want := "runs orch 0.1.0 (a3dea1c): upgrade it to 0.2.0 (3bdc99b) first"; refused.Code == 0 ||
 		!strings.Contains(refused.Stderr, want) {
 		t.Errorf("orch scale: got %+v, want %q", refused, want)
 	}
@@ -147,7 +147,7 @@ func TestFirstRelease(t *testing.T) {
 	}
 	eventually(ctx, t, "the others say that the old node has to be upgraded", 20*time.Second, func(ctx context.Context) error {
 		c, err := n1.Service().Cluster(ctx)
-		if err == nil && !strings.Contains(fmt.Sprint(c.Alarms), "node n3 at "+n3.GossipAddr()+" runs the first release") {
+		if err == nil && !strings.Contains(fmt.Sprint(c.Alarms), "node n3 at "+n3.GossipAddr()+" runs orch 0.1.0 (a3dea1c)") {
 			err = fmt.Errorf("there are %v", c.Alarms)
 		}
 		return err

@@ -140,7 +140,7 @@ function confirmChange(c) {
       const answer = await c.act(input.value);
       if (!answer.ok) throw new Error(await fault(answer));
       box.close();
-      say('Done. The page shows how it goes on.');
+      say('Done. The dashboard shows how it goes on.');
       refresh(0);
     } catch (e) {
       problem.textContent = e instanceof Error ? e.message : String(e);

@@ -224,7 +224,7 @@ function broken(e) {
   const where = $('broken');
   if (!where) return;
   const why = e instanceof TypeError ? 'The node does not answer' : String(e instanceof Error ? e.message : e);
-  where.textContent = `${why}. This page shows how things were at ${clock.format(lost)}. It tries again every few seconds; orch ui on another machine opens the page there.`;
+  where.textContent = `${why}. The dashboard shows how things were at ${clock.format(lost)}. It tries again every few seconds; orch ui on another machine opens it there.`;
   where.hidden = false;
   $('live')?.setAttribute('class', 'dot off');
 }

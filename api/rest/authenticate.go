@@ -28,7 +28,7 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who calle
 	}
 	if !who.known && !sameOrigin(r) {
 		return who, api.Errorf(api.Forbidden, "a web page of another origin cannot use this API").
-			WithHint("if this is the page of orch behind a proxy, open it with orch ui --url and its address")
+			WithHint("if this is the dashboard of orch behind a proxy, open it with orch ui --url and its address")
 	}
 	return who, nil
 }

@@ -52,7 +52,7 @@ var (
 // Routes about the node that answers.
 var (
 	getIndex = route{id: "getIndex", method: "GET", path: "/{$}", media: textOnly, handle: (*Server).index,
-		about: "this page; browsers, which accept text/html, get one that shows the cluster"}
+		about: "this page; browsers, which accept text/html, get the dashboard"}
 	getOpenAPI = route{id: "getOpenAPI", method: "GET", path: "/openapi.json", out: map[string]any{}, handle: (*Server).openAPI,
 		about: "the description of this API as OpenAPI 3.0"}
 	getHealth = route{id: "getHealth", method: "GET", path: pathHealth,

@@ -17,8 +17,8 @@ func newHistoryCommand(env *cli.Env) *cobra.Command {
 	var l cli.ListFlags
 	cmd := &cobra.Command{
 		Use:   "history JOB",
-		Short: "List the generations of a job that the node asked knows of",
-		Long: `List the generations of a job, newest first: the current one, the one before it, and
+		Short: "List the versions of a job that the node asked knows of",
+		Long: `List the versions of a job, newest first: the current one, the one before it, and
 up to 16 more that the node that is asked has seen. It keeps them when it restarts, and
 deletes them when the job is removed.
 
@@ -27,10 +27,10 @@ it came, if that has a name (orch api-token).
 
 If only the digest has changed, the job runs another image of the same name.
 
-A generation has the state failed if the job went back from it by itself, and -o wide
+A version has the state failed if the job went back from it by itself, and -o wide
 says why. orch logs still has what its tasks wrote.
 
-A generation with the state void was overwritten by another one, written at the same
+A version with the state void was overwritten by another one, written at the same
 time, as can happen on the two sides of a network partition.`,
 		Example: `  orch history web
   orch history web -o json`,
@@ -73,7 +73,7 @@ func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
 	return output.Printer[api.Generation]{
 		Name: func(g api.Generation) string { return g.ETag },
 		Columns: []output.Column[api.Generation]{
-			{Head: "GEN", Key: "generation", Cell: func(g api.Generation) string { return strconv.FormatUint(g.Generation, 10) }},
+			{Head: "VERSION", Key: "generation", Cell: func(g api.Generation) string { return strconv.FormatUint(g.Generation, 10) }},
 			{Head: "ETAG", Key: "etag", Cell: func(g api.Generation) string { return g.ETag }},
 			{Head: "WRITTEN", Key: "time", Age: true, Cell: func(g api.Generation) string { return output.Ago(env.Now(), g.Time) },
 				Value: func(g api.Generation) string { return output.Timestamp(g.Time) }},

@@ -57,7 +57,7 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("filtered: got %s", got.text())
 	}
 	call(nil, setup{env: env, args: strings.Fields("run --name web --stable 0 nginx")}).want(t, exit.Refused,
-		"the name is taken (generation 4")
+		"the name is taken (version 4")
 	got := call(nil, setup{env: env, args: strings.Fields("ps nosuch")})
 	got.want(t, exit.NotFound, "error: cannot list tasks: there is no job nosuch\nhint: orch jobs")
 	env["ORCH_TOKEN"] = "wrong"

@@ -34,7 +34,7 @@ func newLogsCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the output of tasks",
 		Long: `Print the output of tasks. For a job, or several, the lines of all tasks are sorted by
 time. web.0 is a task; web.0@2 is an earlier attempt at it, as long as its node has it.
-If a job has gone back to its earlier form, the lines of the attempts that failed are there too.
+If a job has gone back to its earlier version, the lines of the attempts that failed are there too.
 
 --grep prints only the lines that have a text, and -n then counts only these. Each machine
 searches its own logs, also those of attempts that have failed in the last day. As with

@@ -17,7 +17,7 @@ func newDrainCommand(env *cli.Env) *cobra.Command {
 		Use:   "drain NODE...|self",
 		Short: "Move the tasks of nodes away, and give them no new ones",
 		Long: `Move the tasks of nodes to other nodes, and wait until the last has gone. Each task runs
-elsewhere before its old copy stops. The nodes take no tasks until orch node resume,
+elsewhere before it stops here. The nodes take no tasks until orch node resume,
 even after they restart.
 
 A task that no other node takes stays, and drain says so. --timeout ends the waiting, not

@@ -42,7 +42,7 @@ func TestRefusals(t *testing.T) {
 		{"node resume nosuch", address, right, exit.NotFound, "cannot resume nosuch", "orch nodes"},
 		{"node rm nosuch", address, right, exit.NotFound, "cannot forget nosuch", "orch nodes"},
 		{"node rm vps1", address, right, exit.Refused, "node vps1 is alive", "orch node drain"},
-		{"run --name web nginx", address, right, exit.Refused, "cannot run web: the name is taken (generation 4", "--name"},
+		{"run --name web nginx", address, right, exit.Refused, "cannot run web: the name is taken (version 4", "--name"},
 
 		{"ps", address, "wrong", exit.Forbidden, "cannot list tasks", "ORCH_TOKEN"},
 		{"ps", address, "", exit.Forbidden, "cannot list tasks", "ORCH_TOKEN"},

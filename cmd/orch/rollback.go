@@ -26,16 +26,16 @@ func newRollbackCommand(env *cli.Env) *cobra.Command {
 		return untilReached(ctx, j, before, old)
 	}
 	return ch.register(&cobra.Command{
-		Use:   "rollback JOB [GENERATION]",
+		Use:   "rollback JOB [VERSION]",
 		Short: "Give a job the specification that it had before",
-		Long: `Give a job the specification of an earlier generation: the one before the current, or
+		Long: `Give a job the specification of an earlier version: the one before the current, or
 that with the given number or ETag. orch history lists them. This is an update like any
-other, so orch rollback once more undoes it. Tasks that still run in the old form stay.`,
+other, so orch rollback once more undoes it. Tasks that still run that version stay.`,
 		Example: `  orch rollback web
   orch rollback web 3`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 2 {
-				return exit.Usagef("%q: give one job and one generation", args[2])
+				return exit.Usagef("%q: give one job and one version", args[2])
 			}
 			if len(args) == 2 {
 				which = args[1]
@@ -69,7 +69,7 @@ func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Writte
 		}
 	}
 	if which == "" {
-		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier generation of it").
+		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it").
 			WithHint("orch history %s lists those it knows; other nodes may know more", name)
 	}
 	old, err := c.Generation(ctx, name, which)

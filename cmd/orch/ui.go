@@ -29,8 +29,8 @@ func newUICommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "ui",
 		SuggestFor: []string{"dashboard", "web", "gui"},
-		Short:      "Open the page that shows the whole cluster",
-		Long: `Open the page that shows the whole cluster: logs, what runs where and why, and what
+		Short:      "Open the dashboard of the whole cluster",
+		Long: `Open the dashboard of the whole cluster: logs, what runs where and why, and what
 happened. Every node has it, at the address of its API. orch ui prints the address, and
 opens it if this machine has a browser.
 
@@ -73,7 +73,7 @@ func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 			Hint: "give a node with this version: orch --api HOST:PORT ui"}
 	}
 	if err != nil {
-		return fmt.Errorf("cannot open the page: %w", err)
+		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	if socket, ok := strings.CutPrefix(node.Address(), "unix://"); ok && u.url == "" {
 		return u.proxy(ctx, socket)

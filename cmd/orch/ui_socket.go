@@ -16,15 +16,15 @@ import (
 func (u *uiCommand) proxy(ctx context.Context, socket string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		return fmt.Errorf("cannot open the page: %w", err)
+		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	secret := "/" + rand.Text()
 	s := &http.Server{Handler: http.StripPrefix(secret, toSocket(socket)), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
-	fmt.Fprintln(u.env.Stderr, "The page works until Ctrl-C.")
+	fmt.Fprintln(u.env.Stderr, "The dashboard works until Ctrl-C.")
 	u.open("http://" + l.Addr().String() + secret + "/")
 	if err := s.Serve(l); ctx.Err() == nil {
-		return fmt.Errorf("cannot go on to show the page: %w", err)
+		return fmt.Errorf("cannot go on to show the dashboard: %w", err)
 	}
 	return nil
 }

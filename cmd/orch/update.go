@@ -57,7 +57,7 @@ kind, and --port-rm removes one port.
 Tasks are replaced one after the other, or --max-parallel at a time. An old task stops when
 the new one has run for as long as --update-monitor says, and listens on the published
 ports on which the old one does. Until then no other task is replaced. If the new one fails,
-or does not get so far within its --start-timeout, the job goes back to its earlier form by
+or does not get so far within its --start-timeout, the job goes back to its earlier version by
 itself, and update ends with exit code 6; --update-failure-action pause leaves it as it is.
 
 If both cannot run at the same time, since they write to the same data or need the same
@@ -68,7 +68,7 @@ is no new one, nothing changes, and update says so.
 
 --replicas and labels restart no task. --constraint and --max-per-node move those that
 run where they may not. A batch job starts over. One with a schedule does not: its
-next run is in the new form, and what runs now goes on.
+next run has the new version, and what runs now goes on.
 
 If somebody else changes the same field of the job at the same time, update ends with
 exit code 4 and overwrites nothing.`,
@@ -171,7 +171,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		theirs := old.Differs(*stale.Current)
 		both := slices.DeleteFunc(old.Differs(job), func(field string) bool { return !slices.Contains(theirs, field) })
 		if len(both) > 0 {
-			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (generation %d)",
+			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (version %d)",
 				strings.Join(both, " and "), stale.Current.Generation).
 				WithHint("orch inspect %s shows what it is now; repeat the update if it is still wanted", name)
 		}

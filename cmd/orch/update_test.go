@@ -191,7 +191,7 @@ func TestUpdateBesideAnother(t *testing.T) {
 	}{
 		"another field": {func(j *api.Job) { j.Replicas = 1 }, 0, "put web if 1-x, put web if 9-y", ""},
 		"the same field": {func(j *api.Job) { j.Image = "other" }, exit.Refused, "put web if 1-x",
-			"error: cannot update web: somebody else changed its image meanwhile (generation 9)"},
+			"error: cannot update web: somebody else changed its image meanwhile (version 9)"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			f, _ := rollingWeb()
@@ -261,7 +261,7 @@ func TestAdviceAfterAFailedUpdate(t *testing.T) {
 		got := waited(t, f, "update web --image ngnix")
 		want := fmt.Sprintf("orch rollback web %d\n", before)
 		if goesBack {
-			want = "The job went back to its earlier form, since web.0: no such image."
+			want = "The job went back to its earlier version, since web.0: no such image."
 		}
 		got.want(t, exit.Failed, "web.0 failed on n1: no such image", want).wantTook(t, 0, time.Minute)
 	}

@@ -18,7 +18,7 @@ import (
 
 // The linker sets version and commit in a release.
 var (
-	version = "0.1.0-dev"
+	version = "0.4.0-dev"
 	commit  = ""
 )
 

@@ -60,7 +60,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}
 		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) ||
-			!strings.Contains(c.World(now).NotReady.String(), "upgrade it to the second release (commit 3bdc99b) first")) {
+			!strings.Contains(c.World(now).NotReady.String(), "upgrade it to 0.2.0 (3bdc99b) first")) {
 			t.Errorf("%s: it says %q, want that n2 has to be upgraded", tt.name, c.World(now).NotReady.String())
 		}
 	}

@@ -216,7 +216,7 @@ func (c *Core) LoadHistory(job string, b []byte) (needed bool, err error) {
 			bad = fmt.Errorf("it names job %.80q", j.Spec.Name)
 		}
 		if bad != nil {
-			err = errors.Join(err, fmt.Errorf("generation %d: %w", line.Stamp.Minor, bad))
+			err = errors.Join(err, fmt.Errorf("version %d: %w", line.Stamp.Minor, bad))
 			continue
 		}
 		if line.ETag == cur.ETag { // the table lost the write that followed

@@ -81,7 +81,7 @@ var Kinds = []Kind{
 	{"wait", "waits until a job is in a state, or lets a fault last for a time", "for", []Key{
 		{Name: "job", About: "name of the job", Type: jobType, set: jobKey.set},
 		{Name: "is",
-			About: "running: all its tasks run, in their latest form, on nodes that can be reached; running once: and no task has a second copy; gone: none is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
+			About: "running: all its tasks run, in their latest version, on nodes that can be reached; running once: and no task runs twice; gone: none is left", Type: wordType, Words: []string{"running", "running once", "gone"}, set: func(s *Step, v any) { s.Is = v.(string) }},
 		{Name: "within", About: "how long that may take, by default 60s; if it takes longer, the run ends and counts as not repaired",
 			Type: durationType, set: func(s *Step, v any) { s.Within = v.(time.Duration) }},
 		{Name: "for", About: "how long a fault lasts; not for waiting until something has happened",
@@ -105,11 +105,11 @@ type Measure struct {
 var Measures = []Measure{
 	{"noticed", "time from a fault until another node reports it", "s"},
 	{"repaired", "time from a fault until all tasks run on nodes that can be reached; 0 if none was missing", "s"},
-	{"started", "time from run, scale or update until all tasks run in that form", "s"},
+	{"started", "time from run, scale or update until all tasks run that version", "s"},
 	{"merged", "time from the end of a cut until no task runs twice", "s"},
 	{"incomplete", "time in which any task was missing, after the job had been complete once", "s"},
 	{"task-seconds lost", "for how long tasks were missing, added up for all of them, after the job had been complete once", "s"},
-	{"task-seconds twice", "time in which a second copy of a task ran, added up for all tasks", "s"},
+	{"task-seconds twice", "time in which a task ran twice, added up for all tasks", "s"},
 	{"moves", "how often a task started on another node than before", ""},
 }
 

@@ -57,7 +57,7 @@ func (k key) ifSELinux() key {
 var keys = []key{
 	honoured("name", ""),
 	refused("models", "orch runs no models"),
-	refused("jobs", "orch has no timed jobs"),
+	refused("jobs", "write a service with x-orch-schedule, or with deploy.mode replicated-job"),
 
 	honoured("services", ""),
 	needless("services.name", ""),
@@ -347,15 +347,16 @@ var keys = []key{
 	needless("services.deploy.rollback_config", "a rollback works like an update"),
 
 	honoured("networks", ""),
-	needless("networks.name", ""),
+	honoured("networks.name", "services on networks of the same name reach each other by short names, also those of other projects"),
 	honoured("networks.driver", "`bridge` and `overlay`; others are refused if a service uses them"),
-	needless("networks.external", "the service db of the project shop is db.shop for other projects"),
+	honoured("networks.external", "the name does not get the project as a prefix, so projects can share the network. " +
+"It need not exist in Docker. `host` and `none` set the network mode"),
 	needless("networks.attachable", ""),
 	needless("networks.labels", ""),
 	needless("networks.enable_ipv4", ""),
 	ignored("networks.internal", "its services can reach the Internet: if they must not, forbid that in the firewall of the machines"),
 	ignored("networks.driver_opts", "orch has one network for all"),
-	ignored("networks.enable_ipv6", "tasks have IPv4 addresses"),
+	ignored("networks.enable_ipv6", "tasks have IPv6 if the engine of their machine has it: set ipv6 in its daemon.json"),
 	ignored("networks.ipam", "a task gets its address from its machine: use the name of the service"),
 
 	honoured("volumes", "named PROJECT_VOLUME, as with docker compose, and made on the machine where a task first needs it"),

@@ -14,7 +14,7 @@ import (
 func (e *Editor) nameTaken(old *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), old)
 	return &api.Error{
-		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (generation %d)", old.Spec.Name, old.Version()),
+		Code: api.JobExists, Detail: fmt.Sprintf("the name %s is taken (version %d)", old.Spec.Name, old.Version()),
 		Current: &job, Hint: TakenHint(old.Spec.Name),
 	}
 }
@@ -27,7 +27,7 @@ func TakenHint(name string) string {
 // stale returns the error that job j does not meet the precondition of a write, such as an ETag.
 func (e *Editor) stale(j *record.Job, now time.Time) error {
 	job := status.Job(e.World(now), j)
-	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at generation %d, ETag %s",
+	err := api.Errorf(api.Stale, "job %s does not meet the condition of the request: it is at version %d, ETag %s",
 		j.Spec.Name, j.Version(), j.ETag).
 		WithHint("look at it again, and repeat what is still wanted")
 	err.Current = &job

@@ -103,7 +103,7 @@ func (r Replaced) Encode(cluster string) ([]byte, error) {
 	for _, v := range r {
 		b, err := json.Marshal(v.Job)
 		if err != nil {
-			return nil, fmt.Errorf("encode generation %d of job %s: %w", v.Version(), v.Spec.Name, err)
+			return nil, fmt.Errorf("encode version %d of job %s: %w", v.Version(), v.Spec.Name, err)
 		}
 		f.Versions = append(f.Versions, savedVersion{v.Stamp, v.ETag, v.Void, b})
 	}

@@ -327,7 +327,7 @@ const (
 	NetworkOwnerPorts Code = "uses the network of %s: its ports are reached by that name"
 	NoPorts           Code = "names no port: -p PORT says on which one it listens"
 	NodeSilent        Code = "is on a node that does not answer: %s"
-	NotProved         Code = "is new, and the copy before it goes on until it has proved itself"
+	NotProved         Code = "is new, and the old task goes on until this one has proved itself"
 	Ending            Code = "is being stopped"
 	HasEnded          Code = "has ended: %s"
 	NotRunning        Code = "does not run yet (%s)"
@@ -347,7 +347,7 @@ const (
 		"orch move %s %s starts the task there with an empty one"
 	DiskMissing Code = "waits for the disk of its data: nothing is mounted at %s. If the data are in that directory now, " +
 		"orch move %s %s starts it with them"
-	FailedTwice    Code = "generation %d failed too, so it waits for another update or orch restart %s"
+	FailedTwice    Code = "version %d failed too, so it waits for another update or orch restart %s"
 	RunsClockWrong Code = "its tasks run at most once, and only node %s may begin the next run, whose clock is wrong: " +
 		"set that clock right"
 	RunsAwarderAway Code = "its tasks run at most once, and only node %s may begin the next run, which is away; " +

@@ -52,10 +52,10 @@ func TestReconcileEnds(t *testing.T) {
 			a.Health, a.HealthyAt, h.Health = runtime.Unhealthy, w.Now, runtime.Unhealthy
 		}, nil},
 		{"after an update that failed", and(ends("always", 1), back),
-			[]string{"report web.0@2 failed: exited with code 1; generation 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
+			[]string{"report web.0@2 failed: exited with code 1; version 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
 		{"at once after an update that failed",
 			and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].State = api.Starting }),
-			[]string{"report web.0@2 failed: exited with code 1; generation 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
+			[]string{"report web.0@2 failed: exited with code 1; version 3 failed too, so it waits for another update or orch restart web [c2] (failed) (over)"}},
 		{"long after an update that failed", and(ends("always", 1), func(w *localWorld) { back(w); w.Slots[w.job.Slot(0)].Replaces = "" }),
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 	})

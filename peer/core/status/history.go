@@ -33,7 +33,7 @@ func History(w *world.World, j *record.Job) []api.Generation {
 		g.Writer = record.WriterID(v.Stamp)
 		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
 		if v.Rollback != nil {
-			g.Reason = fmt.Sprintf("generation %d failed: %s", v.Rollback.From, v.Rollback.Why)
+			g.Reason = fmt.Sprintf("version %d failed: %s", v.Rollback.From, v.Rollback.Why)
 		}
 		if i+1 < len(all) {
 			g.Changed = changedFields(all[i+1].Job, v.Job)

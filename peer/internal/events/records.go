@@ -116,7 +116,7 @@ func tasksOf(j api.Job) string {
 // whatChanged returns how a version differs from the one before, in words.
 func whatChanged(before, after *record.Job) string {
 	if after.Rollback != nil {
-		return fmt.Sprintf("goes back, since generation %d failed: %s", after.Rollback.From, after.Rollback.Why)
+		return fmt.Sprintf("goes back, since version %d failed: %s", after.Rollback.From, after.Rollback.Why)
 	}
 	if skipped := after.Timer.Skipped; !skipped.IsZero() && !skipped.Equal(before.Timer.Skipped) {
 		return fmt.Sprintf("skips its run of %s, since the one before still goes on", skipped.UTC().Format(time.RFC3339))

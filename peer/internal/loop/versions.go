@@ -29,7 +29,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 	dir := filepath.Join(l.cfg.Dir.Path, identity.Replaced)
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.log.WithError(err).Warn("the earlier generations of jobs cannot be read")
+		l.log.WithError(err).Warn("the earlier versions of jobs cannot be read")
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name())
@@ -41,7 +41,7 @@ func (l *Loop) loadReplaced(c *core.Core) {
 				needed, err = c.LoadHistory(job, b)
 			}
 			if err != nil {
-				log.WithError(err).Warn("some earlier generations of job " + job + " cannot be read")
+				log.WithError(err).Warn("some earlier versions of job " + job + " cannot be read")
 			}
 		}
 		if needed {
@@ -68,7 +68,7 @@ func (l *Loop) beginSaveReplaced(c *core.Core) func(context.Context) {
 		for _, job := range jobs {
 			if err := l.saveReplaced(job); err != nil {
 				l.log.WithError(err).WithField("job", job).
-					Warn("the earlier generations of the job cannot be stored, so this node may not know them after a restart")
+					Warn("the earlier versions of the job cannot be stored, so this node may not know them after a restart")
 			}
 		}
 		l.state.Update(func(*core.Core) { l.savesReplaced = false })

@@ -217,7 +217,7 @@ func (rq *Requests) Generation(_ context.Context, name, which string) (api.Job, 
 	}
 	spec := status.Version(w, j, which)
 	if spec == nil {
-		return api.Job{}, api.Errorf(api.JobNotFound, "generation %.80q of job %s is not known to node %s", which, name, rq.cfg.Name).
+		return api.Job{}, api.Errorf(api.JobNotFound, "version %.80q of job %s is not known to node %s", which, name, rq.cfg.Name).
 			WithHint("orch history %s lists those that are; other nodes may know others", name)
 	}
 	return *spec, nil

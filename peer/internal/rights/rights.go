@@ -193,7 +193,7 @@ func (c *Cluster) versions() iter.Seq2[*Job, *api.Job] {
 
 func unknownVersion(who api.Token, job string) error {
 	return api.Errorf(api.Forbidden,
-		"a task of job %s runs in an earlier form that this node does not know, and that may have more than token %s allows", job, who.Name).
+		"a task of job %s runs an earlier version that this node does not know, and that may have more than token %s allows", job, who.Name).
 		WithHint("wait until the task is replaced, or ask another node")
 }
 

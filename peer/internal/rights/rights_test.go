@@ -102,7 +102,7 @@ func TestMayStore(t *testing.T) {
 		"a job whose old task has more":  {job("shop", "tamed", newImage), "needs host-namespaces"},
 		"the network of a job with more": {job("shop", "new", lentBy("shop-vpn")), "shares its network with shop-vpn"},
 		"that of an old task with more":  {job("shop", "new", lentBy("shop-tamed")), "needs host-namespaces"},
-		"that of an unknown task":        {job("shop", "new", lentBy("shop-vague")), "earlier form"},
+		"that of an unknown task":        {job("shop", "new", lentBy("shop-vague")), "earlier version"},
 		"the lender of a job with more":  {job("shop", "lender", newImage), "shares its network with shop-guest"},
 
 		"write what a job with more reads": {

@@ -204,7 +204,7 @@ func (x *run) wait(ctx context.Context, s experiment.Step) error {
 			if n := c.Missing(s.Job); n > 0 {
 				return fmt.Errorf("%d of %d tasks are missing", n, c.Wanted(s.Job))
 			}
-			return errors.New("tasks run in an old form, or on a node that drains")
+			return errors.New("tasks run an old version, or on a node that drains")
 		case s.Is == "running once":
 			n, err := x.duplicates(limited)
 			if err == nil && n > 0 {

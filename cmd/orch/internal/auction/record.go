@@ -149,7 +149,7 @@ func note(b api.SheetBid) string {
 		}
 	}
 	if b.StopFirst {
-		notes = append(notes, "would first stop its old copy")
+		notes = append(notes, "would first stop the old task")
 	}
 	if b.Refusal != nil {
 		why := b.Refusal.Reason + Retry(*b.Refusal)

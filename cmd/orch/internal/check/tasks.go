@@ -105,7 +105,7 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 			c.add(t.Node, Finding{
 				Kind: Unsettled, Rule: "template", Job: t.Job, Task: t.ID,
 				Found:    "made of an earlier specification (" + t.TemplateHash + ")",
-				Expected: "to be replaced by one of generation " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
+				Expected: "to be replaced by one of version " + fmt.Sprint(j.Generation) + " (" + j.Template + ")",
 			})
 		}
 		return

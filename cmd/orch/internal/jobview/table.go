@@ -33,7 +33,7 @@ func Printer(env *cli.Env) output.Printer[api.Job] {
 			{Head: "RUNNING", Cell: RunningText},
 			{Key: "running", Cell: status(func(s *api.Status) string { return strconv.Itoa(s.Running) })},
 			{Key: "wanted", Cell: status(func(s *api.Status) string { return strconv.Itoa(s.Wanted) })},
-			{Head: "GEN", Key: "generation", Cell: func(j api.Job) string { return strconv.FormatUint(j.Generation, 10) }},
+			{Head: "VERSION", Key: "generation", Cell: func(j api.Job) string { return strconv.FormatUint(j.Generation, 10) }},
 			{Head: "UPDATED", Key: "updated_at", Age: true, Cell: func(j api.Job) string { return output.Ago(env.Now(), j.UpdatedAt) },
 				Value: func(j api.Job) string { return output.Timestamp(j.UpdatedAt) }},
 			{Head: "STATUS", State: true, Cell: func(j api.Job) string { return StatusText(j) + scheduledText(env.Now(), j) }},

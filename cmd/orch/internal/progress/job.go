@@ -107,7 +107,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		}
 		return exit.Status(exit.Failed)
 	case RolledBack:
-		j.end(s, "The job went back to its earlier form, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
+		j.end(s, "The job went back to its earlier version, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
 		return exit.Status(exit.Failed)
 	case Silent:
 		j.end(s, "This goes on by itself when the engine answers. orch nodes · orch explain %s", name)
