@@ -51,14 +51,13 @@ const (
 	TableFull       Code = "table_full"       // the cluster has as many records as it can keep
 	TooMany         Code = "too_many"         // the node has too many open streams
 	Unauthorized    Code = "unauthorized"     // the token is missing or wrong, was removed, or has expired
-	// Forbidden says that the role of the token does not allow it, or that the request comes from a web page of another origin.
-	Forbidden     Code = "forbidden"
-	WrongHost     Code = "wrong_host"     // the header Host has a name that this node does not answer to
-	WrongMethod   Code = "wrong_method"   // the path does not have that method
-	WrongMedia    Code = "wrong_media"    // the body is not application/json
-	NotAcceptable Code = "not_acceptable" // the header Accept allows no media type that the answer can have
-	NotFound      Code = "not_found"      // there is no such path
-	Internal      Code = "internal"       // something went wrong in orch
+	Forbidden       Code = "forbidden"        // the token's role does not allow it, or the request comes from a page of another origin
+	WrongHost       Code = "wrong_host"       // the header Host has a name that this node does not answer to
+	WrongMethod     Code = "wrong_method"     // the path does not have that method
+	WrongMedia      Code = "wrong_media"      // the body is not application/json
+	NotAcceptable   Code = "not_acceptable"   // the header Accept allows no media type that the answer can have
+	NotFound        Code = "not_found"        // there is no such path
+	Internal        Code = "internal"         // something went wrong in orch
 )
 
 // FieldError says what is wrong with one field of a request body.

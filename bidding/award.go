@@ -163,7 +163,8 @@ func (a *Auction) send(s *sentAward, now time.Time) Effect {
 	for _, p := range s.slots {
 		of := a.slots[p.Slot]
 		aw.Slots = append(aw.Slots, AwardSlot{
-			Slot: p.Slot, Epoch: of.Epoch, Failures: of.Failures, Record: of.Record, Pin: of.Pin, Reason: of.Reason, ReasonCode: of.ReasonCode,
+			Slot: p.Slot, Epoch: of.Epoch, Failures: of.Failures, Record: of.Record,
+			Pin: of.Pin, Reason: of.Reason, ReasonCode: of.ReasonCode,
 			Won: explainWin(a.rows[p.row]), StopFirst: p.StopFirst,
 		})
 	}

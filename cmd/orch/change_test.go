@@ -258,6 +258,19 @@ func TestLeaveIsForOneMachine(t *testing.T) {
 	}
 }
 
+// The last node would wait in silence for a place for its tasks.
+func TestLeaveOfTheLastNode(t *testing.T) {
+	for nodes, want := range map[int]bool{1: true, 2: false} {
+		f := exampleCluster()
+		f.nodes = f.nodes[:nodes]
+		f.nodes[0].Self, f.nodes[0].Tasks, f.nodes[nodes-1].Status = true, 2, api.NodeReady
+		got := inTime(t, f, setup{args: []string{"leave"}})
+		if warned := strings.Contains(got.text(), "no other node is ready"); warned != want {
+			t.Errorf("with %d ready nodes: got %s, want a warning: %t", nodes, got.text(), want)
+		}
+	}
+}
+
 // If an agent hangs, commands do not wait for ever.
 func TestAnAgentThatStandsStill(t *testing.T) {
 	for _, line := range []string{"leave", "restart web.0"} {

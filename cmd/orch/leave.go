@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 func newLeaveCommand(env *cli.Env) *cobra.Command {
@@ -43,6 +44,10 @@ If ORCH_API has several addresses, only the first is asked.`,
 				if err != nil {
 					return fmt.Errorf("cannot leave: %w", err)
 				}
+				if !force && node.Tasks > 0 && isLastNode(limited, c, node) {
+					fmt.Fprintf(env.Stderr, "no other node is ready to take the tasks of %s: remove their jobs, or run orch leave --force. "+
+						"orch node resume %[1]s calls the leave off\n", output.Clean(node.Name))
+				}
 				if err := cli.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil || len(stay) == 0 {
 					return err
 				}
@@ -65,4 +70,10 @@ func volumesOn(ctx context.Context, c cli.Client, node api.Node) (names []string
 		}
 	}
 	return names
+}
+
+// isLastNode reports whether no other node is ready. It reports false on an error.
+func isLastNode(ctx context.Context, c cli.Client, node api.Node) bool {
+	all, err := c.Nodes(ctx)
+	return err == nil && !slices.ContainsFunc(all, func(n api.Node) bool { return n.ID != node.ID && n.Status == api.NodeReady })
 }

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -284,5 +285,15 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 		if got := w.Condition(j, j.Slot(0)); got != tt.want {
 			t.Errorf("%s: got condition %d, want %d", tt.name, got, tt.want)
 		}
+	}
+}
+
+// A user who names no node for a task whose volumes orch can migrate is not told to copy them by hand.
+func TestMoveWithoutANode(t *testing.T) {
+	c := newCopying(t, 0, "3", func(*api.Job) {})
+	_, err := c.Volumes().Move(c.Job("db").Slot(0), api.Node{}, c.now)
+	var got *api.Error
+	if want := "orch move db.0 NODE takes its volumes along"; !errors.As(err, &got) || got.Hint != want {
+		t.Errorf("got %#v, want the hint %q", err, want)
 	}
 }

@@ -78,7 +78,8 @@ func (r *Reason) Kind() Kind {
 // advisesMove reports whether r, or a reason among its facts, says how to go on with orch move after a migration has failed.
 func (r *Reason) advisesMove() bool {
 	switch r.code {
-	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime, ReplicaDamaged, StartsEmpty, StartsOld, StartsFree, OnlyOldData:
+	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime,
+		ReplicaDamaged, StartsEmpty, StartsOld, StartsFree, OnlyOldData:
 		return true
 	}
 	return slices.ContainsFunc(r.facts, func(fact any) bool {

@@ -372,6 +372,7 @@ const (
 		"remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
 	TryVolumes      = "orch volume ls lists them"
 	TryCordon       = "orch node cordon keeps new tasks from a node, and orch node drain has its tasks move"
+	TryMoveWithData = "orch move %s NODE takes its volumes along"
 	TryCopyData     = "copy the data to another node first, while the job is stopped; then orch move %s NODE"
 	TrySecrets      = "orch secret ls lists them"
 	TryFewSecrets   = "orch secret ls lists them, and orch secret rm removes those that are not needed"

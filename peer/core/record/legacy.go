@@ -41,7 +41,8 @@ func kindOfAuctionReason(text string) reason.Kind {
 		return reason.KindFirstPlacement
 	}
 	// "n1 failed" or "n1 failed (how at when)", but not "attempt @2 failed: why" or "its last award was declined: it failed".
-	if node, rest, ok := strings.Cut(text, " failed"); ok && !strings.Contains(node, ": ") && (rest == "" || strings.HasPrefix(rest, " (")) {
+	if node, rest, ok := strings.Cut(text, " failed"); ok &&
+		!strings.Contains(node, ": ") && (rest == "" || strings.HasPrefix(rest, " (")) {
 		return reason.KindOwnerFailed(node)
 	}
 	return ""

@@ -18,7 +18,8 @@ func decodeSlot(t *testing.T, fields map[string]string) *record.Assignment {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := record.DecodeAssignment(gossip.Record{Key: "a/db/1/0", Value: value, Stamp: gossip.Stamp{Major: 1, Mid: "n", Writer: "n.boot"}})
+	a, err := record.DecodeAssignment(gossip.Record{Key: "a/db/1/0",
+		Value: value, Stamp: gossip.Stamp{Major: 1, Mid: "n", Writer: "n.boot"}})
 	if err != nil {
 		t.Fatal(err)
 	}

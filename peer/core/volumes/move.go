@@ -52,6 +52,9 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	case h == nil && len(old) == 0:
 		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
 			WithHint(reason.TryCordon)
+	case to.ID == "" && h != nil && w.AnyUp(h) && !h.Fenced && w.WhyNotMigratable(j, k) == nil:
+		return nil, api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to", h.Why, k).
+			WithHint(reason.TryMoveWithData, k)
 	case to.ID == "" && h != nil && w.AnyUp(h):
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.Why, k).
 			WithHint(reason.TryCopyData, k)

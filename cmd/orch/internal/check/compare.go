@@ -79,8 +79,8 @@ func Compare(s Snapshot) []Finding {
 	}
 	for _, t := range s.Tasks {
 		if t.Home != "" && t.Desired != "stopped" {
-			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID, Found: "runs only there, since its data is",
-				Expected: "another home (orch move), or a mount that is :ro or --scratch, if it is to move"})
+			c.add(t.Home, Finding{Kind: Bound, Rule: "home", Job: t.Job, Task: t.ID, Found: "runs where its data are, which is no fault",
+				Expected: "orch move " + t.ID + " NODE, only if it is to run elsewhere"})
 		}
 	}
 	c.checkTables()

@@ -119,7 +119,8 @@ func Hint(err error) string {
 	case !errors.As(err, &e):
 		return ""
 	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's hint is for HTTP clients
-		return "put the token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE (orch token --api, on a node, prints it)"
+		return "put a token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE " +
+			"(on a node, orch api-token create makes one, and orch token --api prints that of admins)"
 	case e.Hint != "":
 		return e.Hint
 	}
