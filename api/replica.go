@@ -28,8 +28,7 @@ func normalizeCopies(j *Job) {
 	j.FailoverAfter = cmp.Or(j.FailoverAfter, defaultFailoverAfter)
 }
 
-// keepCopies gives j, if it asks for no replicas of its volumes, the number and the times of old, provided that the volumes of j
-// can be replicated.
+// keepCopies gives j the Copies, CopyEvery and MaxPause of old, if j.Copies is 0 and the volumes of j can be replicated.
 func keepCopies(j *Job, old Job) {
 	if old.Copies != 0 && j.Copies == 0 && j.whyNotReplicable() == "" {
 		j.Copies, j.CopyEvery, j.MaxPause = old.Copies, old.CopyEvery, old.MaxPause

@@ -45,8 +45,8 @@ func (w *World) BoundNodes(j *record.Job, k record.SlotKey) *Holders {
 	return w.DataHolders(j, k)
 }
 
-// DataHolders returns the nodes that have all of the own data of slot k of j, or nil if it has none. A slot of a global job
-// is bound to its node in the same way, with or without data.
+// DataHolders returns the nodes that have all data of slot k of j, or nil if it has none. Data of its sidecars do not count. For a
+// global job it returns the slot's own node, with or without data.
 func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 	if j == nil {
 		return nil

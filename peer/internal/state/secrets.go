@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// sealPause is how long a node waits at least before each try to seal values with a new secret of the cluster. It waits up to twice as
-// long.
+// sealPause is the least time that a node waits before each try to encrypt users' secrets anew, after the cluster's secret was
+// rotated. It waits up to twice as long.
 const sealPause = 5 * time.Second
 
 // Unseal decrypts the value of a secret, which was sealed with the present secret of the cluster or with an earlier one.
