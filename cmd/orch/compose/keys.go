@@ -349,8 +349,8 @@ var keys = []key{
 	honoured("networks", ""),
 	honoured("networks.name", "services on networks of the same name reach each other by short names, also those of other projects"),
 	honoured("networks.driver", "`bridge` and `overlay`; others are refused if a service uses them"),
-	honoured("networks.external", "the name does not get the project as a prefix, so projects can share the network. " +
-"It need not exist in Docker. `host` and `none` set the network mode"),
+	honoured("networks.external", "the name does not get the project as a prefix, so projects can share the network. "+
+		"It need not exist in Docker. `host` and `none` set the network mode"),
 	needless("networks.attachable", ""),
 	needless("networks.labels", ""),
 	needless("networks.enable_ipv4", ""),

@@ -79,7 +79,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		return exit.Status(exit.Waiting)
 	case err == nil && quiet.why != "":
 		w.say("%s has not moved: %s. Its old container may still write there. "+
-"It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
+			"It moves when the engine answers, or when that machine is switched off", moved.ID, quiet.why)
 		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
 		w.say("%s does not run there yet after %s: %s", moved.ID, w.Timeout, cmp.Or(last.Stays, last.Reason))
