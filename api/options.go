@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// The formats in which jobs are stored. The first release knows only FormatOne, the second one also FormatTwo, and the third
-// one also FormatThree. A node leaves a job of a format that it does not know alone: it neither places nor runs its tasks.
+// The formats in which jobs are stored. Version 0.1.0 knows only FormatOne, 0.2.0 also FormatTwo, and 0.3.0 also
+// FormatThree. A node leaves a job of a format that it does not know alone: it neither places nor runs its tasks.
 const (
 	FormatOne   = 1
 	FormatTwo   = 2
@@ -45,7 +45,7 @@ func optionTable() []option {
 			values: []laterValue{
 				{format: FormatTwo, keep: keepHostIPs},
 				{format: FormatThree, in: func(j Job) bool { return len(j.Ports) > 64 }}, // earlier nodes refuse so many
-				{ // the second release would open the port on all addresses
+				{ // version 0.2.0 would open the port on all addresses
 					format: FormatThree, in: anyPort(func(p Port) bool { return p.Ingress() && p.HostIP != "" }),
 				},
 				{format: FormatThree, in: anyPort(func(p Port) bool { return p.ProxyProtocol }), keep: keepProxyProtocol},
@@ -66,8 +66,8 @@ func optionTable() []option {
 			values: []laterValue{
 				{format: FormatTwo, keep: keepVolumeDrivers},
 				{format: FormatThree, in: anyVolume(func(v Volume) bool { return v.Data != "" }), keep: keepVolumeData},
-				{format: FormatThree, in: anyVolume(Volume.hasLocalPlugin)}, // the second release would start tasks without their data
-				{format: FormatThree, in: anyVolume(Volume.OfCopy)},         // the second release knows no such type
+				{format: FormatThree, in: anyVolume(Volume.hasLocalPlugin)}, // version 0.2.0 would start tasks without their data
+				{format: FormatThree, in: anyVolume(Volume.OfCopy)},         // version 0.2.0 knows no such type
 			},
 		},
 		{
@@ -167,7 +167,7 @@ func optionTable() []option {
 		{
 			field: "healthcheck", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateHealthcheck,
 			normalize: func(j *Job) { j.Healthcheck = j.Healthcheck.spec() },
-			values: []laterValue{{ // the second release would not find the port after a host name
+			values: []laterValue{{ // version 0.2.0 would not find the port after a host name
 				format: FormatThree, in: func(j Job) bool { return j.Healthcheck.HTTP != "" && j.Healthcheck.HTTP[0] != ':' },
 			}},
 		},
@@ -182,7 +182,7 @@ func optionTable() []option {
 		{field: "time_zone"}, // the row of schedule checks and keeps it
 		{
 			field: "restart", essential: true, check: Job.validateRestart,
-			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // the second release would restart the tasks for ever
+			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // version 0.2.0 would restart the tasks for ever
 		},
 		{
 			field: "stop_timeout", effect: replacesTasks, essential: true,
@@ -213,7 +213,7 @@ func optionTable() []option {
 		{
 			field: "on_partition", essential: true,
 			check: func(j Job, bad *fieldErrors) { checkChoice(bad, "on_partition", j.OnPartition, "replace", "freeze") },
-			values: []laterValue{{ // the second release does not pin a task whose data is on the network
+			values: []laterValue{{ // version 0.2.0 does not pin a task whose data is on the network
 				format: FormatThree, in: func(j Job) bool { return j.Frozen() && slices.ContainsFunc(j.WrittenVolumes(), Volume.Anywhere) },
 			}},
 		},

@@ -26,7 +26,7 @@ type Port struct {
 }
 
 // String returns what templates of --format print for a port, such as {80 8080 tcp host}. The
-// address is appended only if there is one, so that scripts for the first release still work.
+// address is appended only if there is one, so that scripts for version 0.1.0 still work.
 func (p Port) String() string {
 	fields := []any{p.Target, p.Published, p.Protocol, p.Mode}
 	if p.HostIP != "" {

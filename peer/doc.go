@@ -19,7 +19,7 @@
 //
 // Requests and loop do not import each other. They meet in the state, which keeps the core to itself:
 //
-//   - State.View returns a snapshot of all that the node knows. It never changes, and any goroutine may read it.
+//   - State.View returns a snapshot of all that the node knows. It needs no lock, but is for one goroutine at a time.
 //   - State.Update runs a function with exclusive access to the core, and then puts the records that the core has written into the
 //     table. State.Read does the same for a function that only asks. These functions must not block.
 //   - State.WriteJob stores a change of a job, and State.WriteRecords other records, and both wait for the disks. When the table has

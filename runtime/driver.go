@@ -130,7 +130,7 @@ const (
 	// Proven labels were signed by their node for this container, or are stored where
 	// nobody else writes.
 	Proven Proof = ""
-	// Unsigned labels have no signature, as in the first release, but fit the container's
+	// Unsigned labels have no signature, as in version 0.1.0, but fit the container's
 	// name.
 	Unsigned Proof = "unsigned"
 	// Copied labels do not fit the container's name, or were signed for another container.

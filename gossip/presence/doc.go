@@ -68,7 +68,7 @@
 //
 // Two nodes whose releases have no version of the protocol in common cannot exchange anything. Such
 // a node is refused when it joins, even through a third node that could talk with both.
-// [Membership.VersionConflicts] lists such pairs. Nodes of the first release are kept out in the same way,
+// [Membership.VersionConflicts] lists such pairs. Nodes of version 0.1.0 are kept out in the same way,
 // whatever they speak: see Config.Outdated.
 //
 // # Limits

@@ -72,7 +72,7 @@ type Config struct {
 	BookPath string   // file of the peer book; "" for none
 	Seeds    []string // addresses to dial besides those in the peer book, as long as no living member is known there
 
-	// Outdated reports whether a node with these tags is of the first release, which is kept out of
+	// Outdated reports whether a node with these tags is of version 0.1.0, which is kept out of
 	// the cluster although it speaks the same version of the protocol. Nil for none.
 	Outdated func(tags map[string]string) bool
 

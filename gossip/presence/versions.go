@@ -74,7 +74,7 @@ func (g versionFilter) self() members.Member {
 	return self
 }
 
-// read converts a node of memberlist. One of the first release gets no versions, so that it has none in
+// read converts a node of memberlist. A node of orch 0.1.0 gets no protocol versions, so that it has none in
 // common with this node.
 func (g versionFilter) read(n *memberlist.Node) (members.Member, bool) {
 	tags := map[string]string{}

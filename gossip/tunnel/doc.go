@@ -5,7 +5,7 @@
 // stream of libp2p, so it is encrypted, and no port is open but that of the nodes.
 //
 // Datagrams go over streams too, one session for each sender ([Tunnel.DialSession]). Each arrives whole, or not at
-// all. Nodes of the second release refuse such streams.
+// all. Nodes of version 0.2.0 refuse such streams.
 //
 // # The data connection
 //

@@ -176,7 +176,7 @@ func (c *Core) Plant(m Faults) {
 // SetRandom replaces Config.Random. Only tests do that.
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 
-// World returns a snapshot of what this node knows now. It never changes, so it can be read while the Core goes on.
+// World returns a snapshot of what this node knows now. One goroutine at a time can read it while the Core goes on.
 func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)) }
 
 // view returns what this node knows now, like World, but shares the Core's state: the result is valid only until the Core changes.

@@ -92,8 +92,8 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 	return nil
 }
 
-// outdated returns the reason that a member runs the first release and has to be upgraded before this node can act, or nil. That holds
-// even if this node has compared tables with others, since nodes of the second release still work with that member. An outdated node
+// outdated returns the reason that a member runs version 0.1.0 and has to be upgraded before this node can act, or nil. That holds
+// even if this node has compared tables with others, since nodes of version 0.2.0 still work with that member. An outdated node
 // holds nobody up if it is no member, or if nodes of this release act already.
 func (c *Core) outdated(now time.Time) *reason.Reason {
 	for _, a := range c.cfg.Cluster.Apart() {

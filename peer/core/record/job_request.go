@@ -51,7 +51,7 @@ const SignaturePrefix = "by "
 // SignatureOf returns the entry for Job.Keys that says that the version with stamp s was written with the named token. It is
 // bound to the stamp, so an entry that a later version inherits says nothing about that version.
 //
-// The name has no field of its own, since nodes of the second release refuse to change a job whose record has an unknown field,
+// The name has no field of its own, since nodes of version 0.2.0 refuse to change a job whose record has an unknown field,
 // whereas they pass on these entries.
 func SignatureOf(s gossip.Stamp, token string) UsedKey {
 	b, _ := json.Marshal(s) // plain values: cannot fail
@@ -83,7 +83,7 @@ func Signatures(keys []UsedKey) (out []UsedKey) {
 //
 // A job can come to reach more than it did when it was stored: a node that was away has a volume of the same name, or the job
 // whose network it uses changes to the host's. So the node of each task checks the rights again. They are no field of the record,
-// since nodes of the second release refuse to change a job with an unknown field.
+// since nodes of version 0.2.0 refuse to change a job with an unknown field.
 const ConfinementPrefix = "within "
 
 // Creator returns the token to whose rights the job is limited, without its projects, or nil if an admin has stored the job. See

@@ -16,7 +16,7 @@ const RunsPrefix = "e/"
 // them.
 //
 // A batch job runs again as a new incarnation, and the table forgets the slots of the one before. So this record says which
-// incarnations were runs of one job. Nodes keep the containers of these runs for their logs. Nodes of the second release pass the
+// incarnations were runs of one job. Nodes keep the containers of these runs for their logs. Nodes of version 0.2.0 pass the
 // record on, and remove the containers at once.
 type Runs struct {
 	Runs []EarlierRun `json:"runs"` // oldest first

@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// TokenPrefix begins the key of every API token in the table. Nodes of the second release pass these records on, but accept none
+// TokenPrefix begins the key of every API token in the table. Nodes of version 0.2.0 pass these records on, but accept none
 // of the tokens.
 const TokenPrefix = "t/"
 

@@ -61,7 +61,7 @@ type Volume struct {
 	Incarnation int64 `json:"made,omitempty"`
 
 	// Replica says that this volume is a replica, which the primary's node keeps up to date. Priority is [GivenUp] then, so that
-	// nodes of the second release, which know no replicas, start no task on it either.
+	// nodes of version 0.2.0, which know no replicas, start no task on it either.
 	Replica bool `json:"copy,omitempty"`
 	// SnapshotTime is the instant whose data a replica has, as its node recorded when the primary was away. It is zero if that is
 	// not known, or the replica is incomplete.

@@ -38,7 +38,7 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 	}
 	job := api.Job{Type: j.Spec.Type, Template: j.Hash}
 	var failed, waits *reason.Reason
-	if j.Lifecycle().AtMostOnce { // in a job that the first release stored, tasks are replaced despite the policy
+	if j.Lifecycle().AtMostOnce { // in a job that version 0.1.0 stored, tasks are replaced despite the policy
 		job.Restart = j.Spec.Restart
 	}
 	s := job.StatusOf(func(yield func(api.Task) bool) {

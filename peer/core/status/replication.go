@@ -45,7 +45,7 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 // divergedVolume returns the name of the volume in which the old primary of a volume has kept its diverged data since the
 // failover, or "".
 func divergedVolume(w *world.World, volume string, failover *record.Failover) string {
-	if name := world.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as the third release names it
+	if name := world.AsideName(volume, w.NameOf(failover.Node), failover.At); len(w.Volumes(name)) > 0 { // as version 0.3.0 names it
 		return name
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
@@ -115,7 +115,7 @@ func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
 	return nil
 }
 
-// whyUpgrade advises to upgrade a node of the third release that has the primary or a replica of the data of slot k, since
+// whyUpgrade advises to upgrade a node of version 0.3.0 that has the primary or a replica of the data of slot k, since
 // that release overwrites diverged data. It returns nil if there is no such node.
 func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
 	for _, name := range w.GroupOf(k).Volumes {

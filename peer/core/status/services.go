@@ -117,7 +117,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 	named := j.Spec.UDPPorts()
 	add := func(k record.SlotKey, epoch uint64, node api.NodeID, listens string, why *reason.Reason) {
 		udp := named
-		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // the second release does not proxy UDP
+		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // version 0.2.0 does not proxy UDP
 			udp = nil
 		}
 		if n := w.Node(node); !n.Up() {

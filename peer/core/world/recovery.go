@@ -181,7 +181,7 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 			if v.Replica {
 				until = v.SnapshotTime
 			}
-			if until.IsZero() { // the second release does not record it: assume that the tasks left when the primary was created
+			if until.IsZero() { // version 0.2.0 does not record it: assume that the tasks left when the primary was created
 				until = time.UnixMilli(int64(v.Stamp.Major))
 				if primary != nil && primary.Stamp.Major > v.Stamp.Major {
 					until = time.UnixMilli(int64(primary.Stamp.Major))

@@ -23,7 +23,7 @@ const (
 	TagTasks     = "t" // the number of tasks
 	TagZone      = "z"
 	TagReads     = "r"  // the newest format of a job's record that the node reads
-	TagKeeps     = "k"  // set if the node keeps diverged data rather than overwrite it; the third release does not
+	TagKeeps     = "k"  // set if the node keeps diverged data rather than overwrite it; version 0.3.0 does not
 	TagTableLost = "l"  // "1" while the node's table is lost
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
@@ -47,7 +47,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks]) // shown to users, and nothing else
 }
 
-// IsFirstRelease reports whether a node that gossips these tags runs the first release of orch. All later ones set
+// IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set
 // [TagReads].
 func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
 

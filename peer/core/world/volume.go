@@ -22,7 +22,7 @@ func (w *World) PrimaryOf(name string) *record.Volume {
 	return record.PrimaryOf(w.Volumes(name))
 }
 
-// PrimaryFor is like [World.PrimaryOf] for slot k of j, but corrects nodes of the second release. Those record the data of
+// PrimaryFor is like [World.PrimaryOf] for slot k of j, but corrects nodes of version 0.2.0. Those record the data of
 // every volume driver but Docker's own as being on the network. If j says that the volume stays on its node, the primary is
 // where the task ran last.
 func (w *World) PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume {
@@ -162,7 +162,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 	return group
 }
 
-// CanMigrate reports whether the node is up and can send and receive volumes. Nodes of the second release cannot.
+// CanMigrate reports whether the node is up and can send and receive volumes. Nodes of version 0.2.0 cannot.
 func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
 
 // WhyNotMigratable says why the volumes of slot k of j cannot migrate to another node, or returns nil if the table shows no

@@ -96,7 +96,7 @@ var (
 	Auctions = Op[SlotRequest, AuctionsResponse]{name: "auctions", protocol: readProtocol}
 	// Logs streams the log of one attempt from the node that ran it.
 	Logs = Op[LogsRequest, LogsResponse]{name: "logs", protocol: logsProtocol, lasts: LogsRequest.follows}
-	// GrepLogs is Logs with a text to search for. It has a name of its own, since nodes of the second release would ignore the text
+	// GrepLogs is Logs with a text to search for. It has a name of its own, since nodes of version 0.2.0 would ignore the text
 	// in a request for Logs and send all lines. They refuse this operation.
 	GrepLogs = Op[LogsRequest, LogsResponse]{name: "grep logs", protocol: logsProtocol, lasts: LogsRequest.follows}
 )

@@ -72,7 +72,7 @@ func tooMany(node string) *api.Error {
 		node, MaxRequestsPerNode, MaxLogStreamsPerNode, MaxRequests, MaxLogStreams)
 }
 
-// ServesUsers reports whether a node serves the protocol in which users read. Nodes of the first release do not.
+// ServesUsers reports whether a node serves the protocol in which users read. Nodes of version 0.1.0 do not.
 func (e *Endpoint) ServesUsers(id peer.ID) bool {
 	served, err := e.Host.Peerstore().SupportsProtocols(id, readProtocol)
 	return err == nil && len(served) > 0

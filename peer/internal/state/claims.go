@@ -21,7 +21,7 @@ import (
 // as the node's if its labels are signed, if a record of the node names its id, or if its id was
 // noted.
 //
-// Agents of the first release did not sign labels. Their containers are noted when they are first
+// Agents of version 0.1.0 did not sign labels. Their containers are noted when they are first
 // listed, and again if such an agent has run here since. A container that only counts because a
 // record names it is noted too, since it has to be stopped once the record names another.
 
@@ -31,7 +31,7 @@ type claims struct {
 	others map[string]map[string]bool // ids in the last list that do not count, so that each is logged once
 }
 
-// openClaims reads the ids of the containers that count as this node's. A data directory of the first release has none.
+// openClaims reads the ids of the containers that count as this node's. A data directory of version 0.1.0 has none.
 func (s *State) openClaims() {
 	s.claims = claims{noted: map[string][]string{}, others: map[string]map[string]bool{}}
 	b, err := os.ReadFile(s.Config.Dir.File(identity.Containers))

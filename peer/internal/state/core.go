@@ -12,7 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
-// View returns a snapshot of all that this node knows now. It never changes, and may be kept and read by any goroutine.
+// View returns a snapshot of all that this node knows now. The caller owns it and may keep it while the core goes on.
+// Only one goroutine at a time may use it, since it fills caches.
 func (s *State) View() *world.World {
 	s.lock()
 	defer s.unlock()

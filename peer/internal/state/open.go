@@ -141,7 +141,7 @@ func (s *State) AlivePeers() []peer.ID {
 }
 
 // admits reports whether this node compares tables with that boot of another one. A node that is, or may be, a clone admits nobody. Nodes
-// of the first release, which gossip keeps out, connect all the same. Before such a node has said its boot, it is known by the protocol
+// of version 0.1.0, which gossip keeps out, connect all the same. Before such a node has said its boot, it is known by the protocol
 // that it lacks.
 func (s *State) admits(id peer.ID, boot string) bool {
 	if s.Membership.Excluded() {

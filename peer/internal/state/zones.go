@@ -11,6 +11,7 @@ var zones sync.Map
 
 // Zone returns the time zone of that name. It reads the file of each zone only once, since the core asks under the node's lock
 // whenever it decodes a job with a schedule. Names that are no zone are not remembered, so records cannot fill the memory.
+// New rules of a zone that was already read take effect when the agent restarts.
 func Zone(name string) (*time.Location, error) {
 	if z, ok := zones.Load(name); ok {
 		return z.(*time.Location), nil

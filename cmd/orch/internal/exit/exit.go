@@ -120,7 +120,7 @@ func Hint(err error) string {
 		return ""
 	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's hint is for HTTP clients
 		return "put a token of the API into ORCH_TOKEN, or the name of a file with it into ORCH_TOKEN_FILE " +
-			"(on a node, orch api-token create makes one, and orch token --api prints that of admins)"
+			"(on a node, orch api-token create NAME --role ROLE makes one, and orch token --api prints that of admins)"
 	case e.Hint != "":
 		return e.Hint
 	}
