@@ -1,0 +1,72 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// AlertKind says what is wrong. Later releases may add kinds.
+type AlertKind string
+
+// Kinds of alerts about nodes.
+const (
+	AlertNodeAway     AlertKind = "node_away"     // a member is dead, or cannot be told from dead
+	AlertNodeCutOff   AlertKind = "node_cut_off"  // a node lives, and does not reach others
+	AlertEngineDown   AlertKind = "engine_down"   // the engine of a node does not answer
+	AlertDiskLow      AlertKind = "disk_low"      // a disk of a node is full or nearly so
+	AlertClockOff     AlertKind = "clock_off"     // the clock of a node differs from those of the others
+	AlertNodeTwin     AlertKind = "node_twin"     // two agents have the key of one node
+	AlertPortClosed   AlertKind = "port_closed"   // a node cannot open an ingress port
+	AlertVersionsVary AlertKind = "versions_vary" // the members have run different versions for more than a day
+)
+
+// Kinds of alerts about jobs.
+const (
+	AlertTaskUnserved  AlertKind = "task_unserved"  // a task that should run does not
+	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check
+	AlertTaskCrashing  AlertKind = "task_crashing"  // a task ends again and again
+	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and went back
+	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed
+	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run did not take place
+	AlertImageMissing  AlertKind = "image_missing"  // no node and no registry has the image of a job
+)
+
+// Kinds of alerts about data.
+const (
+	AlertCopyOld      AlertKind = "copy_old"       // a copy of a volume is no longer kept current
+	AlertCopyDamaged  AlertKind = "copy_damaged"   // a copy of a volume differs from its checksums
+	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job asks for
+	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else wait for a decision
+)
+
+// An Alert is something that needs a person's attention.
+type Alert struct {
+	ID      string    `json:"id"` // the same on every node, for as long as the alert lasts
+	Kind    AlertKind `json:"kind"`
+	About   string    `json:"about"`             // its subject, such as "node n2", "job web" or "volume db_data"
+	Node    string    `json:"node,omitempty"`    // the name of the node that it concerns
+	Project string    `json:"project,omitempty"` // of Job
+	Job     string    `json:"job,omitempty"`     // the job that it concerns
+	Task    string    `json:"task,omitempty"`    // the task that it concerns, or the first of several
+	Volume  string    `json:"volume,omitempty"`  // the volume that it concerns
+	Since   time.Time `json:"since"`             // when it began, as far as the node that answers knows
+	Message string    `json:"message"`           // what is wrong, in one sentence; it has no output of tasks
+	Command string    `json:"command"`           // the command that helps; it deletes no data
+	// Dismissible is set if the alert is about a past event. It ends with the next good run or update, or when it is dismissed.
+	Dismissible bool `json:"dismissible,omitempty"`
+}
+
+// Dismissal selects the alerts to dismiss.
+type Dismissal struct {
+	IDs []string `json:"ids,omitempty"` // none selects all that are dismissible
+}
+
+// An Alerter is a Service that knows what needs attention.
+type Alerter interface {
+	// Alerts lists what needs attention now: first nodes, then data, then jobs, and each of these by About.
+	// It fails with NotReady while the node does not know the cluster yet, so an empty list means that all is well.
+	Alerts(ctx context.Context) ([]Alert, error)
+	// DismissAlerts ends alerts about past events on all nodes, and returns them. It fails with Invalid, and
+	// dismisses nothing, if d names an alert that does not exist or is not dismissible.
+	DismissAlerts(ctx context.Context, d Dismissal) ([]Alert, error)
+}
