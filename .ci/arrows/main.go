@@ -58,6 +58,7 @@ var arrows = map[string][]string{
 	},
 	"cmd/orch/internal/output":   {},
 	"cmd/orch/internal/progress": {"api", "api/rest", "cmd/orch/internal/exit", "cmd/orch/internal/output"},
+	"cmd/orch/internal/ssh":      {},
 	"cmd/orch/internal/text":     {},
 	"cmd/orch/internal/token":    {"cmd/orch/internal/exit", "cmd/orch/internal/text", "peer/identity"},
 	"gossip":                     {"gossip/wire"},
