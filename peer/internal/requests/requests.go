@@ -29,6 +29,7 @@ type Requests struct {
 	images       *images.Images   // nil if this node transfers no images
 	commands     *p2p.StreamLimit // limits the commands that users run in tasks of this node
 	meter        meter            // measures what this machine uses
+	alerts       alertList        // what needs attention
 	quarantineMu sync.Mutex       // held while the files of quarantined jobs are read and written
 	nextSecretMu sync.Mutex       // held while the next secret of the cluster is read or written
 }

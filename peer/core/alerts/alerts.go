@@ -1,0 +1,70 @@
+// Package alerts says what needs a person's attention.
+//
+// [List] makes the one list that commands, the dashboard, metrics and messages show. It has two sources. The world has what the table
+// and gossip say. What only one node can see, such as a port that it cannot open, is a [Condition] in that node's report. Reports do
+// not go through the table, since the disk of their node may be full.
+//
+// Nothing here does I/O or reads a clock.
+package alerts
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Input is what alerts are made of.
+type Input struct {
+	World *world.World
+	// Reports has the latest conditions of each node, this one included. Those of a node that does not answer stay as they were. A
+	// node that has never reported, as one of an earlier release, has no entry.
+	Reports map[api.NodeID][]Condition
+	// Before is the previous result of List, or nil.
+	Before []api.Alert
+}
+
+// List returns what needs attention, in the order of [api.Alerter], and never nil. An alert that is also in in.Before keeps the Since that
+// it has there. One whose beginning nobody knows begins now.
+func List(in Input) []api.Alert {
+	all := append([]api.Alert{}, aboutNodes(in)...)
+	all = append(all, aboutJobsAndData(in)...)
+	began := make(map[string]time.Time, len(in.Before))
+	for _, a := range in.Before {
+		began[a.ID] = a.Since
+	}
+	for i := range all {
+		a := &all[i]
+		if since, ok := began[a.ID]; ok {
+			a.Since = since
+		} else if a.Since.IsZero() || a.Since.After(in.World.Now) {
+			a.Since = in.World.Now
+		}
+		a.Since = a.Since.UTC().Truncate(time.Second)
+	}
+	slices.SortFunc(all, func(a, b api.Alert) int {
+		return cmp.Or(cmp.Compare(section(a.Kind), section(b.Kind)), cmp.Compare(a.About, b.About), cmp.Compare(a.ID, b.ID))
+	})
+	return all
+}
+
+// section returns the place of a kind in the list: first nodes, then data, then jobs.
+func section(kind api.AlertKind) int {
+	switch kind {
+	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside:
+		return 1
+	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertRolledBack,
+		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing:
+		return 2
+	}
+	return 0
+}
+
+// ID returns the id of an alert, such as "port_closed/Je13fT97/443". The parts tell it from others of its kind. They have to be the same
+// on all nodes, and for as long as the alert lasts.
+func ID(kind api.AlertKind, parts ...string) string {
+	return strings.Join(append([]string{string(kind)}, parts...), "/")
+}
