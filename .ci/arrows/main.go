@@ -83,6 +83,7 @@ var arrows = map[string][]string{
 		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "runtime",
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
+	"peer/core/alerts": {"api", "peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/world"},
 	"peer/core/change": {
 		"api", "gossip", "peer/core/action", "peer/core/index", "peer/core/reason", "peer/core/record", "peer/core/status",
 		"peer/core/world", "peer/internal/rights",
@@ -135,6 +136,7 @@ var arrows = map[string][]string{
 		"gossip/replica", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
 		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images",
 		"peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
+		"peer/core/alerts",
 	},
 	"peer/internal/rights": {"api"},
 	"peer/internal/rpc": {
@@ -227,7 +229,7 @@ var arrows = map[string][]string{
 var pure = []string{
 	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
 	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
-	"peer/core/world",
+	"peer/core/world", "peer/core/alerts",
 }
 
 // impure are the packages of the standard library that pure ones must not import.

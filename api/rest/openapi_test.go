@@ -114,6 +114,7 @@ var examples = map[string]any{
 	"Event":              oneEvent(),
 	"NamedService":       oneService(),
 	"MissingImage":       oneMissingImage(),
+	"Alert":              oneAlert(),
 	"Verification":       verified()[1],
 	"VolumeCopy":         oneVolume(),
 	"Secret":             oneSecret(),

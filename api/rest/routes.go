@@ -283,6 +283,8 @@ func routes() []route {
 		listUsage.route, listContainersOfNode.route, listComposeOfNode.route, getDigestOfNode.route,
 		listNodesSeenByNode.route, listAsideOfNode.route, restoreJob.route,
 
+		listAlerts.route,
+
 		getCluster.route, joinCluster.route, rotateSecret.route, getEvents, leaveCluster.route,
 	}
 }
