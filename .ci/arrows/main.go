@@ -212,6 +212,7 @@ var arrows = map[string][]string{
 	"scenarios/experiment/live":         {"api", "scenarios/experiment", "scenarios/experiment/results", "scenarios/lab"},
 	"scenarios/experiment/results":      {"api", "api/dashboard", "runtime/atomicfile", "scenarios/experiment"},
 	"scenarios/internal/soak":           {"api", "api/rest", "scenarios/lab"},
+	"scenarios/internal/systemdtest":    {"api/testkit", "scenarios/lab"},
 	"scenarios/lab":                     {"api", "api/rest"},
 	"scenarios/lab/daemon":              {"scenarios/lab"},
 	"scenarios/memnet":                  {"gossip/p2p"},

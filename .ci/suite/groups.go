@@ -51,6 +51,10 @@ var groups = []group{
 		owns: func(t test) bool { return t.in("scenarios") && needsEngine(t) && !smoke(t) },
 	},
 	{
+		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
+		owns: func(t test) bool { return t.uses["systemdtest.New"] || t.in("scenarios/internal/systemdtest") },
+	},
+	{
 		name: "databases", target: "test-all", about: "copies of real databases",
 		owns: func(t test) bool { return t.is("peer/volume/replicate", "TestPrograms") },
 	},
