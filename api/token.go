@@ -191,7 +191,7 @@ func (t Token) MayHave(j Job) error {
 // Refuse returns the Forbidden error that says that the role of t does not allow what.
 func (t Token) Refuse(what string) error {
 	return Errorf(Forbidden, "token %s has the role %s, which does not allow %s", t.Name, t.Role, what).
-		WithHint("ask an admin of the cluster to do it, or for a token with another role (orch api-token create)")
+		WithHint("ask an admin of the cluster to do it, or for a token with another role (orch api-token create NAME --role ROLE)")
 }
 
 // MayUse returns a Forbidden error if the tasks of j would have more of their nodes than t allows.

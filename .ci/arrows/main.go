@@ -38,7 +38,7 @@ var arrows = map[string][]string{
 	"cmd/orch/internal/check":   {"api", "cmd/orch/internal/output"},
 	"cmd/orch/internal/cli": {
 		"api", "api/rest", "cmd/orch/internal/agent", "cmd/orch/internal/exit", "cmd/orch/internal/output",
-		"cmd/orch/internal/progress", "cmd/orch/internal/token",
+		"cmd/orch/internal/progress", "cmd/orch/internal/ssh", "cmd/orch/internal/token",
 	},
 	"cmd/orch/internal/deploy": {
 		"api", "cmd/orch/compose", "cmd/orch/internal/check", "cmd/orch/internal/cli", "cmd/orch/internal/deploy/placement",
@@ -57,6 +57,7 @@ var arrows = map[string][]string{
 		"scenarios/trace",
 	},
 	"cmd/orch/internal/output":   {},
+	"cmd/orch/internal/overview": {"api", "cmd/orch/internal/output"},
 	"cmd/orch/internal/progress": {"api", "api/rest", "cmd/orch/internal/exit", "cmd/orch/internal/output"},
 	"cmd/orch/internal/ssh":      {},
 	"cmd/orch/internal/text":     {},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -59,6 +60,12 @@ type Client struct {
 // runs as root or as this user, or if it proves that it has the token already. Other servers on
 // this machine get the requests without it.
 func NewClient(endpoints []string, token string) (*Client, error) {
+	return NewClientWithDialers(endpoints, token, nil)
+}
+
+// NewClientWithDialers is like [NewClient], but connects to an address that is a key of dialers with that function. Such an address
+// can have any form, and its server is trusted with the token and with secrets.
+func NewClientWithDialers(endpoints []string, token string, dialers map[string]DialFunc) (*Client, error) {
 	if len(endpoints) == 0 {
 		return nil, errors.New("no address of an API is given")
 	}
@@ -70,6 +77,10 @@ func NewClient(endpoints []string, token string) (*Client, error) {
 	}
 	c := &Client{token: token, trusted: trusted{users: []int{0, os.Geteuid()}, key: []byte(token), fingerprint: fingerprintOf(token)}}
 	for _, s := range endpoints {
+		if dial := dialers[s]; dial != nil {
+			c.endpoints = append(c.endpoints, trustedEndpoint(s, "http://localhost", dial))
+			continue
+		}
 		e, err := newEndpoint(s, &c.trusted)
 		if err != nil {
 			return nil, err
@@ -101,6 +112,15 @@ func (c *Client) Address() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.endpoints[c.at].name
+}
+
+// Dial opens a connection to [Client.Address], for a caller that speaks HTTP itself, such as a proxy. It fails with ErrWithheld
+// if the server is not trusted with secrets.
+func (c *Client) Dial(ctx context.Context) (net.Conn, error) {
+	c.mu.Lock()
+	e := c.endpoints[c.at]
+	c.mu.Unlock()
+	return e.dial(ctx)
 }
 
 // Raw sends a GET request and returns the body of the response as it is. The path begins with "/" and

@@ -23,7 +23,12 @@ type endpoint struct {
 	secure bool
 	// open connects to any server, and verified only to a server that is trusted with secrets.
 	open, verified connector
+	// dial makes a connection as verified does.
+	dial DialFunc
 }
+
+// A DialFunc opens a connection to the API of one node, on which plain HTTP is spoken.
+type DialFunc func(ctx context.Context) (net.Conn, error)
 
 // A connector has the connections to an endpoint.
 type connector struct {
@@ -33,8 +38,8 @@ type connector struct {
 	writes *http.Client
 }
 
-// dialFunc is the type of DialContext in an http.Transport.
-type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+// transportDial is the type of DialContext in an http.Transport.
+type transportDial = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // newEndpoint returns the endpoint at "host:port", "http://host:port", "https://host:port" or "unix:///path". A new connection of its
 // verified connector, and any with TLS, is used only if t trusts the server. If not, the request fails.
@@ -61,14 +66,17 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 		}
 		e.base = "http://" + host
 		if secure {
-			e.open = newConnector(t.overTLS(dial)) // the URL stays one of HTTP, for which the connection is all the same
-			e.verified, e.secure = e.open, true
+			overTLS := t.overTLS(dial) // the URL stays one of HTTP, for which the connection is all the same
+			e = trustedEndpoint(s, e.base, func(ctx context.Context) (net.Conn, error) { return overTLS(ctx, "tcp", host) })
+			e.secure = true
 			return e, nil
 		}
 	}
-	e.open = newConnector(dial)
-	e.verified = newConnector(func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
+	plain := func(ctx context.Context) (net.Conn, error) {
+		return dial(ctx, "tcp", strings.TrimPrefix(e.base, "http://"))
+	}
+	e.dial = func(ctx context.Context) (net.Conn, error) {
+		conn, err := plain(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -76,13 +84,20 @@ func newEndpoint(s string, t *trusted) (*endpoint, error) {
 			return nil, errors.Join(err, conn.Close())
 		}
 		return conn, nil
-	})
+	}
+	e.open, e.verified = newConnector(plain), newConnector(e.dial)
 	return e, nil
 }
 
-func newConnector(dial dialFunc) connector {
+// trustedEndpoint returns an endpoint all of whose connections can carry secrets.
+func trustedEndpoint(name, base string, dial DialFunc) *endpoint {
+	c := newConnector(dial)
+	return &endpoint{name: name, base: base, open: c, verified: c, dial: dial}
+}
+
+func newConnector(dial DialFunc) connector {
 	transport := &http.Transport{
-		DialContext:         dial,
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     idleTimeout / 2, // closes them before the server does

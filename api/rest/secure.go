@@ -28,7 +28,7 @@ func fingerprintOf(token string) string {
 
 // overTLS returns a function that connects with dial, and speaks TLS. It fails with ErrWithheld unless the server has
 // shown who it is.
-func (t *trusted) overTLS(dial dialFunc) dialFunc {
+func (t *trusted) overTLS(dial transportDial) transportDial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
 )
 
 const (
@@ -51,10 +52,11 @@ until all is well, or for as long as --wait. It lists findings of these kinds:
               cluster says why
   unhealthy   a task runs, and its health checks fail or cannot run
   uncopied    the data of a task have fewer copies than its job wants, or older ones
-  bound       not wrong: a task cannot move, since its node has its data
+  alert       an alert, as orch status shows it
+  bound       not wrong, and not in the table: a task cannot move, since its node has its data
 
 The exit code is 6 if there is a violation, 5 if something is unsettled or silent, and
-0 otherwise.`,
+0 otherwise. Alerts do not change it: orch status exits with 0 only if there is none.`,
 		Example: `  orch check
   orch check --wait 1m -o json`,
 		Args: cli.NoArguments,
@@ -64,10 +66,10 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 				if err != nil {
 					return err
 				}
-				if len(found) > 0 || f.Format != "table" {
-					if err := findingPrinter().PrintAll(env.Stdout, f.Options, found); err != nil {
-						return err
-					}
+				alerts := checkAlerts(ctx, env, c)
+				found = check.WithAlerts(found, alerts, s.Nodes)
+				if err := printFindings(env, f.Options, found, alerts); err != nil {
+					return err
 				}
 				fmt.Fprintln(env.Stderr, summary(s, found))
 				switch {
@@ -82,6 +84,35 @@ The exit code is 6 if there is a violation, 5 if something is unsettled or silen
 	}
 	cmd.Flags().Var(&wait, "wait", "how long to look again; 0 looks once, and reports no violation")
 	return cli.WithFormat[check.Finding](env, cmd, &f, "table")
+}
+
+// checkAlerts returns the alerts of the cluster. If a node that knows alerts cannot tell them, it warns and returns none.
+func checkAlerts(ctx context.Context, env *cli.Env, c cli.Client) []api.Alert {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	alerts, err := readAlerts(ctx, c)
+	if err != nil && !errors.Is(err, errNoAlerts) {
+		fmt.Fprintf(env.Stderr, "warning: cannot tell what needs attention: %s\n", output.Clean(err.Error()))
+	}
+	return alerts
+}
+
+// printFindings prints found, which includes alerts. A table leaves out what is not wrong, and has the alerts below it.
+func printFindings(env *cli.Env, o output.Options, found []check.Finding, alerts []api.Alert) error {
+	if o.Format != "table" {
+		return findingPrinter().PrintAll(env.Stdout, o, found)
+	}
+	rows := slices.DeleteFunc(slices.Clone(found), func(f check.Finding) bool { return f.Kind == check.Bound || f.Kind == check.Alert })
+	if len(rows) > 0 {
+		if err := findingPrinter().PrintAll(env.Stdout, o, rows); err != nil {
+			return err
+		}
+	}
+	if len(alerts) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(overview.Alerts(env.Now(), alerts, len(alerts)), "\n"))
+	return err
 }
 
 // checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns
@@ -200,7 +231,9 @@ func summary(s check.Snapshot, found []check.Finding) string {
 		parts = append(parts, "all is as it should be")
 	}
 	for _, kind := range check.Kinds[1:] {
-		if n := number[kind]; n > 0 {
+		if n := number[kind]; n > 0 && kind == check.Alert {
+			parts = append(parts, output.Count(n, kind))
+		} else if n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, strings.ReplaceAll(kind, "_", " ")))
 		}
 	}

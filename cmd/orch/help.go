@@ -23,6 +23,7 @@ tasks, and if a node dies, the others replace the tasks that it had.
   orch run --name web --replicas 3 nginx     # any node takes it, and they share the tasks
   orch deploy                                # run the compose.yaml of this directory
   orch ps -w                                 # where its tasks are; pull a plug and watch it heal
+  orch status                                # what needs attention, and the command that helps
   orch explain web.2                         # who was asked, what each bid, why this one
 
 The machines must reach each other on ports 7071 (TCP and UDP) and 7072 (TCP).
@@ -31,8 +32,8 @@ The commands have docker's names and habits. They ask the node on this machine;
 
 const environmentText = `Environment variables that orch reads:
 
-  ORCH_API         the nodes to ask, each in turn until one answers: host:port,host:port or
-                   unix:///path (default 127.0.0.1:7070); --api overrides it
+  ORCH_API         the nodes to ask, each in turn until one answers: host:port,host:port,
+                   ssh://user@host or unix:///path (default 127.0.0.1:7070); --api overrides it
   ORCH_TOKEN       the token for an API on another machine, or to join with
   ORCH_TOKEN_FILE  the name of a file with the token; overrides ORCH_TOKEN
   NO_COLOR         if set, orch prints no colours
@@ -74,7 +75,7 @@ const exitCodesText = `Exit codes of orch:
   4    it exists already, somebody else changed it first, or the request was refused
   5    accepted, but not all is running (no room, or the wait ran out); or a check
        could not make sure
-  6    a task, a job, a node or a check failed
+  6    a task, a job, a node or a check failed; or something needs attention (orch status)
   7    no API can be reached, or the node is not ready
   8    not allowed: the token is missing or wrong
   130  ended by Ctrl-C; what was accepted goes on

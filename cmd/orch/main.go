@@ -67,7 +67,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.SetErr(env.Stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().String("api", "",
-		"node to ask, or several to try in turn: `HOST:PORT,...`, or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
+		"node to ask, or several to try in turn: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
 	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		when, _ := cmd.Flags().GetString("color")
@@ -91,13 +91,14 @@ func newRoot(env *cli.Env) *cobra.Command {
 		newRemoveCommand(env), newWaitCommand(env), newVolumeCommand(env), newImageCommand(env), newSecretCommand(env),
 		newLoginCommand(env), newLogoutCommand(env))
 	group("look", "LOOK: what runs where, and why",
+		newStatusCommand(env),
 		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
 		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env),
 		newCheckCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose",
 		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))
-	root.AddCommand(newGatewayCommand(), newAttendCommand(), labcmd.NewEnclosedCommand(), newFenceCommand(env))
+	root.AddCommand(newGatewayCommand(), newAttendCommand(), labcmd.NewEnclosedCommand(), newFenceCommand(env), newDialStdioCommand(env))
 	root.SetCompletionCommandGroupID("orch")
 	addHelp(root)
 	root.InitDefaultCompletionCmd()

@@ -24,7 +24,7 @@ func newPsCommand(env *cli.Env) *cobra.Command {
 	var project string
 	cmd := &cobra.Command{
 		Use:        "ps [JOB...]",
-		SuggestFor: []string{"tasks", "status"},
+		SuggestFor: []string{"tasks"},
 		Short:      "List tasks: where they are, and why one is not running",
 		Long: `List tasks: where they are, and why one is not running.
 

@@ -60,7 +60,7 @@ func TestRefusals(t *testing.T) {
 		{"ps", "vps1", right, exit.Usage, "ORCH_API: api address \"vps1\": the port is missing", "--help"},
 		{"ps", "vps1:99999", right, exit.Usage, "ORCH_API: ", "--help"},
 		{"ps", "http://", right, exit.Usage, "the host is missing", "--help"},
-		{"ps", "ssh://vps1:7070", right, exit.Usage, "only https, http and unix are spoken", "--help"},
+		{"ps", "ftp://vps1:7070", right, exit.Usage, "only https, http and unix are spoken", "--help"},
 		{"ps", strings.TrimPrefix(stranger.URL, "http://"), right, exit.Error, "answers, but is not the API of orch", ""},
 		{"ps", strings.TrimPrefix(refusing.URL, "http://"), right, exit.Error, "not in the form of orch's API (is that its address?)", ""},
 	} {

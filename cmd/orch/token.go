@@ -23,7 +23,6 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 		Use:   "token",
 		Short: "Print the token that lets a machine join",
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
-  ssh -fNL 7170:127.0.0.1:7070 root@203.0.113.7 && ORCH_TOKEN=$(orch token --api) orch --api 127.0.0.1:7170 ps
   orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
 		Args: cli.NoArguments,
 		RunE: func(*cobra.Command, []string) error {
@@ -33,6 +32,9 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 			}
 			if err != nil {
 				return err
+			}
+			if target, overSSH := strings.CutPrefix(env.Getenv("ORCH_API"), "ssh://"); !ok && overSSH {
+				return fmt.Errorf("the token never passes the API, and this machine is no node: run ssh %s orch token", target)
 			}
 			if !ok {
 				return fmt.Errorf("there is no cluster in %s: orch start makes one; --data-dir names another directory", dataDir)

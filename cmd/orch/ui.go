@@ -38,8 +38,10 @@ Where the API needs a token, the address ends with a code. It works once, within
 and signs the browser in for a day. With a proxy in front of the node, give the proxy's
 address with --url.
 
-For an API on a Unix socket, orch ui goes on until Ctrl-C, since a browser needs it in between.`,
+For an API on a Unix socket or at ssh://HOST, orch ui goes on until Ctrl-C, since a browser
+needs it in between.`,
 		Example: `  orch ui
+  ORCH_API=ssh://root@first orch ui
   orch ui --url https://orch.example.org`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cli.WithClient(env, cmd, u.run) },
@@ -53,6 +55,7 @@ For an API on a Unix socket, orch ui goes on until Ctrl-C, since a browser needs
 type dashboardClient interface {
 	SignInCode(ctx context.Context) (api.Session, error)
 	Address() string
+	apiDialer
 }
 
 func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
@@ -75,8 +78,12 @@ func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
 	if err != nil {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
-	if socket, ok := strings.CutPrefix(node.Address(), "unix://"); ok && u.url == "" {
-		return u.proxy(ctx, socket)
+	if (strings.HasPrefix(node.Address(), "unix://") || cli.OverSSH(c)) && u.url == "" {
+		fragment := ""
+		if cli.OverSSH(c) && cli.HasTokenVariable(u.env) { // the browser gets the rights of the token
+			fragment = "#" + code.Token
+		}
+		return u.proxy(ctx, node, fragment)
 	}
 	at := cmp.Or(u.url, node.Address())
 	if !strings.Contains(at, "://") {

@@ -52,7 +52,11 @@ func TestUIOfASocket(t *testing.T) {
 	at, ended := make(lines, 10), make(chan error, 1)
 	u := &uiCommand{env: newEnv(nil)}
 	u.env.Stdout = at
-	go func() { ended <- u.proxy(ctx, socket) }()
+	node, err := rest.NewClient([]string{"unix://" + socket}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { ended <- u.proxy(ctx, node, "") }()
 	page := strings.TrimSpace(<-at)
 	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK,
 		page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {

@@ -177,6 +177,9 @@ func TestCompare(t *testing.T) {
 			s.Tasks[2].State = api.Starting
 			s.change("n3", func(a *check.Report) { a.Containers[0].State = "created" })
 		}, []string{"not_served|served|web.2|n3|starting"}},
+		"a job that waits for its schedule": {func(s *cluster) {
+			s.Jobs = append(s.Jobs, api.Job{Name: "nightly", Type: api.BatchJob, Replicas: 1, Status: &api.Status{State: api.JobScheduled}})
+		}, nil},
 		"a slot without a task": {func(s *cluster) { s.Jobs[1].Replicas = 4 }, []string{"violation|task|web.3||no task"}},
 		"a task that nothing runs": {func(s *cluster) { s.change("n3", func(a *check.Report) { a.Containers = nil }) },
 			[]string{"violation|engine|web.2@2|n3|recorded as running"}},

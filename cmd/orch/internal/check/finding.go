@@ -21,11 +21,12 @@ const (
 	NotServed = "not_served" // a wanted task does not run, or a node cannot open an ingress port, and the cluster knows why
 	Unhealthy = "unhealthy"  // a task runs, and its health checks fail or cannot be made
 	Uncopied  = "uncopied"   // a task's volumes have fewer replicas than its job wants, or older ones
+	Alert     = "alert"      // an alert of the cluster; Rule is its kind, Found its sentence, and Expected its command
 	Bound     = "bound"      // a task cannot move when its node fails, since its data is there
 )
 
 // Kinds lists all kinds, the worst first.
-var Kinds = []string{Violation, Unsettled, Silent, NotServed, Unhealthy, Uncopied, Bound}
+var Kinds = []string{Violation, Unsettled, Silent, NotServed, Unhealthy, Uncopied, Alert, Bound}
 
 // A Finding is one thing that is not as it should be.
 type Finding struct {
@@ -45,6 +46,21 @@ type Finding struct {
 // Key identifies a finding across rounds of checks: the same problem has the same key each time.
 func (f Finding) Key() string {
 	return strings.Join([]string{f.Rule, f.Job, f.Task, string(f.Node), f.Subject}, " ")
+}
+
+// WithAlerts returns found and a finding for each of alerts, sorted. Nodes gives the ids of the nodes that the alerts name.
+func WithAlerts(found []Finding, alerts []api.Alert, nodes []api.Node) []Finding {
+	all := slices.Clone(found)
+	for _, a := range alerts {
+		f := Finding{Kind: Alert, Rule: string(a.Kind), Job: a.Job, Task: a.Task, NodeName: a.Node, Found: a.About + ": " + a.Message,
+			Expected: a.Command, Subject: a.ID}
+		if i := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Name == a.Node }); i >= 0 {
+			f.Node = nodes[i].ID
+		}
+		all = append(all, f)
+	}
+	sortFindings(all)
+	return all
 }
 
 func sortFindings(list []Finding) {

@@ -29,6 +29,9 @@ func stopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.J
 
 // checkJob checks that every task of j that should run does, or the cluster says why not.
 func (c *comparison) checkJob(j api.Job) {
+	if j.Status != nil && j.Status.State == api.JobScheduled { // it has no tasks before its first run
+		return
+	}
 	if j.Type == api.GlobalJob {
 		c.checkGlobal(j)
 		return

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -39,7 +38,7 @@ func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
 	if env.Connect != nil {
 		return env.Connect(endpoints, token)
 	}
-	return rest.NewClient(endpoints, token)
+	return newHTTPClient(endpoints, token)
 }
 
 // Dial returns a client for the addresses in --api or ORCH_API, or else for the agent on this machine, with the token from the

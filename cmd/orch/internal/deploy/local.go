@@ -32,7 +32,7 @@ func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 	if d.self, err = c.Node(ctx, "self"); err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
-	d.remote = !isLocal(d.self)
+	d.remote = cli.OverSSH(c) || !isLocal(d.self)
 	if err := d.findVolumes(ctx, c, !d.remote && slices.Contains(d.self.Drivers, "docker")); err != nil {
 		return err
 	}

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// DialCommand is the hidden command of orch that serves the API of its machine to a client over ssh.
+const DialCommand = "dial-stdio"
+
+// dialScript returns the script that runs DialCommand. Without a token it runs as root if sudo allows that, since root needs none on
+// a node. With a token it stays with the user who logs in, who may have no other rights.
+func dialScript(hasToken bool) string {
+	script := `o=$(PATH=$PATH:/usr/local/bin command -v orch) || exit 127; `
+	if !hasToken {
+		script += `[ "$(id -u)" = 0 ] || ! sudo -n "$o" version >/dev/null 2>&1 || exec sudo -n "$o" ` + DialCommand + `; `
+	}
+	return script + `exec "$o" ` + DialCommand
+}
+
+// An sshClient is a client with addresses that are reached through ssh.
+type sshClient struct {
+	*rest.Client
+	dialers []*ssh.Dialer
+}
+
+// newHTTPClient returns a client for endpoints, of which some may begin with ssh://.
+func newHTTPClient(endpoints []string, token string) (Client, error) {
+	var c sshClient
+	dial := map[string]rest.DialFunc{}
+	for _, address := range endpoints {
+		if !strings.HasPrefix(address, ssh.Scheme) {
+			continue
+		}
+		target, err := ssh.Parse(address)
+		if err != nil {
+			return nil, err
+		}
+		d := ssh.NewDialer(target, dialScript(token != ""))
+		c.dialers = append(c.dialers, d)
+		dial[address] = func(ctx context.Context) (net.Conn, error) {
+			conn, err := d.Dial(ctx)
+			return conn, explainDial(target, err)
+		}
+	}
+	var err error
+	if c.Client, err = rest.NewClientWithDialers(endpoints, token, dial); err != nil {
+		return nil, err
+	}
+	if len(c.dialers) == 0 {
+		return c.Client, nil
+	}
+	return c, nil
+}
+
+// explainDial says what to do if err means that target has no orch that knows DialCommand. It returns other errors unchanged.
+func explainDial(target ssh.Target, err error) error {
+	var ended *exec.ExitError
+	switch {
+	case !errors.As(err, &ended):
+	case ended.ExitCode() == 127:
+		return fmt.Errorf("that machine has no orch: orch install %s makes it a node", target)
+	case ended.ExitCode() == exit.Usage:
+		return fmt.Errorf("that machine has an older orch, which cannot be asked through ssh: orch upgrade %s replaces it", target)
+	}
+	return err
+}
+
+// Close closes the connections of c, and ends its ssh processes.
+func (c sshClient) Close() {
+	c.Client.Close()
+	for _, d := range c.dialers {
+		d.Close()
+	}
+}
+
+// OverSSH reports whether the node that answered c last is reached through ssh, and so is taken for another machine.
+func OverSSH(c Client) bool {
+	over, ok := c.(sshClient)
+	return ok && strings.HasPrefix(over.Address(), ssh.Scheme)
+}

@@ -1,0 +1,97 @@
+// Package overview words the state of a cluster for one screen: its nodes, its jobs, and its alerts. It judges nothing, since the
+// nodes make the alerts.
+package overview
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// maxNames is how many nodes or jobs of one state are named.
+const maxNames = 3
+
+// Nodes returns how many nodes have which status, such as "2 ready, 1 failed (n2)".
+func Nodes(nodes []api.Node) string {
+	names := map[string][]string{}
+	for _, n := range nodes {
+		state := string(n.Status)
+		if n.Status == api.NodeReady && n.Cordoned {
+			state = "cordoned"
+		}
+		names[state] = append(names[state], n.Name)
+	}
+	return tally(names, string(api.NodeReady))
+}
+
+// Jobs returns how many jobs have which state, such as "9 running, 2 scheduled, 1 degraded (web)".
+func Jobs(jobs []api.Job) string {
+	names := map[string][]string{}
+	for _, j := range jobs {
+		state := "unknown"
+		if j.Status != nil {
+			state = string(j.Status.State)
+		}
+		names[state] = append(names[state], j.Name)
+	}
+	return tally(names, string(api.JobRunning), string(api.JobScheduled), string(api.JobComplete))
+}
+
+// tally counts the names of each state. The usual states come first, and only the others have some of their names.
+func tally(names map[string][]string, usual ...string) string {
+	if len(names) == 0 {
+		return "none"
+	}
+	var parts []string
+	for _, state := range usual {
+		if n := len(names[state]); n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, state))
+		}
+	}
+	for _, state := range slices.Sorted(maps.Keys(names)) {
+		if all := names[state]; !slices.Contains(usual, state) {
+			some := strings.Join(all[:min(len(all), maxNames)], ", ")
+			if len(all) > maxNames {
+				some += ", ..."
+			}
+			parts = append(parts, fmt.Sprintf("%d %s (%s)", len(all), state, some))
+		}
+	}
+	return output.Clean(strings.Join(parts, ", "))
+}
+
+// Alerts returns the lines for a list of alerts: a headline, and for each alert its subject, age, sentence and command. Beyond the
+// first limit alerts, it only counts them by kind.
+func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
+	if len(alerts) == 0 {
+		return []string{"Nothing needs attention."}
+	}
+	shown := min(len(alerts), limit)
+	lines := []string{"Needs attention:"}
+	for _, a := range alerts[:shown] {
+		lines = append(lines, output.Clean(fmt.Sprintf("  %s (%s): %s", a.About, output.Since(now, a.Since), a.Message)))
+		if a.Command != "" {
+			lines = append(lines, "      "+output.Clean(a.Command))
+		}
+	}
+	if rest := alerts[shown:]; len(rest) > 0 {
+		count := map[api.AlertKind]int{}
+		for _, a := range rest {
+			count[a.Kind]++
+		}
+		var kinds []string
+		for _, kind := range slices.Sorted(maps.Keys(count)) {
+			kinds = append(kinds, fmt.Sprintf("%d %s", count[kind], output.Clean(string(kind))))
+		}
+		lines = append(lines, fmt.Sprintf("  and %d more (%s): orch status --all lists them", len(rest), strings.Join(kinds, ", ")))
+	}
+	if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Dismissible }) {
+		lines = append(lines, "orch status --dismiss ends the alerts about past updates and runs.")
+	}
+	return lines
+}

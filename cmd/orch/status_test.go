@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// An alerting is a fake cluster that has alerts.
+type alerting struct {
+	*fake
+	list    []api.Alert
+	unknown error // of Alerts
+}
+
+func (a *alerting) Alerts(context.Context) ([]api.Alert, error) {
+	return slices.Clone(a.list), a.unknown
+}
+
+func (a *alerting) DismissAlerts(_ context.Context, d api.Dismissal) (gone []api.Alert, _ error) {
+	a.list = slices.DeleteFunc(a.list, func(one api.Alert) bool {
+		if slices.Contains(d.IDs, one.ID) {
+			gone = append(gone, one)
+		}
+		return slices.Contains(d.IDs, one.ID)
+	})
+	return gone, nil
+}
+
+// run runs the words of line against a.
+func (a *alerting) run(t *testing.T, line string) (r result) {
+	var out, err strings.Builder
+	env := newEnv(nil)
+	env.Stdout, env.Stderr = &out, &err
+	env.Connect = func([]string, string) (cli.Client, error) { return a, nil }
+	r.code = execute(t.Context(), env, strings.Fields(line))
+	r.out, r.err = out.String(), err.String()
+	return r
+}
+
+// troubled returns a cluster that runs as it should, with an alert about a disk and two about past events.
+func troubled() *alerting {
+	f := checkedFake()
+	f.jobs[0].Status, f.jobs[1].Status = &api.Status{State: api.JobFailed}, &api.Status{State: api.JobRunning}
+	return &alerting{fake: f, list: []api.Alert{
+		{ID: "disk_low/n2", Kind: api.AlertDiskLow, About: "node n2", Node: "n2", Since: base.Add(-3 * time.Hour),
+			Message: "its disk has 1GiB free", Command: "orch volume ls"},
+		{ID: "run_failed/calc", Kind: api.AlertRunFailed, About: "job calc", Job: "calc", Since: base.Add(-time.Minute),
+			Message: "its run failed\x1b[2J", Command: "orch logs calc", Dismissible: true},
+		{ID: "rolled_back/web", Kind: api.AlertRolledBack, About: "job web", Job: "web", Since: base,
+			Message: "an update went back", Command: "orch history web", Dismissible: true},
+	}}
+}
+
+func TestStatus(t *testing.T) {
+	a := troubled()
+	checkGolden(t, "status", a.run(t, "status").want(t, exit.Failed).out)
+	a.run(t, "status web").want(t, exit.Usage, "orch ps web")
+	a.run(t, "status --dismiss web disk_low/n2").want(t, exit.Usage, `"disk_low/n2" has no alert about a past event`)
+	a.run(t, "status --dismiss calc -o name").want(t, exit.Failed, "dismissed: job calc").wantOut(t, "disk_low/n2\nrolled_back/web\n")
+	a.run(t, "status --dismiss -o name").want(t, exit.Failed, "dismissed: job web").wantOut(t, "disk_low/n2\n")
+	a.list = nil
+	a.run(t, "status").want(t, exit.Done).wantOut(t, "Nodes  3 ready\nJobs   1 running, 1 failed (calc)\n\nNothing needs attention.\n")
+	a.run(t, "status -o json").want(t, exit.Done).wantOut(t, "[]\n")
+}
+
+func TestStatusFitsAScreen(t *testing.T) {
+	a := troubled()
+	for i := range 500 {
+		name := fmt.Sprint("job", i)
+		a.jobs = append(a.jobs, api.Job{Name: name, Status: &api.Status{State: api.JobPending}})
+		a.list = append(a.list, api.Alert{Kind: api.AlertTaskUnserved, About: "job " + name, Command: "orch explain " + name})
+	}
+	got := a.run(t, "status").out
+	if want := "and 498 more (498 task_unserved)"; strings.Count(got, "\n") > 24-screenAlerts || !strings.Contains(got, want) {
+		t.Errorf("got\n%swant one screen with %q", got, want)
+	}
+	if got := strings.Count(a.run(t, "status --all").out, "orch explain"); got != 500 {
+		t.Errorf("with --all: got %d commands, want 500", got)
+	}
+}
+
+// A node that cannot tell is never taken for one that says that all is well.
+func TestStatusOfANodeThatCannotTell(t *testing.T) {
+	a := troubled()
+	a.unknown = api.Errorf(api.NotFound, "no such path")
+	a.run(t, "status").want(t, exit.Refused, "older orch", "orch check").wantOut(t, "")
+	a.unknown = api.Errorf(api.NotReady, "it has just started")
+	a.run(t, "status").want(t, exit.Unreachable, "just started").wantOut(t, "")
+	a.run(t, "check").want(t, exit.Done, "warning: cannot tell what needs attention")
+}
+
+func TestCheckListsAlerts(t *testing.T) {
+	a := troubled()
+	if got := a.run(t, "check").want(t, exit.Done, "no violation, 3 alerts").out; !strings.Contains(got, "node n2 (3h): its disk") {
+		t.Errorf("got\n%swant the alert about the disk", got)
+	}
+	got := a.run(t, "check -o csv").want(t, exit.Done).out
+	if want := "alert,disk_low,,," + string(checkedID("n2")) + ",n2,node n2: its disk has 1GiB free,orch volume ls\n"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant the row %s", got, want)
+	}
+}
