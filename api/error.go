@@ -58,6 +58,8 @@ const (
 	NotAcceptable   Code = "not_acceptable"   // the header Accept allows no media type that the answer can have
 	NotFound        Code = "not_found"        // there is no such path
 	Internal        Code = "internal"         // something went wrong in orch
+
+	ReceiverNotFound Code = "receiver_not_found" // there is no receiver of notifications of that name
 )
 
 // FieldError says what is wrong with one field of a request body.

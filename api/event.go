@@ -66,6 +66,9 @@ const (
 	EventSecretRemoved  EventType = "secret.removed"
 	EventTokenCreated   EventType = "token.created"
 	EventTokenRemoved   EventType = "token.removed"
+
+	EventReceiverSet     EventType = "receiver.set" // a receiver of notifications was added, or turned on or off
+	EventReceiverRemoved EventType = "receiver.removed"
 )
 
 // The types of events about the stream itself. Nodes do not keep them.
@@ -87,7 +90,7 @@ func EventTypes() []EventType {
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft,
 		EventNodeIsolated, EventNodeChanged,
 		EventVolumeMoved, EventVolumeRemoved, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged, EventSecretSet,
-		EventSecretRemoved, EventTokenCreated, EventTokenRemoved,
+		EventSecretRemoved, EventTokenCreated, EventTokenRemoved, EventReceiverSet, EventReceiverRemoved,
 		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost,
 		EventAlarmDiskFull, EventAlarmCleared,
 	}

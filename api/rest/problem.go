@@ -69,6 +69,8 @@ var kinds = map[api.Code]struct {
 	api.NotAcceptable:   {http.StatusNotAcceptable, "the answer does not have the media type that the request accepts"},
 	api.NotFound:        {http.StatusNotFound, "no such path"},
 	api.Internal:        {http.StatusInternalServerError, "something went wrong in orch"},
+
+	api.ReceiverNotFound: {http.StatusNotFound, "no such receiver"},
 }
 
 // Status returns the HTTP status of a code, and 500 for an unknown code.

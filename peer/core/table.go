@@ -35,6 +35,8 @@ type Entry struct {
 	Volume *record.Volume
 	Secret *record.Secret
 	Token  *record.Token
+
+	Receiver *record.Receiver
 }
 
 // Load puts a record from this node's disk into the index, before anything else happens.
@@ -112,6 +114,8 @@ func (c *Core) entry(key string) Entry {
 		return Entry{Secret: c.index.Secrets[name]}
 	case record.TokenPrefix:
 		return Entry{Token: c.index.Tokens[name]}
+	case record.ReceiverPrefix:
+		return Entry{Receiver: c.index.Receivers[name]}
 	}
 	if k, err := record.ParseSlotKey(key); err == nil {
 		return Entry{Slot: c.index.Slot(k)}

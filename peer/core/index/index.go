@@ -40,6 +40,10 @@ type Index struct {
 	Secrets map[string]*record.Secret
 	// Tokens has the API tokens by name, also removed ones.
 	Tokens map[string]*record.Token
+	// Receivers has the receivers of notifications by name, also removed ones.
+	Receivers map[string]*record.Receiver
+	// Deliveries has what each sender has told each receiver, also removed records.
+	Deliveries map[record.DeliveryKey]*record.Delivery
 	// Runs has the earlier runs of batch jobs by job name, also removed records.
 	Runs map[string]*record.Runs
 	// Members has the nodes of the cluster, also removed ones.
@@ -89,6 +93,8 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Volumes:       map[string][]*record.Volume{},
 		Secrets:       map[string]*record.Secret{},
 		Tokens:        map[string]*record.Token{},
+		Receivers:     map[string]*record.Receiver{},
+		Deliveries:    map[record.DeliveryKey]*record.Delivery{},
 		Runs:          map[string]*record.Runs{},
 		Members:       map[api.NodeID]*record.Member{},
 		Forgotten:     map[api.NodeID]bool{},
@@ -148,6 +154,10 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		changed, err = x.applySecret(r)
 	case strings.HasPrefix(r.Key, record.TokenPrefix):
 		changed, err = x.applyToken(r)
+	case strings.HasPrefix(r.Key, record.ReceiverPrefix):
+		changed, err = x.applyReceiver(r)
+	case strings.HasPrefix(r.Key, record.DeliveryPrefix):
+		changed, err = x.applyDelivery(r)
 	case strings.HasPrefix(r.Key, record.RunsPrefix):
 		changed, err = x.applyRuns(r)
 	case strings.HasPrefix(r.Key, "m/"):
@@ -193,6 +203,8 @@ func (x *Index) Drop(key string) {
 		delete(Own(x.Owned, &x.Secrets), strings.TrimPrefix(key, record.SecretPrefix))
 	case strings.HasPrefix(key, record.TokenPrefix):
 		delete(Own(x.Owned, &x.Tokens), strings.TrimPrefix(key, record.TokenPrefix))
+	case strings.HasPrefix(key, record.ReceiverPrefix), strings.HasPrefix(key, record.DeliveryPrefix):
+		x.dropNotification(key)
 	case strings.HasPrefix(key, record.RunsPrefix):
 		delete(Own(x.Owned, &x.Runs), strings.TrimPrefix(key, record.RunsPrefix))
 	default:

@@ -13,6 +13,8 @@
 //	s/NAME                   [Secret]      a secret, whose values are sealed
 //	t/NAME                   [Token]       the hash and the rights of an API token
 //	e/NAME                   [Runs]        how the earlier runs of a batch job have ended
+//	n/NAME                   [Receiver]    a webhook that is told of alerts, whose URL is sealed
+//	nd/NAME/WRITER           [Delivery]    what one sender has told a receiver
 //
 // # Stamps
 //
@@ -26,6 +28,8 @@
 //	Volume      incarnation                      removed                         version              boot
 //	Secret      incarnation                      removed                         version              boot
 //	Token       incarnation                      removed                         version              boot
+//	Receiver    incarnation                      removed                         version              boot
+//	Delivery    incarnation of the receiver                                      version              boot
 //	Runs        incarnation that followed                                        version              boot
 //
 // # Rules

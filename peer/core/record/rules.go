@@ -9,7 +9,7 @@ import (
 
 // Rules tells the replicated table how records depend on each other. The record of a slot stays exactly as long as its job has
 // that incarnation. The table remembers a removed job for a while, and so its slots too: all nodes see the last of its tasks
-// stop. Only jobs, volumes, secrets, tokens and pins can be quarantined when a node returns from a long absence.
+// stop. Only jobs, volumes, secrets, tokens, receivers and pins can be quarantined when a node returns from a long absence.
 func Rules() gossip.Rules {
 	return gossip.Rules{
 		Parent: func(key string) string {
@@ -30,7 +30,7 @@ func Rules() gossip.Rules {
 			if IsPin(r.Key) && !r.Removed {
 				return r.Time, true
 			}
-			if r.Removed || !slices.Contains([]string{JobPrefix, VolumePrefix, SecretPrefix, TokenPrefix}, kind+"/") {
+			if r.Removed || !slices.Contains([]string{JobPrefix, VolumePrefix, SecretPrefix, TokenPrefix, ReceiverPrefix}, kind+"/") {
 				return 0, false
 			}
 			return int64(r.Stamp.Major), true

@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// changed returns the event about a changed member, volume, secret or token. It has no type if the change makes none. At is when the
-// record after was written.
+// changed returns the event about a changed member, volume, secret, token or receiver. It has no type if the change makes none. At is
+// when the record after was written.
 func (b Builder) changed(before, after core.Entry, at time.Time) (e api.Event) {
 	by := ""
 	switch {
@@ -27,6 +27,8 @@ func (b Builder) changed(before, after core.Entry, at time.Time) (e api.Event) {
 		e, by = secretEvent(before.Secret, after.Secret), after.Secret.By
 	case after.Token != nil:
 		e, by = tokenEvent(before.Token, after.Token), after.Token.By
+	case after.Receiver != nil:
+		e, by = receiverEvent(before.Receiver, after.Receiver), after.Receiver.By
 	}
 	e.Time, e.Token = at, by
 	return signed(e)

@@ -1,0 +1,73 @@
+package change
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+)
+
+// AddReceiver returns the record of the new receiver r, to which it gives a stamp. It fails if the name is taken.
+func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+	if err := e.mayCreate(); err != nil {
+		return nil, err
+	}
+	if e.Index.Receiver(r.Name) != nil {
+		return nil, api.Errorf(api.Invalid, "there is a receiver %s with another URL", r.Name).
+			WithHint("choose another name, or remove that one first: orch notify rm %s", r.Name)
+	}
+	if count := len(e.Index.SortedReceivers()); count >= api.MaxReceivers {
+		return nil, api.Errorf(api.TableFull, "there are %d receivers already (at most %d)", count, api.MaxReceivers).
+			WithHint("orch notify ls lists them, and orch notify rm removes one")
+	}
+	r.Stamp = e.Writer.First(uint64(now.UnixMilli()))
+	if old := e.Index.Receivers[r.Name]; old != nil {
+		r.Stamp.Major = max(r.Stamp.Major, old.Stamp.Major+1)
+	}
+	rec, err := r.Record(now)
+	return &rec, err
+}
+
+// EditReceiver returns the record of the named receiver after edit has changed a copy of it, or nil if that changes nothing.
+func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time.Time) (*gossip.Record, error) {
+	old, err := e.receiver(name)
+	if err != nil {
+		return nil, err
+	}
+	next := *old
+	edit(&next)
+	if next.Off == old.Off && next.Format == old.Format && bytes.Equal(next.URL, old.URL) {
+		return nil, nil
+	}
+	next.Stamp = e.Writer.Next(old.Stamp)
+	rec, err := next.Record(now)
+	return &rec, err
+}
+
+// RemoveReceiver returns the tombstone of the named receiver, which has no URL.
+func (e *Editor) RemoveReceiver(name string, now time.Time) (*gossip.Record, error) {
+	old, err := e.receiver(name)
+	if err != nil {
+		return nil, err
+	}
+	gone := record.Receiver{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	rec, err := gone.Record(now)
+	return &rec, err
+}
+
+// receiver returns the named receiver, or why it cannot be changed.
+func (e *Editor) receiver(name string) (*record.Receiver, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+	if r := e.Index.Receiver(name); r != nil {
+		return r, nil
+	}
+	return nil, status.ReceiverNotFound(name)
+}

@@ -1,0 +1,76 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// DeliveryPrefix begins the key of every record of what a receiver was told. A backup does not need these records.
+const DeliveryPrefix = "nd/"
+
+// A DeliveryKey names the record that one boot of an agent keeps for a receiver.
+type DeliveryKey struct {
+	Receiver string
+	Writer   Writer
+}
+
+// String returns the key in the table.
+func (k DeliveryKey) String() string { return DeliveryPrefix + k.Receiver + "/" + string(k.Writer) }
+
+// ParseDeliveryKey is the inverse of [DeliveryKey.String].
+func ParseDeliveryKey(key string) (DeliveryKey, error) {
+	rest, ok := strings.CutPrefix(key, DeliveryPrefix)
+	name, writer, _ := strings.Cut(rest, "/")
+	if !ok || !api.ValidReceiverName(name) || writer == "" {
+		return DeliveryKey{}, fmt.Errorf("%.80q is not the key of a delivery", key)
+	}
+	return DeliveryKey{name, Writer(writer)}, nil
+}
+
+// Delivery is the record of what a receiver was told, and has yet to be told. It is never changed in place.
+//
+// Each sender has a record of its own, so that both sides of a partition keep theirs. A node that takes over merges those of the
+// others into its own, and removes them. A sender's write raises Minor by two and a removal by one, so the removal loses to any
+// write that it did not know of.
+type Delivery struct {
+	Notices      []Notice  `json:"notices,omitempty"`
+	SentAt       time.Time `json:"sent_at,omitzero"`       // when the receiver last took a message
+	Sender       string    `json:"sender,omitempty"`       // the name of the node that last reached the receiver, or tried to
+	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the last attempt worked
+	Error        string    `json:"error,omitempty"`        // of the last attempt; it has no part of the URL
+
+	Key       DeliveryKey  `json:"-"`
+	Stamp     gossip.Stamp `json:"-"` // Major is that of the receiver
+	Removed   bool         `json:"-"`
+	WrittenAt time.Time    `json:"-"` // by the clock of the writer
+}
+
+// A Notice is what a receiver knows of one alert.
+type Notice struct {
+	Alert  api.Alert  `json:"alert"`            // as it was when it last began
+	SeenBy api.NodeID `json:"seen_by"`          // the node that saw it begin
+	Open   bool       `json:"open,omitempty"`   // it has not ended
+	Told   bool       `json:"told,omitempty"`   // the receiver's last word is that it lasts
+	Unsure bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
+	Times  int        `json:"times,omitempty"`  // how often it has begun without the receiver being told
+	SaidAt time.Time  `json:"said_at,omitzero"` // when the receiver was last told that it had begun
+}
+
+// Record encodes the delivery for the table.
+func (d *Delivery) Record(now time.Time) (gossip.Record, error) {
+	return Encode(d.Key.String(), d, d.Stamp, d.Removed, now)
+}
+
+// DecodeDelivery decodes the record of a delivery.
+func DecodeDelivery(r gossip.Record) (*Delivery, error) {
+	d, key, err := decode[Delivery](r, ParseDeliveryKey)
+	if err != nil {
+		return nil, err
+	}
+	d.Key, d.Stamp, d.Removed, d.WrittenAt = key, r.Stamp, r.Removed, time.UnixMilli(r.Time)
+	return d, nil
+}
