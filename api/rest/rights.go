@@ -39,6 +39,8 @@ var rights = map[string]struct{ read, deploy rule }{
 	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},
 	"verifyVolume": {no, ownVolume}, // it keeps disks busy, and names files
 	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
+	"listReceivers": {no, no}, "addReceiver": {no, no}, "removeReceiver": {no, no},
+	"turnReceiverOn": {no, no}, "turnReceiverOff": {no, no}, "testReceiver": {no, no},
 	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
 	"listMissingImages": {yes, yes},
 	"pushImage":         {no, yes}, "loadImage": {no, yes}, // only of files, see [mayHandOut]

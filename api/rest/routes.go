@@ -277,6 +277,7 @@ func routes() []route {
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,
+		listReceivers.route, addReceiver.route, removeReceiver.route, turnReceiverOn.route, turnReceiverOff.route, testReceiver.route,
 		pushImage, loadImage.route, listMissingImages.route,
 
 		listNodes.route, getNode.route, forgetNode.route, drainNode.route, cordonNode.route, resumeNode.route, labelNode.route,
