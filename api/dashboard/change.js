@@ -65,6 +65,13 @@ const changes = {
     title: `Stop ${of.job}`, button: 'Stop', about: 'All its tasks stop. The job is kept, and can be started again.',
     command: () => `orch stop ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/stop`),
   }),
+  'restart-project': (of) => changeProject(of.project || '', 'restart', 'Restart',
+    'Their tasks are replaced a few at a time. Those that are stopped start again, and batch jobs run now.'),
+  'stop-project': (of) => changeProject(of.project || '', 'stop', 'Stop', 'All their tasks stop. The jobs are kept, and can be started again.'),
+  dismiss: (of) => ({
+    title: 'Dismiss the alert', button: 'Dismiss', about: `${of.message} The alert ends for everybody, on all nodes.`,
+    command: () => `orch status --dismiss ${quote(of.alert || '')}`, act: () => send('POST', 'v1/alerts/dismiss', { ids: [of.alert] }),
+  }),
   'restart-task': (of) => ({
     title: `Restart ${of.task}`, button: 'Restart', about: 'It stops, and starts again on the same node.',
     command: () => `orch restart ${of.task}`, act: () => send('POST', `v1/tasks/${of.task}/restart`),
@@ -78,6 +85,31 @@ const changes = {
     command: () => `orch node resume ${of.name}`, act: () => send('POST', `v1/nodes/${of.node}/resume`),
   }),
 };
+
+/**
+ * Returns the change that restarts or stops all jobs of a project. If some fail, it goes on with the others, and a second try is
+ * only for those that failed.
+ * @param {string} project @param {string} verb @param {string} button @param {string} effect @returns {Promise<Change>}
+ */
+async function changeProject(project, verb, button, effect) {
+  /** @type {string[]} */
+  let left = (await get('v1/jobs')).filter((/** @type {any} */ j) => j.labels?.['orch.project'] === project).map((/** @type {any} */ j) => j.name);
+  if (!left.length) throw new Error(`The project ${project} has no jobs any more.`);
+  return {
+    title: `${button} the project ${project}`, button, about: `Its jobs: ${left.join(', ')}. ${effect}`,
+    command: () => `orch ${verb} -p ${project}`,
+    async act() {
+      const faults = [];
+      for (const job of [...left]) {
+        const answer = await send('POST', `v1/jobs/${job}/${verb}`);
+        if (answer.ok) left = left.filter((other) => other !== job);
+        else faults.push(`${job}: ${await fault(answer)}`);
+      }
+      if (faults.length) throw new Error(faults.join(' '));
+      return new Response();
+    },
+  };
+}
 
 /** Writes a word for a shell. @param {string} word */
 const quote = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

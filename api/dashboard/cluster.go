@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -13,11 +12,9 @@ import (
 
 // clusterView shows where everything runs.
 type clusterView struct {
-	Headline string
-	Trouble  bool
-	Alarms   []api.Alarm
+	Alerts   alertList
 	Nodes    []column
-	Waiting  []api.Task // tasks without a node
+	Waiting  []taskRow // tasks without a node
 	Projects []project
 }
 
@@ -26,7 +23,7 @@ func (c clusterView) HasHealth() bool { return c.any(func(j jobRow) bool { retur
 
 // HasPorts reports whether any job publishes ports.
 func (c clusterView) HasPorts() bool {
-	return c.any(func(j jobRow) bool { return ports(j.Ports) != "" })
+	return c.any(func(j jobRow) bool { return len(j.Links) > 0 })
 }
 
 func (c clusterView) any(is func(jobRow) bool) bool {
@@ -36,8 +33,9 @@ func (c clusterView) any(is func(jobRow) bool) bool {
 // A column is a node with its tasks.
 type column struct {
 	api.Node
-	Tasks []api.Task
-	Usage *api.Usage // nil if it is not known
+	Tasks   []taskRow
+	Alerted bool       // an alert is about the node itself
+	Usage   *api.Usage // nil if it is not known
 }
 
 // UsedCPUs is how much of the CPUs of the machine all its programs use.
@@ -49,7 +47,7 @@ func (c column) UsedCPUs() amount {
 // UsedMemory is how much of the memory of the machine all its programs use, in GiB.
 func (c column) UsedMemory() amount {
 	u := c.Usage
-	return amount{gibibytes(u.Used.Memory), gibibytes(u.Has.Memory) + " GiB", percent(int64(u.Used.Memory), int64(u.Has.Memory))}
+	return amount{gibibytes(u.Used.Memory), gibibytes(u.Has.Memory), percent(int64(u.Used.Memory), int64(u.Has.Memory))}
 }
 
 // CPUs is how much of the CPUs is reserved.
@@ -61,7 +59,7 @@ func (c column) CPUs() amount {
 // Memory is how much of the memory is reserved, in GiB.
 func (c column) Memory() amount {
 	used := c.Capacity.Memory - c.Free.Memory
-	return amount{gibibytes(used), gibibytes(c.Capacity.Memory) + " GiB", percent(int64(used), int64(c.Capacity.Memory))}
+	return amount{gibibytes(used), gibibytes(c.Capacity.Memory), percent(int64(used), int64(c.Capacity.Memory))}
 }
 
 // Away reports whether the node has failed or left, so that its free resources are not known.
@@ -72,7 +70,7 @@ func (c column) Class() string {
 	switch {
 	case c.Away():
 		return "bad"
-	case c.Status != api.NodeReady || c.Cordoned || len(c.Unusable) > 0:
+	case c.Status != api.NodeReady || c.Cordoned || len(c.Unusable) > 0 || c.Alerted:
 		return "wait"
 	}
 	return "ok"
@@ -85,6 +83,8 @@ func (c column) Word() string {
 		return "does not answer"
 	case c.Status == api.NodeReady && c.Cordoned:
 		return "cordoned"
+	case c.Status == api.NodeReady && c.Alerted:
+		return "needs attention"
 	}
 	return string(c.Status)
 }
@@ -101,32 +101,16 @@ type project struct {
 	Jobs []jobRow
 }
 
-// A jobRow is a job with the health of its tasks.
-type jobRow struct {
-	api.Job
-	Health string // of its running tasks; empty if they have no checks
-	Sick   bool
+// Idle reports whether all jobs of the project are stopped.
+func (p project) Idle() bool {
+	return !slices.ContainsFunc(p.Jobs, func(j jobRow) bool { return j.Status != nil && j.Status.State != api.JobStopped })
 }
 
-// Class returns the CSS class for the state of the job: "ok", "busy", "wait", "bad" or "off".
-func (j jobRow) Class() string {
-	switch {
-	case j.Status == nil:
-		return "off"
-	case j.Status.State == api.JobDegraded, j.Status.State == api.JobFailed:
-		return "bad"
-	case j.Status.State == api.JobPending:
-		return "wait"
-	case j.Status.State == api.JobUpdating:
-		return "busy"
-	case j.Status.State == api.JobStopped, j.Status.State == api.JobScheduled:
-		return "off"
-	}
-	return "ok"
-}
+// MayChange reports whether the viewer may change the jobs of the project.
+func (p project) MayChange() bool { return p.Jobs[0].MayChange }
 
 // cluster makes the dashboard's first view, with all nodes, tasks and jobs.
-func (p *Page) cluster(ctx context.Context, _ url.Values) (view, error) {
+func (p *Page) cluster(ctx context.Context, r request) (view, error) {
 	nodes, err := p.service.Nodes(ctx)
 	if err != nil {
 		return view{}, err
@@ -143,26 +127,27 @@ func (p *Page) cluster(ctx context.Context, _ url.Values) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	c := clusterView{Nodes: columns(nodes, tasks, usage), Projects: projects(jobs, tasks)}
-	for _, t := range tasks {
-		if t.Node == "" {
+	rows := taskRows(tasks, r.alerts)
+	c := clusterView{Alerts: r.alerts.first(headlineAlerts), Nodes: columns(nodes, rows, usage, r.alerts),
+		Projects: projects(jobs, tasks, nodes, r.alerts, api.CallerOf(ctx))}
+	for _, t := range rows {
+		if t.Task.Node == "" {
 			c.Waiting = append(c.Waiting, t)
 		}
 	}
-	c.Headline, c.Trouble = headline(nodes, tasks)
 	return view{Title: "Cluster", Tab: "cluster", Name: "cluster.html", Data: c}, nil
 }
 
 // columns puts tasks under their nodes, which are sorted by name.
-func columns(nodes []api.Node, tasks []api.Task, usage []api.Usage) []column {
+func columns(nodes []api.Node, tasks []taskRow, usage []api.Usage, alerts alertList) []column {
 	var all []column
 	for _, n := range nodes {
-		c := column{Node: n}
+		c := column{Node: n, Alerted: slices.ContainsFunc(alerts.Rows, func(a alertRow) bool { return a.About == "node "+n.Name })}
 		if i := slices.IndexFunc(usage, func(u api.Usage) bool { return u.Node == n.ID }); i >= 0 {
 			c.Usage = &usage[i]
 		}
 		for _, t := range tasks {
-			if t.Node == n.ID {
+			if t.Task.Node == n.ID {
 				c.Tasks = append(c.Tasks, t)
 			}
 		}
@@ -184,11 +169,14 @@ func compareNames(a, b string) int {
 }
 
 // projects sorts jobs into their projects. Jobs without one come first.
-func projects(jobs []api.Job, tasks []api.Task) []project {
+func projects(jobs []api.Job, tasks []api.Task, nodes []api.Node, alerts alertList, who api.Token) []project {
+	tasksOf, alertsOf := map[string][]api.Task{}, alerts.byJob()
+	for _, t := range tasks {
+		tasksOf[t.Job] = append(tasksOf[t.Job], t)
+	}
 	byName := map[string][]jobRow{}
 	for _, j := range jobs {
-		row := jobRow{Job: j}
-		row.Health, row.Sick = health(j.Name, tasks)
+		row := newJobRow(j, tasksOf[j.Name], nodes, alertsOf[j.Name], who)
 		byName[j.Project()] = append(byName[j.Project()], row)
 	}
 	var all []project
@@ -197,59 +185,4 @@ func projects(jobs []api.Job, tasks []api.Task) []project {
 	}
 	slices.SortFunc(all, func(a, b project) int { return cmp.Compare(a.Name, b.Name) })
 	return all
-}
-
-// health sums up the health of the tasks of a job.
-func health(job string, tasks []api.Task) (text string, sick bool) {
-	counts := map[string]int{}
-	for _, t := range tasks {
-		if t.Job == job && t.Health != "" {
-			counts[t.Health]++
-		}
-	}
-	switch {
-	case len(counts) == 0:
-		return "", false
-	case counts["unhealthy"] > 0:
-		return fmt.Sprintf("%d unhealthy", counts["unhealthy"]), true
-	case counts["starting"] > 0:
-		return fmt.Sprintf("%d starting", counts["starting"]), false
-	}
-	return "healthy", false
-}
-
-// headline says in one sentence whether all tasks run and all nodes answer.
-func headline(nodes []api.Node, tasks []api.Task) (text string, trouble bool) {
-	var away []string
-	for _, n := range nodes {
-		if n.Status == api.NodeFailed {
-			away = append(away, n.Name)
-		}
-	}
-	missing := 0
-	for _, t := range tasks {
-		if class := stateOf(t).Class; class == "bad" || class == "wait" {
-			missing++
-		}
-	}
-	switch {
-	case len(tasks) == 0:
-		text = "Nothing runs yet."
-	case missing == 0 && len(tasks) == 1:
-		text = "The only task runs."
-	case missing == 0:
-		text = fmt.Sprintf("All %d tasks run.", len(tasks))
-	case missing == 1:
-		text = fmt.Sprintf("1 of %s needs attention.", count(len(tasks), "task"))
-	default:
-		text = fmt.Sprintf("%d of %d tasks need attention.", missing, len(tasks))
-	}
-	switch len(away) {
-	case 0:
-	case 1:
-		text += " " + away[0] + " does not answer."
-	default:
-		text += fmt.Sprintf(" %d nodes do not answer.", len(away))
-	}
-	return text, missing > 0 || len(away) > 0
 }

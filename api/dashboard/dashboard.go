@@ -4,8 +4,9 @@
 // the HTTP API. All views are at one path and differ in the query, and all links are relative, so that it also works behind a proxy
 // that adds a path.
 //
-// The server makes the HTML. The script asks for it again when something has happened, and puts what differs into the document. Without
-// the script, the same links and tables work.
+// The server makes the HTML. The script asks for it again when something has happened, and every few seconds, and puts what differs
+// into the document. Without the script, the same links and tables work. A view has only the buttons and the output of tasks that the
+// token of its viewer allows.
 package dashboard
 
 import (
@@ -79,14 +80,23 @@ type view struct {
 	Data  any
 	Fault *api.Error // if not nil, it is shown in place of Data
 	View  api.Cluster
+	// Alerts is how many there are, or 0 if that is not known.
+	Alerts int
+}
+
+// A request is the query that asks for a view, with the alerts, of which each view shows those that concern it.
+type request struct {
+	url.Values
+	alerts alertList
 }
 
 // views finds the view for a query by the first of these parameters that it has.
 var views = []struct {
 	key  string
-	make func(*Page, context.Context, url.Values) (view, error)
+	make func(*Page, context.Context, request) (view, error)
 }{
 	{"job", (*Page).job}, {"task", (*Page).task}, {"node", (*Page).node}, {"logs", (*Page).logs}, {"events", (*Page).events},
+	{"volume", (*Page).volume}, {"volumes", (*Page).volumes}, {"alerts", (*Page).alerts},
 }
 
 // Serve answers a request with a view or, if the request has HeaderPart, with the part of it that changes.
@@ -95,7 +105,9 @@ func (p *Page) Serve(w http.ResponseWriter, r *http.Request) {
 		p.save(w, r)
 		return
 	}
-	made := p.parts.get(r.URL.RawQuery, p.now(r.Context()), func() part { return p.render(r.Context(), r.URL.Query()) })
+	who := api.CallerOf(r.Context())
+	key := fmt.Sprintf("%s %q %s", who.Role, who.Projects, r.URL.RawQuery) // viewers with other rights see other parts
+	made := p.parts.get(key, p.now(r.Context()), func() part { return p.render(r.Context(), r.URL.Query()) })
 	if r.Header.Get(HeaderPart) == "" {
 		write(w, r, made.status, made.title, template.HTML(made.html)) // it comes from a template
 		return
@@ -120,23 +132,25 @@ func (p *Page) now(ctx context.Context) string {
 func (p *Page) render(ctx context.Context, q url.Values) part {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience) // others may wait for the same part
 	defer cancel()
-	v, err := p.find(ctx, q)
+	r := request{q, p.listAlerts(ctx)}
+	v, err := p.find(ctx, r)
 	if err != nil {
 		v = failed(err)
 	}
 	if v.View, err = p.service.Cluster(ctx); err != nil && v.Fault == nil {
 		v = failed(err)
 	}
+	v.Alerts = len(r.alerts.Rows)
 	return v.part()
 }
 
-func (p *Page) find(ctx context.Context, q url.Values) (view, error) {
+func (p *Page) find(ctx context.Context, r request) (view, error) {
 	for _, v := range views {
-		if q.Has(v.key) {
-			return v.make(p, ctx, q)
+		if r.Has(v.key) {
+			return v.make(p, ctx, r)
 		}
 	}
-	return p.cluster(ctx, q)
+	return p.cluster(ctx, r)
 }
 
 // failed is a view that says what went wrong.

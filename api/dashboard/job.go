@@ -2,8 +2,8 @@ package dashboard
 
 import (
 	"context"
-	"net/url"
 	"slices"
+	"sync"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -11,11 +11,22 @@ import (
 // jobView shows one job.
 type jobView struct {
 	jobRow
-	Tasks    []api.TaskStory
+	Tasks    []taskRow
 	Omitted  int
 	Refusals []api.RefusalGroup
 	Versions []api.Generation
-	Service  *api.NamedService
+	Last     *lastLines // of its first failing task; nil if none fails
+	Uses     uses
+	Volumes  []volume
+}
+
+// newJobView returns what the story of a job tells about it.
+func newJobView(row jobRow, story api.Explanation) jobView {
+	j := jobView{jobRow: row, Omitted: story.Omitted, Refusals: story.Refusals}
+	for _, t := range story.Tasks {
+		j.Tasks = append(j.Tasks, newTaskRow(t, row.Alerts))
+	}
+	return j
 }
 
 // CanRollBack reports whether the node that answers knows an earlier version.
@@ -23,21 +34,42 @@ func (j jobView) CanRollBack() bool {
 	return slices.ContainsFunc(j.Versions, func(g api.Generation) bool { return g.State == "replaced" || g.State == "failed" })
 }
 
-func (p *Page) job(ctx context.Context, q url.Values) (view, error) {
-	name := q.Get("job")
+// HasUse reports whether the use of any task is known.
+func (j jobView) HasUse() bool { return len(j.Uses.of) > 0 }
+
+// HasHostPorts reports whether each task has ports of its own.
+func (j jobView) HasHostPorts() bool { return len(j.HostPorts()) > 0 }
+
+func (p *Page) job(ctx context.Context, r request) (view, error) {
+	name := r.Get("job")
 	story, err := p.service.Explain(ctx, name)
 	if err != nil {
 		return view{}, err
 	}
-	j := jobView{jobRow: jobRow{Job: story.Job}, Tasks: story.Tasks,
-		Omitted: story.Omitted, Refusals: story.Refusals, Service: story.Service}
+	nodes, err := p.service.Nodes(ctx)
+	if err != nil {
+		return view{}, err
+	}
 	var tasks []api.Task
 	for _, t := range story.Tasks {
 		tasks = append(tasks, t.Task)
 	}
-	j.Health, j.Sick = health(name, tasks)
+	j := newJobView(newJobRow(story.Job, tasks, nodes, r.alerts.byJob()[story.Job.Name], api.CallerOf(ctx)), story)
 	if j.Versions, err = p.service.History(ctx, name); err != nil {
 		return view{}, err
+	}
+	var asking sync.WaitGroup
+	if i := slices.IndexFunc(j.Tasks, taskRow.failing); i >= 0 {
+		asking.Go(func() { j.Last = p.lastLines(ctx, story.Job, story.Tasks[i]) })
+	}
+	asking.Go(func() { j.Volumes = p.volumesOf(ctx, story.Job, r.alerts) })
+	j.Uses = p.uses(ctx, api.StatsFilter{Names: []string{name}})
+	asking.Wait()
+	for i := range j.Tasks {
+		t := &j.Tasks[i]
+		own := t.Task
+		own.Ports = slices.DeleteFunc(slices.Clone(own.Ports), api.Port.Ingress)
+		t.Use, t.Links = j.Uses.of[own.Attempt], taskPorts(own, nodes)
 	}
 	return view{Title: name, Tab: "cluster", Name: "job.html", Data: j}, nil
 }
@@ -45,11 +77,16 @@ func (p *Page) job(ctx context.Context, q url.Values) (view, error) {
 // nodeView shows one node.
 type nodeView struct {
 	column
-	Jobs []jobRow
+	Alerts    alertList
+	Uses      uses
+	MayChange bool
 }
 
-func (p *Page) node(ctx context.Context, q url.Values) (view, error) {
-	node, err := p.service.Node(ctx, q.Get("node"))
+// HasUse reports whether the use of any task is known.
+func (n nodeView) HasUse() bool { return len(n.Uses.of) > 0 }
+
+func (p *Page) node(ctx context.Context, r request) (view, error) {
+	node, err := p.service.Node(ctx, r.Get("node"))
 	if err != nil {
 		return view{}, err
 	}
@@ -57,7 +94,15 @@ func (p *Page) node(ctx context.Context, q url.Values) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	n := nodeView{MayChange: api.CallerOf(ctx).Role == api.AdminRole,
+		Alerts: r.alerts.where(func(a api.Alert) bool { return a.Node == node.Name }).first(headlineAlerts)}
+	var asking sync.WaitGroup
+	asking.Go(func() { n.Uses = p.uses(ctx, api.StatsFilter{Node: string(node.ID)}) })
 	usage, err := p.service.Usage(ctx)
-	return view{Title: node.Name, Tab: "cluster", Name: "node.html",
-		Data: nodeView{column: columns([]api.Node{node}, tasks, usage)[0]}}, err
+	asking.Wait()
+	n.column = columns([]api.Node{node}, taskRows(tasks, r.alerts), usage, r.alerts)[0]
+	for i := range n.Tasks {
+		n.Tasks[i].Use = n.Uses.of[n.Tasks[i].Task.Attempt]
+	}
+	return view{Title: node.Name, Tab: "cluster", Name: "node.html", Data: n}, err
 }

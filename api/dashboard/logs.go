@@ -49,7 +49,7 @@ type choice struct{ Value, Text string }
 // projectPrefix tells a project from a job in the parameter logs.
 const projectPrefix = "project:"
 
-func (p *Page) logs(ctx context.Context, q url.Values) (view, error) {
+func (p *Page) logs(ctx context.Context, q request) (view, error) {
 	jobs, err := p.service.Jobs(ctx)
 	if err != nil {
 		return view{}, err

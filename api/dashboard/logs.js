@@ -12,6 +12,8 @@ const log = {
   /** @type {Map<string, Element>} */ open: new Map(), // lines of which more comes, by task and stream
   full: false, // no more lines are read until the reader wants the newest
   frame: 0,
+  follows: true, // new lines are shown at once, since the reader has not scrolled up
+  top: 0, // where the box was last scrolled to
   /** @type {Element | null} */ hit: null, // the line that the address names
   /** @type {{ p: Element, away: number } | null} */ near: null, // the line whose time is nearest to that in the address so far
   settled: 0, // until then, the lines around it still arrive
@@ -20,14 +22,35 @@ const log = {
 
 const atEnd = () => !!log.box && log.box.scrollHeight - log.box.scrollTop - log.box.clientHeight < 40;
 
+/** Reports whether new lines are shown at once. Only scrolling up ends that: the end also moves away when long lines wrap. */
+function follows() {
+  const top = log.box?.scrollTop || 0;
+  log.follows = atEnd() || log.follows && top >= log.top;
+  log.top = top;
+  return log.follows;
+}
+
+function scrolled() {
+  if (follows() && log.held.length) draw();
+}
+
+/** Scrolls to the end, and again in the next frames, in which the lines that have come into view get their height. */
+function toEnd(frames = 5) {
+  if (!log.box) return;
+  log.box.scrollTop = log.box.scrollHeight;
+  Object.assign(log, { follows: true, top: log.box.scrollTop });
+  if (frames) requestAnimationFrame(() => { if (follows() && !log.hit) toEnd(frames - 1); });
+}
+
 /** Reads lines until the stream ends. After a break it goes on where it was. @param {AbortSignal} signal */
 async function readLogs(signal) {
   const box = /** @type {HTMLElement} */ ($('lines'));
   if (log.box !== box) {
-    Object.assign(log, { box, held: [], last: '', full: false, wide: 0, hit: null, near: null, settled: 0 });
+    Object.assign(log, { box, held: [], last: '', full: false, wide: 0, hit: null, near: null, settled: 0, follows: true, top: 0 });
     log.open.clear();
-    box.addEventListener('scroll', () => { if (log.held.length && atEnd()) draw(); });
+    box.addEventListener('scroll', scrolled);
     $('newer')?.addEventListener('click', newest);
+    tellHeld();
   }
   log.of = box.dataset.of || '';
   const at = box.dataset.at, q = new URLSearchParams(log.of);
@@ -44,8 +67,8 @@ async function readLogs(signal) {
     log.last = l.time || log.last;
     log.atLast.add(key);
     log.held.push(l);
-    log.frame ||= requestAnimationFrame(() => { log.frame = 0; if (Date.now() < log.settled || atEnd() && !log.hit && !log.full) draw(); else tellHeld(); });
-    if (log.held.length < mostLines || atEnd()) return;
+    log.frame ||= requestAnimationFrame(() => { log.frame = 0; if (Date.now() < log.settled || follows() && !log.hit && !log.full) draw(); else tellHeld(); });
+    if (log.held.length < mostLines || follows()) return;
     log.full = true;
     return new Promise((_, end) => signal.addEventListener('abort', () => end(new Error('aborted')))); // until the reader wants the newest
   });
@@ -97,9 +120,10 @@ function draw() {
   }
   if (log.hit && Date.now() < log.settled) {
     log.hit.scrollIntoView({ block: 'center' });
+    log.follows = false;
   } else {
     log.hit = null;
-    box.scrollTop = box.scrollHeight;
+    toEnd();
   }
   tellHeld();
 }
@@ -136,7 +160,7 @@ function drawLine(to, l) {
   if (l.time) {
     const attempt = l.task + '@' + l.epoch, link = /** @type {HTMLAnchorElement} */ (element('a', clock.format(new Date(l.time)) + l.time.slice(19, 23).padEnd(4, '0').replace('Z', '0')));
     link.href = '?' + new URLSearchParams({ logs: attempt, at: l.time });
-    link.title = l.time + ' on ' + l.node;
+    link.title = l.time + ' on ' + l.node + ', ' + l.stream;
     p.append(link);
     const at = log.box?.dataset.at;
     if (at && !log.hit && !to.querySelector('.hit')) {
@@ -153,7 +177,6 @@ function drawLine(to, l) {
     log.wide = l.task.length;
     log.box.style.setProperty('--name', log.wide + 2 + 'ch'); // all texts begin in one column
   }
-  if (l.stream === 'stderr') p.classList.add('err');
   if (l.error) p.className = 'fault';
   to.append(p);
 }

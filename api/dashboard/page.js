@@ -4,7 +4,8 @@
 
 const $ = (/** @type {string} */ id) => document.getElementById(id);
 const refreshAtMost = 1000; // ms between two requests for the same view
-const refreshAtLeast = 15000; // ms; some amounts change without an event
+const refreshAtLeast = 5000; // ms; alerts and the use of resources change without an event
+const patience = 12000; // ms that a view may take; the node itself gives up after 10 s
 
 /**
  * The session, which all tabs share. It is no cookie, since browsers send those to all ports of a machine.
@@ -46,10 +47,11 @@ async function fault(answer) {
 
 /** Makes have like want, and keeps the elements that both have. @param {Element} have @param {Element} want */
 function merge(have, want) {
-  if (have.id === 'live' || have.id === 'state') return; // the script fills them in
+  if (['live', 'state', 'newer'].includes(have.id)) return; // the script fills them in
+  if (have.hasAttribute('data-keep')) return have.setAttribute('data-of', want.getAttribute('data-of') || '');
   for (const a of [...have.attributes]) if (!want.hasAttribute(a.name)) have.removeAttribute(a.name);
   for (const a of want.attributes) if (have.getAttribute(a.name) !== a.value) have.setAttribute(a.name, a.value);
-  if (have.tagName === 'TIME' || have.hasAttribute('data-keep')) return;
+  if (have.tagName === 'TIME') return;
   let at = have.firstChild;
   for (const next of [...want.childNodes]) {
     const id = next instanceof Element && next.id;
@@ -80,6 +82,7 @@ function show(html) {
   for (const e of calm ? [] : have.querySelectorAll('[data-moves]')) before.set(e.id, [e.parentElement, e.getBoundingClientRect()]);
   const kept = have.querySelector('[data-keep]'), keep = want.querySelector('[data-keep]');
   if (kept && kept.getAttribute('data-keep') !== keep?.getAttribute('data-keep')) kept.remove();
+  aimPorts(want);
   merge(have, want);
   document.title = have.dataset.title || 'orch';
   for (const [id, [parent, from]] of before) {
@@ -90,6 +93,12 @@ function show(html) {
   const box = $('lines');
   if (box && box.dataset.of !== log.of && box === log.box) follow(); // there is a new job
   tellTimes();
+}
+
+/** Points the ports of the node that answers at the host by which the browser reaches it. Loopback may be a tunnel. @param {Element} page */
+function aimPorts(page) {
+  if (/^(127\.[\d.]+|\[::1\]|(.*\.)?localhost)$/.test(location.hostname)) return;
+  for (const a of page.querySelectorAll('a[data-here]')) /** @type {HTMLAnchorElement} */ (a).hostname = location.hostname;
 }
 
 const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' });
@@ -130,7 +139,7 @@ async function load() {
   const headers = { Accept: 'text/html', 'Orch-Part': 'true' };
   if (same && etag) headers['If-None-Match'] = etag;
   try {
-    const answer = await ask(url, { headers });
+    const answer = await ask(url, { headers, signal: AbortSignal.timeout(patience) });
     if (answer.status === 401) return signedOut();
     const type = answer.headers.get('Content-Type') || '';
     if (answer.status !== 304 && !type.startsWith('text/html')) throw new Error(await fault(answer));
@@ -223,10 +232,13 @@ function broken(e) {
   lost ||= Date.now();
   const where = $('broken');
   if (!where) return;
-  const why = e instanceof TypeError ? 'The node does not answer' : String(e instanceof Error ? e.message : e);
+  const why = e instanceof TypeError || e instanceof DOMException ? 'The node does not answer' : String(e instanceof Error ? e.message : e);
   where.textContent = `${why}. The dashboard shows how things were at ${clock.format(lost)}. It tries again every few seconds; orch ui on another machine opens it there.`;
   where.hidden = false;
   $('live')?.setAttribute('class', 'dot off');
+  const headline = $('headline');
+  if (headline) Object.assign(headline, { textContent: 'It is not known what needs attention.', className: 'wait' });
+  etag = ''; // so that the next answer brings the headline back
 }
 
 function works() {
@@ -313,6 +325,7 @@ setInterval(tellTimes, 10000);
 
 (async () => {
   tellTimes();
+  aimPorts(document.body);
   await (signedIn = signIn().catch(broken));
   if ($('page')?.hasAttribute('data-shell')) {
     if (session.now) load();
@@ -321,5 +334,5 @@ setInterval(tellTimes, 10000);
   shown = location.pathname + location.search;
   asked = Date.now();
   follow();
-  refresh(refreshAtLeast);
+  refresh(session.now ? 0 : refreshAtLeast); // the browser has asked without the session, whose rights may differ
 })();

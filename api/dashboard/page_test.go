@@ -95,8 +95,8 @@ func get(t testing.TB, url string) string {
 
 func TestCluster(t *testing.T) {
 	page := get(t, "/")
-	for _, want := range []string{"1 of 400 tasks needs attention. n7 does not answer.",
-		"needs &lt;b&gt;64GiB&lt;/b&gt;", "29 of 30 nodes", "4 of 8<", "1.2 of 16<", "5 of 64 GiB"} {
+	for _, want := range []string{"needs &lt;b&gt;64GiB&lt;/b&gt;", "29 of 30 nodes", "4 of 8<", "1.2 of 16<", "5 of 64<",
+		">reserved<", ">used<"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not have %q", want)
 		}

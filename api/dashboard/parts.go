@@ -12,10 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A cached part is rendered again after partAge, since free resources and events change without a new revision. The cache has at most
-// maxParts.
+// A cached part is rendered again after partAge, since alerts, the use of resources and events change without a new revision. It is
+// shorter than the time after which the script asks again. The cache has at most maxParts.
 const (
-	partAge  = 5 * time.Second
+	partAge  = 4 * time.Second
 	maxParts = 200
 )
 
@@ -33,7 +33,7 @@ func (v view) part() part {
 	if v.Fault != nil {
 		made.status = http.StatusServiceUnavailable
 		switch v.Fault.Code {
-		case api.JobNotFound, api.TaskNotFound, api.NodeNotFound:
+		case api.JobNotFound, api.TaskNotFound, api.NodeNotFound, api.VolumeNotFound:
 			made.status = http.StatusNotFound
 		case api.Internal:
 			made.status = http.StatusInternalServerError
@@ -55,7 +55,7 @@ func zip(b []byte) []byte {
 	return out.Bytes()
 }
 
-// parts caches the rendered part of each query for all viewers.
+// parts caches the rendered part of each query for all viewers with the same rights.
 type parts struct {
 	mu  sync.Mutex
 	all map[string]*cachedPart
@@ -69,10 +69,10 @@ type cachedPart struct {
 	made     time.Time
 }
 
-// get returns the part for a query. It calls render at most once at a time for each query, and only if the
+// get returns the part for a key. It calls render at most once at a time for each key, and only if the
 // revision is a new one or the part is old.
-func (p *parts) get(query, revision string, render func() part) part {
-	k := p.of(query)
+func (p *parts) get(key, revision string, render func() part) part {
+	k := p.of(key)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.made.IsZero() || revision == "" || revision != k.revision || time.Since(k.made) > partAge {
@@ -84,15 +84,15 @@ func (p *parts) get(query, revision string, render func() part) part {
 	return k.part
 }
 
-// of returns the cache entry for a query. If the cache is full, it first drops all entries.
-func (p *parts) of(query string) *cachedPart {
+// of returns the cache entry for a key. If the cache is full, it first drops all entries.
+func (p *parts) of(key string) *cachedPart {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.all == nil || len(p.all) >= maxParts && p.all[query] == nil {
+	if p.all == nil || len(p.all) >= maxParts && p.all[key] == nil {
 		p.all = map[string]*cachedPart{}
 	}
-	if p.all[query] == nil {
-		p.all[query] = &cachedPart{}
+	if p.all[key] == nil {
+		p.all[key] = &cachedPart{}
 	}
-	return p.all[query]
+	return p.all[key]
 }

@@ -22,7 +22,8 @@ type saved struct {
 }
 
 func (p *Page) save(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), 3*patience)
+	reader := api.WithCaller(r.Context(), api.Token{Role: api.ReadRole}) // a file has no use for buttons
+	ctx, cancel := context.WithTimeout(reader, 3*patience)
 	defer cancel()
 	s, err := p.collect(ctx)
 	if err != nil {
@@ -43,11 +44,13 @@ func (p *Page) collect(ctx context.Context) (s saved, err error) {
 	if s.Cluster, err = p.service.Cluster(ctx); err != nil {
 		return s, err
 	}
-	v, err := p.cluster(ctx, nil)
+	alerts := p.listAlerts(ctx)
+	v, err := p.cluster(ctx, request{alerts: alerts})
 	if err != nil {
 		return s, err
 	}
 	s.View = v.Data.(clusterView)
+	s.View.Alerts = alerts
 	for _, group := range s.View.Projects {
 		for _, j := range group.Jobs {
 			if class := j.Class(); class != "bad" && class != "wait" && class != "busy" {
@@ -60,7 +63,7 @@ func (p *Page) collect(ctx context.Context) (s saved, err error) {
 			if err != nil {
 				return s, err
 			}
-			s.Troubled = append(s.Troubled, jobView{jobRow: j, Tasks: story.Tasks, Omitted: story.Omitted, Refusals: story.Refusals})
+			s.Troubled = append(s.Troubled, newJobView(j, story))
 		}
 	}
 	s.Events, err = p.recent(ctx, s.Now.Add(-time.Hour))

@@ -3,18 +3,22 @@ package dashboard
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/exitae337/orchestergo/api"
 )
 
 // taskView shows one task, and the auction that placed it or, if it has no node, the last one that tried to.
 type taskView struct {
-	api.TaskStory
-	Auction *auction
-	Expired string // why there is no auction to show
+	taskRow
+	Alerts    alertList
+	Last      *lastLines // nil unless it fails
+	Uses      uses
+	MayChange bool
+	Auction   *auction
+	Expired   string // why there is no auction to show
 }
 
 // An auction is the record of an auction, prepared to show how it went for one task.
@@ -38,7 +42,7 @@ type bidRow struct {
 	Notes  []string
 }
 
-func (p *Page) task(ctx context.Context, q url.Values) (view, error) {
+func (p *Page) task(ctx context.Context, q request) (view, error) {
 	id := q.Get("task")
 	if _, err := api.ParseTaskID(id); err != nil {
 		return view{}, err
@@ -50,7 +54,21 @@ func (p *Page) task(ctx context.Context, q url.Values) (view, error) {
 	if len(story.Tasks) != 1 {
 		return view{}, api.Errorf(api.TaskNotFound, "no task is named %.80q", id)
 	}
-	t := taskView{TaskStory: story.Tasks[0]}
+	nodes, err := p.service.Nodes(ctx)
+	if err != nil {
+		return view{}, err
+	}
+	alerts := q.alerts.byJob()[story.Job.Name]
+	t := taskView{taskRow: newTaskRow(story.Tasks[0], alerts), MayChange: api.CallerOf(ctx).Has(story.Job)}
+	t.Alerts = alerts.where(func(a api.Alert) bool { return a.Task == t.Task.ID })
+	t.Links = taskPorts(t.Task, nodes)
+	var asking sync.WaitGroup
+	if t.failing() {
+		asking.Go(func() { t.Last = p.lastLines(ctx, story.Job, story.Tasks[0]) })
+	}
+	if t.Task.State == api.Running {
+		asking.Go(func() { t.Uses = p.uses(ctx, api.StatsFilter{Names: []string{t.Task.ID}}) })
+	}
 	back, _ := strconv.Atoi(q.Get("n")) // without a number, it is the last auction
 	sheet, err := p.service.Auction(ctx, id, max(0, back))
 	if err != nil {
@@ -59,6 +77,8 @@ func (p *Page) task(ctx context.Context, q url.Values) (view, error) {
 		t.Auction = newAuction(sheet, t.Task.Index)
 		t.Auction.Back = max(0, back)
 	}
+	asking.Wait()
+	t.Use = t.Uses.of[t.Task.Attempt]
 	return view{Title: id, Tab: "cluster", Name: "task.html", Data: t}, nil
 }
 

@@ -16,8 +16,8 @@ import (
 
 // functions are what templates can call.
 var functions = template.FuncMap{
-	"at": at, "ago": ago, "count": count, "state": stateOf, "bar": bar, "program": program,
-	"ports": ports, "short": short, "sentence": sentence, "chip": chip, "since": since,
+	"at": at, "ago": ago, "count": count, "bar": bar, "program": program,
+	"size": size[api.Bytes], "total": size[int64], "period": period, "short": short, "sentence": sentence, "chip": chip, "since": since,
 	"hundred": func(f float64) float64 { return 100 * f }, "span": span, "trouble": trouble, "ms": func(f float64) string {
 		return fmt.Sprintf("%.1f ms", f)
 	},
@@ -97,6 +97,9 @@ func sentence(s string) string {
 	return string(unicode.ToUpper(first)) + strings.TrimSuffix(s[size:], ".") + "."
 }
 
+// period ends s with a period. It leaves the first word as it is, which may be a name.
+func period(s string) string { return strings.TrimSuffix(s, ".") + "." }
+
 // chip is the name of a task below its node. Tasks of global jobs have the id of the node in their name, which
 // says nothing there.
 func chip(t api.Task) string {
@@ -112,36 +115,4 @@ func program(j api.Job) string {
 		return path.Base(j.Command[0])
 	}
 	return j.Image
-}
-
-// ports lists the published ports of a job.
-func ports(list []api.Port) string {
-	var all []string
-	for _, p := range list {
-		if p.Published > 0 {
-			all = append(all, fmt.Sprintf("%d→%d", p.Published, p.Target))
-		}
-	}
-	return strings.Join(all, ", ")
-}
-
-// stateOf is the class and the word for the state of a task. What needs no attention is "ok", "busy" gets
-// better by itself, and "bad" does not run as it should.
-func stateOf(t api.Task) struct{ Class, Word string } {
-	word := string(t.State)
-	class := map[api.TaskState]string{
-		api.Running: "ok", api.Complete: "ok", api.Accepted: "busy", api.Pulling: "busy", api.Starting: "busy", api.Stopping: "busy",
-		api.Pending: "wait", api.Failed: "bad", api.Lost: "bad", api.Stopped: "off",
-	}[t.State]
-	switch {
-	case t.Unknown != "":
-		class, word = "wait", "unknown"
-	case t.State == api.Running && t.Health == "unhealthy":
-		class, word = "bad", t.Health
-	case t.State == api.Running && t.Health == "starting":
-		class, word = "busy", "health: starting"
-	case t.State == api.Running && t.Health != "":
-		word = t.Health
-	}
-	return struct{ Class, Word string }{class, word}
 }

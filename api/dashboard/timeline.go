@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,7 +87,7 @@ func (t timelineView) place(at time.Time) float64 {
 	return percent(int64(at.Sub(t.Oldest)), int64(t.Now.Sub(t.Oldest)))
 }
 
-func (p *Page) events(ctx context.Context, q url.Values) (view, error) {
+func (p *Page) events(ctx context.Context, q request) (view, error) {
 	t := timelineView{Now: time.Now().Truncate(time.Second), Span: time.Hour, Spans: spans, OnlyTrouble: q.Get("only") == "trouble"}
 	if d, err := time.ParseDuration(q.Get("span")); err == nil && slices.Contains(spans, d) {
 		t.Span = d

@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,12 +33,16 @@ func need(t *testing.T, program string) string {
 	return path
 }
 
+// publicName is a name of this machine that only the browser knows, and that it does not take for loopback.
+const publicName = "orch.test"
+
 // openBrowser starts Chromium without a window.
 func openBrowser(ctx context.Context, t *testing.T) context.Context {
 	t.Helper()
 	path := need(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
-		chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute))
+		chromedp.NoSandbox, chromedp.WSURLReadTimeout(time.Minute),
+		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP "+publicName+" 127.0.0.1"))
 	ctx, cancel := chromedp.NewExecAllocator(ctx, options...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
@@ -107,6 +112,22 @@ func (b tab) await(expression string) {
 	}
 }
 
+// reads waits until the element that a selector finds has a text.
+func (b tab) reads(selector, text string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf(`document.querySelector(%q)?.innerText.includes(%q)`, selector, text))
+}
+
+// press presses a button, waits until the dialog names the command that does the same, and confirms.
+func (b tab) press(selector, command string) {
+	b.t.Helper()
+	b.await(fmt.Sprintf(`document.querySelector(%q)`, selector))
+	b.do(fmt.Sprintf(`document.querySelector(%q).click()`, selector))
+	b.reads("dialog[open] pre", command)
+	b.do(`document.querySelector("dialog .main").click()`)
+	b.await(`!document.querySelector("dialog[open]")`)
+}
+
 // startLab starts a cluster.
 func startLab(ctx context.Context, t *testing.T, nodes int, cfg lab.Config) *lab.Lab {
 	t.Helper()
@@ -131,12 +152,15 @@ func startLab(ctx context.Context, t *testing.T, nodes int, cfg lab.Config) *lab
 	return lab
 }
 
-// submit runs processes. A label and a variable of the job have nasty in them.
-func submit(ctx context.Context, t *testing.T, n *lab.Node, name string, command []string, replicas int) {
+// submit runs processes. A label and a variable of the job have nasty in them. Changes are made to the job first.
+func submit(ctx context.Context, t *testing.T, n *lab.Node, name string, command []string, replicas int, changes ...func(*api.Job)) {
 	t.Helper()
 	job := api.NewJob()
 	job.Name, job.Driver, job.Command, job.Replicas = name, "process", command, replicas
 	job.Labels, job.Env = map[string]string{"about": nasty}, map[string]string{"TEXT": nasty}
+	for _, change := range changes {
+		change(&job)
+	}
 	if _, err := n.Service().Submit(ctx, job, api.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}

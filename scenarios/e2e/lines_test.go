@@ -12,6 +12,9 @@ import (
 // writeLines writes about 1,000 numbered lines a second.
 const writeLines = `i=0; while sleep 0.1; do end=$((i + 110)); while [ $i -lt $end ]; do i=$((i + 1)); echo "line $i"; done; done`
 
+// writeLong writes lines to standard error that wrap on any screen: many at once, and then more one by one.
+const writeLong = `i=0; while i=$((i + 1)); do printf 'line %d %0900d\n' $i 0 >&2; [ $i -lt 300 ] || sleep 0.1; done`
+
 // TestLines follows the log of a task that writes much. The page shows the newest lines, none of them is missing, and the
 // older ones go.
 func TestLines(t *testing.T) {
@@ -39,4 +42,15 @@ func TestLines(t *testing.T) {
 	if _, err := n.Service().Remove(ctx, "lines", api.WriteOptions{}); err != nil {
 		t.Error(err)
 	}
+
+	t.Run("long lines of standard error neither pause it nor look like errors", func(t *testing.T) {
+		submit(ctx, t, n, "long", []string{"sh", "-c", writeLong}, 1)
+		tab := openTab(t, browser, "http://"+n.APIAddr()+"/?logs=long")
+		tab.show()
+		tab.reads("#lines p:last-child", "line 3")
+		tab.do(`location.reload()`) // now the page opens with many lines
+		tab.await(`parseInt(document.querySelector("#lines p:last-child span")?.textContent.slice("line ".length)) >= 420`)
+		tab.await(`document.getElementById("state").textContent === "live" && !document.querySelector("#lines [class]:not([class=''])")`)
+		tab.picture("long")
+	})
 }

@@ -1,0 +1,134 @@
+package dashboard
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A jobRow is a job as one viewer sees it.
+type jobRow struct {
+	api.Job
+	Health    string // of its running tasks; empty if they have no checks
+	Sick      bool
+	Alerts    alertList // those that concern it
+	Links     portLinks
+	MayChange bool
+}
+
+// newJobRow returns the row of a job that has these tasks and alerts.
+func newJobRow(j api.Job, tasks []api.Task, nodes []api.Node, alerts alertList, who api.Token) jobRow {
+	row := jobRow{Job: j, Alerts: alerts, Links: jobPorts(j, tasks, nodes), MayChange: who.Has(j)}
+	row.Health, row.Sick = health(tasks)
+	return row
+}
+
+// Idle reports whether the job is stopped, or waits for its first run.
+func (j jobRow) Idle() bool {
+	return j.Status == nil || j.Status.State == api.JobStopped || j.Status.State == api.JobScheduled
+}
+
+// Class returns the CSS class for the state of the job: "ok", "busy", "wait", "bad" or "off". It is never "ok" while an alert
+// concerns the job.
+func (j jobRow) Class() string {
+	switch {
+	case j.Idle():
+		return "off"
+	case j.Status.State == api.JobDegraded, j.Status.State == api.JobFailed, j.Sick, j.Alerts.has(api.AlertTaskCrashing):
+		return "bad"
+	case j.Status.State == api.JobUpdating:
+		return "busy"
+	case j.Status.State == api.JobPending, len(j.Alerts.Rows) > 0:
+		return "wait"
+	}
+	return "ok"
+}
+
+// Word returns the state of the job as the dashboard words it.
+func (j jobRow) Word() string {
+	switch {
+	case j.Status == nil:
+		return ""
+	case !j.Idle() && j.Alerts.has(api.AlertTaskCrashing):
+		return "crashing"
+	}
+	return string(j.Status.State)
+}
+
+// health sums up the health of tasks.
+func health(tasks []api.Task) (text string, sick bool) {
+	counts := map[string]int{}
+	for _, t := range tasks {
+		if t.Health != "" {
+			counts[t.Health]++
+		}
+	}
+	switch {
+	case len(counts) == 0:
+		return "", false
+	case counts["unhealthy"] > 0:
+		return fmt.Sprintf("%d unhealthy", counts["unhealthy"]), true
+	case counts["starting"] > 0:
+		return fmt.Sprintf("%d starting", counts["starting"]), false
+	}
+	return "healthy", false
+}
+
+// A taskRow is a task, ready to be shown.
+type taskRow struct {
+	api.TaskStory
+	// Class is the CSS class for its state. What needs no attention is "ok", "busy" gets better by itself, and "bad" does not run as
+	// it should.
+	Class, Word string
+	Use         *taskUse // nil if it is not known
+	Links       portLinks
+}
+
+// taskRows returns the rows of tasks of any jobs.
+func taskRows(tasks []api.Task, alerts alertList) []taskRow {
+	rows, of := make([]taskRow, 0, len(tasks)), alerts.byJob()
+	for _, t := range tasks {
+		rows = append(rows, newTaskRow(api.TaskStory{Task: t}, of[t.Job]))
+	}
+	return rows
+}
+
+// taskClasses has the CSS class for each state of a task.
+var taskClasses = map[api.TaskState]string{
+	api.Running: "ok", api.Complete: "ok", api.Accepted: "busy", api.Pulling: "busy", api.Starting: "busy", api.Stopping: "busy",
+	api.Pending: "wait", api.Failed: "bad", api.Lost: "bad", api.Stopped: "off",
+}
+
+// newTaskRow returns the row of a task whose job has these alerts.
+func newTaskRow(story api.TaskStory, alerts alertList) taskRow {
+	t := story.Task
+	row := taskRow{TaskStory: story, Class: taskClasses[t.State], Word: string(t.State)}
+	switch {
+	case t.Unknown != "":
+		row.Class, row.Word = "wait", "unknown"
+	case t.State.Live() && crashes(t, alerts):
+		row.Class, row.Word = "bad", "crashing"
+	case t.State == api.Running && t.Health == "unhealthy":
+		row.Class, row.Word = "bad", t.Health
+	case t.State == api.Running && t.Health == "starting":
+		row.Class, row.Word = "busy", "health: starting"
+	case t.State == api.Running && t.Health != "":
+		row.Word = t.Health
+	}
+	return row
+}
+
+// crashes reports whether one of the alerts of its job says that t keeps crashing. An alert names only the first of several such
+// tasks. The others have ended before, and still have a reason, which a task loses once it runs well.
+func crashes(t api.Task, alerts alertList) bool {
+	return slices.ContainsFunc(alerts.Rows, func(a alertRow) bool {
+		return a.Kind == api.AlertTaskCrashing && (a.Task == t.ID || t.Restarts+t.Failures > 0 && t.Reason != "")
+	})
+}
+
+// failing reports whether the output of the task may say what is wrong with it.
+func (r taskRow) failing() bool {
+	t := r.Task
+	return r.Class == "bad" && t.State != api.Lost || (r.Class == "busy" || t.State == api.Pending) && t.Restarts+t.Failures > 0
+}

@@ -1,0 +1,98 @@
+package dashboard
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// volumesView shows all named volumes, or the one with the name Only.
+type volumesView struct {
+	Only    string
+	Alerts  alertList
+	Volumes []volume
+}
+
+// A volume is all that the nodes have under one name.
+type volume struct {
+	Name    string
+	Jobs    []string
+	Alerted bool
+	Places  []place
+}
+
+// A place is a volume, or a copy of it, on one node.
+type place struct{ api.VolumeCopy }
+
+// Word says what the data on this node are for.
+func (p place) Word() string {
+	switch {
+	case p.Copy:
+		return "copy"
+	case p.Shared:
+		return "on the network"
+	case p.Used && len(p.Jobs) > 0:
+		return "in use"
+	}
+	return "not in use"
+}
+
+// Oldest returns the earliest moment that the copy can bring back, or the zero time.
+func (p place) Oldest() time.Time {
+	if len(p.Past) == 0 {
+		return time.Time{}
+	}
+	return p.Past[0]
+}
+
+// Uncopied reports whether tasks use the volume on a node, and no other node has a copy.
+func (v volume) Uncopied() bool {
+	return slices.ContainsFunc(v.Places, func(p place) bool { return p.Word() == "in use" }) &&
+		!slices.ContainsFunc(v.Places, func(p place) bool { return p.Copy })
+}
+
+func (p *Page) volumes(ctx context.Context, r request) (view, error) {
+	all, err := p.service.Volumes(ctx)
+	v := volumesView{Alerts: r.alerts.where(func(a api.Alert) bool { return a.Volume != "" }).first(headlineAlerts),
+		Volumes: byName(all, r.alerts)}
+	return view{Title: "Volumes", Tab: "volumes", Name: "volumes.html", Data: v}, err
+}
+
+func (p *Page) volume(ctx context.Context, r request) (view, error) {
+	name := r.Get("volume")
+	all, err := p.service.Volume(ctx, name)
+	v := volumesView{Only: name, Alerts: r.alerts.where(func(a api.Alert) bool { return a.Volume == name }), Volumes: byName(all, r.alerts)}
+	return view{Title: name, Tab: "volumes", Name: "volumes.html", Data: v}, err
+}
+
+// volumesOf returns the named volumes that a job mounts, or none if the nodes do not tell them in time.
+func (p *Page) volumesOf(ctx context.Context, job api.Job, alerts alertList) []volume {
+	if !slices.ContainsFunc(job.Volumes, api.Volume.Named) {
+		return nil // spare all nodes the question
+	}
+	ctx, cancel := context.WithTimeout(ctx, extraWait)
+	defer cancel()
+	all, err := p.service.Volumes(ctx)
+	if err != nil {
+		return nil
+	}
+	return byName(slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !slices.Contains(c.Jobs, job.Name) }), alerts)
+}
+
+// byName groups the entries of a list of volumes, in which those of one name follow each other.
+func byName(all []api.VolumeCopy, alerts alertList) (volumes []volume) {
+	alerted := map[string]bool{}
+	for _, a := range alerts.Rows {
+		alerted[a.Volume] = true
+	}
+	for _, c := range all {
+		if len(volumes) == 0 || volumes[len(volumes)-1].Name != c.Name {
+			volumes = append(volumes, volume{Name: c.Name, Jobs: c.Jobs, Alerted: alerted[c.Name]})
+		}
+		v := &volumes[len(volumes)-1]
+		v.Places = append(v.Places, place{c})
+	}
+	return volumes
+}
