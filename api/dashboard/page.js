@@ -225,15 +225,14 @@ async function follow() {
   }
 }
 
-let lost = 0;
+let heard = Date.now(); // when the node last answered
 
 /** Says that the node does not answer, and since when. @param {unknown} e */
 function broken(e) {
-  lost ||= Date.now();
   const where = $('broken');
   if (!where) return;
   const why = e instanceof TypeError || e instanceof DOMException ? 'The node does not answer' : String(e instanceof Error ? e.message : e);
-  where.textContent = `${why}. The dashboard shows how things were at ${clock.format(lost)}. It tries again every few seconds; orch ui on another machine opens it there.`;
+  where.textContent = `${why}. The dashboard shows how things were at ${clock.format(heard)}. It tries again every few seconds; orch ui on another machine opens it there.`;
   where.hidden = false;
   $('live')?.setAttribute('class', 'dot off');
   const headline = $('headline');
@@ -242,7 +241,7 @@ function broken(e) {
 }
 
 function works() {
-  lost = 0;
+  heard = Date.now();
   const where = $('broken');
   if (where) where.hidden = true;
   $('live')?.setAttribute('class', 'dot on');

@@ -175,6 +175,7 @@ func (b tab) picture(name string) {
 	}
 	for screen, size := range map[string][2]int64{"desktop": {1280, 800}, "phone": {390, 844}} {
 		testkit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(size[0], size[1])))
+		b.await(`!document.getAnimations().length`)
 		picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 		if err == nil {
 			err = os.WriteFile(filepath.Join(dir, name+"-"+screen+".png"), picture, 0o644)
