@@ -83,7 +83,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
 	members := newLayer(ctx, p.state.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret,
+	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
 		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {

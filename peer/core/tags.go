@@ -85,6 +85,9 @@ const codeDiskFull = "disk_full"
 // SetDisk records how much room the disk with this node's data directory has now.
 func (c *Core) SetDisk(d world.Disk) { c.disk = diskState{d, d.Shortage(c.disk.shortage)} }
 
+// Disk returns what [Core.SetDisk] has last recorded.
+func (c *Core) Disk() world.Disk { return c.disk.Disk }
+
 // DiskFull reports whether the disk of this node counts as full.
 func (c *Core) DiskFull() bool { return c.disk.shortage != "" }
 

@@ -40,7 +40,8 @@ func List(in Input) []api.Alert {
 		a := &all[i]
 		if since, ok := began[a.ID]; ok {
 			a.Since = since
-		} else if a.Since.IsZero() || a.Since.After(in.World.Now) {
+		}
+		if a.Since.IsZero() || a.Since.After(in.World.Now) {
 			a.Since = in.World.Now
 		}
 		a.Since = a.Since.UTC().Truncate(time.Second)

@@ -1,28 +1,151 @@
 package alerts
 
 import (
-	"fmt"
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // aboutNodes returns the alerts about nodes, in any order.
-func aboutNodes(in Input) (out []api.Alert) {
+func aboutNodes(in Input) []api.Alert {
 	w := in.World
+	out := slices.Concat(awayAlerts(w), cutOffAlerts(in), versionsAlert(in))
 	for _, n := range w.Nodes {
-		if Away(w, n) {
-			name := w.NameOf(n.ID)
-			out = append(out, api.Alert{
-				ID: ID(api.AlertNodeAway, n.ID.Short()), Kind: api.AlertNodeAway, About: "node " + name, Node: name, Since: n.AbsentSince,
-				Message: fmt.Sprintf("node %s does not answer", name), Command: "orch nodes",
-			})
+		if isMember(n) {
+			out = append(out, slices.Concat(gossiped(w, n), ofConditions(w, n, in.Reports[n.ID]), diskAlerts(in, n))...)
+		}
+	}
+	return append(out, unconfirmed(in, out)...)
+}
+
+func isMember(n *world.Node) bool { return n.Member && !n.Left }
+
+// nodeAlert returns an alert about n without its sentence and command. The parts tell it from others of its kind about n.
+func nodeAlert(w *world.World, n *world.Node, kind api.AlertKind, parts ...string) api.Alert {
+	name := w.NameOf(n.ID)
+	return api.Alert{ID: ID(kind, append([]string{n.ID.Short()}, parts...)...), Kind: kind, About: "node " + name, Node: name}
+}
+
+// argument returns what names n in a command: its name, or its short id if another member has that name too.
+func argument(w *world.World, n *world.Node) string {
+	name := w.NameOf(n.ID)
+	for _, other := range w.Nodes {
+		if other.ID != n.ID && !other.Left && other.Name == name {
+			return n.ID.Short()
+		}
+	}
+	if !api.ValidNodeName(name) || name == "self" || strings.HasPrefix(name, "-") {
+		return n.ID.Short()
+	}
+	return name
+}
+
+// gossiped returns the alerts that follow from what the live node n gossips about itself. Nodes of earlier releases do that too.
+func gossiped(w *world.World, n *world.Node) (out []api.Alert) {
+	add := func(kind api.AlertKind, code reason.Code, facts ...any) *api.Alert {
+		a := nodeAlert(w, n, kind)
+		a.Message, a.Command = reason.New(code, append([]any{a.Node}, facts...)...).String(), reason.ShowNode+argument(w, n)
+		out = append(out, a)
+		return &out[len(out)-1]
+	}
+	var twins []string
+	for _, m := range w.Clones {
+		if m.ID == string(n.ID) {
+			twins = append(twins, m.GossipAddr().String())
+		}
+	}
+	if len(twins) > 0 {
+		add(api.AlertNodeTwin, reason.KeyShared, reason.List(slices.Compact(twins)))
+	}
+	if !n.Alive {
+		return out
+	}
+	if lost := slices.Sorted(maps.Keys(n.LostDrivers)); n.Fault != "" || len(lost) > 0 {
+		fault := cmp.Or(n.Fault, strings.Join(lost, ", "))
+		code := reason.DriverDown
+		if strings.HasPrefix(fault, "docker") {
+			code = reason.DockerDown
+		}
+		a := add(api.AlertEngineDown, code, strings.TrimPrefix(fault, "docker: "))
+		if len(lost) > 0 {
+			a.Since = n.LostDrivers[lost[0]]
+		}
+	}
+	if n.Snap {
+		add(api.AlertDockerSnap, reason.FromSnap)
+	}
+	if n.TableLost {
+		add(api.AlertTableLost, reason.TableGone)
+	}
+	return out
+}
+
+// unconfirmed returns the earlier alerts that came from the gossip of a member which says nothing now, since it is away or starts. They
+// have not ended. Present has the alerts that need no such help.
+func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
+	if len(in.Before) == 0 {
+		return nil
+	}
+	silent := map[string]bool{}
+	for _, n := range in.World.Nodes {
+		if isMember(n) && (!n.Alive || n.State == world.StateStarting) {
+			silent[n.ID.Short()] = true
+		}
+	}
+	for _, a := range in.Before {
+		switch a.Kind {
+		case api.AlertEngineDown, api.AlertDockerSnap, api.AlertTableLost, api.AlertDiskLow:
+			parts := strings.Split(a.ID, "/")
+			if silent[parts[1]] && !slices.ContainsFunc(present, func(p api.Alert) bool { return p.ID == a.ID }) {
+				out = append(out, a)
+			}
 		}
 	}
 	return out
 }
 
-// Away reports whether the list says that n is away. That alert counts the tasks that wait for n, so they need none of their own.
-func Away(w *world.World, n *world.Node) bool {
-	return n.Member && !n.Left && n.PresenceAt(w.Now, 0) == world.Gone
+// PortClosed returns the condition that this node cannot open an ingress port of a job.
+func PortClosed(job string, port int, why string) Condition {
+	return Condition{Kind: api.AlertPortClosed, Subject: job + "/" + strconv.Itoa(port), Detail: why}
+}
+
+// ofConditions returns the alerts of those conditions of n that need to be compared with nothing else.
+func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
+	for _, c := range conditions {
+		a := nodeAlert(w, n, c.Kind)
+		var message *reason.Reason
+		switch c.Kind {
+		case api.AlertClockOff:
+			message, a.Command = reason.New(reason.ClockDiffers, a.Node, c.Detail), reason.SetClock
+		case api.AlertPortClosed:
+			job, port, _ := strings.Cut(c.Subject, "/")
+			j := w.Job(job)
+			if j == nil || j.Removed {
+				continue
+			}
+			a = nodeAlert(w, n, c.Kind, port)
+			a.Job, a.Project = job, j.Spec.Project()
+			message, a.Command = reason.New(reason.PortNotOpen, a.Node, job, c.Detail), reason.ShowService+job
+		case api.AlertTableFull:
+			message, a.Command = reason.New(reason.TableRefuses, a.Node), reason.ShowJobs
+		case api.AlertJobsSetAside:
+			message, a.Command = reason.New(reason.Quarantines, a.Node, c.Detail), reason.ShowAsideOn+argument(w, n)
+		default:
+			continue
+		}
+		a.Since, a.Message = c.Since, message.String()
+		out = append(out, a)
+	}
+	return out
+}
+
+// JobsSetAside returns the condition that this node has quarantined the named jobs.
+func JobsSetAside(jobs []string) Condition {
+	return Condition{Kind: api.AlertJobsSetAside, Detail: reason.List(slices.Compact(slices.Sorted(slices.Values(jobs)))).String()}
 }

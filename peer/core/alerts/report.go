@@ -1,9 +1,12 @@
 package alerts
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // A Condition is a fault that a node sees on its own machine. Kind and Subject identify it there. Nodes ignore kinds that they do not know.
@@ -14,4 +17,120 @@ type Condition struct {
 	Detail string `json:"detail,omitempty"`
 	// Since is when the condition began, by the clock of the node that has this value. Who finds a condition may leave it zero.
 	Since time.Time `json:"-"`
+}
+
+// Limits of a report, which keep it in one frame.
+const (
+	MaxConditions = 256
+	maxText       = 512 // bytes of a subject or a detail
+	maxAge        = 100 * 365 * 24 * time.Hour
+)
+
+// A Report is all conditions of one node, as they are sent to another.
+type Report struct {
+	Boot       string `json:"boot,omitempty"`
+	Seq        uint64 `json:"seq,omitempty"` // rises with each change during the boot; 0 if the node has not looked yet
+	Conditions []Aged `json:"conditions,omitempty"`
+}
+
+// Aged is a Condition with its age in place of its beginning, since the clock of its node may be wrong.
+type Aged struct {
+	Condition
+	Age int64 `json:"age,omitempty"` // in seconds
+}
+
+// NewReport returns the report of the conditions as it is sent at the time now.
+func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) Report {
+	r := Report{Boot: boot, Seq: seq}
+	for _, c := range conditions {
+		r.Conditions = append(r.Conditions, Aged{c, int64(now.Sub(c.Since) / time.Second)})
+	}
+	return r
+}
+
+// Continue returns the conditions that were found now, sorted and within the limits of a report. Each begins when it did in before, or
+// else when its finder says, or else now.
+func Continue(before, found []Condition, now time.Time) []Condition {
+	out := slices.Clone(found)
+	for i := range out {
+		out[i].Subject, out[i].Detail = reason.Shorten(out[i].Subject, maxText), reason.Shorten(out[i].Detail, maxText)
+	}
+	out = share(sorted(out))
+	for i := range out {
+		if at, ok := slices.BinarySearchFunc(before, out[i], compareConditions); ok {
+			out[i].Since = before[at].Since
+		} else if out[i].Since.IsZero() {
+			out[i].Since = now
+		}
+	}
+	return out
+}
+
+// sorted sorts all, and keeps the first of conditions that are the same.
+func sorted(all []Condition) []Condition {
+	slices.SortStableFunc(all, compareConditions)
+	return slices.CompactFunc(all, Same)
+}
+
+// share cuts sorted conditions down to MaxConditions. Each kind gets as many places as the others, so that none is crowded out.
+func share(all []Condition) []Condition {
+	if len(all) <= MaxConditions {
+		return all
+	}
+	taken := map[api.AlertKind]int{}
+	for _, c := range all {
+		taken[c.Kind] = 0
+	}
+	places := MaxConditions / len(taken)
+	return slices.DeleteFunc(all, func(c Condition) bool {
+		taken[c.Kind]++
+		return taken[c.Kind] > places
+	})
+}
+
+func compareConditions(a, b Condition) int {
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject))
+}
+
+// Same reports whether a and b are the same condition, whatever their details.
+func Same(a, b Condition) bool { return compareConditions(a, b) == 0 }
+
+// lookTime is how long an agent that has started may take to find the conditions of its machine again.
+const lookTime = 20 * time.Second
+
+// Heard is what a node has heard of the conditions of another one. The zero value has heard nothing.
+type Heard struct {
+	Boot string // of the latest report
+
+	seq       uint64
+	latest    []Condition
+	earlier   []Condition // those of the boot before, which count until restarted + lookTime
+	restarted time.Time   // when the first report of Boot came
+}
+
+// With returns h after the report r has come at the time now. A report that was overtaken changes nothing.
+func (h Heard) With(r Report, now time.Time) Heard {
+	if r.Seq == 0 || r.Boot == h.Boot && r.Seq <= h.seq {
+		return h
+	}
+	before := h.Conditions(now)
+	if r.Boot != h.Boot {
+		h.earlier, h.restarted = before[:min(len(before), MaxConditions)], now
+	}
+	var found []Condition
+	for _, c := range r.Conditions {
+		c.Since = now.Add(-time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second)
+		found = append(found, c.Condition)
+	}
+	h.Boot, h.seq, h.latest = r.Boot, r.Seq, Continue(before, found, now)
+	return h
+}
+
+// Conditions returns the conditions that the node has at the time now, sorted. A restart of its agent ends none at once. The caller must
+// not change the result.
+func (h Heard) Conditions(now time.Time) []Condition {
+	if len(h.earlier) == 0 || now.Sub(h.restarted) >= lookTime {
+		return h.latest
+	}
+	return sorted(slices.Concat(h.latest, h.earlier))
 }

@@ -26,7 +26,10 @@ type Stats struct {
 
 // listenErrorsByName has the errors of the endpoints that are not open, under the keys of [Mesh.Stats]. It is
 // immutable.
-type listenErrorsByName map[string]struct{ all, inner []string }
+type listenErrorsByName map[string]struct {
+	all, inner []string
+	ingress    map[int]string
+}
 
 // publishListenErrors stores for Stats which endpoints of p are not open, and why. The caller holds mu.
 func (m *Mesh) publishListenErrors(p *plan) {
@@ -36,6 +39,11 @@ func (m *Mesh) publishListenErrors(p *plan) {
 		faults := all[name]
 		if faults.all = append(faults.all, fault); at.kind != ingressPort {
 			faults.inner = append(faults.inner, fault)
+		} else {
+			if faults.ingress == nil {
+				faults.ingress = map[int]string{}
+			}
+			faults.ingress[int(at.at.Port())] = fault
 		}
 		all[name] = faults
 	}
@@ -52,6 +60,18 @@ func (m *Mesh) Stats() map[string]Stats {
 		s := out[name]
 		s.ListenErrors, s.InnerListenErrors = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
 		out[name] = s
+	}
+	return out
+}
+
+// Unopened returns the ingress ports that this node has failed to open, each with the reason, by job. Like Stats it never waits. The
+// caller must not change the maps of ports.
+func (m *Mesh) Unopened() map[string]map[int]string {
+	out := map[string]map[int]string{}
+	for job, faults := range *m.unopened.Load() {
+		if faults.ingress != nil {
+			out[job] = faults.ingress
+		}
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/peer/internal/alerting"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -26,17 +27,19 @@ type Requests struct {
 
 	auctioneer   *auctions.Auctioneer
 	mesh         *mesh.Mesh
-	images       *images.Images   // nil if this node transfers no images
-	commands     *p2p.StreamLimit // limits the commands that users run in tasks of this node
-	meter        meter            // measures what this machine uses
-	alerts       alertList        // what needs attention
-	quarantineMu sync.Mutex       // held while the files of quarantined jobs are read and written
-	nextSecretMu sync.Mutex       // held while the next secret of the cluster is read or written
+	images       *images.Images    // nil if this node transfers no images
+	commands     *p2p.StreamLimit  // limits the commands that users run in tasks of this node
+	meter        meter             // measures what this machine uses
+	watcher      *alerting.Watcher // knows what needs attention
+	quarantineMu sync.Mutex        // held while the files of quarantined jobs are read and written
+	nextSecretMu sync.Mutex        // held while the next secret of the cluster is read or written
 }
 
 // New returns the api.Service of the node with that state.
 func New(s *state.State) *Requests {
-	return &Requests{state: s, cfg: &s.Config, log: s.Log, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
+	rq := &Requests{state: s, cfg: &s.Config, log: s.Log, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
+	rq.watcher = alerting.New(s, rq.conditions)
+	return rq
 }
 
 // Open hands over the parts of the node that only some requests need, and registers the RPC handlers. Transfers is nil if the node

@@ -106,12 +106,15 @@ func configuredRoot(config string) string {
 	return systemRoot
 }
 
+// Dir returns a directory on the disk that has the images of an engine on this machine.
+func Dir(info system.Info) string { return locationOf(info).dir("/", mountinfo.Read()) }
+
 // disk returns the free and the total bytes of the disk with the engine's images. Both are 0 if they are not known, as when the engine
 // may be on another machine.
 func (s *Store) disk(conn *engine.Conn) (free, total uint64) {
 	if s.engine.Socket() == "" {
 		return 0, 0
 	}
-	room, _ := disk.RoomAt(locationOf(conn.System).dir("/", mountinfo.Read())) // zero if it cannot be asked
+	room, _ := disk.RoomAt(Dir(conn.System)) // zero if it cannot be asked
 	return uint64(room.Free), uint64(room.Size)
 }

@@ -1,0 +1,74 @@
+package alerts
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// upgradeTime is how long the members may run different versions.
+const upgradeTime = 24 * time.Hour
+
+// versions returns the names of the members by their version, as far as that is known.
+func versions(w *world.World) map[string][]string {
+	out := map[string][]string{}
+	for _, n := range w.Nodes {
+		if isMember(n) && n.Version != "" {
+			out[n.Version] = append(out[n.Version], w.NameOf(n.ID))
+		}
+	}
+	return out
+}
+
+// VariedSince returns since when the members have run different versions, or the zero time if they do not. Before is its last result,
+// which may be that of an earlier boot.
+func VariedSince(w *world.World, before time.Time) time.Time {
+	switch {
+	case Ready(w) != nil:
+		return before
+	case len(versions(w)) < 2:
+		return time.Time{}
+	case before.IsZero() || before.After(w.Now):
+		return w.Now
+	}
+	return before
+}
+
+// VersionsVary returns the condition that the members have run different versions for too long, or nothing. Since is the result of
+// VariedSince. It is reported so that a node which has joined later knows it too.
+func VersionsVary(since, now time.Time) []Condition {
+	if since.IsZero() || now.Sub(since) <= upgradeTime {
+		return nil
+	}
+	return []Condition{{Kind: api.AlertVersionsVary, Since: since}}
+}
+
+// versionsAlert returns the alert that the members run different versions, if they do and a live one says that it has been too long.
+func versionsAlert(in Input) []api.Alert {
+	a := api.Alert{ID: ID(api.AlertVersionsVary), Kind: api.AlertVersionsVary, About: "cluster", Command: reason.ShowNodes}
+	for id, conditions := range in.Reports {
+		for _, c := range conditions {
+			if c.Kind == api.AlertVersionsVary && in.World.Node(id).Alive && (a.Since.IsZero() || c.Since.Before(a.Since)) {
+				a.Since = c.Since
+			}
+		}
+	}
+	if a.Since.IsZero() {
+		return nil
+	}
+	all := versions(in.World)
+	if len(all) < 2 {
+		return nil
+	}
+	var parts []string
+	for _, version := range slices.Sorted(maps.Keys(all)) {
+		parts = append(parts, version+" on "+reason.List(slices.Sorted(slices.Values(all[version]))).String())
+	}
+	a.Message = reason.New(reason.VersionsDiffer, strings.Join(parts, "; ")).String()
+	return []api.Alert{a}
+}

@@ -1,0 +1,59 @@
+package reason
+
+// This file has the sentences of the alerts about nodes, and the commands that they name. A command can be typed on any machine, and does
+// no harm there. What has to be done on the node's own machine is in the sentence.
+
+// What is wrong with a node. The first fact is its name.
+const (
+	AwayBare      Code = "node %s does not answer"
+	AwayIdle      Code = "node %s does not answer, and no task waits for it: start it, or remove it if it is gone for good"
+	AwayWithTasks Code = "node %s does not answer, and has %s"
+	LinksBroken   Code = "node %s lives, and has no connection to %s: open the ports of orch between these machines"
+	InMinority    Code = "node %s reaches %d of the %d other members: it is cut off, or they are down"
+	DockerDown    Code = "Docker on node %s cannot be used (%s): look at systemctl status docker on that machine"
+	DriverDown    Code = "a driver of node %s does not work (%s)"
+	FromSnap      Code = "node %s has Docker from snap, where no task starts: install it from another source"
+	ClockDiffers  Code = "the clock of node %s is about %s off from the others, so it creates no jobs: set it on that machine"
+	KeyShared     Code = "another agent has the key of node %s, at %s: stop it, or make that machine a node of its own"
+	PortNotOpen   Code = "node %s does not serve job %s: %s"
+	TableGone     Code = "the table of node %s was damaged or lost, and no other member has given it back"
+	TableRefuses  Code = "the table of node %s is full, and has refused records: remove jobs that are not needed"
+	Quarantines   Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
+)
+
+// What becomes of the tasks of a node that is away.
+const (
+	WillStay     = "not start elsewhere unless you decide so"
+	WillFailOver = "fail over to a copy"
+	WillMove     = "start elsewhere when a node can take over"
+)
+
+// What is wrong with a disk. The first fact is the node, and the last how much room there is.
+const (
+	DataDiskFull  Code = "the disk of node %s is full, so it takes no new tasks: %s"
+	DataDiskLow   Code = "the disk of node %s is nearly full: %s"
+	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s"
+	BytesLeft     Code = "%s of %s are free"
+	FewInodes     Code = "it runs out of inodes"
+)
+
+// What a node says of the cluster as a whole.
+const (
+	VersionsDiffer Code = "the members have run different versions for more than a day (%s): finish the upgrade"
+	MemberUnheard  Code = "it has just started, and has not heard of node %s yet"
+	ReportsMissing Code = "it has just started, and not all nodes have said how they are"
+)
+
+// The commands of the alerts about nodes. A node or a job follows those that end with a space or "=".
+const (
+	ShowNodes     = "orch nodes"
+	ShowNode      = "orch node inspect "
+	ShowTasksOn   = "orch ps -f node="
+	ShowVolumesOn = "orch volume ls -f node="
+	ShowAsideOn   = "orch recover --node "
+	ShowService   = "orch services "
+	ShowJobs      = "orch jobs"
+	ShowFindings  = "orch check"
+	ForgetNode    = "orch node rm "
+	SetClock      = "timedatectl set-ntp true"
+)
