@@ -10,14 +10,18 @@ type AlertKind string
 
 // Kinds of alerts about nodes.
 const (
-	AlertNodeAway     AlertKind = "node_away"     // a member is dead, or cannot be told from dead
-	AlertNodeCutOff   AlertKind = "node_cut_off"  // a node lives, and does not reach others
-	AlertEngineDown   AlertKind = "engine_down"   // the engine of a node does not answer
-	AlertDiskLow      AlertKind = "disk_low"      // a disk of a node is full or nearly so
-	AlertClockOff     AlertKind = "clock_off"     // the clock of a node differs from those of the others
-	AlertNodeTwin     AlertKind = "node_twin"     // two agents have the key of one node
-	AlertPortClosed   AlertKind = "port_closed"   // a node cannot open an ingress port
-	AlertVersionsVary AlertKind = "versions_vary" // the members have run different versions for more than a day
+	AlertNodeAway     AlertKind = "node_away"      // a member is dead, or cannot be told from dead
+	AlertNodeCutOff   AlertKind = "node_cut_off"   // a node lives, and does not reach others
+	AlertEngineDown   AlertKind = "engine_down"    // the engine of a node does not answer
+	AlertDiskLow      AlertKind = "disk_low"       // a disk of a node is full or nearly so
+	AlertClockOff     AlertKind = "clock_off"      // the clock of a node differs from those of the others
+	AlertNodeTwin     AlertKind = "node_twin"      // two agents have the key of one node
+	AlertPortClosed   AlertKind = "port_closed"    // a node cannot open an ingress port
+	AlertVersionsVary AlertKind = "versions_vary"  // the members have run different versions for more than a day
+	AlertDockerSnap   AlertKind = "docker_snap"    // a node has Docker from snap, where no task starts
+	AlertTableLost    AlertKind = "table_lost"     // the table of a node was damaged or lost, and no member has given it back
+	AlertTableFull    AlertKind = "table_full"     // the table of a node has refused records
+	AlertJobsSetAside AlertKind = "jobs_set_aside" // a node came back after a long absence with jobs that the others do not know
 )
 
 // Kinds of alerts about jobs.

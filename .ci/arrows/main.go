@@ -118,6 +118,10 @@ var arrows = map[string][]string{
 	"peer/identity": {
 		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core/record", "runtime/atomicfile",
 	},
+	"peer/internal/alerting": {
+		"api", "peer/core", "peer/core/alerts", "peer/core/reason", "peer/core/record", "peer/core/world", "peer/internal/rpc",
+		"peer/internal/state", "runtime", "runtime/atomicfile", "runtime/disk",
+	},
 	"peer/internal/events": {
 		"api", "gossip", "peer/core", "peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/status",
 		"peer/core/world", "runtime", "runtime/disk",
@@ -137,11 +141,11 @@ var arrows = map[string][]string{
 		"gossip/replica", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
 		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images",
 		"peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
-		"peer/core/alerts",
+		"peer/core/alerts", "peer/internal/alerting",
 	},
 	"peer/internal/rights": {"api"},
 	"peer/internal/rpc": {
-		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/effect", "peer/core/status", "runtime",
+		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
 	},
 	"peer/internal/state": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core",

@@ -27,6 +27,7 @@ func (rq *Requests) registerHandlers() {
 	rpc.Compose.HandleStream(e, rq.serveCompose)
 	rpc.Usage.Handle(e, rq.serveUsage)
 	rpc.ClosedPorts.Handle(e, rq.serveClosedPorts)
+	rpc.Report.Handle(e, rq.watcher.Serve)
 	rpc.Pending.Handle(e, rq.servePending)
 	rpc.AuctionRecord.Handle(e, rq.serveAuctionRecord)
 	rpc.Auctions.Handle(e, rq.serveAuctions)

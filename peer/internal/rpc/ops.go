@@ -1,5 +1,7 @@
 package rpc
 
+import "github.com/exitae337/orchestergo/peer/core/alerts"
+
 // Operations on tasks and nodes, which nodes call for their own work.
 var (
 	// Time returns the time of a node's wall clock.
@@ -12,6 +14,8 @@ var (
 	Coordinates = Op[JobRequest, CoordinatesResponse]{name: "on", protocol: dataProtocol}
 	// Announce hands a node an event about a volume of the caller, which no record shows.
 	Announce = Op[AnnounceRequest, Empty]{name: "event", protocol: dataProtocol}
+	// Report hands a node the conditions of the caller's machine, and returns those of its own.
+	Report = Op[alerts.Report, alerts.Report]{name: "report", protocol: dataProtocol}
 	// CompareEngine asks a node which of some volumes its container engine has, to tell apart engines that have the same id.
 	CompareEngine = Op[EngineRequest, VolumesResponse]{name: "engine", protocol: dataProtocol}
 )

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -48,6 +49,8 @@ func samples() []sample {
 		job     = rpc.JobRequest{Job: "web", Incarnation: 7}
 		secret  = rpc.SecretRequest{Token: "s"}
 		line    = rpc.LogsResponse{Line: &api.LogLine{Line: "up"}}
+		closed  = alerts.Condition{Kind: api.AlertPortClosed, Subject: "web/80", Detail: "taken"}
+		report  = alerts.Report{Boot: "b1", Seq: 2, Conditions: []alerts.Aged{{Condition: closed, Age: 60}}}
 	)
 	return []sample{
 		of(rpc.Time, none, rpc.TimeResponse{Time: 1763842000000}),
@@ -57,6 +60,7 @@ func samples() []sample {
 			rpc.TaskResponse{Task: &api.Task{ID: "web.1"}}),
 		of(rpc.Coordinates, job, rpc.CoordinatesResponse{Coordinates: true}),
 		of(rpc.Announce, rpc.AnnounceRequest{Event: &api.Event{Message: "<full>"}}, none),
+		of(rpc.Report, report, report),
 		of(rpc.CompareEngine, rpc.EngineRequest{Engine: "e1", Volumes: names}, volumes),
 		of(rpc.RequestLeases, rpc.LeasesRequest{Requests: []effect.LeaseRequest{{Volume: "db", Stamp: stamp, Failover: true}}},
 			rpc.LeasesResponse{Granted: names}),
