@@ -89,6 +89,9 @@ func (c *Core) acceptedRecord(
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
+	if old != nil && old.State == api.Failed && old.Hash == j.Hash {
+		a.Crashes = old.Crashes
+	}
 	if !j.Spec.StopFirst() {
 		if a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0; !a.OwnsNetwork {
 			a.RequiredPorts = requiredPorts(j, old)

@@ -16,6 +16,9 @@ import (
 func (c *Core) noteStarting(s action.Start, now time.Time) {
 	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
 	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
+		if s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts) { // else it was counted before
+			a.NoteCrash(now)
+		}
 		if s.Restarts > 0 || a.State == api.Accepted {
 			markStarting(a, s)
 		}
@@ -36,6 +39,7 @@ func markStarting(a *record.Assignment, s action.Start) {
 func (c *Core) report(r action.Report, now time.Time) {
 	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 		steady := a.SteadyAt(now)
+		crashed := r.Failed || !r.Ended.IsZero() && !a.RestartPending()
 		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
 		if r.Reason != "" || a.State != r.State && !inPlace || a.Paused() {
 			a.SetReason(reason.Stored(r.Reason, r.Kind))
@@ -65,6 +69,9 @@ func (c *Core) report(r action.Report, now time.Time) {
 			if r.Container == nil { // it has vanished
 				a.ContainerID, a.PID = "", 0
 			}
+		}
+		if crashed {
+			a.NoteCrash(now)
 		}
 		if r.State.Final() && a.FinishedAt.IsZero() {
 			a.FinishedAt = now

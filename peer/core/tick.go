@@ -33,6 +33,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.volumes.RestoreRemoved(w)
 	c.expirePins(w)
 	c.forgetRuns(w)
+	c.forgetDismissals(w)
 	// Jobs that this release cannot read are left to nodes that can.
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
 	c.noteRoom(w)

@@ -17,6 +17,7 @@ type Start struct {
 	Epoch    uint64
 	Restarts int    // how often the task has restarted in this epoch, this start included
 	Why      string // why the task ended, if this is a restart
+	Crashed  bool   // the task ended unasked, and the restart policy starts it again
 	Earlier  bool   // Epoch is that of the old instance, which serves the slot since later attempts have failed
 }
 

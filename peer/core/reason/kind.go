@@ -34,6 +34,9 @@ const (
 	KindAdvisesMove Kind = "advises_move"  // any other failure with such advice
 )
 
+// KindLacksReplica is the kind of an error of replication which says that data have no replica, as opposed to an old one.
+const KindLacksReplica Kind = "lacks_replica"
+
 // publicCodes has the reasons whose kinds are also codes of the API.
 var publicCodes = map[Code]api.ReasonCode{
 	AwaitsNetworkOwner: api.ReasonAwaitsNetwork,
@@ -65,6 +68,8 @@ func (r *Reason) Kind() Kind {
 		return KindOwnerFailed(fmt.Sprint(r.facts[0]))
 	case NoneWhole:
 		return KindNoWholeCopy
+	case FewReplicas, NoReplicaYet, MountsNotReplicated:
+		return KindLacksReplica
 	}
 	if code, ok := publicCodes[r.code]; ok {
 		return Kind(code)

@@ -83,7 +83,7 @@ func (s *State) applyRestartPolicy(k record.SlotKey, a *record.Assignment, exitC
 			return nil // the record says so already
 		}
 	case v.State == api.Running:
-		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: restarts + 1, Why: why}}
+		return []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: restarts + 1, Why: why, Crashed: true}}
 	case v.State == api.Failed:
 		r.Failed = true
 	}

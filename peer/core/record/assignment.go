@@ -102,12 +102,16 @@ type Assignment struct {
 	// ReplicationError says why the task's volumes have fewer replicas than its job wants, or stale ones.
 	ReplicationError string `json:"not_copied,omitempty"`
 
-	// The next three fields say what the sentences in Reason, AuctionReason and MigrationError mean. Nodes decide by them, and not by
-	// the sentences. Only SetReason, SetAuctionReason and SetMigrationError change a sentence, so that its kind always fits.
+	// Crashes is the latest series of crashes of the slot's task.
+	Crashes Crashes `json:"crashes,omitzero"`
 
-	ReasonKind    reason.Kind `json:"reason_code,omitempty"`
-	AuctionKind   reason.Kind `json:"because_code,omitempty"`
-	MigrationKind reason.Kind `json:"not_carried_code,omitempty"`
+	// The next four fields say what the sentences in Reason, AuctionReason, MigrationError and ReplicationError mean. Nodes decide by
+	// them, and not by the sentences. Only the setters below change a sentence, so that its kind always fits.
+
+	ReasonKind      reason.Kind `json:"reason_code,omitempty"`
+	AuctionKind     reason.Kind `json:"because_code,omitempty"`
+	MigrationKind   reason.Kind `json:"not_carried_code,omitempty"`
+	ReplicationKind reason.Kind `json:"not_copied_code,omitempty"`
 
 	// Over means that the program of a service has ended, and does not start again before the job's template changes. If it has
 	// ended well, the state is Stopped. Batch jobs never set it.
@@ -163,6 +167,12 @@ func (a *Assignment) SetAuctionReason(why *reason.Reason) {
 // SetMigrationError records why the task's volumes cannot migrate, in a sentence that is cut after n bytes. Nil clears the error.
 func (a *Assignment) SetMigrationError(why *reason.Reason, n int) {
 	a.MigrationError, a.MigrationKind = reason.Cut(why.String(), n), why.Kind()
+}
+
+// SetReplicationError records what is wrong with the replicas of the task's volumes, in a sentence that is cut after n bytes. Nil clears
+// the error.
+func (a *Assignment) SetReplicationError(why *reason.Reason, n int) {
+	a.ReplicationError, a.ReplicationKind = reason.Cut(why.String(), n), why.Kind()
 }
 
 // Paused reports whether the attempt's container is paused.

@@ -119,6 +119,8 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		setReason(t, reason.New(reason.AsFarAsKnown, ownerAway(t.NodeName, n)))
 		if h := w.AbsentHolders(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
 			t.Reason = reason.Join(t.Reason, h.Why.String())
+		} else if h != nil {
+			t.Reason = reason.Join(t.Reason, WhyNoFailoverYet(w, j, a.Key).String())
 		}
 	case t.State == api.Running && t.Unknown != "":
 		setReason(t, reason.New(reason.AsFarAsKnown, t.Unknown))

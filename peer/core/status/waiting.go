@@ -102,7 +102,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if warning != nil {
 		how = reason.New(reason.OneAndOther, warning, how)
 	}
-	if soon := whyNoFailoverYet(w, j, k); soon != nil && !(soon.Is(reason.FailsOver) && w.AdviseReplica(k).Is(reason.ReplicaDamaged)) {
+	if soon := WhyNoFailoverYet(w, j, k); soon != nil {
 		how = reason.New(reason.OneAndOther, soon, how)
 	}
 	last := w.Node(h.Nodes[0])
@@ -134,13 +134,13 @@ func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	return nil
 }
 
-// whyNoFailoverYet says when a replica of the data of slot k of j will be promoted, now that the primary is away, or why
-// none will. It returns nil if the volumes have no replicas or no quorum.
-func whyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
-	if w.ReplicasOf(k) == nil {
-		return nil
-	}
+// WhyNoFailoverYet says when a replica of the data of slot k of j will be promoted, now that the primary is away, or why
+// none will. It returns nil if the volumes have no replicas, only damaged ones, or no quorum.
+func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
+			continue
+		}
 		primary := w.PrimaryOf(name)
 		if primary != nil && len(primary.Mounts) > 0 {
 			return reason.New(reason.MountsNotReplicated, reason.List(primary.Mounts))
@@ -162,6 +162,9 @@ func whyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		}
 		if need := world.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
 			return reason.New(reason.TooFewMembers, up, left, need)
+		}
+		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica && !v.Damaged }) {
+			return nil
 		}
 		return reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime))
 	}

@@ -32,7 +32,7 @@ func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 		for _, k := range t.Slots {
 			if s := m.index.Slot(k); s != nil {
 				m.host.UpdateSlot(k, s.Epoch(), f.Now, func(s *record.Assignment) {
-					s.ReplicationError = reason.Cut(why.String(), maxStatusText)
+					s.SetReplicationError(why, maxStatusText)
 				})
 			}
 		}

@@ -1,0 +1,167 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// runGrace is how late a scheduled run may begin. Lower ranks step in for a silent coordinator within this time.
+const runGrace = time.Minute
+
+// An Event is something in the past that has an alert, which a user can dismiss.
+type Event struct {
+	Alert api.Alert
+	Key   record.DismissalKey
+	At    int64 // tells the event from others of its key, and is the same on all nodes; see [record.Dismissal]
+}
+
+// Events lists the past events that nobody has dismissed, in any order.
+func Events(w *world.World) (out []Event) {
+	add := func(a api.Alert, name string, at time.Time) {
+		k := record.DismissalKey{Kind: a.Kind, Name: name}
+		if a.Dismissible = true; !w.Index.IsDismissed(k, at.UnixMilli()) {
+			out = append(out, Event{a, k, at.UnixMilli()})
+		}
+	}
+	for name, j := range w.Index.Jobs {
+		if !isActive(j) {
+			continue
+		}
+		if j.Rollback != nil {
+			message := reason.New(reason.WentBack, name, j.Rollback.From)
+			add(ofJob(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
+		}
+		if !isRun(j) {
+			continue
+		}
+		if failed := failedTask(w, j); failed != nil {
+			add(ofFailedRun(j, failed), name, time.UnixMilli(failed.Key.Incarnation))
+		}
+		if a, at := missedRun(w, j); !at.IsZero() {
+			add(a, name, at)
+		}
+	}
+	for name, records := range w.Index.Volumes {
+		if v := records[0]; v.Aside != nil && v.Aside.Filled && !isMounted(w, name) {
+			a := ofAside(w, v)
+			add(a, name, a.Since)
+		}
+	}
+	return out
+}
+
+// isRun reports whether a failure of a task of j is a past event, and not a state: j has a schedule, or runs at most once.
+func isRun(j *record.Job) bool { return j.Lifecycle().Scheduled || j.Lifecycle().AtMostOnce }
+
+// hasFailed reports whether the attempt a, of a run of j, or one before it has failed, and the task has not completed since. A task
+// that runs at most once has also failed if its node is lost.
+func hasFailed(w *world.World, j *record.Job, a *record.Assignment) bool {
+	if a.Key.Incarnation == j.Incarnation() && j.Lifecycle().AtMostOnce && !a.State.Final() {
+		return w.Condition(j, a.Key) == world.Spent
+	}
+	return a.State == api.Failed || a.Failures > 0 && a.State != api.Complete
+}
+
+// earlierRuns returns the remembered runs before the current one of j, oldest first, unless the current one has ended well.
+func earlierRuns(w *world.World, j *record.Job) []record.EarlierRun {
+	r := w.Index.Runs[j.Spec.Name]
+	if r == nil || r.Removed {
+		return nil
+	}
+	if int64(r.Stamp.Major) != j.Incarnation() { // the job was created anew, or the record is on its way
+		return nil
+	}
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a == nil || a.State != api.Complete {
+			return r.Runs
+		}
+	}
+	return nil
+}
+
+// isGood reports whether all tasks of an earlier run have completed.
+func isGood(run record.EarlierRun) bool {
+	return len(run.Tasks) > 0 && !slices.ContainsFunc(run.Tasks, func(t record.RunTask) bool { return t.Ended.State != api.Complete })
+}
+
+// failedTask returns a failed task of the latest run of j that has one, or nil if there is none or a good run has followed.
+func failedTask(w *world.World, j *record.Job) *record.Assignment {
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a != nil && hasFailed(w, j, a) {
+			return a
+		}
+	}
+	for _, run := range slices.Backward(earlierRuns(w, j)) {
+		if isGood(run) {
+			break
+		}
+		for i := range run.Tasks {
+			if a := &run.Tasks[i].Ended; hasFailed(w, j, a) {
+				return a
+			}
+		}
+	}
+	return nil
+}
+
+// ofFailedRun returns the alert that a run of j has failed with the attempt a.
+func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
+	command := reason.RunTasks
+	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) { // a lost node has no logs to give
+		command = reason.RunLogs
+	}
+	message := reason.New(reason.RunFailed, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
+	alert := ofJob(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
+	alert.Task = a.Key.String()
+	return alert
+}
+
+// missedRun returns the alert that a scheduled run of j has not taken place, and when the latest such run was due. The time is zero if
+// none was missed.
+func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
+	if !j.Lifecycle().Scheduled {
+		return a, due
+	}
+	alert := func(code reason.Code, since, due time.Time, command string) (api.Alert, time.Time) {
+		return ofJob(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
+	}
+	if late := w.Now.Add(-runGrace); !j.Due.IsZero() && j.Due.Before(late) && w.Clock.Usable() {
+		return alert(reason.RunOverdue, j.Due, j.Schedule.Last(j.Due, late), reason.RunInspect)
+	}
+	runs := earlierRuns(w, j)
+	if skipped := j.Timer.Skipped; !skipped.IsZero() {
+		return alert(reason.RunOverlaps, skipped, skipped, reason.RunTasks)
+	}
+	if len(runs) > 0 && len(runs[len(runs)-1].Tasks) == 0 {
+		due := time.UnixMilli(runs[len(runs)-1].Incarnation)
+		return alert(reason.RunUnplaced, time.UnixMilli(j.Incarnation()), due, reason.RunExplain)
+	}
+	return a, due
+}
+
+// isMounted reports whether some job mounts the named volume.
+func isMounted(w *world.World, volume string) bool {
+	for _, j := range w.Index.Jobs {
+		if !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(volume) {
+			return true
+		}
+	}
+	return false
+}
+
+// ofAside returns the alert that the volume v keeps data that were set aside.
+func ofAside(w *world.World, v *record.Volume) api.Alert {
+	name, node := v.Key.Name, w.NameOf(w.NodeOfVolume(v))
+	return api.Alert{
+		ID: ID(api.AlertDataSetAside, name), Kind: api.AlertDataSetAside, About: "volume " + name, Volume: name, Node: node,
+		Since:   time.UnixMilli(int64(v.Stamp.Major)),
+		Message: reason.New(reason.KeptAside, name, node, v.Aside.Volume).String(), Command: fmt.Sprintf(reason.RunOnNode, node),
+	}
+}

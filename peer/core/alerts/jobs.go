@@ -1,0 +1,48 @@
+package alerts
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// The sentences about jobs are made of names, states and times alone. The reasons in records are left to the commands that the alerts
+// name, since they may quote what a task or its health check has written.
+
+// aboutJobsAndData returns the alerts about jobs and data that nobody has dismissed, in any order.
+func aboutJobsAndData(in Input) []api.Alert {
+	out := slices.Concat(aboutCopies(in), aboutImages(in))
+	for _, e := range Events(in.World) {
+		out = append(out, e.Alert)
+	}
+	for _, j := range in.World.Index.Jobs {
+		if isActive(j) {
+			out = append(out, aboutTasks(in.World, j)...)
+		}
+	}
+	return out
+}
+
+// isActive reports whether j is to run, now or by its schedule.
+func isActive(j *record.Job) bool {
+	return !j.Removed && !j.Stopped && (j.Spec.Replicas > 0 || j.Lifecycle().Global)
+}
+
+// ofJob returns an alert about j. A job has at most one of each kind.
+func ofJob(kind api.AlertKind, j *record.Job, since time.Time, message *reason.Reason, command string) api.Alert {
+	name := j.Spec.Name
+	return api.Alert{
+		ID: ID(kind, name), Kind: kind, About: "job " + name, Job: name, Project: j.Spec.Project(), Since: since,
+		Message: message.String(), Command: fmt.Sprintf(command, name),
+	}
+}
+
+// latest returns the latest of the times.
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// timestamp formats t for a sentence.
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,221 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const (
+	placeGrace = 15 * time.Second // how long a task may be without a node: an auction, also one for which a lower rank steps in
+	minCrashes = 3                // the crashes in a series from which on a task counts as crashing
+	minCalm    = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
+)
+
+// aboutTasks returns the alerts about the tasks that j wants now. Each task counts for one kind at most, and the alert of a kind
+// describes the first such task.
+func aboutTasks(w *world.World, j *record.Job) (out []api.Alert) {
+	var counts []int
+	wanted := 0
+	for i := range w.Wanted(j) {
+		wanted++
+		k := j.Slot(i)
+		kind, since := troubleOf(w, j, k)
+		if kind == "" {
+			continue
+		}
+		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
+		if at < 0 {
+			out, counts = append(out, ofTask(w, j, k, kind, since)), append(counts, 1)
+			continue
+		}
+		if counts[at]++; since.Before(out[at].Since) {
+			out[at].Since = since
+		}
+	}
+	for i, n := range counts {
+		if n > 1 {
+			out[i].Message = reason.New(reason.OthersToo, out[i].Message, n).String()
+		}
+	}
+	if wanted == 0 && j.Lifecycle().Global && hasLasted(w, j.UpdatedAt, placeGrace) {
+		return []api.Alert{ofJob(api.AlertTaskUnserved, j, j.UpdatedAt, reason.New(reason.JobNowhere, j.Spec.Name), reason.RunExplain)}
+	}
+	return out
+}
+
+// hasLasted reports whether d has passed since t. A time that far in the future counts too: it is from a wrong clock, which must not
+// hide an alert.
+func hasLasted(w *world.World, t time.Time, d time.Duration) bool { return w.Now.Sub(t).Abs() >= d }
+
+// troubleOf returns what is wrong with the wanted slot k of j and since when, or "" if nothing is.
+func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertKind, since time.Time) {
+	a := w.Slots(k)
+	switch {
+	case a == nil:
+	case a.State == api.Complete, a.IsOver(j) && a.State != api.Failed, isRun(j) && hasFailed(w, j, a):
+		return "", since
+	case a.IsOver(j):
+		return api.AlertTaskUnserved, a.FinishedAt
+	case !a.State.Final() && !w.Node(a.Owner()).Up(): // its record is out of date
+	case isCrashing(w, j, a):
+		return api.AlertTaskCrashing, cmp.Or(a.Crashes.First, a.AcceptedAt)
+	case a.State == api.Running && a.Health == runtime.Unhealthy && w.Earlier(j, k) == nil:
+		return api.AlertTaskUnhealthy, w.Changed(k)
+	}
+	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsInOrder(w, j, k) {
+		return api.AlertTaskUnserved, since
+	}
+	return "", since
+}
+
+// isCrashing reports whether the task of the attempt a ends again and again.
+//
+// A task that runs again has to outlast twice the time for which it has crashed, within limits. So one that crashes every few minutes
+// stays alerted, and one that only had to wait for its database is soon forgotten.
+func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
+	c := a.Crashes
+	switch {
+	case a.Hash != j.Hash, a.State == api.Stopping, a.State == api.Stopped:
+		return false
+	case c.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version: // an earlier release records no crashes
+		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)
+	case c.Count < minCrashes:
+		return false
+	}
+	calm := min(max(2*c.Last.Sub(c.First), minCalm), record.SteadyAfter)
+	return a.State != api.Running && a.StartedAt.Before(c.Last) || !hasLasted(w, c.Last, calm)
+}
+
+// unservedSince returns since when nothing has served the wanted slot k of j. It returns false if something does, or if a live node is
+// starting or stopping its task in the usual way.
+func unservedSince(w *world.World, j *record.Job, k record.SlotKey) (since time.Time, ok bool) {
+	a := w.Slots(k)
+	switch {
+	case a == nil && j.Lifecycle().Global:
+		return latest(j.UpdatedAt, w.Node(w.Holders(j, k).Nodes[0]).Since), true
+	case a == nil:
+		return j.UpdatedAt, true
+	case w.Earlier(j, k) != nil:
+		return since, false
+	case a.State.Final():
+		return latest(a.FinishedAt, j.UpdatedAt), true
+	}
+	if n := w.Node(a.Owner()); !n.Up() { // the task of a global job belongs to its node, whose alert says enough
+		return n.AbsentSince, n.PresenceAt(w.Now, 0) == world.Gone && !j.Lifecycle().Global
+	}
+	return w.Changed(k), a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || w.Condition(j, k) == world.Unserved
+}
+
+// waitsInOrder reports whether slot k of j waits for another job, which has an alert of its own if it is in trouble: for the task whose
+// network it joins, or for the first replica of a volume that it reads.
+func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
+	if h := w.AbsentHolders(j, k); h != nil && h.Why.Is(reason.AwaitsNetworkOwner) {
+		return true
+	}
+	return w.WhyNoReplica(j, k).Is(reason.ReplicaSoon)
+}
+
+// ofTask returns the alert of that kind about slot k of j.
+func ofTask(w *world.World, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
+	a := w.Slots(k)
+	var message *reason.Reason
+	command := reason.RunExplain
+	switch {
+	case kind == api.AlertTaskCrashing && (a.Crashes.Ran || !a.StartedAt.IsZero()):
+		message, command = reason.New(reason.TaskCrashes, k), reason.RunLogs
+	case kind == api.AlertTaskCrashing:
+		message, command = reason.New(reason.TaskNeverStarts, k), reason.RunTasks
+	case kind == api.AlertTaskUnhealthy:
+		message = reason.New(reason.TaskUnhealthy, k)
+	case a != nil && a.IsOver(j):
+		message, command = reason.New(reason.TaskOver, k, k.Job), reason.RunLogs
+	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
+		message, command = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), reason.RunTasks
+	default:
+		message = reason.New(reason.TaskWaits, k, whyUnserved(w, j, k))
+	}
+	if w.Earlier(j, k) != nil {
+		message = reason.New(reason.EarlierServes, message)
+	}
+	alert := ofJob(kind, j, since, message, command)
+	if alert.Task = k.String(); a != nil && !a.State.Final() {
+		alert.Node = w.NameOf(a.Owner())
+	}
+	if kind == api.AlertTaskUnhealthy { // only the task itself has the output of the check
+		alert.Command = fmt.Sprintf(reason.RunInspect, k)
+	}
+	return alert
+}
+
+// isHeld reports whether slot k of j waits for its absent owner, as opposed to being on offer to other nodes.
+func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
+	if w.Condition(j, k) == world.Undecided {
+		return true
+	}
+	h := w.AbsentHolders(j, k)
+	return h != nil && slices.Contains(h.Nodes, w.Slots(k).Owner())
+}
+
+// whatFollows says what becomes of slot k of j while its owner stays away.
+func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	switch {
+	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil:
+		return cmp.Or(status.WhyNoFailoverYet(w, j, k), reason.New(reason.StaysWithData))
+	case j.Lifecycle().AtMostOnce:
+		return reason.New(reason.StaysPut)
+	case j.Spec.Frozen():
+		return reason.New(reason.StaysFrozen)
+	}
+	return reason.New(reason.MovesAfter, j.FailoverAfter())
+}
+
+// whyUnserved says why slot k of j does not run. It goes by what all nodes know, and not by the auctions, which only the coordinator has.
+func whyUnserved(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	a, h := w.Slots(k), w.AbsentHolders(j, k)
+	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(w, j, k)); why != nil {
+		return why
+	}
+	switch {
+	case a != nil && a.AwaitsDisk():
+		return reason.New(reason.AwaitsMount, w.NameOf(a.Owner()))
+	case a != nil && a.AwaitsQuorum():
+		return reason.New(reason.AwaitsLease, w.NameOf(a.Owner()))
+	case h != nil && len(h.Nodes) > 0 && !h.Sidecar:
+		return reason.New(reason.HolderAway, h.Why)
+	case h != nil:
+		return h.Why
+	case j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j):
+		return reason.New(reason.AwaitsAwarder)
+	case a != nil && a.State == api.Failed:
+		return reason.New(reason.LastFailed)
+	case lacksRoom(w, j, k):
+		return reason.New(reason.NoRoom)
+	}
+	return reason.New(reason.NoneTakes)
+}
+
+// whyLost says that a volume of slot k of j is gone from the engine of its primary, or returns nil.
+func whyLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if primary := w.PrimaryOf(name); primary != nil && primary.Lost {
+			return reason.New(reason.DataLostOn, w.NameOf(w.NodeOfVolume(primary)), name)
+		}
+	}
+	return nil
+}
+
+// lacksRoom reports whether some node could take slot k of j if its tasks needed no resources, and none can as it is.
+func lacksRoom(w *world.World, j *record.Job, k record.SlotKey) bool {
+	small := *j
+	small.Spec.Resources = api.Resources{}
+	return !w.AnyHasRoom(j, k) && w.AnyHasRoom(&small, k)
+}

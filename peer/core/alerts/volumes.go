@@ -1,0 +1,214 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Two sides watch the replicas of a volume. The primary writes what goes wrong into the records of its tasks. It may hang, or have no
+// task, so the node of each replica also reports a [Condition], whose subject is the volume, when its snapshot is old or damaged.
+
+const (
+	copyGrace = time.Minute      // a replica may miss one update, and be this much later; and a first one may take this long to be placed
+	awayGrace = 10 * time.Minute // a replica counts while its node is away for less than this, after which the primary replaces it
+)
+
+// A demand is what the jobs that mount a volume ask of its replicas.
+type demand struct {
+	job   *record.Job        // the job that asks for the most; among equals, the first by name
+	every time.Duration      // the shortest interval between snapshots
+	since time.Time          // when the job was last changed
+	fault *record.Assignment // a live attempt in which the primary has noted what is wrong, or nil
+}
+
+// demands returns the demand for each volume of which a job that is not stopped wants replicas, by name.
+func demands(w *world.World) map[string]demand {
+	out := map[string]demand{}
+	for _, j := range w.Index.Jobs {
+		if j.Spec.Copies == 0 || !isActive(j) {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			a := w.Slots(j.Slot(i))
+			for _, name := range j.Spec.BindingVolumes(i) {
+				d := out[name]
+				if d.job == nil || cmp.Or(j.Spec.Copies-d.job.Spec.Copies, record.CompareJobs(d.job, j)) > 0 {
+					d.job, d.since = j, j.UpdatedAt
+				}
+				d.every = min(cmp.Or(d.every, time.Duration(j.Spec.CopyEvery)), time.Duration(j.Spec.CopyEvery))
+				if a != nil && a.State.Live() && a.ReplicationError != "" && (d.fault == nil || a.Key.Compare(d.fault.Key) < 0) {
+					d.fault = a
+				}
+				out[name] = d
+			}
+		}
+	}
+	return out
+}
+
+// A Replica is what a node has found in one of its replicas.
+type Replica struct {
+	SnapshotTime time.Time // zero if the replica is not complete
+	Damaged      bool
+	// Unchanged is for how long the node has seen this SnapshotTime. It needs no clocks that agree.
+	Unchanged time.Duration
+}
+
+// ReplicaConditions returns the conditions of this node's replicas, which are given by the names of their volumes, in any order. The
+// primary takes a snapshot at each interval even if nothing was written, so an idle volume does not get old.
+func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condition) {
+	if len(replicas) == 0 {
+		return nil
+	}
+	wanted := demands(w)
+	for name, r := range replicas {
+		if r.Damaged {
+			out = append(out, Condition{Kind: api.AlertCopyDamaged, Subject: name})
+		}
+		if d, ok := wanted[name]; ok && r.Unchanged > d.patience() {
+			c := Condition{Kind: api.AlertCopyOld, Subject: name}
+			if !r.SnapshotTime.IsZero() {
+				c.Detail = timestamp(r.SnapshotTime)
+			}
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// patience returns for how long a replica may go without an update.
+func (d demand) patience() time.Duration { return 2*d.every + copyGrace }
+
+// aboutCopies returns the alerts about the replicas of all volumes.
+func aboutCopies(in Input) (out []api.Alert) {
+	w, wanted := in.World, demands(in.World)
+	for name, records := range w.Index.Volumes {
+		d := wanted[name]
+		for _, v := range records {
+			if !v.Replica {
+				continue
+			}
+			if c, ok := reported(in, v, api.AlertCopyDamaged); ok || v.Damaged {
+				node := w.NameOf(w.NodeOfVolume(v))
+				a := ofVolume(api.AlertCopyDamaged, name, d, c.Since, reason.New(reason.CopyHasDamage, name, node))
+				a.ID, a.Node, a.Command = ID(a.Kind, name, w.NodesWith(v)[0].Short()), node, fmt.Sprintf(reason.RunVerify, name)
+				out = append(out, a)
+			}
+		}
+		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
+		if primary := w.PrimaryOf(name); d.job != nil && primary != nil && !primary.Unused && w.IsReachable(primary) {
+			if a := cmp.Or(fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)); a != nil {
+				out = append(out, *a)
+			}
+		}
+	}
+	return out
+}
+
+// reported returns the condition of that kind which the node of the replica v reports of it.
+func reported(in Input, v *record.Volume, kind api.AlertKind) (Condition, bool) {
+	for id, report := range in.Reports {
+		for _, c := range report {
+			if c.Kind == kind && c.Subject == v.Key.Name && in.World.Node(id).Engine() == v.Key.Engine {
+				return c, true
+			}
+		}
+	}
+	return Condition{}, false
+}
+
+// ofVolume returns an alert about the named volume, for which d may be the zero value.
+func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
+	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
+	if d.job != nil {
+		a.Job, a.Project, a.Command = d.job.Spec.Name, d.job.Spec.Project(), fmt.Sprintf(reason.RunVolumes, d.job.Spec.Name)
+	}
+	return a
+}
+
+// usableReplicas lists the replicas of the named volume whose nodes are there, or may soon be back.
+func usableReplicas(w *world.World, name string) []*record.Volume {
+	return slices.DeleteFunc(slices.Clone(w.Volumes(name)), func(v *record.Volume) bool {
+		if !v.Replica {
+			return true
+		}
+		n := w.Node(w.NodeOfVolume(v))
+		return n.Left || !n.Member || !n.Up() && w.Now.Sub(n.AbsentSince) >= awayGrace
+	})
+}
+
+// primarySince returns since when the primary has been able to keep its replicas current.
+func primarySince(w *world.World, primary *record.Volume) time.Time {
+	since := latest(time.UnixMilli(int64(primary.Stamp.Major)), w.Node(w.NodeOfVolume(primary)).Since)
+	if primary.Failover != nil {
+		return latest(since, primary.Failover.At)
+	}
+	return since
+}
+
+// fewCopies returns the alert that the table has fewer replicas of a primary than d asks for, or nil. It waits for the primary to place
+// them, unless that has said that it cannot.
+func fewCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
+	name, since := primary.Key.Name, primarySince(w, primary)
+	if !d.job.Lifecycle().Scheduled { // each run is a change of the job
+		since = latest(since, d.since)
+	}
+	has, wants := len(usableReplicas(w, name)), d.job.Spec.Copies
+	if has >= wants || d.fault == nil && !hasLasted(w, since, copyGrace) {
+		return nil
+	}
+	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.job.Spec.Name))
+	return &a
+}
+
+// faultyCopies returns the alert for what a primary has noted to be wrong with its replicas, or nil.
+func faultyCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
+	if d.fault == nil || !slices.Contains(w.NodesWith(primary), d.fault.Owner()) {
+		return nil
+	}
+	kind, name := api.AlertCopyOld, primary.Key.Name
+	if d.fault.ReplicationKind == reason.KindLacksReplica {
+		kind = api.AlertCopyMissing
+	}
+	why := reason.New(reason.TaskIs, d.fault.Key, d.fault.ReplicationError)
+	a := ofVolume(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.job.Spec.Name, why))
+	return &a
+}
+
+// oldCopies returns the alert that too few replicas of a primary are current, by the reports of their nodes, or nil. A replica beyond
+// those that d asks for may be old.
+func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
+	w, name := in.World, primary.Key.Name
+	if !hasLasted(w, primarySince(w, primary), copyGrace) {
+		return nil
+	}
+	var first *api.Alert
+	current := 0
+	for _, v := range usableReplicas(w, name) {
+		c, old := reported(in, v, api.AlertCopyOld)
+		if !old {
+			current++
+			continue
+		}
+		if first != nil {
+			continue
+		}
+		node := w.NameOf(w.NodeOfVolume(v))
+		a := ofVolume(api.AlertCopyOld, name, d, c.Since, reason.New(reason.CopyStale, name, node, c.Detail))
+		if c.Detail == "" {
+			a = ofVolume(api.AlertCopyMissing, name, d, c.Since, reason.New(reason.CopyNotWhole, name, node))
+		}
+		a.Node, first = node, &a
+	}
+	if current >= d.job.Spec.Copies {
+		return nil
+	}
+	return first
+}

@@ -1,0 +1,70 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// DismissalPrefix begins the key of every dismissal in the table. Earlier releases pass these records on.
+const DismissalPrefix = "d/"
+
+// DismissalKey names the alerts of one kind about one job or, if OfVolume says so, about one volume.
+type DismissalKey struct {
+	Kind api.AlertKind
+	Name string
+}
+
+// OfVolume reports whether k.Name is that of a volume, and not of a job.
+func (k DismissalKey) OfVolume() bool { return k.Kind == api.AlertDataSetAside }
+
+// Record returns the key of the dismissal in the table.
+func (k DismissalKey) Record() string { return DismissalPrefix + string(k.Kind) + "/" + k.Name }
+
+// ParseDismissalKey parses what DismissalKey.Record returns. It refuses kinds of later releases, whose subjects may be anything.
+func ParseDismissalKey(key string) (DismissalKey, error) {
+	rest, ok := strings.CutPrefix(key, DismissalPrefix)
+	kind, name, _ := strings.Cut(rest, "/")
+	k := DismissalKey{api.AlertKind(kind), name}
+	switch k.Kind {
+	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed:
+		ok = ok && api.ValidJobName(name)
+	case api.AlertDataSetAside:
+		ok = ok && api.ValidVolumeName(name)
+	default:
+		ok = false
+	}
+	if !ok {
+		return DismissalKey{}, fmt.Errorf("%.80q is not the key of a dismissal", key)
+	}
+	return k, nil
+}
+
+// Dismissal is the record that a user has seen an alert about a past event. It silences that event alone, so the next one alerts again.
+//
+// The core removes the record when its job or volume is gone. The table does not do that by its [Rules], since nodes of earlier releases
+// would keep the record, and the tables would differ for ever.
+type Dismissal struct {
+	Event int64 `json:"event"` // tells the event from others of its key: when it happened, in Unix ms
+
+	Key     DismissalKey `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // Major is at least Event, so that of two concurrent dismissals that of the later event wins
+	Removed bool         `json:"-"`
+}
+
+// Record encodes the dismissal for the table.
+func (d *Dismissal) Record(now time.Time) (gossip.Record, error) {
+	return Encode(d.Key.Record(), d, d.Stamp, d.Removed, now)
+}
+
+// DecodeDismissal decodes the record of a dismissal.
+func DecodeDismissal(r gossip.Record) (*Dismissal, error) {
+	d, key, err := decode[Dismissal](r, ParseDismissalKey)
+	if err == nil {
+		d.Key, d.Stamp, d.Removed = key, r.Stamp, r.Removed
+	}
+	return d, err
+}
