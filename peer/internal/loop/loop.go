@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/peer/volume/migrate"
 	"github.com/exitae337/orchestergo/peer/volume/replicate"
 	"github.com/exitae337/orchestergo/peer/volume/scrub"
@@ -35,6 +36,7 @@ type Loop struct {
 	Auctioneer *auctions.Auctioneer
 	Mesh       *mesh.Mesh     // DNS and proxy, through which tasks of this node reach services
 	Images     *images.Images // transfers images from and to other nodes; nil without a driver that has images
+	Survey     *survey.Survey // finds faults of replicas and images that no record shows
 	Left       chan struct{}  // gets a value when this node is leaving, and no task or volume keeps it any more
 
 	state *state.State
@@ -102,6 +104,7 @@ func (l *Loop) Open(tunnels *tunnel.Tunnel) {
 		l.openVolumes()
 		l.openScrub()
 	}
+	l.openSurvey()
 	l.openMesh()
 	l.openAuctions()
 	l.registerHandlers()
@@ -112,7 +115,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	for _, f := range []func(context.Context) error{
 		l.runTicks, l.watchContainers, l.watchSiblings, l.watchClocks, l.watchViews, l.runScrub, l.watchdog, l.watchTwins, l.watchEngine,
-		l.runMesh,
+		l.runMesh, l.runSurvey,
 	} {
 		work.Go(func() error { return f(ctx) })
 	}

@@ -26,7 +26,7 @@ func (l *Loop) openScrub() {
 	}
 	l.scrubber = scrub.New(scrub.Config{
 		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(l.state.View())...) },
-		Verify:  l.replicator.Verify, Verified: l.replicator.Verified, Check: l.replicator.Check, Update: l.askForUpdate, Log: l.log,
+		Verify:  l.verifyAndTell, Verified: l.replicator.Verified, Check: l.replicator.Check, Update: l.askForUpdate, Log: l.log,
 	})
 }
 

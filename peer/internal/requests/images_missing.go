@@ -4,12 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -31,7 +29,7 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
 	type need struct{ image, pull string }
-	others, missing := rq.withDriver(w, d.Name()), map[need]*bool{}
+	others, missing := rq.state.PeersWithDriver(w, d.Name()), map[need]*bool{}
 	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *record.Job) bool {
 		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
 	})
@@ -61,16 +59,4 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 		}
 	}
 	return out, nil
-}
-
-// withDriver returns the other nodes that are alive and can use a driver, each with its processor architecture.
-func (rq *Requests) withDriver(w *world.World, driver string) map[peer.ID]string {
-	out := map[peer.ID]string{}
-	for id, n := range w.Nodes {
-		pid, err := rq.state.RPC.PeerID(id)
-		if err == nil && id != rq.state.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
-			out[pid] = n.Record.Arch
-		}
-	}
-	return out
 }

@@ -1,0 +1,388 @@
+package core_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// secretOutput stands for what a task has written, which no alert may have.
+const secretOutput = "password=hunter2"
+
+// watched is a node of four, on which the job db runs with its data, and whose alerts a test reads.
+type watched struct {
+	*copying
+	reports map[api.NodeID][]alerts.Condition
+	awards  uint64
+}
+
+func newWatched(t *testing.T, copies int) *watched {
+	return &watched{copying: newCopying(t, copies, "3", nil), awards: 100}
+}
+
+// wants fails unless the alerts about jobs and data have these ids, and returns the last of them.
+func (c *watched) wants(when string, ids ...string) (last api.Alert) {
+	c.t.Helper()
+	var got []string
+	for _, a := range alerts.List(alerts.Input{World: c.World(c.now), Reports: c.reports}) {
+		if a.Job == "" && a.Volume == "" {
+			continue
+		}
+		if text := a.Message + a.Command; strings.Contains(text, secretOutput) || strings.Contains(text, "%!") || a.Command == "" {
+			c.t.Errorf("%s: the alert is %+v", when, a)
+		}
+		got, last = append(got, a.ID), a
+	}
+	if !slices.Equal(got, ids) {
+		c.t.Fatalf("%s: the alerts are %q (%s), want %q", when, got, last.Message, ids)
+	}
+	return last
+}
+
+func (c *watched) says(a api.Alert, message, command string) {
+	c.t.Helper()
+	if !strings.Contains(a.Message, message) || a.Command != command {
+		c.t.Errorf("the alert says %q and names %q, want %q and %q", a.Message, a.Command, message, command)
+	}
+}
+
+func (c *watched) write(ch change.Change) { put(c.t, c.Core, c.table, ch, c.now) }
+
+// add creates the job web.
+func (c *watched) add(edit func(*api.Job)) {
+	spec := api.NewJob()
+	spec.Name, spec.Driver = "web", "fake"
+	edit(&spec)
+	create(c.t, c.Core, c.table, spec.Spec(), c.now)
+}
+
+// accept has this node accept the next attempt at web.0.
+func (c *watched) accept() {
+	c.t.Helper()
+	slot := bidding.AwardSlot{Epoch: 1}
+	if a := c.Slot(c.Job("web").Slot(0)); a != nil {
+		slot.Epoch, slot.Failures = a.Epoch()+1, a.Failures
+	}
+	job, _ := c.table.Get(record.JobKey("web"))
+	c.awards++
+	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: c.awards, Slots: []bidding.AwardSlot{slot}}
+	accepted, refusals := c.Accept("b", award, job, nil, c.now)
+	if len(accepted) != 1 {
+		c.t.Fatalf("the node refuses the slot: %+v", refusals)
+	}
+	c.take(accepted...)
+}
+
+// tell reports r of the current attempt at web.0.
+func (c *watched) tell(r action.Report) {
+	r.Key = c.Job("web").Slot(0)
+	r.Epoch = c.Slot(r.Key).Epoch()
+	c.Report(r, c.now)
+	c.take(c.Outbox()...)
+}
+
+func (c *watched) runs(health runtime.Health) {
+	c.tell(action.Report{State: api.Running,
+		Container: &runtime.Container{ID: "w", State: runtime.Running, StartedAt: c.now, Health: health, HealthReport: secretOutput}})
+}
+
+func (c *watched) fails() {
+	c.tell(action.Report{State: api.Failed, Failed: true, Reason: secretOutput})
+}
+
+// restarts starts web.0 again in place, after a crash with its pause or for another cause.
+func (c *watched) restarts(crashed bool) {
+	if crashed {
+		c.tell(action.Report{State: api.Starting, Ended: c.now, Reason: secretOutput})
+	}
+	a := c.Slot(c.Job("web").Slot(0))
+	c.Starting(action.Start{Key: a.Key, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: secretOutput, Crashed: crashed}, c.now)
+	c.runs("")
+}
+
+func (c *watched) wait(d time.Duration) { c.now = c.now.Add(d) }
+
+// dismiss dismisses all past events, and returns the records.
+func (c *watched) dismiss() (recs []gossip.Record) {
+	for _, e := range alerts.Events(c.World(c.now)) {
+		r, err := c.Editor().Dismiss(e.Key, e.At, c.now)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		recs = append(recs, r)
+	}
+	c.take(recs...)
+	return recs
+}
+
+// beginRun lets the next run of web begin, or be skipped.
+func (c *watched) beginRun(skip bool) {
+	j := c.Job("web")
+	c.now = j.Due
+	c.write(change.Of(action.BeginRun{Job: "web", ETag: j.ETag, Due: j.Due, Skip: skip}))
+	if runs := c.Job("web").Incarnation(); !skip && runs != j.Due.UnixMilli() {
+		c.t.Fatalf("the run of %s has not begun", j.Due)
+	}
+}
+
+func TestAlertOfTasksWithoutRoom(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(j *api.Job) { j.Replicas, j.Resources.Memory = 40, 1<<40 })
+	created := c.now
+	c.wait(10 * time.Second)
+	c.wants("while the auction may go on")
+	c.wait(time.Minute)
+	a := c.wants("after a minute", "task_unserved/web")
+	c.says(a, "web.0 does not run: no node that may run it has room for it (40 tasks in all)", "orch explain web")
+	if !a.Since.Equal(created) {
+		t.Errorf("it began at %s, want %s", a.Since, created)
+	}
+	c.write(change.Stop("web", api.WriteOptions{}))
+	c.wait(time.Minute)
+	c.wants("when the job is stopped")
+}
+
+func TestNoAlertOfASlowStart(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(*api.Job) {})
+	c.accept()
+	c.tell(action.Report{State: api.Pulling})
+	c.wait(4 * time.Minute)
+	c.wants("while the image is pulled")
+	c.runs(runtime.HealthStarting)
+	c.wait(time.Minute)
+	c.wants("before the first check has passed")
+	c.runs(runtime.Unhealthy)
+	c.says(c.wants("when the checks fail", "task_unhealthy/web"), "web.0 fails its health check", "orch inspect web.0")
+	c.runs(runtime.Healthy)
+	c.wants("when they pass")
+}
+
+func TestAlertOfCrashes(t *testing.T) {
+	for _, each := range []time.Duration{2 * time.Second, 4 * time.Minute} {
+		t.Run(each.String(), func(t *testing.T) {
+			c := newWatched(t, 0)
+			c.add(func(*api.Job) {})
+			c.accept()
+			c.runs("")
+			for range 5 {
+				c.wait(time.Second)
+				c.restarts(false)
+			}
+			c.wants("after reboots")
+			first := c.now.Add(each)
+			for crash := 1; crash <= 8; crash++ {
+				if c.wait(each); crash > 3 {
+					c.wants(fmt.Sprint("before crash ", crash), "task_crashing/web")
+				}
+				if crash%4 == 0 {
+					c.fails()
+					c.wants("between two attempts", "task_crashing/web")
+					c.accept()
+					c.wants("in the next attempt", "task_crashing/web")
+					c.runs("")
+				} else if c.restarts(true); crash < 3 {
+					c.wants(fmt.Sprint("after crash ", crash))
+				}
+			}
+			a := c.wants("after all crashes", "task_crashing/web")
+			if c.says(a, "web.0 ends again and again", "orch logs web"); !a.Since.Equal(first) {
+				t.Errorf("it began at %s, want %s", a.Since, first)
+			}
+			c.wait(min(15*each+time.Second, record.SteadyAfter))
+			c.wants("when it has run for long")
+			c.restarts(false)
+			c.wants("after another reboot")
+		})
+	}
+}
+
+func TestAlertOfFailedRuns(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 * * * *" })
+	c.wait(30 * time.Minute)
+	c.wants("before the first run")
+	run := func() {
+		c.beginRun(false)
+		c.accept()
+		c.runs("")
+	}
+	run()
+	c.fails()
+	c.wait(time.Minute)
+	c.says(c.wants("after a failure", "run_failed/web"), "that began at 2026-01-01T01:00:00Z has failed", "orch logs web")
+	run()
+	c.wants("during the next run", "run_failed/web")
+	c.dismiss()
+	c.wants("after the dismissal")
+	c.fails()
+	c.wants("after the next failure", "run_failed/web")
+	run()
+	c.tell(action.Report{State: api.Complete})
+	c.wants("after a good run")
+	run()
+	c.wants("during the run after that")
+}
+
+func TestAlertOfMissedRuns(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 * * * *" })
+	c.wait(65 * time.Minute)
+	c.says(c.wants("when no node begins it", "run_missed/web"), "due at 2026-01-01T01:00:00Z has not begun", "orch inspect web")
+	c.beginRun(false)
+	c.beginRun(false)
+	c.says(c.wants("when no node has taken it", "run_missed/web"), "no node took the run", "orch explain web")
+	c.accept()
+	c.runs("")
+	c.beginRun(true)
+	c.says(c.wants("when the run hangs", "run_missed/web"), "03:00:00Z was skipped", "orch ps --all --no-trunc web")
+	c.dismiss()
+	c.wants("after the dismissal")
+	c.beginRun(true)
+	c.wants("after the next one is skipped", "run_missed/web")
+	c.tell(action.Report{State: api.Complete})
+	c.beginRun(false)
+	c.wants("when one takes place")
+}
+
+// TestDismissalGoesWithItsJob also has the dismissals of two events meet, as after a partition.
+func TestDismissalGoesWithItsJob(t *testing.T) {
+	c, other := newWatched(t, 0), newWatched(t, 0)
+	goBack := func(c *watched) {
+		c.wait(time.Second)
+		spec := c.Job("db").Spec
+		spec.Command = []string{"new"}
+		c.write(change.Replace(spec.Spec(), api.WriteOptions{}))
+		c.wants("during the update")
+		c.write(change.Of(action.RollBack{Job: "db", ETag: c.Job("db").ETag, Why: secretOutput}))
+		c.says(c.wants("after it has failed", "rolled_back/db"), "went back", "orch history db -o wide")
+	}
+	goBack(other)
+	earlier := other.dismiss()
+	goBack(c)
+	goBack(c)
+	c.take(earlier...)
+	c.wants("after the dismissal of the earlier one", "rolled_back/db")
+	later := c.dismiss()
+	other.take(later...)
+	if r, _ := other.table.Get(later[0].Key); r.Stamp != later[0].Stamp {
+		t.Errorf("the dismissal %s has won, want that of the later event", r.Value)
+	}
+	c.pass(time.Minute)
+	c.wants("after its own dismissal")
+
+	c.write(change.Remove("db", api.WriteOptions{}))
+	c.pass(time.Minute)
+	if r, _ := c.table.Get(later[0].Key); !r.Removed {
+		t.Errorf("the job is removed, and the table has %s", r.Key)
+	}
+}
+
+func TestAlertsOfCopies(t *testing.T) {
+	c := newWatched(t, 2)
+	c.wants("before the first copy")
+	c.failed["n3"] = "its disk is full"
+	c.pass(5 * time.Minute)
+	const list = "orch volume ls --no-trunc -f job=db"
+	c.says(c.wants("when one cannot be made", "copy_missing/data"), "on n3 yet: its disk is full", list)
+	delete(c.failed, "n3")
+	c.pass(time.Hour)
+	c.wants("when all are current")
+	c.failed["n2"] = "its disk is full"
+	c.pass(5 * time.Minute)
+	c.says(c.wants("when one is not updated", "copy_old/data"), "only an old copy of its data on n2", list)
+	delete(c.failed, "n2")
+	c.pass(2 * time.Minute)
+	c.wants("when it is again")
+
+	finds := func(r alerts.Replica) {
+		c.reports = map[api.NodeID][]alerts.Condition{
+			nodeID("n2"): alerts.ReplicaConditions(c.World(c.now), map[string]alerts.Replica{"data": r}),
+		}
+	}
+	finds(alerts.Replica{SnapshotTime: c.now, Unchanged: 2 * time.Minute})
+	c.wants("when it has missed one update")
+	finds(alerts.Replica{SnapshotTime: c.now, Unchanged: time.Hour})
+	c.says(c.wants("when the primary has stopped in silence", "copy_old/data"), "on n2 has not been updated since", list)
+	finds(alerts.Replica{Unchanged: time.Hour})
+	c.says(c.wants("when the copy was deleted", "copy_missing/data"), "on n2 is not whole", list)
+	finds(alerts.Replica{SnapshotTime: c.now, Damaged: true})
+	c.says(c.wants("when it is damaged", "copy_damaged/data/"+nodeID("n2").Short()), "checksums", "orch volume verify data")
+
+	c.reports = nil
+	c.away("n2")
+	c.away("n4")
+	c.pass(15 * time.Minute)
+	c.says(c.wants("when too few nodes are left", "copy_missing/data"), "has 1 of the 2 copies", list)
+}
+
+// TestFailoverIsAnnounced looks from the node of a replica at a task whose primary has just died.
+func TestFailoverIsAnnounced(t *testing.T) {
+	primary := newWatched(t, 2)
+	primary.pass(time.Minute)
+	c := &watched{copying: &copying{t: t, now: primary.now, others: slices.Clone(primary.others)}}
+	c.Core, c.table, _ = coreOf(t, nodeID("n2"), c.now, &c.others)
+	for key := range primary.World(c.now).Index.VolumeRecords {
+		r, _ := primary.table.Get(key.Record())
+		c.take(r)
+	}
+	k := primary.Job("db").Slot(0)
+	for _, key := range []string{record.JobKey("db"), k.Record()} {
+		r, _ := primary.table.Get(key)
+		c.take(r)
+	}
+	for id := range nodeNames {
+		r, _ := primary.table.Get("m/" + string(id))
+		c.take(r)
+	}
+	c.pass(5 * time.Minute)
+	c.away("n1")
+	c.pass(30 * time.Second)
+	const coming = "after 2m0s, the node with the newest copy starts it"
+	c.says(c.wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
+	if got := status.Task(c.World(c.now), c.Job("db"), k).Reason; !strings.Contains(got, coming) {
+		t.Errorf("the reason of the task is %q, want %q in it", got, coming)
+	}
+}
+
+// BenchmarkAlertsOfJobs lists the alerts of 5,000 jobs, half of which find no room and a tenth of which have volumes with copies.
+func BenchmarkAlertsOfJobs(b *testing.B) {
+	c := newWatched(&testing.T{}, 0)
+	running := c.Slot(c.Job("db").Slot(0))
+	for i := range 5000 {
+		j := *c.Job("db")
+		j.Spec.Name, j.Spec.Volumes, j.Spec.Resources.Memory = fmt.Sprint("job", i), nil, 1<<40
+		if i%10 == 0 {
+			j.Spec.Volumes, j.Spec.Copies = []api.Volume{{Type: "volume", Source: j.Spec.Name, Target: "/data"}}, 1
+			v := *c.World(c.now).PrimaryOf("data")
+			v.Key.Name = j.Spec.Name
+			r, _ := v.Record(c.now)
+			c.take(r)
+		}
+		r, _ := j.Record(c.now)
+		if c.take(r); i%2 == 0 {
+			a := *running
+			a.Key = j.Slot(0)
+			r, _ = a.Record(c.now)
+			c.take(r)
+		}
+	}
+	in := alerts.Input{World: c.World(c.now.Add(time.Hour))}
+	for b.Loop() {
+		in.Before = alerts.List(in)
+	}
+	b.ReportMetric(float64(len(in.Before)), "alerts")
+}

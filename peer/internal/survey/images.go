@@ -1,0 +1,73 @@
+package survey
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	searchEvery = time.Minute // how often the nodes are asked for an image that one of them had; for a missing one, in each round
+	maxSearches = 10          // the most images that are searched for in one round
+
+	// Registries limit how often they may be asked, so their answers are believed for this long.
+	givesFor   = 6 * time.Hour
+	refusesFor = 5 * time.Minute
+)
+
+// An image is what the survey remembers of one image that jobs need.
+type image struct {
+	missing  bool
+	searchAt time.Time // when the nodes are asked next
+	refused  bool      // the registry did not give it when it was last asked
+	askAt    time.Time // the registry is not asked before this
+}
+
+// searchImages searches for those of the needed images that are due, the longest due first, and returns the conditions of all.
+func (s *Survey) searchImages(ctx context.Context, w *world.World, known map[string]*image) (out []alerts.Condition) {
+	mayPull := alerts.ImagesToSearch(w, s.cfg.Driver)
+	maps.DeleteFunc(known, func(name string, i *image) bool {
+		_, needed := mayPull[name]
+		i.missing = i.missing && needed
+		return !needed && time.Now().After(i.askAt) // a scheduled job needs its image again after each run
+	})
+	var due []string
+	for name := range mayPull {
+		if known[name] == nil {
+			known[name] = &image{}
+		}
+		if !time.Now().Before(known[name].searchAt) {
+			due = append(due, name)
+		}
+	}
+	slices.SortFunc(due, func(a, b string) int { return known[a].searchAt.Compare(known[b].searchAt) })
+	for _, name := range due[:min(len(due), maxSearches)] {
+		s.search(ctx, name, known[name], mayPull[name])
+	}
+	for name, i := range known {
+		if i.missing {
+			out = append(out, alerts.Condition{Kind: api.AlertImageMissing, Subject: name})
+		}
+	}
+	return out
+}
+
+// search asks the nodes for an image, and then its registry if none has it, it may be pulled, and the last answer is too old.
+func (s *Survey) search(ctx context.Context, name string, i *image, mayPull bool) {
+	lacking := s.cfg.Missing(ctx, name, false)
+	if lacking && mayPull && !time.Now().Before(i.askAt) {
+		i.refused, i.askAt = s.cfg.Missing(ctx, name, true), time.Now().Add(givesFor)
+		if i.refused {
+			i.askAt = time.Now().Add(refusesFor)
+		}
+	}
+	i.missing, i.searchAt = lacking && (!mayPull || i.refused), time.Now()
+	if !i.missing {
+		i.searchAt = i.searchAt.Add(searchEvery)
+	}
+}

@@ -1,0 +1,78 @@
+package survey
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	checkEvery = time.Hour // how often a replica in which nothing was found is checked for damage
+	checkShare = 20        // checks of a damaged replica, which wait for its repair, take one part in so many of the time at most
+)
+
+// A replica is what the survey remembers of one replica on this node.
+type replica struct {
+	alerts.Replica
+	seen    time.Time // since when it has had its SnapshotTime; zero until that was read
+	checkAt time.Time // when it is checked for damage next
+}
+
+// Suspect has the replica of a volume checked for damage in the next round, since a verification has found some.
+func (s *Survey) Suspect(volume string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.suspects[volume] = true
+}
+
+// lookAtReplicas brings known up to date with the replicas on this node, and returns their conditions. A replica that cannot be read
+// stays as it was last seen, and so gets old.
+func (s *Survey) lookAtReplicas(ctx context.Context, w *world.World, known map[string]*replica) []alerts.Condition {
+	s.mu.Lock()
+	suspects := s.suspects
+	s.suspects = map[string]bool{}
+	s.mu.Unlock()
+
+	maps.DeleteFunc(known, func(name string, _ *replica) bool { return !w.Index.HasReplica(name, w.Engine) })
+	found := map[string]alerts.Replica{}
+	for name := range w.Index.Volumes {
+		if !w.Index.HasReplica(name, w.Engine) {
+			continue
+		}
+		if known[name] == nil {
+			known[name] = &replica{}
+		}
+		r := known[name]
+		if at, err := s.cfg.SnapshotTime(ctx, name); err == nil {
+			r.noteSnapshot(at, time.Now())
+		}
+		if began := time.Now(); suspects[name] || !began.Before(r.checkAt) {
+			if damaged, err := s.cfg.Damaged(ctx, name); err == nil {
+				r.Damaged = damaged
+			}
+			if r.checkAt = began.Add(checkEvery); r.Damaged {
+				r.checkAt = began.Add(checkShare * time.Since(began))
+			}
+		}
+		if !r.seen.IsZero() {
+			r.Unchanged = time.Since(r.seen)
+		}
+		found[name] = r.Replica
+	}
+	return alerts.ReplicaConditions(w, found)
+}
+
+// noteSnapshot notes that the replica has the snapshot time at now. Only the first one is compared with this node's clock, so that a
+// restart does not make an old replica look new.
+func (r *replica) noteSnapshot(at, now time.Time) {
+	switch {
+	case r.seen.IsZero() && !at.IsZero():
+		r.seen = now.Add(-max(0, now.Sub(at)))
+	case r.seen.IsZero(), !at.Equal(r.SnapshotTime):
+		r.seen = now
+	}
+	r.SnapshotTime = at
+}
