@@ -2,12 +2,14 @@ package core_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -30,7 +32,9 @@ type watched struct {
 }
 
 func newWatched(t *testing.T, copies int) *watched {
-	return &watched{copying: newCopying(t, copies, "3", nil), awards: 100}
+	c := &watched{copying: newCopying(t, copies, "3", nil), awards: 100}
+	c.write(change.Stop("web", api.WriteOptions{})) // each core of the tests has it
+	return c
 }
 
 // wants fails unless the alerts about jobs and data have these ids, and returns the last of them.
@@ -59,24 +63,38 @@ func (c *watched) says(a api.Alert, message, command string) {
 	}
 }
 
-func (c *watched) write(ch change.Change) { put(c.t, c.Core, c.table, ch, c.now) }
+func (c *watched) write(ch change.Change) {
+	c.t.Helper()
+	j, err := c.Editor().Next(ch, c.now)
+	testkit.Must(c.t, err)
+	recs, err := j.Records(c.now)
+	testkit.Must(c.t, err)
+	c.take(recs...)
+}
 
-// add creates the job web.
+// pass lets time pass while db.0 runs. The node has no engine that would say so.
+func (c *watched) pass(d time.Duration) {
+	c.copying.pass(d)
+	c.Report(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: api.Running}, c.now)
+	c.take(c.Outbox()...)
+}
+
+// add creates the job app.
 func (c *watched) add(edit func(*api.Job)) {
 	spec := api.NewJob()
-	spec.Name, spec.Driver = "web", "fake"
+	spec.Name, spec.Driver = "app", "fake"
 	edit(&spec)
 	create(c.t, c.Core, c.table, spec.Spec(), c.now)
 }
 
-// accept has this node accept the next attempt at web.0.
+// accept has this node accept the next attempt at app.0.
 func (c *watched) accept() {
 	c.t.Helper()
 	slot := bidding.AwardSlot{Epoch: 1}
-	if a := c.Slot(c.Job("web").Slot(0)); a != nil {
+	if a := c.Slot(c.Job("app").Slot(0)); a != nil {
 		slot.Epoch, slot.Failures = a.Epoch()+1, a.Failures
 	}
-	job, _ := c.table.Get(record.JobKey("web"))
+	job, _ := c.table.Get(record.JobKey("app"))
 	c.awards++
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: c.awards, Slots: []bidding.AwardSlot{slot}}
 	accepted, refusals := c.Accept("b", award, job, nil, c.now)
@@ -86,9 +104,9 @@ func (c *watched) accept() {
 	c.take(accepted...)
 }
 
-// tell reports r of the current attempt at web.0.
+// tell reports r of the current attempt at app.0.
 func (c *watched) tell(r action.Report) {
-	r.Key = c.Job("web").Slot(0)
+	r.Key = c.Job("app").Slot(0)
 	r.Epoch = c.Slot(r.Key).Epoch()
 	c.Report(r, c.now)
 	c.take(c.Outbox()...)
@@ -103,12 +121,12 @@ func (c *watched) fails() {
 	c.tell(action.Report{State: api.Failed, Failed: true, Reason: secretOutput})
 }
 
-// restarts starts web.0 again in place, after a crash with its pause or for another cause.
+// restarts starts app.0 again in place, after a crash with its pause or for another cause.
 func (c *watched) restarts(crashed bool) {
 	if crashed {
 		c.tell(action.Report{State: api.Starting, Ended: c.now, Reason: secretOutput})
 	}
-	a := c.Slot(c.Job("web").Slot(0))
+	a := c.Slot(c.Job("app").Slot(0))
 	c.Starting(action.Start{Key: a.Key, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: secretOutput, Crashed: crashed}, c.now)
 	c.runs("")
 }
@@ -128,12 +146,12 @@ func (c *watched) dismiss() (recs []gossip.Record) {
 	return recs
 }
 
-// beginRun lets the next run of web begin, or be skipped.
+// beginRun lets the next run of app begin, or be skipped.
 func (c *watched) beginRun(skip bool) {
-	j := c.Job("web")
+	j := c.Job("app")
 	c.now = j.Due
-	c.write(change.Of(action.BeginRun{Job: "web", ETag: j.ETag, Due: j.Due, Skip: skip}))
-	if runs := c.Job("web").Incarnation(); !skip && runs != j.Due.UnixMilli() {
+	c.write(change.Of(action.BeginRun{Job: "app", ETag: j.ETag, Due: j.Due, Skip: skip}))
+	if runs := c.Job("app").Incarnation(); !skip && runs != j.Due.UnixMilli() {
 		c.t.Fatalf("the run of %s has not begun", j.Due)
 	}
 }
@@ -145,12 +163,12 @@ func TestAlertOfTasksWithoutRoom(t *testing.T) {
 	c.wait(10 * time.Second)
 	c.wants("while the auction may go on")
 	c.wait(time.Minute)
-	a := c.wants("after a minute", "task_unserved/web")
-	c.says(a, "web.0 does not run: no node that may run it has room for it (40 tasks in all)", "orch explain web")
+	a := c.wants("after a minute", "task_unserved/app")
+	c.says(a, "app.0 does not run: no node that may run it has room for it (40 tasks in all)", "orch explain app")
 	if !a.Since.Equal(created) {
 		t.Errorf("it began at %s, want %s", a.Since, created)
 	}
-	c.write(change.Stop("web", api.WriteOptions{}))
+	c.write(change.Stop("app", api.WriteOptions{}))
 	c.wait(time.Minute)
 	c.wants("when the job is stopped")
 }
@@ -166,7 +184,7 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.wait(time.Minute)
 	c.wants("before the first check has passed")
 	c.runs(runtime.Unhealthy)
-	c.says(c.wants("when the checks fail", "task_unhealthy/web"), "web.0 fails its health check", "orch inspect web.0")
+	c.says(c.wants("when the checks fail", "task_unhealthy/app"), "app.0 fails its health check", "orch inspect app.0")
 	c.runs(runtime.Healthy)
 	c.wants("when they pass")
 }
@@ -186,23 +204,24 @@ func TestAlertOfCrashes(t *testing.T) {
 			first := c.now.Add(each)
 			for crash := 1; crash <= 8; crash++ {
 				if c.wait(each); crash > 3 {
-					c.wants(fmt.Sprint("before crash ", crash), "task_crashing/web")
+					c.wants(fmt.Sprint("before crash ", crash), "task_crashing/app")
 				}
 				if crash%4 == 0 {
 					c.fails()
-					c.wants("between two attempts", "task_crashing/web")
+					c.wait(10 * time.Second) // the node sits out after a failure
+					c.wants("between two attempts", "task_crashing/app")
 					c.accept()
-					c.wants("in the next attempt", "task_crashing/web")
+					c.wants("in the next attempt", "task_crashing/app")
 					c.runs("")
 				} else if c.restarts(true); crash < 3 {
 					c.wants(fmt.Sprint("after crash ", crash))
 				}
 			}
-			a := c.wants("after all crashes", "task_crashing/web")
-			if c.says(a, "web.0 ends again and again", "orch logs web"); !a.Since.Equal(first) {
+			a := c.wants("after all crashes", "task_crashing/app")
+			if c.says(a, "app.0 ends again and again", "orch logs app"); !a.Since.Equal(first) {
 				t.Errorf("it began at %s, want %s", a.Since, first)
 			}
-			c.wait(min(15*each+time.Second, record.SteadyAfter))
+			c.wait(min(2*c.now.Sub(first), record.SteadyAfter))
 			c.wants("when it has run for long")
 			c.restarts(false)
 			c.wants("after another reboot")
@@ -223,13 +242,13 @@ func TestAlertOfFailedRuns(t *testing.T) {
 	run()
 	c.fails()
 	c.wait(time.Minute)
-	c.says(c.wants("after a failure", "run_failed/web"), "that began at 2026-01-01T01:00:00Z has failed", "orch logs web")
+	c.says(c.wants("after a failure", "run_failed/app"), "that began at 2026-01-01T01:00:00Z has failed", "orch logs app")
 	run()
-	c.wants("during the next run", "run_failed/web")
+	c.wants("during the next run", "run_failed/app")
 	c.dismiss()
 	c.wants("after the dismissal")
 	c.fails()
-	c.wants("after the next failure", "run_failed/web")
+	c.wants("after the next failure", "run_failed/app")
 	run()
 	c.tell(action.Report{State: api.Complete})
 	c.wants("after a good run")
@@ -241,18 +260,18 @@ func TestAlertOfMissedRuns(t *testing.T) {
 	c := newWatched(t, 0)
 	c.add(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 * * * *" })
 	c.wait(65 * time.Minute)
-	c.says(c.wants("when no node begins it", "run_missed/web"), "due at 2026-01-01T01:00:00Z has not begun", "orch inspect web")
+	c.says(c.wants("when no node begins it", "run_missed/app"), "due at 2026-01-01T01:00:00Z has not begun", "orch inspect app")
 	c.beginRun(false)
 	c.beginRun(false)
-	c.says(c.wants("when no node has taken it", "run_missed/web"), "no node took the run", "orch explain web")
+	c.says(c.wants("when no node has taken it", "run_missed/app"), "no node took the run", "orch explain app")
 	c.accept()
 	c.runs("")
 	c.beginRun(true)
-	c.says(c.wants("when the run hangs", "run_missed/web"), "03:00:00Z was skipped", "orch ps --all --no-trunc web")
+	c.says(c.wants("when the run hangs", "run_missed/app"), "03:00:00Z was skipped", "orch ps --all --no-trunc app")
 	c.dismiss()
 	c.wants("after the dismissal")
 	c.beginRun(true)
-	c.wants("after the next one is skipped", "run_missed/web")
+	c.wants("after the next one is skipped", "run_missed/app")
 	c.tell(action.Report{State: api.Complete})
 	c.beginRun(false)
 	c.wants("when one takes place")
@@ -335,8 +354,13 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	primary.pass(time.Minute)
 	c := &watched{copying: &copying{t: t, now: primary.now, others: slices.Clone(primary.others)}}
 	c.Core, c.table, _ = coreOf(t, nodeID("n2"), c.now, &c.others)
-	for key := range primary.World(c.now).Index.VolumeRecords {
-		r, _ := primary.table.Get(key.Record())
+	c.write(change.Stop("web", api.WriteOptions{}))
+	for _, v := range primary.World(c.now).Volumes("data") {
+		agreed := *v
+		if v.Quorum != nil { // as if the voters had answered
+			agreed.Quorum = &record.Quorum{Voters: slices.Sorted(maps.Keys(nodeNames)), LeaseTime: v.Quorum.LeaseTime}
+		}
+		r, _ := agreed.Record(c.now)
 		c.take(r)
 	}
 	k := primary.Job("db").Slot(0)

@@ -2,7 +2,7 @@ package reason
 
 import "github.com/exitae337/orchestergo/api"
 
-// This file has the sentences that users read. Those of alerts are in files of their own.
+// This file has the sentences that users read. No other file of the core names commands.
 
 // FirstPlacement is why a slot is placed that no node has ever had.
 const FirstPlacement Code = "first placement"
@@ -387,3 +387,68 @@ const (
 
 // MoveCommand is how advice to move a task begins. Package record looks for it in sentences that come without a [Kind].
 const MoveCommand = "orch move "
+
+// What is wrong with a task. The first fact is the task.
+const (
+	TaskCrashes     Code = "%s ends again and again"
+	TaskNeverStarts Code = "%s fails to start, again and again"
+	TaskUnhealthy   Code = "%s fails its health check"
+	TaskOver        Code = "%s has failed, and does not start again before orch restart %s or an update"
+	TaskWaits       Code = "%s does not run: %s"
+	TaskAway        Code = "%s is on node %s, which is away; %s"
+	EarlierServes   Code = "%s, while the earlier version goes on"
+	OthersToo       Code = "%s (%d tasks in all)"
+	JobNowhere      Code = "%s does not run: no node may run it"
+)
+
+// Why a task does not run, or what becomes of it.
+const (
+	NoRoom        Code = "no node that may run it has room for it"
+	NoneTakes     Code = "no node takes it"
+	LastFailed    Code = "its last attempt has failed"
+	HolderAway    Code = "%s, and is away"
+	AwaitsMount   Code = "it waits for the disk with its data to be mounted on %s"
+	AwaitsLease   Code = "node %s reaches too few other machines to write to data that have copies"
+	AwaitsAwarder Code = "it runs at most once, and the node that may award it is away"
+	DataLostOn    Code = "node %s has lost its volume %s"
+	StaysFrozen   Code = "it may still run there, so it is frozen until that node is back or removed"
+	StaysWithData Code = "it waits for that node, which has its data"
+	StaysPut      Code = "it runs at most once, so no other node starts it"
+	MovesAfter    Code = "another node starts it after %s"
+)
+
+// Past events. The first fact is the job.
+const (
+	WentBack    Code = "the update of %s to version %d has failed, and the job went back to the version before"
+	RunFailed   Code = "the run of %s that began at %s has failed"
+	RunOverdue  Code = "the run of %s that was due at %s has not begun"
+	RunOverlaps Code = "the run of %s that was due at %s was skipped, since the one before had not ended"
+	RunUnplaced Code = "no node took the run of %s that was due at %s"
+)
+
+// ImageNowhere says that a job cannot start. Its facts are the job and the image.
+const ImageNowhere Code = "%s needs image %s, which no live node has and no registry gives"
+
+// What is wrong with the data of a volume. The first fact is the volume.
+const (
+	CopiesFew     Code = "volume %s has %d of the %d copies that %s asks for"
+	CopiesFault   Code = "volume %s is not copied as %s asks: %s"
+	CopyStale     Code = "the copy of volume %s on %s has not been updated since %s"
+	CopyNotWhole  Code = "the copy of volume %s on %s is not whole"
+	CopyHasDamage Code = "the copy of volume %s on %s has files that are missing or differ from their checksums"
+	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: look at them, then keep or remove it"
+)
+
+// The commands that alerts name. They are plain format strings with one verb, for a job, task or volume.
+const (
+	RunExplain  = "orch explain %s"
+	RunLogs     = "orch logs %s"
+	RunTasks    = "orch ps --all --no-trunc %s"
+	RunInspect  = "orch inspect %s"
+	RunHistory  = "orch history %s -o wide"
+	RunVolumes  = "orch volume ls --no-trunc -f job=%s"
+	RunOnNode   = "orch volume ls --no-trunc -f node=%s"
+	RunVerify   = "orch volume verify %s"
+	RunPush     = "orch image push %s"
+	RunRedeploy = "orch deploy"
+)
