@@ -135,7 +135,7 @@ func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 }
 
 // WhyNoFailoverYet says when a replica of the data of slot k of j will be promoted, now that the primary is away, or why
-// none will. It returns nil if the volumes have no replicas, only damaged ones, or no quorum.
+// none will. It returns nil if the volumes have no quorum, or no undamaged replica on a live node.
 func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
@@ -163,7 +163,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if need := world.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
 			return reason.New(reason.TooFewMembers, up, left, need)
 		}
-		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica && !v.Damaged }) {
+		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica && !v.Damaged && w.IsReachable(v) }) {
 			return nil
 		}
 		return reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime))

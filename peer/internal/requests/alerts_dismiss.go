@@ -42,6 +42,7 @@ func (rq *Requests) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.A
 	if err != nil {
 		return nil, err
 	}
+	rq.watcher.Outdate()
 	out := []api.Alert{}
 	for _, e := range events {
 		e.Alert.Since = cmp.Or(e.Alert.Since, time.Now()).UTC().Truncate(time.Second)
