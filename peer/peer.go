@@ -67,6 +67,7 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 		}
 	}
 	p.loop.Open(tunnels)
+	p.Requests.UseSurvey(p.loop.Survey)
 	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
 	p.state.RPC.Serve()
 	return nil

@@ -84,7 +84,7 @@ var arrows = map[string][]string{
 		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "runtime",
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
-	"peer/core/alerts": {"api", "peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/world"},
+	"peer/core/alerts": {"api", "peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/world", "runtime"},
 	"peer/core/change": {
 		"api", "gossip", "peer/core/action", "peer/core/index", "peer/core/reason", "peer/core/record", "peer/core/status",
 		"peer/core/world", "peer/internal/rights",
@@ -133,10 +133,11 @@ var arrows = map[string][]string{
 		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events",
 		"peer/internal/images", "peer/internal/mesh", "peer/internal/rpc", "peer/internal/state", "peer/volume/aside",
 		"peer/volume/erase", "peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate", "peer/volume/scrub",
-		"peer/volume/snapshot", "runtime", "runtime/atomicfile",
+		"peer/volume/snapshot", "runtime", "runtime/atomicfile", "peer/internal/survey",
 	},
 	"peer/internal/mesh": {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/requests": {
+		"peer/internal/survey",
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
 		"gossip/replica", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
 		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images",
@@ -144,6 +145,7 @@ var arrows = map[string][]string{
 		"peer/core/alerts", "peer/internal/alerting",
 	},
 	"peer/internal/rights": {"api"},
+	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
 		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
 	},

@@ -50,7 +50,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},
 	"forgetNode": {no, no}, "drainNode": {no, no}, "cordonNode": {no, no}, "resumeNode": {no, no}, "labelNode": {no, no},
 
-	"listAlerts": {yes, yes},
+	"listAlerts": {yes, yes}, "dismissAlerts": {no, stored},
 
 	"getCluster": {yes, yes}, "getEvents": {yes, yes}, "joinCluster": {no, no}, "rotateSecret": {no, no}, "leaveCluster": {no, no},
 }

@@ -284,7 +284,7 @@ func routes() []route {
 		listUsage.route, listContainersOfNode.route, listComposeOfNode.route, getDigestOfNode.route,
 		listNodesSeenByNode.route, listAsideOfNode.route, restoreJob.route,
 
-		listAlerts.route,
+		listAlerts.route, dismissAlerts.route,
 
 		getCluster.route, joinCluster.route, rotateSecret.route, getEvents, leaveCluster.route,
 	}

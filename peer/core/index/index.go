@@ -46,6 +46,8 @@ type Index struct {
 	Deliveries map[record.DeliveryKey]*record.Delivery
 	// Runs has the earlier runs of batch jobs by job name, also removed records.
 	Runs map[string]*record.Runs
+	// Dismissals has the records that end alerts about past events, also removed ones.
+	Dismissals map[record.DismissalKey]*record.Dismissal
 	// Members has the nodes of the cluster, also removed ones.
 	Members map[api.NodeID]*record.Member
 	// Forgotten has the former members whose tombstones have left the table too.
@@ -96,6 +98,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Receivers:     map[string]*record.Receiver{},
 		Deliveries:    map[record.DeliveryKey]*record.Delivery{},
 		Runs:          map[string]*record.Runs{},
+		Dismissals:    map[record.DismissalKey]*record.Dismissal{},
 		Members:       map[api.NodeID]*record.Member{},
 		Forgotten:     map[api.NodeID]bool{},
 		Overruled:     map[string]*record.Job{},
@@ -160,6 +163,8 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		changed, err = x.applyDelivery(r)
 	case strings.HasPrefix(r.Key, record.RunsPrefix):
 		changed, err = x.applyRuns(r)
+	case strings.HasPrefix(r.Key, record.DismissalPrefix):
+		changed, err = x.applyDismissal(r)
 	case strings.HasPrefix(r.Key, "m/"):
 		var m *record.Member
 		if m, err = record.DecodeMember(r); err != nil {
@@ -207,6 +212,10 @@ func (x *Index) Drop(key string) {
 		x.dropNotification(key)
 	case strings.HasPrefix(key, record.RunsPrefix):
 		delete(Own(x.Owned, &x.Runs), strings.TrimPrefix(key, record.RunsPrefix))
+	case strings.HasPrefix(key, record.DismissalPrefix):
+		if k, err := record.ParseDismissalKey(key); err == nil {
+			delete(Own(x.Owned, &x.Dismissals), k)
+		}
 	default:
 		k, err := record.ParseSlotKey(key)
 		if err != nil {

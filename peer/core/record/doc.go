@@ -15,6 +15,7 @@
 //	e/NAME                   [Runs]        how the earlier runs of a batch job have ended
 //	n/NAME                   [Receiver]    a webhook that is told of alerts, whose URL is sealed
 //	nd/NAME/WRITER           [Delivery]    what one sender has told a receiver
+//	d/KIND/NAME              [Dismissal]   a user has seen the alert about a past event of a job or volume
 //
 // # Stamps
 //
@@ -31,6 +32,7 @@
 //	Receiver    incarnation                      removed                         version              boot
 //	Delivery    incarnation of the receiver                                      version              boot
 //	Runs        incarnation that followed                                        version              boot
+//	Dismissal   time of the event                removed                         version              boot
 //
 // # Rules
 //

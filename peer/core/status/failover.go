@@ -11,6 +11,5 @@ func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if h := w.AbsentHolders(j, k); h != nil && h.DataOf != (record.SlotKey{}) {
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
-	advice := w.AdviseReplica(k)
-	return whyNoFailoverYet(w, j, k).Is(reason.FailsOver) && !advice.Is(reason.ReplicaDamaged) && !advice.Is(reason.ReplicaAway)
+	return WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
 }

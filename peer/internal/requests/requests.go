@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/survey"
 )
 
 // Requests serves users, and other nodes that call on behalf of their users. Open has to be called before most requests.
@@ -28,6 +29,7 @@ type Requests struct {
 	auctioneer   *auctions.Auctioneer
 	mesh         *mesh.Mesh
 	images       *images.Images    // nil if this node transfers no images
+	survey       *survey.Survey    // finds faults of replicas and images; nil until UseSurvey
 	commands     *p2p.StreamLimit  // limits the commands that users run in tasks of this node
 	meter        meter             // measures what this machine uses
 	watcher      *alerting.Watcher // knows what needs attention
