@@ -78,24 +78,27 @@ type roundTrip func(*http.Request) (*http.Response, error)
 // RoundTrip implements http.RoundTripper.
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
+// openWebSocket sends a request for a route that answers with a WebSocket. The caller must close it.
+func (c *Client) openWebSocket(ctx context.Context, rt route, q request) (*websocket.Conn, error) {
+	var refused error // says more than the error of Dial
+	handshake := func(r *http.Request) (res *http.Response, _ error) {
+		q.upgrade = r.Header
+		res, refused = rt.send(r.Context(), c, q)
+		return res, refused
+	}
+	//nolint:bodyclose // the body is the connection
+	conn, _, err := websocket.Dial(ctx, "ws://node", &websocket.DialOptions{HTTPClient: &http.Client{Transport: roundTrip(handshake)}})
+	return conn, cmp.Or(refused, err)
+}
+
 // Exec implements api.Service. It uses a WebSocket.
 func (c *Client) Exec(ctx context.Context, name string, e api.Exec, x api.ExecClient) (api.ExecEnd, error) {
 	command, err := json.Marshal(e)
 	if err != nil {
 		return api.ExecEnd{}, fmt.Errorf("encode the command: %w", err)
 	}
-	var refused error // says more than the error of Dial
-	handshake := func(r *http.Request) (*http.Response, error) {
-		res, err := attachTask.send(r.Context(), c, request{name: name, upgrade: r.Header})
-		refused = err
-		return res, err
-	}
-	//nolint:bodyclose // the body is the connection
-	conn, _, err := websocket.Dial(ctx, "ws://node", &websocket.DialOptions{HTTPClient: &http.Client{Transport: roundTrip(handshake)}})
-	switch {
-	case refused != nil:
-		return api.ExecEnd{}, refused
-	case err != nil:
+	conn, err := c.openWebSocket(ctx, attachTask, request{name: name})
+	if err != nil {
 		return api.ExecEnd{}, err
 	}
 	defer func() { _ = conn.CloseNow() }()

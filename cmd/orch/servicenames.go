@@ -26,7 +26,7 @@ func takeServiceNames(env *cli.Env, root *cobra.Command) {
 			continue
 		}
 		many, check, run := strings.Contains(cmd.Use, "..."), cmd.Args, cmd.RunE
-		if cmd.Name() == "exec" { // the other arguments are a command
+		if cmd.Name() == "exec" || cmd.Name() == "port-forward" { // the other arguments are a command, or ports
 			many = false
 		}
 		cmd.Args = nil

@@ -29,14 +29,18 @@ func (c *Core) Listing() action.Listing { return c.listing }
 // RunningContainer returns the running container of an attempt of this node, or nil. That may be the container of an older attempt, which
 // the node kept when it was awarded the slot again, as after a failed update.
 func (c *Core) RunningContainer(id api.TaskID) *action.Container {
-	kept := ""
-	if j := c.index.Jobs[id.Job]; j != nil {
+	kept, j := "", c.index.Jobs[id.Job]
+	if j != nil {
 		if a := c.index.Slot(j.Slot(id.Index)); a != nil && a.Owner() == c.cfg.ID && a.Ran() == id.Epoch {
 			kept = a.ContainerID
 		}
 	}
 	for i := range c.listing.Containers {
-		if h := &c.listing.Containers[i]; h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
+		h := &c.listing.Containers[i]
+		if j != nil && h.Labels.Incarnation != j.Incarnation() {
+			continue // a removed job of the same name, which may be of another project, is still stopping
+		}
+		if h.State == runtime.Running && (h.Labels.Task() == id || h.ID == kept) {
 			return h
 		}
 	}

@@ -323,7 +323,9 @@ func TestContainerOfAnAttempt(t *testing.T) {
 		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state,
 			Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}}
 	}
-	s.core.SetContainers([]action.Container{held("c0", 0, runtime.Exited),
+	removed := held("of a removed job of that name", 1, runtime.Running)
+	removed.Labels.Incarnation--
+	s.core.SetContainers([]action.Container{removed, held("c0", 0, runtime.Exited),
 		held("c1", 1, runtime.Running), held("c2", 2, runtime.Exited)}, nil, s.now)
 	for epoch, want := range []string{"", "c1", "", "c1"} {
 		got := ""
