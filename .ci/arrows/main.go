@@ -24,7 +24,8 @@ var arrows = map[string][]string{
 	"api/attach":       {"api"},
 	"api/certs":        {},
 	"api/dashboard":    {"api"},
-	"api/rest":         {"api", "api/attach", "api/certs", "api/dashboard"},
+	"api/forward":      {},
+	"api/rest":         {"api", "api/attach", "api/certs", "api/dashboard", "api/forward"},
 	"api/testkit":      {},
 	"bidding":          {"api", "gossip/wire"},
 	"bidding/auctions": {"api", "bidding", "gossip/p2p", "gossip/wire"},
@@ -139,7 +140,7 @@ var arrows = map[string][]string{
 	"peer/internal/requests": {
 		"peer/internal/survey",
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
-		"gossip/replica", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
+		"gossip/replica", "gossip/tunnel", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
 		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images",
 		"peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
 		"peer/core/alerts", "peer/internal/alerting",

@@ -29,6 +29,7 @@ var parameters = map[string]struct {
 		"how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"},
 	"project": {object{"type": "string"},
 		"only jobs with this value of the label orch.project, or only services of this project; for logs: those of all its jobs, with follow also of jobs that are added"},
+	"port":   {object{"type": "integer", "minimum": 1, "maximum": 65535}, "the TCP port of the task"},
 	"status": {object{"type": "string"}, "the state of a job, or the status of a node"},
 	"type": {object{"type": "string"},
 		"for jobs: service, batch or global; for events: types (task.running) and families (task), separated by commas"},
@@ -61,7 +62,7 @@ var parameters = map[string]struct {
 	"n":          {object{"type": "integer", "minimum": 0}, "0 for the latest auction, 1 for the one before it, and so on"},
 	"timestamps": {object{"type": "boolean"}, "write the time in RFC 3339 before each line of text"},
 
-	"dry_run":    {object{"type": "boolean"}, "store nothing, and answer with the job as it would be, and with its plan"},
+	"dry_run":    {object{"type": "boolean"}, "store nothing, and answer with the job as it would be, and with its plan; for a port: connect to nothing, and close the WebSocket at once"},
 	"generation": {object{"type": "string"}, "an earlier version of the job, by generation or ETag"},
 	// For writes to jobs.
 	"force": {object{"type": "boolean"}, "kill the tasks without asking them to end first"},
@@ -325,6 +326,9 @@ func answers(s schemas, rt rest.Route) object {
 		responses["202"] = answer("started; it goes on in the background")
 	case rt.Status == http.StatusSwitchingProtocols:
 		responses["101"] = object{"description": webSocket}
+		if rt.ID == "forwardPort" {
+			responses["101"] = object{"description": portSocket}
+		}
 		responses["200"] = answer("only for HEAD: there is such a task")
 	default:
 		responses["200"] = answer("done")
@@ -338,6 +342,11 @@ func answers(s schemas, rt rest.Route) object {
 	}
 	return responses
 }
+
+// portSocket describes the messages of the route forwardPort.
+const portSocket = "The node has connected to the task, and the connection is a WebSocket from now on. In both directions, a binary message " +
+	"has bytes of the TCP connection, an empty one is their end, and text messages only keep the connection alive. " +
+	"If the WebSocket ends before both directions have, the TCP connection is reset."
 
 // webSocket describes the messages of the route attachTask, which OpenAPI has no words for.
 const webSocket = "The connection is a WebSocket from now on. The first message is the command, an ExecSpec. " +

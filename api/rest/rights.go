@@ -33,7 +33,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	// Programs can write secrets to their logs, so a token for one project does not show those of the others.
 	"getTaskLogs": {yes, ownJobs}, "getJobLogs": {yes, ownJobs}, "getLogs": {yes, ownLogs},
 	// A command sees all that its task has.
-	"execInTask": {no, insideJob}, "attachTask": {no, insideJob},
+	"execInTask": {no, insideJob}, "attachTask": {no, insideJob}, "forwardPort": {no, insideJob},
 
 	"listServices": {yes, yes}, "getService": {yes, yes},
 	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},

@@ -269,7 +269,7 @@ func routes() []route {
 		scaleJob.route, stopJob.route, restartJob.route, listTasksOfJob.route, waitJob.route,
 
 		listTasks.route, getTask.route, getTaskLogs, getJobLogs, getLogs, getTaskAuction.route,
-		execInTask, attachTask, restartTask.route, moveTask.route, explainTask.route, explainJob.route,
+		execInTask, attachTask, forwardPort, restartTask.route, moveTask.route, explainTask.route, explainJob.route,
 
 		listServices.route, getService.route,
 

@@ -93,7 +93,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 	group("look", "LOOK: what runs where, and why",
 		newStatusCommand(env),
 		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
-		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newEventsCommand(env),
+		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newPortForwardCommand(env),
+		newEventsCommand(env),
 		newCheckCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose",
 		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
