@@ -5,7 +5,7 @@ import "context"
 // A StatsReader is a Service that measures what tasks use. The [Service] of a node and that of package rest are StatsReaders.
 type StatsReader interface {
 	// Stats asks the nodes what their running tasks use now. A node that nobody has asked lately needs half a second to measure,
-	// and one that is asked again within a second repeats its answer. A node that does not answer is no error: it is in Missing.
+	// and one that is asked again within that time repeats its answer. A node that does not answer is no error: it is in Missing.
 	// Stats fails with JobNotFound, TaskNotFound or NodeNotFound if f names what does not exist.
 	Stats(ctx context.Context, f StatsFilter) (Stats, error)
 }

@@ -33,6 +33,7 @@ func TestDockerCopies(t *testing.T) {
 		})
 	}
 	shows("a copy", name+` +`+other.Name+` .*copy, \d+s old`, "volume", "ls")
+	awaitSeries(ctx, t, primary, other.Name, `orch_volume_copy_age_seconds{volume="`+name+`"}`, 0.001)
 
 	types := typist(ctx, t, lab, other)
 	shows("its history", `(?m)^20\S+ +\d+s +`+other.Name+`$`, "volume", "history", name)

@@ -74,9 +74,10 @@ type Config struct {
 	ChecksMounts bool
 
 	// These functions are called when something happens. Each may be nil.
-	Changed func(Changed)       // a key of the table has a new record, or has left it
-	Failed  func(driver string) // an attempt on this node failed
-	Retried func(job string)    // an auction found no node for a slot of the job
+	Changed   func(Changed)            // a key of the table has a new record, or has left it
+	Failed    func(job, driver string) // an attempt on this node failed
+	Restarted func(job string)         // a task is restarted in place on this node
+	Retried   func(job string)         // an auction found no node for a slot of the job
 }
 
 // Core is what one node knows and decides. A real node and the simulator call the same methods: they tell it what has happened, and

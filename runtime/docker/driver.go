@@ -69,6 +69,7 @@ type Driver struct {
 	cache         map[string]*cachedContainer // the last inspections by container ID; empty while no event stream is read
 	uninterrupted map[string]time.Time        // by container ID: the exit times of those known not to be interrupted
 	warned        map[string]bool             // the engine's warnings that are in the log already
+	ownNetwork    map[string]bool             // see ownNetworks; replaced, never changed
 	logConfig     *container.LogConfig        // the log settings for new containers; nil until they are found out
 }
 

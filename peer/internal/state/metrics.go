@@ -33,6 +33,8 @@ type Metrics struct {
 	Failures     *prometheus.CounterVec // driver
 	Syncs        prometheus.Histogram
 	SyncFailures prometheus.Counter
+
+	JobFailures, JobRestarts JobCounter // not in All
 }
 
 // newMetrics returns metrics that are all zero, so that things that never happened are exported
@@ -75,6 +77,12 @@ func (m *Metrics) All() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.Auctions, m.Slots, m.Bids, m.Awards, m.Detect, m.Repair, m.Starts, m.Stops, m.Failures, m.Syncs, m.SyncFailures,
 	}
+}
+
+// failed counts an attempt that has failed on this node.
+func (m *Metrics) failed(job, driver string) {
+	m.Failures.WithLabelValues(driver).Inc()
+	m.JobFailures.add(job)
 }
 
 // Auctioned counts an auction.

@@ -49,7 +49,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 		Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, Ended: cfg.Ended, Settle: settle, Leftover: leftover,
 		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,
 		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
-		Failed:  func(driver string) { s.Metrics.Failures.WithLabelValues(driver).Inc() },
+		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,
 		Retried: s.Revisions.Bump,
 	})
 }

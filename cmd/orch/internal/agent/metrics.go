@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer"
 )
 
 // newFreed returns the Prometheus counter for the bytes of disk space that removing unused images has freed.
@@ -20,9 +21,9 @@ func newFreed() prometheus.Counter {
 	})
 }
 
-// metrics returns the handler for /metrics, which exports the collectors node and freed, and metrics of the API, the Go runtime and
-// the process. The API server has to call observe for each request.
-func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handler,
+// metrics returns the handler for /metrics, which exports the metrics of node, freed, the API, the Go runtime and the process. It
+// has node give them to other nodes too. The API server has to call observe for each request.
+func metrics(node *peer.Peer, freed prometheus.Collector, v api.Version) (export http.Handler,
 	observe func(route, method string, status int, took time.Duration)) {
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "orch_build_info", Help: "1; the labels say what runs."},
 		[]string{"version", "goversion"})
@@ -35,8 +36,9 @@ func metrics(node, freed prometheus.Collector, v api.Version) (export http.Handl
 		Buckets: []float64{.001, .005, .01, .05, .1, .5, 1, 5, 10},
 	}, []string{"route"})
 	all := prometheus.NewRegistry()
-	all.MustRegister(node, freed, info, requests, duration,
+	all.MustRegister(node.Metrics(), freed, info, requests, duration,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	node.ExportMetrics(all)
 	export = promhttp.HandlerFor(all, promhttp.HandlerOpts{DisableCompression: true})
 	return export, func(route, method string, status int, took time.Duration) {
 		requests.WithLabelValues(route, method, strconv.Itoa(status)).Inc()

@@ -110,7 +110,7 @@ func (a *agent) serverConfig(n *node) rest.Config {
 	if cfg.Key, _, err = identity.ReadProofKey(a.dir.Path); err != nil {
 		a.Log.WithError(err).Warn("this agent cannot prove to orch join which one it is")
 	}
-	cfg.Metrics, cfg.Observe = metrics(n.Metrics(), a.freed, a.Version)
+	cfg.Metrics, cfg.Observe = metrics(n.Peer, a.freed, a.Version)
 	if a.Profiling {
 		cfg.Debug = profiles()
 	}

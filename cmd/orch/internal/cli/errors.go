@@ -24,7 +24,6 @@ var DockerCommandHints = map[string]string{
 	"push":    "orch image push IMAGE hands an image of this machine to the other nodes",
 	"service": "a service is a job: orch run creates one, orch jobs lists them",
 	"stack":   "orch deploy runs a stack file, orch projects lists what there is, and orch rm -p PROJECT removes it",
-	"stats":   "orch nodes lists what is free on each machine; docker stats, on the machine, what its tasks use",
 	"swarm":   "orch start makes a cluster, and orch join adds this machine to one",
 	"up":      "orch deploy runs the Compose file of this directory",
 }

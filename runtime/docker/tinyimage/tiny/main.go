@@ -16,6 +16,8 @@
 //	without FILE end with code 1 if the file is there
 //	exit N       end with that code
 //	eat          take memory until there is none left, or it has 1 GiB
+//	hold N       take that many MiB of memory, and keep them
+//	burn         keep one core busy from now on
 //	child STEP   do a step that has no word in a process of its own, however that ends
 //	count FILE   add a line to the file, and write how many it has to standard output
 //	rows FILE    write which rows the file has to standard output, and add numbered ones with their times until it is ended
@@ -95,7 +97,7 @@ func run(steps []string) error {
 		steps = steps[1:]
 		word := ""
 		switch step {
-		case "copy", "size", "ignore", "sleep", "eat":
+		case "copy", "size", "ignore", "sleep", "eat", "burn":
 		default:
 			if len(steps) == 0 {
 				return fmt.Errorf("%q is not a step, or its argument is missing", step)
@@ -143,6 +145,10 @@ func do(step, word string) error {
 		}
 	case "eat":
 		eat()
+	case "hold":
+		return hold(word)
+	case "burn":
+		go burn()
 	case "count":
 		return count(word)
 	case "rows":
@@ -255,6 +261,26 @@ func showSize() {
 			<-changed
 		}
 	}()
+}
+
+// hold maps that many MiB, which the garbage collector does not know, and writes to each page of them.
+func hold(mebibytes string) error {
+	n, err := strconv.Atoi(mebibytes)
+	if err != nil {
+		return err
+	}
+	block, err := unix.Mmap(-1, 0, n<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	for i := 0; i < len(block); i += os.Getpagesize() {
+		block[i] = 1
+	}
+	return err
+}
+
+func burn() {
+	var turns atomic.Int64
+	for {
+		turns.Add(1)
+	}
 }
 
 // eat allocates memory and writes to each page of it.

@@ -1,0 +1,92 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Routes by which Prometheus reaches all nodes through one. Each node is a target of its own, so that one which is dead or slow shows
+// as down, and takes no series of the others with it.
+var (
+	listMetricsTargets = jsonRoute((*Server).metricsTargets, route{id: "listMetricsTargets", method: "GET", path: "/v1/metrics/targets",
+		about: "list targets for http_sd_configs of Prometheus: the cluster and each member, all at the address of this request"})
+	getMetricsOfCluster = route{id: "getMetricsOfCluster", method: "GET", path: "/v1/metrics/cluster", media: textOnly,
+		handle: (*Server).metricsOfCluster, fails: []api.Code{api.NotReady, api.NotSupported},
+		about: "the metrics of the whole cluster, for Prometheus: alerts, members and jobs"}
+	getMetricsOfNode = route{id: "getMetricsOfNode", method: "GET", path: "/v1/metrics/nodes/{id}", media: textOnly,
+		handle: (*Server).metricsOfNode, fails: append(slices.Clone(nodeCallErrors), api.NotSupported, api.TooMany),
+		about: "the metrics of any node, for Prometheus: those of its /metrics, what its tasks use, its copies and its disks"}
+)
+
+// A metricsReader is a Service that has metrics in the text format of Prometheus, as that of a node does.
+type metricsReader interface {
+	ClusterMetrics(ctx context.Context) ([]byte, error)
+	NodeMetrics(ctx context.Context, node string) ([]byte, error)
+}
+
+// metricsTarget is what Prometheus scrapes for one node or for the cluster, in the form of its HTTP service discovery.
+type metricsTarget struct {
+	Targets []string          `json:"targets"` // one address: the header Host of the request
+	Labels  map[string]string `json:"labels"`  // __metrics_path__, instance, orch_cluster, via and, for a node, node
+}
+
+func (s *Server) metricsTargets(_ http.ResponseWriter, r *http.Request) ([]metricsTarget, error) {
+	cluster, err := s.cfg.Service.Cluster(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := s.cfg.Service.Nodes(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return targetsAt(r.Host, cluster.ID, nodes), nil
+}
+
+// targetsAt returns the targets of a cluster at the address by which Prometheus has reached this node. They name no scheme, so the
+// token goes only where the configuration of Prometheus sends it. The label via keeps apart what it scrapes through several nodes.
+func targetsAt(address, cluster string, nodes []api.Node) []metricsTarget {
+	target := func(path, instance string) metricsTarget {
+		return metricsTarget{
+			Targets: []string{address},
+			Labels:  map[string]string{"__metrics_path__": path, "instance": instance, "orch_cluster": cluster, "via": address},
+		}
+	}
+	named := map[string]int{}
+	for _, n := range nodes {
+		named[n.Name]++
+	}
+	out := []metricsTarget{target(getMetricsOfCluster.path, "cluster")}
+	for _, n := range nodes {
+		instance := n.Name
+		if named[n.Name] > 1 { // as after a machine was installed anew
+			instance += "/" + n.ID.Short()
+		}
+		t := target(getMetricsOfNode.url(string(n.ID), nil), instance)
+		t.Labels["node"] = n.Name
+		out = append(out, t)
+	}
+	return out
+}
+
+func (s *Server) metricsOfCluster(w http.ResponseWriter, r *http.Request) error {
+	return s.writeMetrics(w, func(m metricsReader) ([]byte, error) { return m.ClusterMetrics(r.Context()) })
+}
+
+func (s *Server) metricsOfNode(w http.ResponseWriter, r *http.Request) error {
+	return s.writeMetrics(w, func(m metricsReader) ([]byte, error) { return m.NodeMetrics(r.Context(), pathName(r)) })
+}
+
+func (s *Server) writeMetrics(w http.ResponseWriter, read func(metricsReader) ([]byte, error)) error {
+	reader, ok := s.cfg.Service.(metricsReader)
+	if !ok {
+		return api.Errorf(api.NotSupported, "this server has no metrics of other nodes")
+	}
+	text, err := read(reader)
+	if err != nil {
+		return err
+	}
+	return send(w, mediaText, http.StatusOK, text)
+}

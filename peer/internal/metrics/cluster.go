@@ -1,0 +1,44 @@
+package metrics
+
+import "github.com/exitae337/orchestergo/api"
+
+// Cluster is what all nodes know alike, as one of them sees it.
+type Cluster struct {
+	Alerts []api.Alert
+	Nodes  map[string]bool // by name: whether a member of that name is alive
+	Jobs   []Job
+}
+
+// Job counts the tasks of a job in the whole cluster.
+type Job struct {
+	Name, Project   string
+	Wanted, Running int
+}
+
+var (
+	clusterFamilies []Family
+
+	alerts = family(&clusterFamilies, "orch_alerts", "", "Alerts that orch status lists; 0 if all is well.")
+	alert  = family(&clusterFamilies, "orch_alert", "kind about node project job_name volume",
+		"1 for each alert. Its sentence and its command are in orch status, since they can change while it lasts.")
+	nodeUp     = family(&clusterFamilies, "orch_node_up", "node", "1 if a member is alive, else 0.")
+	jobWanted  = family(&clusterFamilies, "orch_job_tasks_wanted", "project job_name", "Tasks that a job should have.")
+	jobRunning = family(&clusterFamilies, "orch_job_tasks_running", "project job_name", "Tasks of a job that run.")
+)
+
+// Series returns the series of c.
+func (c Cluster) Series() *Set {
+	s := new(Set)
+	s.add(alerts, float64(len(c.Alerts)))
+	for _, a := range c.Alerts {
+		s.add(alert, 1, string(a.Kind), a.About, a.Node, a.Project, a.Job, a.Volume)
+	}
+	for name, alive := range c.Nodes {
+		s.add(nodeUp, oneIf(alive), name)
+	}
+	for _, j := range c.Jobs {
+		s.add(jobWanted, float64(j.Wanted), j.Project, j.Name)
+		s.add(jobRunning, float64(j.Running), j.Project, j.Name)
+	}
+	return s
+}

@@ -1,0 +1,96 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// clockTick is the unit in which Linux shows the processor time of a process, on all architectures.
+const clockTick = 10 * time.Millisecond
+
+var _ runtime.StatsDriver = (*Driver)(nil)
+
+// Stats adds up what the processes of each attempt use. Memory is their resident size, so pages that they share count once for each.
+// A process that has ended still counts for the totals if its parent belongs to the attempt. Stats fails without /proc, as on macOS.
+func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[string]runtime.Stats, error) {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return nil, fmt.Errorf("processes are measured only on Linux: %w", err)
+	}
+	all, err := d.table.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var machine api.Bytes
+	if memory, err := proc.Meminfo(); err == nil && memory.MemTotalBytes != nil {
+		machine = api.Bytes(*memory.MemTotalBytes)
+	}
+	out := map[string]runtime.Stats{}
+	for a, members := range d.byAttempt(running, all) {
+		s := runtime.Stats{At: time.Now(), MemoryLimit: machine}
+		for _, pid := range members {
+			if p, err := proc.Proc(pid); err == nil {
+				addProcess(&s, p, pid == a.wrapper.PID)
+			}
+		}
+		if s.PIDs > 0 {
+			out[a.id] = s
+		}
+	}
+	return out, nil
+}
+
+// byAttempt returns the IDs of the processes in all that belong to each of the running attempts. It follows the rule of processesOf
+// for a wrapper that lives, in one pass for all attempts.
+func (d *Driver) byAttempt(running []runtime.Container, all []process) map[*attempt][]int {
+	stamps := map[int]string{}
+	for _, p := range all {
+		stamps[p.pid] = p.stamp
+	}
+	sessions, dirs := map[int]*attempt{}, map[string]*attempt{}
+	for _, c := range running {
+		if a, err := d.load(c.ID); err == nil && a.wrapper.PID > 0 && stamps[a.wrapper.PID] == a.wrapper.Stamp {
+			sessions[a.wrapper.PID], dirs[a.dir] = &a, &a
+		}
+	}
+	out := map[*attempt][]int{}
+	for _, p := range all {
+		a := sessions[p.session]
+		for _, variable := range p.identity {
+			if dir, ok := strings.CutPrefix(variable, dirVariable+"="); ok && a == nil {
+				a = dirs[dir]
+			}
+		}
+		if a != nil {
+			out[a] = append(out[a], p.pid)
+		}
+	}
+	return out
+}
+
+// addProcess adds what p uses to s, unless p is gone. Of the wrapper only the totals count, which have those of its ended children.
+func addProcess(s *runtime.Stats, p procfs.Proc, wrapper bool) {
+	stat, err := p.Stat()
+	if err != nil {
+		return
+	}
+	s.CPU += (time.Duration(stat.UTime+stat.STime) + time.Duration(stat.CUTime+stat.CSTime)) * clockTick
+	if !wrapper && stat.State != "Z" {
+		s.Memory += api.Bytes(stat.ResidentMemory())
+		s.PIDs += stat.NumThreads
+	}
+	if io, err := p.IO(); err == nil { // the kernel may not count it, or not show it for another user's process
+		if s.Disk == nil {
+			s.Disk = new(api.BlockIO)
+		}
+		s.Disk.Read += int64(io.ReadBytes)
+		s.Disk.Written += int64(io.WriteBytes)
+	}
+}
