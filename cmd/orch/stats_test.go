@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // Stats has a container, a plain process and a node that is away. Each call is in f.calls, and adds to the container's use of CPUs.
@@ -56,7 +55,7 @@ func TestStatsSelects(t *testing.T) {
 
 func TestStatsOfAnOlderNode(t *testing.T) {
 	got := orch(&fake{err: api.Errorf(api.NotFound, `there is nothing at "/v1/stats"`)}, "stats")
-	if got.code == exit.OK || !strings.Contains(got.err, "runs an older orch") {
+	if got.code == 0 || !strings.Contains(got.err, "runs an older orch") {
 		t.Errorf("got\n%swant an error that says that the node is older", got.transcript())
 	}
 }
