@@ -40,7 +40,7 @@ var parameters = map[string]struct {
 		"for tasks: a task (web.3) or one attempt at it (web.3@2); for nodes: an id, a unique prefix of it, a short id or a unique name"},
 	"job": {object{"type": "string"}, "the name of a job"},
 	"name": {object{"type": "string"},
-		"the name of a job, a service, a volume, a secret, a token or a receiver; for logs: the names of jobs and tasks, separated by commas"},
+		"the name of a job, a service, a volume, a secret, a token or a receiver; for logs and stats: the names of jobs and tasks, separated by commas"},
 	"node":  {object{"type": "string"}, "the id, short id or name of a node"},
 	"since": {object{"type": "string"}, "a duration before now (10m), a time in RFC 3339, or seconds since 1970"},
 	"state": {object{"type": "string", "enum": []string{"pending", "accepted", "pulling", "starting",
@@ -128,6 +128,9 @@ var examples = map[string]any{
 	"ReceiverRequestSpec": object{"url": "https://ntfy.example/TOPIC", "format": "ntfy"},
 	"ReceiverTest":        api.ReceiverTest{Name: "ntfy", Sender: "n1"},
 	"Waited":              rest.WaitedFor(exampleJob()),
+
+	"Stats":         oneStats(),
+	"MetricsTarget": exampleTarget(),
 
 	"LabelChangeSpec": object{"disk": "ssd", "zone": nil},
 }

@@ -29,6 +29,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	"scaleJob": {no, ownJobs}, "stopJob": {no, ownJobs}, "restartJob": {no, ownJobs},
 
 	"listTasks": {yes, yes}, "getTask": {yes, yes}, "getTaskAuction": {yes, yes}, "explainTask": {yes, yes},
+	"getStats": {yes, yes}, "listMetricsTargets": {yes, yes}, "getMetricsOfCluster": {yes, yes}, "getMetricsOfNode": {yes, yes},
 	"restartTask": {no, ownJobs}, "moveTask": {no, insideJob},
 	// Programs can write secrets to their logs, so a token for one project does not show those of the others.
 	"getTaskLogs": {yes, ownJobs}, "getJobLogs": {yes, ownJobs}, "getLogs": {yes, ownLogs},

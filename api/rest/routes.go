@@ -270,6 +270,7 @@ func routes() []route {
 
 		listTasks.route, getTask.route, getTaskLogs, getJobLogs, getLogs, getTaskAuction.route,
 		execInTask, attachTask, forwardPort, restartTask.route, moveTask.route, explainTask.route, explainJob.route,
+		getStats.route, listMetricsTargets.route, getMetricsOfCluster, getMetricsOfNode,
 
 		listServices.route, getService.route,
 

@@ -95,6 +95,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
 		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newPortForwardCommand(env),
 		newEventsCommand(env),
+		newStatsCommand(env),
 		newCheckCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose",
 		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))

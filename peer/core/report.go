@@ -19,6 +19,9 @@ func (c *Core) noteStarting(s action.Start, now time.Time) {
 		if s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts) { // else it was counted before
 			a.NoteCrash(now)
 		}
+		if s.Restarts > a.Restarts && c.cfg.Restarted != nil {
+			c.cfg.Restarted(s.Key.Job)
+		}
 		if s.Restarts > 0 || a.State == api.Accepted {
 			markStarting(a, s)
 		}
@@ -102,7 +105,7 @@ func (c *Core) report(r action.Report, now time.Time) {
 // earlier failures no longer count.
 func (c *Core) countFailure(a *record.Assignment, steady bool, now time.Time) {
 	if j := c.index.Jobs[a.Key.Job]; c.cfg.Failed != nil && j != nil && c.hasDriver(j.Spec.Driver) {
-		c.cfg.Failed(j.Spec.Driver)
+		c.cfg.Failed(j.Spec.Name, j.Spec.Driver)
 	}
 	if steady {
 		a.Failures = 0

@@ -26,6 +26,8 @@ func (rq *Requests) registerHandlers() {
 	rpc.Containers.HandleStream(e, rq.serveContainers)
 	rpc.Compose.HandleStream(e, rq.serveCompose)
 	rpc.Usage.Handle(e, rq.serveUsage)
+	rpc.Stats.HandleStream(e, rq.serveStats)
+	rpc.Metrics.HandleStream(e, rq.serveMetrics)
 	rpc.ClosedPorts.Handle(e, rq.serveClosedPorts)
 	rpc.Report.Handle(e, rq.watcher.Serve)
 	rpc.Pending.Handle(e, rq.servePending)

@@ -6,8 +6,10 @@ package requests
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/bidding/auctions"
@@ -17,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/stats"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
 )
 
@@ -35,6 +38,9 @@ type Requests struct {
 	watcher      *alerting.Watcher // knows what needs attention
 	quarantineMu sync.Mutex        // held while the files of quarantined jobs are read and written
 	nextSecretMu sync.Mutex        // held while the next secret of the cluster is read or written
+
+	tasks    *stats.Meter                        // measures what the tasks of this node use
+	exported atomic.Pointer[prometheus.Gatherer] // see ExportMetrics
 }
 
 // New returns the api.Service of the node with that state.
@@ -48,6 +54,7 @@ func New(s *state.State) *Requests {
 // transfers no images.
 func (rq *Requests) Open(auctioneer *auctions.Auctioneer, services *mesh.Mesh, transfers *images.Images) {
 	rq.auctioneer, rq.mesh, rq.images = auctioneer, services, transfers
+	rq.tasks = stats.NewMeter(rq.measureTasks)
 	_, _ = rq.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
 	rq.registerHandlers()
 	rq.serveExec()

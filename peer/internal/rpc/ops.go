@@ -90,6 +90,10 @@ var (
 	Compose = Op[Empty, ComposeResponse]{name: "compose", protocol: readProtocol}
 	// Usage returns the processor time and memory that a node's machine uses.
 	Usage = Op[Empty, UsageResponse]{name: "usage", protocol: readProtocol}
+	// Stats lists what the running tasks of a node use.
+	Stats = Op[StatsRequest, StatsResponse]{name: "stats", protocol: readProtocol}
+	// Metrics returns the metrics of a node for Prometheus.
+	Metrics = Op[Empty, MetricsResponse]{name: "metrics", protocol: readProtocol}
 	// ClosedPorts asks a node which ingress ports it cannot open.
 	ClosedPorts = Op[PortsRequest, PortsResponse]{name: "closed ports", protocol: readProtocol}
 	// Pending asks the coordinator of a job why slots have no node, or stay on one that they should leave.

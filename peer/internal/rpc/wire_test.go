@@ -92,6 +92,8 @@ func samples() []sample {
 		of(rpc.Containers, none, rpc.ContainersResponse{Containers: []api.Container{{ID: "c1"}}}),
 		of(rpc.Compose, none, rpc.ComposeResponse{Containers: []api.ComposeContainer{{}}}),
 		of(rpc.Usage, none, rpc.UsageResponse{Usage: &api.Usage{Name: "a"}}),
+		of(rpc.Stats, rpc.StatsRequest{Jobs: names}, rpc.StatsResponse{Tasks: []api.TaskStats{{Task: "db.0"}}, Fault: "slow"}),
+		of(rpc.Metrics, none, rpc.MetricsResponse{Text: []byte("up 1")}),
 		of(rpc.ClosedPorts, rpc.PortsRequest{Ports: []string{":80"}}, rpc.PortsResponse{Closed: []api.ClosedPort{{Port: 80}}}),
 		of(rpc.Pending, job, rpc.PendingResponse{Slots: map[int]status.Pending{1: {Why: "no room"}}}),
 		of(rpc.AuctionRecord, rpc.AuctionRequest{Slot: 1, ID: "a1"}, rpc.AuctionResponse{Record: &api.Sheet{ID: "a1"}}),
