@@ -42,6 +42,7 @@ type Node struct {
 	Cordoned   bool              `json:"cordoned"` // takes no new tasks, and keeps the tasks that it has
 	Address    string            `json:"address"`
 	Version    string            `json:"version"`
+	Commit     string            `json:"commit,omitempty"` // the first 7 digits of the commit that its program was built from, if it tells
 	Labels     map[string]string `json:"labels"`
 	Drivers    []string          `json:"drivers"`            // those that work
 	Unusable   []string          `json:"unusable,omitempty"` // drivers that do not work any more; Reason says why

@@ -17,7 +17,7 @@ import (
 func TestSystemd(t *testing.T) {
 	got := call(nil, setup{args: []string{"systemd", "--binary", "/opt/orch/orch"}})
 	for _, line := range []string{"ExecStart=/opt/orch/orch start --data-dir /var/lib/orch",
-		"EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=exec", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500"} {
+		"EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=notify", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500"} {
 		if !strings.Contains(got.out, "\n"+line+"\n") {
 			t.Errorf("the unit has no line %s:\n%s", line, got.out)
 		}

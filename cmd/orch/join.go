@@ -65,7 +65,7 @@ be the agent of --data-dir.`,
 			}
 			if err == nil && running == nil {
 				fmt.Fprintf(env.Stderr, "no agent runs here (%s): this command becomes it, in the foreground\n", f.API)
-				fmt.Fprintln(env.Stderr, "to have systemd run it: orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch, then orch join again")
+				fmt.Fprintf(env.Stderr, "to have systemd run it: %s, then orch join again\n", enableCommand())
 				return agent.Run(cmd.Context(), f.Config)
 			}
 			if err == nil {

@@ -99,6 +99,7 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 				}
 				return output.Ago(env.Now(), n.SeenAt)
 			}, Value: func(n api.Node) string { return output.Timestamp(n.SeenAt) }},
+			{Head: "COMMIT", Wide: true, Cell: func(n api.Node) string { return cmp.Or(n.Commit, "-") }},
 			{Head: "OS/ARCH", Key: "platform", Wide: true, Cell: func(n api.Node) string { return n.OS + "/" + n.Arch }},
 			{Head: "LABELS", Key: "labels", Wide: true, Cell: func(n api.Node) string { return cmp.Or(jobview.LabelsText(n.Labels), "-") }},
 			{Head: "GPUS", Wide: true, Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
@@ -106,6 +107,7 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 			{Key: "cordoned", Cell: func(n api.Node) string { return strconv.FormatBool(n.Cordoned) }},
 			{Key: "gpus", Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
 			{Key: "disk_free", Cell: func(n api.Node) string { return diskFree(n, jobview.InBytes) }},
+			{Key: "commit", Cell: func(n api.Node) string { return n.Commit }},
 		},
 	}
 }

@@ -13,11 +13,31 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
+// unit is the systemd unit of the agent. The packages have the same file.
+//
 //go:embed orch.service
 var unit string
 
-// unitBinary is the path of the orch binary in the embedded systemd unit, which orch systemd replaces with the real one.
-const unitBinary = "/usr/local/bin/orch"
+// Where the packages put the program and the unit. orch systemd replaces packageBinary in the unit with the real path.
+const (
+	packageBinary = "/usr/bin/orch"
+	packageUnit   = "/usr/lib/systemd/system/orch.service"
+)
+
+// isPackaged reports whether a package has installed this program, and so its unit too.
+func isPackaged() bool {
+	self, _ := os.Executable() // "" is no package's
+	_, err := os.Stat(packageUnit)
+	return self == packageBinary && err == nil
+}
+
+// enableCommand returns the command line that has systemd run this program as the agent.
+func enableCommand() string {
+	if isPackaged() {
+		return "systemctl enable --now orch"
+	}
+	return "orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch"
+}
 
 func newSystemdCommand(env *cli.Env) *cobra.Command {
 	var binary string
@@ -26,7 +46,10 @@ func newSystemdCommand(env *cli.Env) *cobra.Command {
 		Short: "Print a systemd unit for the agent",
 		Long: `Print a systemd unit that keeps the agent of this machine running. Put flags of orch
 start into /etc/orch/env (mode 0600) as variables: ORCH_ADVERTISE=100.64.0.3 for
---advertise 100.64.0.3.`,
+--advertise 100.64.0.3.
+
+The .deb and .rpm packages have this unit already. A file /etc/systemd/system/orch.service
+would hide theirs.`,
 		Example: `  orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch`,
 		Args:    cli.NoArguments,
 		RunE: func(*cobra.Command, []string) error {
@@ -36,7 +59,11 @@ start into /etc/orch/env (mode 0600) as variables: ORCH_ADVERTISE=100.64.0.3 for
 			if !filepath.IsAbs(binary) || strings.ContainsAny(binary, " \t\n\"'\\%$") {
 				return exit.Usagef("--binary %q: want the absolute path of the program, without spaces and quotes", binary)
 			}
-			_, err := fmt.Fprint(env.Stdout, strings.Replace(unit, unitBinary, binary, 1))
+			if isPackaged() {
+				fmt.Fprintf(env.Stderr, "note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
+					"To change settings: systemctl edit orch\n", packageUnit)
+			}
+			_, err := fmt.Fprint(env.Stdout, strings.Replace(unit, packageBinary, binary, 1))
 			return err
 		},
 	}

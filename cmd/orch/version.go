@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 
@@ -16,11 +17,11 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// The linker sets version and commit in a release.
-var (
-	version = "0.4.0-dev"
-	commit  = ""
-)
+// version is that of this source. The Makefile reads it from this line, and a release's tag has to match it.
+var version = "0.4.0-dev"
+
+// commit is set by the Makefile. Other builds have it from the go command, see commitOf.
+var commit string
 
 // buildVersion returns the version, commit, wire versions and platform of this binary.
 func buildVersion() api.Version {
@@ -33,13 +34,26 @@ func buildVersion() api.Version {
 		Arch:    runtime.GOARCH,
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && commit == "" {
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" {
-				v.Commit = s.Value
-			}
-		}
+		v.Commit = commitOf(info)
 	}
 	return v
+}
+
+// pseudoVersion matches the version that the go command gives a commit without a tag, and captures the commit.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`)
+
+// commitOf returns the commit that the go command has recorded: that of the checkout, or that in the module's version after
+// go install PACKAGE@main. It returns "" for a tagged version of the module, and for source without a repository.
+func commitOf(info *debug.BuildInfo) string {
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" {
+			return s.Value
+		}
+	}
+	if m := pseudoVersion.FindStringSubmatch(info.Main.Version); m != nil {
+		return m[1]
+	}
+	return ""
 }
 
 // versions are what orch version prints as JSON. Server is nil if no node answers.

@@ -18,7 +18,7 @@ import (
 func Node(w *world.World, n *world.Node) api.Node {
 	out := api.Node{
 		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self,
-		Address: n.GossipAddress(), Version: n.Version, Status: OfNode(n),
+		Address: n.GossipAddress(), Version: n.Version, Commit: n.Commit, Status: OfNode(n),
 		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...),
 		Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
 		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),

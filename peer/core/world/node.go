@@ -39,6 +39,7 @@ type Node struct {
 	State       string         // StateReady or another state; "" while the node is not alive
 	Address     netip.AddrPort // where the node gossips
 	Version     string         // the node's release of orch
+	Commit      string         // the first digits of the commit of its program; "" if it does not tell
 	ReadsFormat int            // the newest format of job records that the node reads
 	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
 	Zone        string

@@ -13,7 +13,7 @@ import (
 // The names of the tags in which a node gossips about itself. They are short, since all names and values share 512 bytes.
 const (
 	TagName      = members.TagName
-	TagVersion   = "v" // the node's release
+	TagVersion   = "v" // the node's release and commit, see EncodeVersion
 	TagState     = "s" // StateReady or another state
 	TagDrivers   = "d" // the drivers that work, separated by commas
 	TagFault     = "e" // why other drivers do not work
@@ -31,7 +31,8 @@ const (
 
 // ReadTags fills in the fields of n that the node gossips about itself, from its tags.
 func (n *Node) ReadTags(tags map[string]string) {
-	n.Name, n.State, n.Version, n.Zone, n.Fault = tags[TagName], tags[TagState], tags[TagVersion], tags[TagZone], tags[TagFault]
+	n.Name, n.State, n.Zone, n.Fault = tags[TagName], tags[TagState], tags[TagZone], tags[TagFault]
+	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
 	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
 	if d := tags[TagDrivers]; d != "" {
 		n.Drivers = strings.Split(d, ",")
@@ -50,6 +51,15 @@ func (n *Node) ReadTags(tags map[string]string) {
 // IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set
 // [TagReads].
 func IsFirstRelease(tags map[string]string) bool { return tags[TagReads] == "" }
+
+// EncodeVersion returns the value of [TagVersion], such as "0.4.0+1a2b3c4". The commit is shortened, and written as the build
+// metadata of Semantic Versioning: there is no room for another tag, and earlier releases show the whole as the version.
+func EncodeVersion(version, commit string) string {
+	if commit == "" {
+		return version
+	}
+	return fmt.Sprintf("%s+%.7s", version, commit)
+}
 
 // maxCPUs is the most that api.CPUs can be in JSON. A greater figure from another node would make every API response that
 // contains it unreadable.

@@ -1,0 +1,34 @@
+# The .deb and .rpm packages. main.go sets the variables.
+name: orch
+version: ${VERSION}
+arch: ${ARCH}
+section: admin
+maintainer: the orch authors
+homepage: https://github.com/exitae337/orchestergo
+license: MIT
+description: |-
+  container scheduler without a master
+  orch runs containers and Compose files on a cluster of Docker hosts.
+  This package has the command line, the agent and its systemd unit.
+
+# Docker is no dependency: it comes in packages of many names, and a laptop needs none.
+# /etc/orch/env is not a file of the package, so that no upgrade, removal or purge touches it.
+contents:
+  - {src: "${PROGRAMS}/linux/${ARCH}", dst: /usr/bin/orch, expand: true, file_info: {mode: 0755}}
+  - {src: cmd/orch/orch.service, dst: /usr/lib/systemd/system/orch.service, file_info: &plain {mode: 0644}}
+  - {dst: /etc/orch, type: dir, file_info: {mode: 0755}}
+  - {src: .ci/dist/needrestart.conf, dst: /etc/needrestart/conf.d/orch.conf, type: config|noreplace, packager: deb, file_info: *plain}
+  - {src: "${PROGRAMS}/orch.bash", dst: /usr/share/bash-completion/completions/orch, expand: true, file_info: *plain}
+  - {src: "${PROGRAMS}/orch.fish", dst: /usr/share/fish/vendor_completions.d/orch.fish, expand: true, file_info: *plain}
+  - {src: "${PROGRAMS}/_orch", dst: /usr/share/zsh/vendor-completions/_orch, expand: true, packager: deb, file_info: *plain}
+  - {src: "${PROGRAMS}/_orch", dst: /usr/share/zsh/site-functions/_orch, expand: true, packager: rpm, file_info: *plain}
+  - {src: LICENSE, dst: /usr/share/doc/orch/copyright, packager: deb, file_info: *plain}
+  - {src: LICENSE, dst: /usr/share/licenses/orch/LICENSE, type: license, packager: rpm, file_info: *plain}
+
+scripts:
+  postinstall: .ci/dist/postinstall.sh
+  preremove: .ci/dist/preremove.sh
+  postremove: .ci/dist/postremove.sh
+
+rpm:
+  buildhost: localhost

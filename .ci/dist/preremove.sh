@@ -1,0 +1,17 @@
+#!/bin/sh
+# Stops the agent before its program and unit are removed. Tasks go on, and settings and data stay.
+set -e
+
+# dpkg says "remove", and rpm how many versions will be left. All else is an upgrade.
+case $1 in remove | 0) ;; *) exit 0 ;; esac
+[ -d /run/systemd/system ] || exit 0
+case $(systemctl show --property FragmentPath --value orch) in
+/usr/lib/* | /lib/*) ;;
+*) exit 0 ;; # the agent has a unit of its own
+esac
+
+if systemctl is-active --quiet orch; then
+	echo "orch: stopping the agent. Its containers go on, and /etc/orch/env and /var/lib/orch stay."
+	echo "The machine is still a member of its cluster, and rejoins when the agent runs again."
+fi
+systemctl disable --now --quiet orch || true

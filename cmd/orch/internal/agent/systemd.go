@@ -1,0 +1,24 @@
+package agent
+
+import (
+	"net"
+	"os"
+	"time"
+)
+
+// tellSystemd tells systemd that the API answers, which a unit of Type=notify waits for. See sd_notify(3).
+func (a *agent) tellSystemd() {
+	socket := os.Getenv("NOTIFY_SOCKET") // package net takes a leading @ for an abstract socket, as systemd means it
+	if socket == "" {
+		return
+	}
+	c, err := net.Dial("unixgram", socket)
+	if err == nil {
+		defer c.Close()
+		_ = c.SetWriteDeadline(time.Now().Add(10 * time.Second)) // it fails only if c is closed
+		_, err = c.Write([]byte("READY=1"))
+	}
+	if err != nil {
+		a.Log.WithError(err).Warn("cannot tell systemd that this agent has started, so systemd may end it")
+	}
+}
