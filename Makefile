@@ -1,9 +1,8 @@
 # Everything there is to do with this tree. On a fresh machine with Go and make:
 # `make demo` shows it, `make test` proves it.
 
-VERSION := $(shell git describe --tags --match 'v*' 2>/dev/null | sed 's/^v//')
-VERSION := $(or $(VERSION),0.4.0-dev)
-COMMIT  := $(or $(shell git rev-parse --short HEAD 2>/dev/null),unknown)
+VERSION := $(shell sed -n 's/^var version = "\(.*\)"$$/\1/p' cmd/orch/version.go)
+COMMIT  := $(shell git rev-parse --short HEAD 2>/dev/null)
 
 # All is compiled in one way, or a fresh machine would compile every module anew for each
 # command. The race detector needs cgo. GOGC buys the compiler time for memory,
@@ -13,7 +12,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 BUILD     = GOGC=400 go build -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/promises ./.ci/suite ./.ci/vuln
+CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/promises ./.ci/suite ./.ci/vuln
 TOOL      = go tool -modfile=.ci/tools/go.mod
 LINT      = $(TOOL) golangci-lint
 
@@ -21,13 +20,24 @@ LINT      = $(TOOL) golangci-lint
 # here: two cores run thousands of nodes.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build quick test test-all stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist quick test test-all stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## bin/orch, static
 	$(BUILD) -o bin/orch ./cmd/orch
+
+DIST ?= dist
+
+dist: ## archives, .deb and .rpm packages and checksums in DIST=dist (PLATFORMS=linux/amd64 narrows it)
+	$(BUILD) -o '$(DIST)/.programs/native' ./cmd/orch
+	@for p in $(PLATFORMS); do \
+		echo "build for $$p"; \
+		GOOS=$${p%/*} GOARCH=$${p#*/} $(BUILD) -o '$(DIST)/.programs/'$$p ./cmd/orch || exit 1; \
+	done
+	go run ./.ci/dist -version '$(VERSION)' -programs '$(DIST)/.programs' -o '$(DIST)' $(PLATFORMS)
+	@rm -r '$(DIST)/.programs'
 
 quick: ## the tests of cores, codecs and commands
 	@$(SUITE) quick
@@ -124,4 +134,4 @@ docs: ## the generated files: the OpenAPI document, and the pages of commands, C
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/metrics
 
 clean: ## remove what was built
-	rm -rf bin .cache .ci/client/orch
+	rm -rf bin dist .cache .ci/client/orch

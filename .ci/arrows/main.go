@@ -229,6 +229,7 @@ var arrows = map[string][]string{
 	"scenarios/lab":                     {"api", "api/rest"},
 	"scenarios/lab/daemon":              {"scenarios/lab"},
 	"scenarios/memnet":                  {"gossip/p2p"},
+	"scenarios/packages":                {},
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/change",
 		"peer/core/effect", "peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record",
@@ -264,7 +265,7 @@ var commands = []string{"cmd/orch", "runtime/docker/tinyimage/tiny", "scenarios/
 // topLevel is all that lies at the root, beside dot files and what is built.
 var topLevel = []string{
 	"api", "bidding", "cmd", "gossip", "peer", "runtime", "scenarios",
-	"go.mod", "go.sum", "Makefile", "README.md", "LICENSE", "bin",
+	"go.mod", "go.sum", "Makefile", "README.md", "LICENSE", "bin", "dist",
 }
 
 // pkg is what go list says of a package, as far as it is needed here.

@@ -46,6 +46,7 @@ type Config struct {
 	OS, Arch  string
 	GPUs      int // how many GPUs containers of this node can use
 	Version   string
+	Commit    string // that the program was built from; "" if it is not known
 	Capacity  api.Resources
 	Labels    map[string]string
 	Drivers   []string

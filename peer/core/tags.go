@@ -32,7 +32,7 @@ func (c *Core) Tags() map[string]string {
 	}
 	ledger, tasks := c.Ledger()
 	tags := map[string]string{
-		world.TagName: c.cfg.Name, world.TagVersion: c.cfg.Version, world.TagState: c.state(),
+		world.TagName: c.cfg.Name, world.TagVersion: world.EncodeVersion(c.cfg.Version, c.cfg.Commit), world.TagState: c.state(),
 		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","),
 		world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
 		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),

@@ -43,7 +43,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 	}
 	return core.New(core.Config{
 		ID: s.ID, Boot: s.Boot, ClusterID: cfg.Secret.ClusterID(), Lock: cfg.Dir.LockPath(), Name: cfg.Name, Version: cfg.Version.Version,
-		OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
+		Commit: cfg.Version.Commit, OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
 		Drivers: slices.Collect(maps.Keys(s.Drivers)), Snap: snap, ChecksMounts: DriverWith[runtime.MountDriver](s) != nil,
 		OwnPorts: append([]int{cfg.GossipPort, cfg.PeerPort}, cfg.APIPorts...), PublishOn: cfg.PublishOn, MaxStarts: MaxStarts(),
 		Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, Ended: cfg.Ended, Settle: settle, Leftover: leftover,

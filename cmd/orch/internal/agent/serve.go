@@ -36,6 +36,7 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	err := a.startNode(ctx, to)
 	if err == nil {
 		a.printBanner(l)
+		a.tellSystemd()
 		defer time.AfterFunc(startupTime, debug.FreeOSMemory).Stop()
 		err = a.wait(ctx, served)
 	}
