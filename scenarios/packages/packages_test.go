@@ -108,7 +108,9 @@ func TestDist(t *testing.T) {
 		wantText(t, m.Run(t, "orch systemd >/dev/null").Stderr, "would hide it")
 		m.want(t, "bash -c '. /usr/share/bash-completion/completions/orch && complete -p orch' | grep -c __start_orch", "1")
 		m.want(t, `perl -e 'do "/etc/needrestart/conf.d/orch.conf"; $rc = $nrconf{override_rc};
-			for $unit ("orch.service", "orchard.service") { print "$unit $rc->{$_}" for grep { $unit =~ $_ } keys %$rc }'`, "orch.service 0")
+			for $unit ("orch.service", "orchard.service") {
+				print "$unit $rc->{$_}" for grep { $unit =~ $_ } keys %$rc
+			}'`, "orch.service 0")
 
 		failToStart(t, m)
 		m.Write(t, "/etc/orch/env", "ORCH_NAME=kept\n")
