@@ -193,11 +193,15 @@ func (r *rotateCommand) exposedSecrets(ctx context.Context, c cli.Client) (strin
 			with = append(with, j.Name)
 		}
 	}
+	receivers := receiverNames(ctx, c)
 	var out strings.Builder
 	for _, part := range []struct {
 		what string
 		all  []string
-	}{{"secrets (orch secret create)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with}} {
+	}{
+		{"secrets (orch secret create)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with},
+		{"URLs of receivers (orch notify rm, orch notify add)", receivers},
+	} {
 		if len(part.all) > 0 {
 			fmt.Fprintf(&out, "\n  %s: %s", part.what, strings.Join(part.all, ", "))
 		}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"time"
 
@@ -60,4 +61,5 @@ type Config struct {
 	Host       host.Host
 	Transport  memberlist.Transport
 	Dial       presence.DialFunc
+	Webhooks   http.RoundTripper // carries notifications
 }

@@ -1,0 +1,238 @@
+package notify
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Limits of the notices of one receiver, in bytes of JSON. A record may have twice as much.
+const (
+	maxNotices    = 256 << 10
+	maxJobNotices = 192 << 10 // alerts about jobs leave room for those about nodes and data
+	maxSentence   = 400
+)
+
+// tooMany stands for all alerts that have no room among the notices.
+var tooMany = api.Alert{
+	ID: "more", Kind: "more", About: "the cluster", Message: "there are more alerts than messages can follow", Command: "orch status",
+}
+
+// merge returns what a receiver was told by the senders that have written the records all. The caller owns the result.
+func merge(all []*record.Delivery) (out record.Delivery) {
+	at, told := map[string]int{}, map[string]int{}
+	for i, d := range all {
+		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
+			out.WrittenAt, out.Sender, out.FailingSince, out.Error = d.WrittenAt, d.Sender, d.FailingSince, d.Error
+		}
+		out.SentAt = later(out.SentAt, d.SentAt)
+		for _, n := range d.Notices {
+			if n.Told {
+				told[n.Alert.ID]++
+			}
+			k, known := at[n.Alert.ID]
+			if !known {
+				at[n.Alert.ID], out.Notices = len(out.Notices), append(out.Notices, n)
+				continue
+			}
+			m := &out.Notices[k]
+			m.Unsure = m.Unsure || n.Unsure || m.Open != n.Open // the one that has ended it may have said so
+			m.Open, m.Told = m.Open || n.Open, m.Told || n.Told
+			m.Times, m.SaidAt = max(m.Times, n.Times), later(m.SaidAt, n.SaidAt)
+		}
+	}
+	for i := range out.Notices {
+		n := &out.Notices[i]
+		n.Unsure = n.Unsure || n.Told && told[n.Alert.ID] < len(all)
+	}
+	return out
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// update returns the notices brought up to date with what the node has seen. It changes the given ones.
+func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice {
+	for i := range notices {
+		n := &notices[i]
+		if n.SaidAt.Sub(w.Now) > record.ClockLimit { // by a clock that was ahead
+			n.SaidAt = wall(w.Now)
+		}
+		s := v.present(n.Alert.ID)
+		if s != nil && !n.Open && (n.Told || n.Times > 0) { // it is back before its end is known to be said
+			n.Open, n.Unsure = true, n.Told
+		}
+		if s != nil && n.Open && n.Unsure && v.ripe(s) {
+			n.Unsure, n.Times = false, max(n.Times, 1)
+		}
+	}
+	notices, overflows := v.begin(w, notices)
+	v.end(w, notices, overflows)
+	return slices.DeleteFunc(notices, func(n record.Notice) bool { return settled(n) && !v.times.quiet(n, w.Now) })
+}
+
+// begin opens the notices of the alerts that have begun, and reports whether some of these have no room.
+func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notice, overflows bool) {
+	open := openIDs(notices)
+	alerts := v.begun(open)
+	if len(alerts) == 0 {
+		return notices, false
+	}
+	used := size(notices)
+	if used > maxJobNotices-maxJobNotices/8 { // better to repeat what flaps than to miss what is new
+		notices = slices.DeleteFunc(notices, settled)
+		used = size(notices)
+	}
+	at := make(map[string]int, len(notices))
+	for i, n := range notices {
+		at[n.Alert.ID] = i
+	}
+	add := func(a api.Alert, room int) bool {
+		a.Message = reason.Cut(a.Message, maxSentence)
+		i, known := at[a.ID]
+		if !known {
+			n := record.Notice{Alert: a, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now} // at its largest
+			if used >= room {
+				return false
+			}
+			used += size(n)
+			i, notices = len(notices), append(notices, record.Notice{})
+		}
+		n := &notices[i]
+		n.Alert, n.SeenBy, n.Open, n.Times = a, w.Self, true, n.Times+1
+		return true
+	}
+	for _, a := range alerts {
+		room := maxNotices
+		if section(a) == aboutJobs {
+			room = maxJobNotices
+		}
+		overflows = !add(a, room) || overflows
+	}
+	if overflows && !open[tooMany.ID] {
+		a := tooMany
+		a.Since = wall(w.Now)
+		add(a, used+1)
+	}
+	return notices, overflows
+}
+
+// end closes the notices of the alerts that are over, and with them those that have been missing for nearly as long.
+func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
+	var ending []int
+	longest := time.Duration(0)
+	for i, n := range notices {
+		if !n.Open || overflows && n.Alert.ID == tooMany.ID {
+			continue
+		}
+		if missing := v.missingFor(w, n); missing >= v.times.Clear-v.times.Gather {
+			ending, longest = append(ending, i), max(longest, missing)
+		}
+	}
+	if longest < v.times.Clear {
+		return
+	}
+	for _, i := range ending {
+		notices[i].Open = false
+	}
+}
+
+func openIDs(notices []record.Notice) map[string]bool {
+	open := map[string]bool{}
+	for _, n := range notices {
+		if n.Open {
+			open[n.Alert.ID] = true
+		}
+	}
+	return open
+}
+
+// size returns the length of v as JSON.
+func size(v any) int {
+	b, _ := json.Marshal(v) // a value that cannot be encoded fails again as a record
+	return len(b)
+}
+
+// wall returns t as records have it.
+func wall(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+
+// settled reports whether the alert of n is over, and nothing about it is left to say.
+func settled(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }
+
+// quiet reports whether it is too early to say again that the alert of n has begun.
+func (t Times) quiet(n record.Notice, now time.Time) bool {
+	return !n.SaidAt.IsZero() && now.Sub(n.SaidAt) < t.Quiet
+}
+
+// An Item is what a message says of one alert. Its JSON goes over the wire.
+type Item struct {
+	Alert api.Alert `json:"alert"`
+	Over  bool      `json:"over,omitempty"`
+	Times int       `json:"times,omitempty"` // how often it has begun since the last message; 0 in the all-clear for one that was said
+	Again bool      `json:"again,omitempty"` // an earlier message has said that it had begun
+}
+
+// due returns what a receiver with these notices has to be told now: first what lasts, and of that first nodes, then data, then jobs.
+func (t Times) due(notices []record.Notice, now time.Time) (items []Item) {
+	for _, n := range notices {
+		item := Item{Alert: n.Alert, Over: !n.Open, Again: !n.SaidAt.IsZero()}
+		switch {
+		case (n.Times > 0 || n.Open && !n.Told) && !t.quiet(n, now):
+			item.Times = max(n.Times, 1)
+		case n.Open || !n.Told:
+			continue
+		}
+		items = append(items, item)
+	}
+	order := func(i Item) int {
+		if i.Over {
+			return section(i.Alert) + aboutJobs + 1
+		}
+		return section(i.Alert)
+	}
+	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(order(a), order(b)) })
+	return items
+}
+
+// The sections of a message.
+const (
+	aboutNodes = iota
+	aboutData
+	aboutJobs
+)
+
+func section(a api.Alert) int {
+	switch {
+	case a.Volume != "":
+		return aboutData
+	case a.Job != "":
+		return aboutJobs
+	}
+	return aboutNodes
+}
+
+// said returns the notices after the receiver has taken a message with these items. It changes the given ones.
+func said(notices []record.Notice, items []Item, now time.Time) []record.Notice {
+	for _, item := range items {
+		i := slices.IndexFunc(notices, func(n record.Notice) bool { return n.Alert.ID == item.Alert.ID })
+		if i < 0 { // another sender has been at work meanwhile
+			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
+		}
+		n := &notices[i]
+		n.Told, n.Unsure, n.Times = !item.Over, false, max(n.Times-item.Times, 0)
+		if item.Times > 0 {
+			n.SaidAt = wall(now)
+		}
+	}
+	return notices
+}

@@ -1,0 +1,299 @@
+package notify_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+const second, minute, hour = time.Second, time.Minute, time.Hour
+
+// lasts has exactly these alerts last for d.
+func (c *cluster) lasts(d time.Duration, ids ...string) {
+	c.set(ids...)
+	c.pass(d)
+}
+
+func TestMessages(t *testing.T) {
+	for _, tc := range []struct {
+		name string
+		play func(c *cluster) // afterwards the alerts stay as they are for two hours
+		want string
+	}{
+		{"an alert and its end", func(c *cluster) {
+			c.lasts(5*minute, "a")
+			c.set()
+		}, "2m0s n0 +a; 5m50s n0 -a"},
+		{"under two minutes", func(c *cluster) {
+			for range 5 {
+				c.lasts(2*minute, "a")
+				c.lasts(10 * second)
+			}
+		}, ""},
+		{"a short break is no end", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.lasts(50 * second)
+			c.set("a")
+		}, "2m0s n0 +a"},
+		{"what begins and ends together", func(c *cluster) {
+			c.lasts(30*second, "a")
+			c.lasts(5*minute, "a", "b")
+			c.lasts(30*second, "b")
+			c.set()
+		}, "2m30s n0 +a +b; 6m20s n0 -a -b"},
+		{"what begins later", func(c *cluster) {
+			c.lasts(40*second, "a")
+			c.set("a", "b")
+		}, "2m0s n0 +a; 2m40s n0 +b"},
+		{"one ends while it waits for another", func(c *cluster) {
+			c.lasts(30*second, "a")
+			c.lasts(100*second, "a", "b")
+			c.set("b")
+		}, "2m30s n0 +b +a; 3m0s n0 -a"},
+		{"a short one is not said with another", func(c *cluster) {
+			c.lasts(30*second, "a")
+			c.lasts(110*second, "a", "b")
+			c.set("a")
+		}, "2m20s n0 +a"},
+		{"it flaps, and stays", func(c *cluster) {
+			for range 5 {
+				c.lasts(3*minute, "a")
+				c.lasts(3 * minute)
+			}
+			c.set("a")
+		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n0 +a"},
+		{"it flaps, and ends", func(c *cluster) {
+			for range 5 {
+				c.lasts(3*minute, "a")
+				c.lasts(3 * minute)
+			}
+		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n0 ~a"},
+		{"the sender dies before it sends", func(c *cluster) {
+			c.lasts(2*minute, "a")
+			c.nodes[0].kill()
+			c.lasts(10*second, "a")
+			c.set()
+		}, "2m10s n1 +a; 3m0s n1 -a"},
+		{"the sender dies as it sends", func(c *cluster) {
+			c.nodes[0].doomed = true
+			c.lasts(5*minute, "a")
+			c.set()
+		}, "2m0s n0 +a; 2m10s n1 +a; 5m50s n1 -a"},
+		{"the sender dies afterwards", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.nodes[0].kill()
+			c.lasts(2*minute, "a")
+			c.set()
+		}, "2m0s n0 +a; 5m50s n1 -a"},
+		{"the sender dies with an all-clear, and the alert is back", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.nodes[0].doomed = true
+			c.lasts(minute)
+			c.set("a")
+		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n1 +a"},
+		{"a rolling restart repeats nothing", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			for _, n := range c.nodes {
+				n.kill()
+				c.pass(20 * second)
+				n.boot()
+				c.pass(20 * second)
+			}
+		}, "2m0s n0 +a"},
+		{"nodes that have just started do not know the alert yet", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			for _, n := range c.nodes {
+				n.boot()
+			}
+			c.lasts(2 * minute)
+			c.set("a")
+		}, "2m0s n0 +a"},
+		{"the node that would report it is away", func(c *cluster) {
+			c.alerts = []api.Alert{{ID: "disk", Kind: api.AlertDiskLow, Node: "n2"}}
+			c.pass(3 * minute)
+			c.nodes[2].kill()
+			c.lasts(7 * minute)
+			c.nodes[2].boot()
+		}, "2m0s n0 +disk; 10m50s n0 -disk"},
+		{"the receiver is down", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.down = true
+			c.lasts(5*minute, "b", "c")
+			c.lasts(5*minute, "c")
+			c.nodes[0].kill()
+			c.down = false
+		}, "2m0s n0 +a; 13m10s n1 +c -a ~b"},
+		{"the table takes nothing", func(c *cluster) {
+			c.nodes[0].full = true
+			c.lasts(30*minute, "a")
+			c.set()
+		}, "2m0s n0 +a; 30m50s n0 -a"},
+		{"the side without the sender says what it sees", func(c *cluster) {
+			c.nodes[0].side, c.nodes[0].blind = 1, true
+			c.lasts(5*minute, "a")
+			c.nodes[0].side = 0
+			c.set()
+		}, "2m0s n1 +a; 5m0s n0 -a"},
+		{"one side has said that it is over", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.nodes[2].side, c.nodes[2].blind = 1, true
+			c.pass(5 * minute)
+			c.nodes[2].side = 0
+		}, "2m0s n0 +a; 3m50s n2 -a; 1h2m0s n0 +a"},
+		{"a clock was a day ahead", func(c *cluster) {
+			c.nodes[0].clock = 24 * hour
+			c.lasts(5*minute, "a")
+			c.lasts(5 * minute)
+			c.nodes[0].kill()
+			c.set("a")
+		}, "2m10s n0 +a; 5m50s n0 -a; 1h10m10s n1 +a"},
+		{"off and on", func(c *cluster) {
+			c.lasts(3*minute, "a", "b")
+			c.receiver.Off = true
+			c.store()
+			c.lasts(10*minute, "b", "c", "d")
+			c.receiver.Off = false
+			c.store()
+			c.set("b", "c")
+		}, "2m0s n0 +a +b; 15m0s n0 +c -a"},
+		{"removed and added again", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.receiver.Stamp.Major++
+			c.store()
+		}, "2m0s n0 +a; 3m0s n0 +a"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			c := newCluster(t, 3, api.ReceiverJSON)
+			tc.play(c)
+			c.pass(2 * hour)
+			if got := c.transcript(); got != tc.want {
+				t.Errorf("the receiver has heard\n got %s\nwant %s", got, tc.want)
+			}
+			if got := c.deliveries(); len(got) > 1 {
+				t.Errorf("the table has %q, want one record at most", got)
+			}
+		})
+	}
+}
+
+// Two nodes that only gossip reaches both send. Neither ends the alerts of the other.
+func TestTwoSendersThatShareTheTable(t *testing.T) {
+	c := newCluster(t, 2, api.ReceiverJSON)
+	c.lasts(3*minute, "a")
+	n := c.nodes[1]
+	for range 60 {
+		w := c.world(n)
+		w.Nodes[c.nodes[0].id].GossipOnly = true
+		n.sender.Look(w, nil)
+		if sends := n.sender.Step(w, true); len(sends) > 0 {
+			t.Fatalf("the second sender says %+v, want nothing", sends[0].Items)
+		}
+		c.now = c.now.Add(times.Poll)
+	}
+}
+
+func TestFailingReceiverShows(t *testing.T) {
+	c := newCluster(t, 3, api.ReceiverJSON)
+	c.down = true
+	c.lasts(hour, "a", "b")
+	got := c.shown()
+	if got.Error != "it is down" || got.Waiting != 2 || got.FailingSince == nil || !got.FailingSince.Equal(start.Add(2*minute)) {
+		t.Errorf("got %+v, want that it fails since 12:02 with two alerts", got)
+	}
+	if c.calls != 16 {
+		t.Errorf("it was called %d times in an hour, want 16", c.calls)
+	}
+	c.down = false
+	c.pass(times.Retry)
+	if got := c.shown(); got.Error != "" || got.Waiting != 0 || got.FailingSince != nil || got.SentAt == nil {
+		t.Errorf("got %+v, want that it works", got)
+	}
+	c.receiver.Removed, c.receiver.Stamp.Mid = true, record.RemovedMid
+	c.store()
+	c.pass(times.Poll)
+	if got := c.deliveries(); len(got) > 0 {
+		t.Errorf("a removed receiver has left %q behind", got)
+	}
+}
+
+func TestHeartbeat(t *testing.T) {
+	c := newCluster(t, 3, api.ReceiverHeartbeat)
+	last := c.nodes[2]
+	before := fmt.Sprint(last.table)
+	c.lasts(3*minute, "a")
+	if after := fmt.Sprint(last.table); after != before {
+		t.Errorf("heartbeats have changed the table\nfrom %s\n  to %s", before, after)
+	}
+	c.nodes[0].kill()
+	c.pass(2 * minute)
+	if got, want := c.transcript(), "20s n0; 1m20s n0; 2m20s n0; 3m10s n1; 4m10s n1"; got != want {
+		t.Errorf("the heartbeats are\n got %s\nwant %s", got, want)
+	}
+}
+
+// Alerts about 5,000 jobs fit into a record, and leave room for one about a node.
+func TestTooManyAlerts(t *testing.T) {
+	c := newCluster(t, 1, api.ReceiverJSON)
+	for i := range 5000 {
+		c.alerts = append(c.alerts, api.Alert{ID: fmt.Sprint("job", i), Job: "job", Message: strings.Repeat("<", 1000)})
+	}
+	c.pass(3 * minute)
+	c.alerts = append(c.alerts, api.Alert{ID: "node"})
+	c.pass(3 * minute)
+	if len(c.heard) != 2 || c.heard[0].items[0].Alert.ID != "more" || c.heard[1].String() != "5m0s n0 +node" {
+		t.Fatalf("the receiver has heard %.2000s, want that there are more alerts, and then of the node", c.transcript())
+	}
+	c.lasts(10 * minute)
+	if lasting := c.lastWords(); len(lasting) > 0 {
+		t.Errorf("the receiver has not heard of the end of %q", lasting)
+	}
+}
+
+func TestIsFirst(t *testing.T) {
+	const idle, cold, warm = notify.Idle, notify.Cold, notify.Warm
+	ranks := []api.NodeID{"a", "b", "c"}
+	for _, tc := range []struct {
+		readiness [3]notify.Readiness
+		want      string
+	}{
+		{[...]notify.Readiness{warm, warm, warm}, "a"},
+		{[...]notify.Readiness{idle, warm, warm}, "b"},
+		{[...]notify.Readiness{cold, cold, warm}, "c"},
+		{[...]notify.Readiness{idle, cold, cold}, "b"},
+		{[...]notify.Readiness{idle, idle, idle}, ""},
+	} {
+		ask, got := func(id api.NodeID) notify.Readiness { return tc.readiness[slices.Index(ranks, id)] }, ""
+		for _, id := range ranks {
+			if notify.IsFirst(id, ask(id), ranks, ask) {
+				got += string(id)
+			}
+		}
+		if got != tc.want {
+			t.Errorf("with %v, %q sends, want %q", tc.readiness, got, tc.want)
+		}
+	}
+}
+
+func TestRoute(t *testing.T) {
+	c := newCluster(t, 4, api.ReceiverJSON)
+	route := func(failures int) (names string) {
+		w := c.world(c.nodes[1])
+		for _, id := range notify.Route(w, &c.receiver, failures) {
+			names += w.NameOf(id)
+		}
+		return names
+	}
+	if got, want := route(0)+" "+route(1)+" "+route(5), "n1n0n2n3 n1n2n3n0 n1n3n0n2"; got != want {
+		t.Errorf("after 0, 1 and 5 failures the routes are %s, want %s", got, want)
+	}
+	c.lasts(3*minute, "a")
+	if got, want := route(0), "n0n1n2n3"; got != want {
+		t.Errorf("after n0 has reached the receiver the route is %s, want %s", got, want)
+	}
+}

@@ -1,0 +1,135 @@
+package notify
+
+import (
+	"maps"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// A watch is what one node has seen of the alerts. It goes by that node's clock alone, and not by their Since, which may come from
+// any other.
+type watch struct {
+	times  Times
+	began  time.Time            // the first look of those that have followed each other without a gap
+	looked time.Time            // the last look
+	seen   map[string]*sighting // by the id of the alert; also of those that have ended lately
+	listed []*sighting          // those of seen, in the order of the list of alerts, and then those that have ended
+	awayAt map[string]time.Time // by name: when a member was last away or starting
+}
+
+// A sighting is what a node has seen of one alert.
+type sighting struct {
+	alert api.Alert
+	since time.Time // the first look of the last row of looks that saw it
+	last  time.Time // the last look that saw it
+	// lasted is the since of a row that has reached Hold. It is zero again once the notices of all receivers have that row.
+	lasted time.Time
+}
+
+// look notes the alerts that there are in w.
+func (v *watch) look(w *world.World, alerts []api.Alert) {
+	now := w.Now
+	if v.readiness(now) == Idle {
+		*v = watch{times: v.times, began: now, seen: map[string]*sighting{}, awayAt: map[string]time.Time{}}
+	}
+	listed := make([]*sighting, 0, len(v.listed))
+	for _, a := range alerts {
+		s := v.seen[a.ID]
+		switch {
+		case s == nil:
+			s = &sighting{since: now}
+			v.seen[a.ID] = s
+		case s.last.Equal(now):
+			continue // the list has the id twice
+		case !s.last.Equal(v.looked):
+			s.since = now
+		}
+		s.alert, s.last, listed = a, now, append(listed, s)
+		if v.ripe(s) {
+			s.lasted = s.since
+		}
+	}
+	for _, s := range v.listed {
+		if now.Sub(s.last) > v.times.Hold+v.times.Clear { // by now this node would have taken over from a dead sender
+			delete(v.seen, s.alert.ID)
+		} else if !s.last.Equal(now) {
+			listed = append(listed, s)
+		}
+	}
+	v.looked, v.listed = now, listed
+	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return now.Sub(at) > v.times.Clear })
+	for id, n := range w.Nodes {
+		if n.Member && !n.Left && (!n.Up() || n.State == world.StateStarting) {
+			v.awayAt[w.NameOf(id)] = now
+		}
+	}
+}
+
+// readiness returns how fit the node is to send. After a long gap between two looks it starts anew.
+func (v *watch) readiness(now time.Time) Readiness {
+	switch {
+	case v.looked.IsZero() || now.Sub(v.looked) > v.times.Clear:
+		return Idle
+	case now.Sub(v.began) < v.times.Hold:
+		return Cold
+	}
+	return Warm
+}
+
+// ripe reports whether the last row of looks that saw s has reached Hold.
+func (v *watch) ripe(s *sighting) bool { return s.last.Sub(s.since) >= v.times.Hold }
+
+// present returns the sighting of the alert with that id if the last look saw it, and otherwise nil.
+func (v *watch) present(id string) *sighting {
+	if s := v.seen[id]; s != nil && s.last.Equal(v.looked) {
+		return s
+	}
+	return nil
+}
+
+// begun returns the alerts that have lasted and are not open. It returns none while others that began with them are too young.
+func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
+	var oldest time.Time
+	for _, s := range v.listed {
+		if !s.lasted.IsZero() && !open[s.alert.ID] {
+			alerts = append(alerts, s.alert)
+			if oldest.IsZero() || s.lasted.Before(oldest) {
+				oldest = s.lasted
+			}
+		}
+	}
+	for _, s := range v.listed {
+		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {
+			return nil
+		}
+	}
+	return alerts
+}
+
+// missingFor returns for how long the alert of n has been missing although this node would have seen it.
+func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
+	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
+		return 0 // neither node can ask the other, so both send, and that one may still see the alert
+	}
+	missing := v.looked.Sub(v.began)
+	if s := v.seen[n.Alert.ID]; s != nil {
+		missing = v.looked.Sub(s.last)
+	}
+	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert.Kind) {
+		missing = min(missing, v.looked.Sub(at))
+	}
+	return missing
+}
+
+// needsItsNode reports whether the end of an alert of that kind can only be told while its node is up.
+func needsItsNode(kind api.AlertKind) bool {
+	switch kind {
+	case api.AlertNodeAway, api.AlertNodeCutOff, api.AlertEngineDown, api.AlertDiskLow, api.AlertClockOff, api.AlertNodeTwin,
+		api.AlertPortClosed, api.AlertCopyDamaged:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,29 @@
+package rpc
+
+import "github.com/exitae337/orchestergo/peer/core/notify"
+
+// Operations for notifications.
+var (
+	// Notifies asks a node how fit it is to send notifications.
+	Notifies = Op[Empty, NotifiesResponse]{name: "notifies", protocol: dataProtocol}
+	// CallReceiver has a node call a receiver, which the sender may not reach itself.
+	CallReceiver = Op[CallReceiverRequest, CallReceiverResponse]{name: "call receiver", protocol: dataProtocol}
+)
+
+// NotifiesResponse is the response to Notifies.
+type NotifiesResponse struct {
+	Readiness notify.Readiness `json:"readiness,omitempty"`
+}
+
+// CallReceiverRequest is the request of CallReceiver. The node takes the URL from its own table.
+type CallReceiverRequest struct {
+	Receiver    string        `json:"receiver"`
+	Incarnation uint64        `json:"life"`
+	Items       []notify.Item `json:"items,omitempty"` // none in a test or a heartbeat
+}
+
+// CallReceiverResponse is the response to CallReceiver.
+type CallReceiverResponse struct {
+	Failure string `json:"failure,omitempty"`  // why the receiver has not taken the message
+	TooMany bool   `json:"too_many,omitempty"` // it asks for fewer requests
+}

@@ -1,0 +1,87 @@
+package webhook
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Timeout is how long a receiver has to answer.
+const Timeout = 8 * time.Second
+
+// ErrTooMany says that the receiver asks for fewer requests, so that no other node should try at once.
+var ErrTooMany = errors.New("it answered 429 Too Many Requests")
+
+// A Client calls webhooks. It is safe for concurrent use.
+type Client struct {
+	http  http.Client
+	agent string
+}
+
+// NewClient returns a client that names that version of orch. If transport is nil, it uses the network, through the proxy that the
+// environment names.
+func NewClient(version string, transport http.RoundTripper) *Client {
+	if transport == nil {
+		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}
+	}
+	// After a redirect, a POST would be a GET without the message, and another host would learn the URL.
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &Client{http: http.Client{Transport: transport, CheckRedirect: stay}, agent: strings.TrimSuffix("orch/"+version, "/")}
+}
+
+// Send tells the receiver at rawURL of m, and returns nil if it answers with a status of success within Timeout. A heartbeat ignores m.
+func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFormat, m Message) error {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	req, err := newRequest(ctx, rawURL, format, m)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("User-Agent", c.agent)
+	res, err := c.http.Do(req)
+	if err != nil {
+		return withoutURL(err)
+	}
+	_ = res.Body.Close() // the status says all
+	answered := strings.TrimSpace(fmt.Sprintf("it answered %d %s", res.StatusCode, http.StatusText(res.StatusCode)))
+	switch {
+	case res.StatusCode/100 == 2:
+		return nil
+	case res.StatusCode/100 == 3:
+		return fmt.Errorf("%s, and orch follows no redirect: add the URL that it leads to", answered)
+	case res.StatusCode == http.StatusTooManyRequests:
+		return ErrTooMany
+	}
+	return errors.New(answered)
+}
+
+// withoutURL returns an error that says in its own words why a request has failed. Those of net/http have the URL or its host.
+func withoutURL(err error) error {
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return errors.New("the name of its host cannot be resolved")
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return errors.New("its certificate has expired, is for another host, or is from an authority that the node does not trust")
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return fmt.Errorf("it cannot be reached: %w", errno)
+	}
+	switch timeout, ok := errors.AsType[net.Error](err); {
+	case ok && timeout.Timeout():
+		return fmt.Errorf("it did not answer within %s", Timeout)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return errors.New("it answers without TLS, but its URL begins with https")
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("it closed the connection without an answer")
+	}
+	return errors.New("the connection has failed, or the answer is not HTTP")
+}

@@ -1,0 +1,223 @@
+package scenarios_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// hookPassword is the part of a receiver's URL that nobody may see.
+const hookPassword = "hunter2"
+
+// A hookMessage is the body of a message in the format json.
+type hookMessage struct {
+	Node, Message    string
+	Firing, Resolved []api.Alert
+	Test             bool
+}
+
+// A loopbackHook is a receiver of messages and heartbeats.
+type loopbackHook struct {
+	messageURL, heartbeatURL string
+
+	mu       sync.Mutex // guards what follows
+	down     bool       // it refuses messages
+	messages []hookMessage
+	beats    int
+}
+
+func newLoopbackHook(t *testing.T) *loopbackHook {
+	h := &loopbackHook{}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		var m hookMessage
+		switch {
+		case r.Method == http.MethodGet && r.URL.Path == "/beat/"+hookPassword:
+			h.beats++
+		case h.down || r.URL.Path != "/"+hookPassword || json.NewDecoder(r.Body).Decode(&m) != nil:
+			http.Error(w, r.URL.String(), http.StatusServiceUnavailable)
+		default:
+			t.Logf("the receiver gets:\n%s", m.Message)
+			h.messages = append(h.messages, m)
+		}
+	}))
+	t.Cleanup(server.Close)
+	h.messageURL, h.heartbeatURL = server.URL+"/"+hookPassword, server.URL+"/beat/"+hookPassword
+	return h
+}
+
+func (h *loopbackHook) setDown(down bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.down = down
+}
+
+func (h *loopbackHook) got() (messages []hookMessage, beats int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.messages), h.beats
+}
+
+// awaitBeats waits for that many more heartbeats.
+func (h *loopbackHook) awaitBeats(ctx context.Context, t *testing.T, more int) {
+	t.Helper()
+	_, before := h.got()
+	eventually(ctx, t, "heartbeats arrive", 2*time.Minute, func(context.Context) error {
+		if _, beats := h.got(); beats < before+more {
+			return fmt.Errorf("%d of %d have", beats-before, more)
+		}
+		return nil
+	})
+}
+
+// awaitMessage returns the message with that number, counted from 1, once it has arrived.
+func (h *loopbackHook) awaitMessage(ctx context.Context, t *testing.T, number int) hookMessage {
+	t.Helper()
+	var all []hookMessage
+	eventually(ctx, t, "a message arrives", 2*time.Minute, func(context.Context) error {
+		if all, _ = h.got(); len(all) < number {
+			return fmt.Errorf("the receiver has %+v", all)
+		}
+		return nil
+	})
+	return all[number-1]
+}
+
+// notifyTypist returns a function that runs orch notify against a node, checks its exit code, and that it prints no URL.
+func notifyTypist(ctx context.Context, t *testing.T, l *lab.Lab, n *lab.Node) func(code int, args ...string) string {
+	return func(code int, args ...string) string {
+		t.Helper()
+		out := typist(ctx, t, l, n)(code, append([]string{"notify"}, args...)...)
+		if strings.Contains(out.Stdout+out.Stderr, hookPassword) {
+			t.Errorf("orch notify %s prints the URL", args[0])
+		}
+		return out.Stdout + out.Stderr
+	}
+}
+
+// awaitReceiver returns the named receiver as a node shows it, once ok holds for it.
+func awaitReceiver(ctx context.Context, t *testing.T, n *lab.Node, name string, ok func(api.Receiver) bool) (r api.Receiver) {
+	t.Helper()
+	eventually(ctx, t, "receiver "+name+" is as wanted", 2*time.Minute, func(ctx context.Context) error {
+		all, err := n.Service().(api.Notifier).Receivers(ctx)
+		if i := slices.IndexFunc(all, func(r api.Receiver) bool { return r.Name == name && ok(r) }); i >= 0 {
+			r = all[i]
+			return nil
+		}
+		return fmt.Errorf("got %+v, %w", all, err)
+	})
+	return r
+}
+
+// TestNotifications has a receiver hear nothing of a good update and a rolling restart, and then of the death of the node that sends, and of
+// its return. The profile fast says an alert after 20 s.
+func TestNotifications(t *testing.T) {
+	idle := parallelLong(t)
+	h := newLoopbackHook(t)
+	ctx, l := startLab(t, 3, lab.Config{})
+	n1 := l.Nodes()[0]
+	notify := notifyTypist(ctx, t, l, n1)
+	says(t, "a test without receivers", notify(3, "test"), "orch notify add URL")
+	says(t, "orch notify add", notify(0, "add", h.messageURL, "--heartbeat", h.heartbeatURL), "json\nheartbeat\n")
+	notify(0, "test", "json")
+	if m := h.awaitMessage(ctx, t, 1); !m.Test || m.Node != n1.Name {
+		t.Errorf("got %+v, want a test from %s", m, n1.Name)
+	}
+	web := sleeper("web", 6)
+	place(ctx, t, l, n1, web, time.Minute)
+	typist(ctx, t, l, n1)(0, "update", "web", "-e", "VERSION=2")
+	h.awaitBeats(ctx, t, 2)
+	for _, n := range l.Nodes() {
+		must(t, l.Terminate(ctx, n))
+		bringBack(ctx, t, l, n)
+	}
+	idle()
+	h.awaitBeats(ctx, t, 4) // all nodes have watched for 20 s, so the first in rank sends
+
+	name := awaitReceiver(ctx, t, n1, "heartbeat", func(r api.Receiver) bool { return r.Sender != "" }).Sender
+	at := slices.IndexFunc(l.Nodes(), func(n *lab.Node) bool { return n.Name == name })
+	sender, other := l.Nodes()[at], l.Nodes()[(at+1)%3]
+	isAway := func(alerts []api.Alert) bool {
+		return len(alerts) == 1 && alerts[0].Kind == api.AlertNodeAway && alerts[0].Node == sender.Name
+	}
+	must(t, l.KillHost(ctx, sender))
+	h.awaitBeats(ctx, t, 1)
+	if m := h.awaitMessage(ctx, t, 2); !isAway(m.Firing) || len(m.Resolved) > 0 {
+		t.Fatalf("the first message after the test is %+v, want that %s is away", m, sender.Name)
+	}
+
+	h.setDown(true)
+	bringBack(ctx, t, l, sender)
+	awaitReceiver(ctx, t, other, "json", func(r api.Receiver) bool { return r.Error != "" && r.Waiting == 1 })
+	notify = notifyTypist(ctx, t, l, other)
+	says(t, "orch notify ls", notify(0, "ls"), "failing", "it answered 503")
+	says(t, "a test that fails", notify(6, "test"), "it answered 503")
+	h.setDown(false)
+	if m := h.awaitMessage(ctx, t, 3); !isAway(m.Resolved) || len(m.Firing) > 0 {
+		t.Errorf("the next message is %+v, want that %s is back", m, sender.Name)
+	}
+
+	notify(0, "off")
+	says(t, "a test when all are off", notify(3, "test"), "orch notify on")
+	notify(0, "on", "json")
+	notify(3, "rm", "heartbeat", "nosuch")
+	says(t, "orch events", typist(ctx, t, l, other)(0, "events", "--since", "1h", "--follow=false").Stdout,
+		"receiver json added", "receiver json turned off", "receiver heartbeat removed")
+	must(t, filepath.WalkDir(l.Dir(), func(path string, d fs.DirEntry, _ error) error {
+		if d == nil || !d.Type().IsRegular() {
+			return nil
+		}
+		if b, _ := os.ReadFile(path); strings.Contains(string(b), hookPassword) { // a file may have gone meanwhile
+			t.Errorf("%s has the URL", path)
+		}
+		return nil
+	}))
+}
+
+// TestNotificationsWithEarlierRelease has the one upgraded node of a cluster send, also after a node of the last release has given the
+// cluster another secret.
+func TestNotificationsWithEarlierRelease(t *testing.T) {
+	parallelLong(t)
+	h, old := newLoopbackHook(t), buildRelease(t, thirdRelease)
+	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
+		if node == "n1" {
+			return ""
+		}
+		return old
+	}})
+	upgraded, n2 := l.Nodes()[0], l.Nodes()[1]
+	says(t, "a node of the last release", notifyTypist(ctx, t, l, n2)(3, "add", h.messageURL), "upgrade")
+	notifyTypist(ctx, t, l, upgraded)(0, "add", h.messageURL, "--heartbeat", h.heartbeatURL)
+	first := testkit.Read(t, filepath.Join(upgraded.DataDir, "secret"))
+	typist(ctx, t, l, n2)(0, "token", "rotate", "--yes")
+	eventually(ctx, t, "the upgraded node has forgotten the first secret", time.Minute, func(context.Context) error {
+		now, err := os.ReadFile(filepath.Join(upgraded.DataDir, "secret"))
+		if _, missing := os.Stat(filepath.Join(upgraded.DataDir, "secret.earlier")); err != nil || string(now) == first || missing == nil {
+			return fmt.Errorf("it has not: %w", err)
+		}
+		return nil
+	})
+	must(t, l.Terminate(ctx, upgraded))
+	bringBack(ctx, t, l, upgraded)
+	must(t, l.KillHost(ctx, n2))
+	h.awaitBeats(ctx, t, 1)
+	m := h.awaitMessage(ctx, t, 1)
+	if m.Node != upgraded.Name || !slices.ContainsFunc(m.Firing, func(a api.Alert) bool { return a.Node == n2.Name }) {
+		t.Errorf("got %+v, want that %s says that %s is away", m, upgraded.Name, n2.Name)
+	}
+}
