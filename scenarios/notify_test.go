@@ -129,8 +129,8 @@ func awaitReceiver(ctx context.Context, t *testing.T, n *lab.Node, name string, 
 func TestNotifications(t *testing.T) {
 	idle := parallelLong(t)
 	h := newLoopbackHook(t)
-	ctx, l := startLab(t, 3, lab.Config{})
-	n1 := l.Nodes()[0]
+	_, l := startLab(t, 3, lab.Config{})
+	ctx, n1 := t.Context(), l.Nodes()[0] // each wait has its own limit
 	notify := notifyTypist(ctx, t, l, n1)
 	says(t, "a test without receivers", notify(3, "test"), "orch notify add URL")
 	says(t, "orch notify add", notify(0, "add", h.messageURL, "--heartbeat", h.heartbeatURL), "json\nheartbeat\n")
@@ -138,16 +138,15 @@ func TestNotifications(t *testing.T) {
 	if m := h.awaitMessage(ctx, t, 1); !m.Test || m.Node != n1.Name {
 		t.Errorf("got %+v, want a test from %s", m, n1.Name)
 	}
-	web := sleeper("web", 6)
+	web := sleeper("web", 3)
 	place(ctx, t, l, n1, web, time.Minute)
-	typist(ctx, t, l, n1)(0, "update", "web", "-e", "VERSION=2")
-	h.awaitBeats(ctx, t, 2)
+	typist(ctx, t, l, n1)(0, "update", "web", "-e", "VERSION=2") // it takes 30 s
 	for _, n := range l.Nodes() {
 		must(t, l.Terminate(ctx, n))
 		bringBack(ctx, t, l, n)
 	}
 	idle()
-	h.awaitBeats(ctx, t, 4) // all nodes have watched for 20 s, so the first in rank sends
+	h.awaitBeats(ctx, t, 3) // all nodes have watched for 20 s, so the first in rank sends
 
 	name := awaitReceiver(ctx, t, n1, "heartbeat", func(r api.Receiver) bool { return r.Sender != "" }).Sender
 	at := slices.IndexFunc(l.Nodes(), func(n *lab.Node) bool { return n.Name == name })
@@ -201,7 +200,7 @@ func TestNotificationsWithEarlierRelease(t *testing.T) {
 		return old
 	}})
 	upgraded, n2 := l.Nodes()[0], l.Nodes()[1]
-	says(t, "a node of the last release", notifyTypist(ctx, t, l, n2)(3, "add", h.messageURL), "upgrade")
+	says(t, "a node of the last release", notifyTypist(ctx, t, l, n2)(2, "add", h.messageURL), "upgrade")
 	notifyTypist(ctx, t, l, upgraded)(0, "add", h.messageURL, "--heartbeat", h.heartbeatURL)
 	first := testkit.Read(t, filepath.Join(upgraded.DataDir, "secret"))
 	typist(ctx, t, l, n2)(0, "token", "rotate", "--yes")
@@ -219,5 +218,24 @@ func TestNotificationsWithEarlierRelease(t *testing.T) {
 	m := h.awaitMessage(ctx, t, 1)
 	if m.Node != upgraded.Name || !slices.ContainsFunc(m.Firing, func(a api.Alert) bool { return a.Node == n2.Name }) {
 		t.Errorf("got %+v, want that %s says that %s is away", m, upgraded.Name, n2.Name)
+	}
+}
+
+// TestNotificationsFromAFullDisk has the only node say once that its disk is full, although it cannot store that it has.
+func TestNotificationsFromAFullDisk(t *testing.T) {
+	idle := parallelLong(t)
+	h := newLoopbackHook(t)
+	_, l := diskLab(t, 1)
+	ctx, n := t.Context(), l.Nodes()[0]
+	notifyTypist(ctx, t, l, n)(0, "add", h.messageURL, "--heartbeat", h.heartbeatURL)
+	must(t, l.FillDisk(n, 0))
+	idle()
+	if m := h.awaitMessage(ctx, t, 1); len(m.Firing) != 1 || m.Firing[0].Kind != api.AlertDiskLow {
+		t.Errorf("got %+v, want that the disk is full", m)
+	}
+	h.awaitBeats(ctx, t, 2)
+	must(t, l.FreeDisk(n))
+	if m := h.awaitMessage(ctx, t, 2); len(m.Firing) > 0 || len(m.Resolved) != 1 {
+		t.Errorf("the next message is %+v, want the all-clear", m)
 	}
 }

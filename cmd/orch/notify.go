@@ -146,17 +146,29 @@ func withNotifier(env *cli.Env, cmd *cobra.Command, do func(context.Context, api
 		if !ok {
 			return errors.New("this client cannot manage receivers")
 		}
-		return do(ctx, n)
+		return ifEarlierRelease(do(ctx, n))
 	})
 }
 
+// ifEarlierRelease explains err if it comes from a node that does not have the routes for receivers.
+func ifEarlierRelease(err error) error {
+	if api.CodeOf(err) == api.NotFound {
+		return api.Errorf(api.NotSupported, "the node that answers runs an older orch, which sends no notifications").
+			WithHint("upgrade it, or ask an upgraded node with --api")
+	}
+	return err
+}
+
 func newNotifyListCommand(env *cli.Env) *cobra.Command {
-	return cli.ListCommand(env, &cobra.Command{
+	cmd := cli.ListCommand(env, &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List receivers, and say which of them fail",
 		Example: "  orch notify ls",
 	}, "/v1/receivers", receiverPrinter(env), nil)
+	list := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return ifEarlierRelease(list(cmd, args)) }
+	return cmd
 }
 
 func receiverPrinter(env *cli.Env) output.Printer[api.Receiver] {
@@ -276,7 +288,8 @@ func newNotifyRemoveCommand(env *cli.Env) *cobra.Command {
 // eachReceiver calls do for the named receivers or, without names, for those that usual selects, and prints the results to out.
 func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []string, usual func(api.Receiver) bool,
 	out *output.Collector[T], do func(api.Notifier, context.Context, string) (T, error)) error {
-	if slices.ContainsFunc(names, func(name string) bool { return !api.ValidReceiverName(name) }) { // it may be the URL, so it is not repeated
+	// What is no name may be the URL, so the error does not repeat it.
+	if slices.ContainsFunc(names, func(name string) bool { return !api.ValidReceiverName(name) }) {
 		return exit.Usagef("that is not the name of a receiver: orch notify ls lists them")
 	}
 	return withNotifier(env, cmd, func(ctx context.Context, n api.Notifier) error {
