@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
+	"github.com/exitae337/orchestergo/peer/internal/notifier"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime/disk"
@@ -17,9 +18,11 @@ import (
 // Config configures a node. Its fields are described in package state.
 type Config = state.Config
 
-// Peer is one node. It implements [api.Service] through the embedded Requests. Use New, Open and Run, in this order.
+// Peer is one node. It implements [api.Service] through the embedded Requests, and [api.Notifier] likewise.
+// Use New, Open and Run, in this order.
 type Peer struct {
 	*requests.Requests
+	*notifier.Notifier
 
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
@@ -36,7 +39,8 @@ func New(cfg Config) (*Peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Peer{Requests: requests.New(s), ID: s.ID, Boot: s.Boot, state: s, loop: loop.New(s)}, nil
+	rq := requests.New(s)
+	return &Peer{Requests: rq, Notifier: notifier.New(s, rq.Alerts), ID: s.ID, Boot: s.Boot, state: s, loop: loop.New(s)}, nil
 }
 
 // Open opens the table and binds the ports. Run closes them; if Open fails, it closes them itself.
@@ -69,6 +73,7 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	p.loop.Open(tunnels)
 	p.Requests.UseSurvey(p.loop.Survey)
 	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
+	p.ServeNotifications()
 	p.state.RPC.Serve()
 	return nil
 }
@@ -85,7 +90,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
 	members := newLayer(ctx, p.state.Membership.Run)
 	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
-		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
+		p.Notify, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():

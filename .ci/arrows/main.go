@@ -78,6 +78,7 @@ var arrows = map[string][]string{
 		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record",
 		"peer/core/status", "peer/core/world", "peer/internal/loop", "peer/internal/mesh", "peer/internal/requests",
 		"peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
+		"peer/internal/notifier",
 	},
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/change", "peer/core/effect",
@@ -96,6 +97,7 @@ var arrows = map[string][]string{
 	"peer/core/internal/coretest": {
 		"api", "gossip", "peer/core/action", "peer/core/plan", "peer/core/record", "peer/core/world",
 	},
+	"peer/core/notify": {"api", "peer/core/reason", "peer/core/record", "peer/core/world"},
 	"peer/core/plan": {
 		"api", "bidding", "peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/world",
 	},
@@ -139,6 +141,10 @@ var arrows = map[string][]string{
 	"peer/internal/metrics": {"api", "runtime/disk"},
 	"peer/internal/stats":   {"runtime"},
 	"peer/internal/mesh":    {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
+	"peer/internal/notifier": {
+		"api", "gossip", "gossip/presence", "peer/core", "peer/core/change", "peer/core/notify", "peer/core/record", "peer/core/status",
+		"peer/core/world", "peer/internal/rpc", "peer/internal/state", "peer/internal/webhook",
+	},
 	"peer/internal/requests": {
 		"peer/internal/survey",
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
@@ -152,12 +158,14 @@ var arrows = map[string][]string{
 	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
 		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
+		"peer/core/notify",
 	},
 	"peer/internal/state": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core",
 		"peer/core/action", "peer/core/change", "peer/core/record", "peer/core/status", "peer/core/world", "peer/identity",
 		"peer/internal/events", "peer/internal/rpc", "runtime", "runtime/atomicfile", "runtime/disk",
 	},
+	"peer/internal/webhook":         {"api", "peer/core/notify", "peer/core/reason"},
 	"peer/volume":                   {},
 	"peer/volume/aside":             {"api", "peer/volume/paths", "runtime"},
 	"peer/volume/erase":             {"peer/volume/mounts"},
@@ -244,7 +252,7 @@ var arrows = map[string][]string{
 var pure = []string{
 	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
 	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
-	"peer/core/world", "peer/core/alerts",
+	"peer/core/world", "peer/core/alerts", "peer/core/notify",
 }
 
 // impure are the packages of the standard library that pure ones must not import.

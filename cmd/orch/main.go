@@ -94,9 +94,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		newStatusCommand(env),
 		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
 		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newPortForwardCommand(env),
-		newEventsCommand(env),
-		newStatsCommand(env),
-		newCheckCommand(env), newRecoverCommand(env))
+		newEventsCommand(env), newStatsCommand(env), newCheckCommand(env), newNotifyCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose",
 		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))

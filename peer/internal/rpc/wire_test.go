@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/notify"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
@@ -99,6 +100,10 @@ func samples() []sample {
 		of(rpc.AuctionRecord, rpc.AuctionRequest{Slot: 1, ID: "a1"}, rpc.AuctionResponse{Record: &api.Sheet{ID: "a1"}}),
 		of(rpc.Auctions, rpc.SlotRequest{Job: "web", Incarnation: 7, Slot: 1},
 			rpc.AuctionsResponse{Auctions: []rpc.AuctionRef{{ID: "a1", At: at, Node: "n"}}}),
+		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notify.Warm}),
+		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7,
+			Items: []notify.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true}}},
+			rpc.CallReceiverResponse{Failure: "no", TooMany: true}),
 		of(rpc.Logs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Tail: -1, Follow: true}}, line),
 		of(rpc.GrepLogs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Grep: "up"}}, line),
 	}
