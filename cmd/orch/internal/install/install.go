@@ -1,0 +1,389 @@
+// Package install is the command orch install, which makes machines the nodes of a cluster over ssh.
+//
+// It reads the facts of all machines, and decides from them (plan.go) before it changes any. Then each machine gets what it lacks of
+// program, unit and a running agent, and joins the seed: a member of the cluster in which the command runs, or else the first machine.
+// Each step is complete or absent, and shows in the facts, so the command can be run again after a break.
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// readyTimeout is how long an agent may take to be ready, and to see the others so.
+const readyTimeout = time.Minute
+
+// A command is one run of orch install.
+type command struct {
+	env      *cli.Env
+	log      *machine.Log
+	source   machine.Source
+	settings machine.Settings // from --env
+	machines []*machine.Machine
+	seed     *machine.Machine // one of machines, or a member that is only asked
+	plans    map[*machine.Machine]plan
+	programs map[*machine.Machine]*machine.Program
+}
+
+// NewCommand returns the command orch install. Version is that of this program.
+func NewCommand(env *cli.Env, version api.Version) *cobra.Command {
+	var from string
+	var settings []string
+	var isNew, dryRun bool
+	cmd := &cobra.Command{
+		Use:   "install [USER@]HOST[:PORT]...",
+		Short: "Make machines the nodes of a cluster, over ssh",
+		Long: `Install orch on Linux machines that have systemd and Docker, and make them the nodes of one
+cluster. It logs in with the ssh of this machine: as root, or as a user who may use sudo
+without a password.
+
+The machines join the cluster of this machine, or that of ORCH_API=ssh://USER@HOST. Without
+either they join the first one, which starts a new cluster unless it is a member of one.
+
+First it checks processor, systemd, Docker, clock and ports of all machines, and changes
+nothing if a check fails. It refuses a machine that is a member of another cluster, or has
+jobs of its own. It returns when all nodes are ready, and can be run again.
+
+The machines get this program, or its archive for their processor from --from. Where the
+package orch is installed, its program and unit are used.`,
+		Example: `  orch install root@first root@second root@third
+  orch install root@first admin@fourth                    # adds a machine to the cluster of first
+  orch install --from dist --env ORCH_ALLOW=host-mounts root@pi`,
+		Args: machine.SomeMachines,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			c := &command{env: env, log: machine.NewLog(env.Stderr), source: machine.NewSource(version, from)}
+			if c.settings, err = parseSettings(cmd, settings, len(args)); err != nil {
+				return err
+			}
+			if c.machines, err = machine.Parse(args, c.log); err != nil {
+				return err
+			}
+			address, _ := cmd.Flags().GetString("api")
+			if err := c.check(cmd.Context(), cmp.Or(address, env.Getenv("ORCH_API")), isNew); err != nil {
+				return c.log.Unchanged(err)
+			}
+			if dryRun {
+				return c.printPlans()
+			}
+			return c.install(cmd.Context())
+		},
+	}
+	cmd.Flags().StringVar(&from, "from", "", "`DIR` with the archives of this version, for machines that cannot run this program")
+	cmd.Flags().StringArrayVarP(&settings, "env", "e", nil,
+		"`ORCH_FLAG=VALUE` for "+machine.SettingsPath+" of the machines whose agents do not run yet: a flag of orch start")
+	cmd.Flags().BoolVar(&isNew, "new", false, "do not join the cluster of this machine or of ORCH_API, but that of the first machine")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the machines, say what would be done, and change nothing")
+	return cmd
+}
+
+// plainValue matches the values that systemd reads from a file of variables as they are.
+var plainValue = regexp.MustCompile(`^[\w@%+=:,./\[\]-]*$`)
+
+// parseSettings parses the values of --env for that many machines. Each has to be a flag of orch start, which cmd has for a sibling.
+func parseSettings(cmd *cobra.Command, list []string, machines int) (machine.Settings, error) {
+	start, _, _ := cmd.Root().Find([]string{"start"})
+	settings := machine.Settings{}
+	for _, one := range list {
+		key, value, found := strings.Cut(one, "=")
+		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(key, "ORCH_"), "_", "-"))
+		_, notAddress := netip.ParseAddr(value)
+		switch {
+		case !found || key != cli.FlagVariable(flag) || start.Flag(flag) == nil: // the text may be a token, and is not repeated
+			return nil, exit.Usagef("--env: want a flag of orch start as a variable, such as ORCH_ALLOW=host-mounts for --allow")
+		case slices.Contains([]string{"token", "token-file", "join", "data-dir"}, flag):
+			return nil, exit.Usagef("--env %s: orch install takes care of that itself", key)
+		case !plainValue.MatchString(value):
+			return nil, exit.Usagef("--env %s: the value cannot have spaces, quotes or the like", key)
+		case machines > 1 && (flag == "name" || flag == "advertise" && notAddress == nil):
+			return nil, exit.Usagef("--env %s: each machine needs its own, so install them one at a time", one)
+		}
+		settings[key] = value
+	}
+	return settings, nil
+}
+
+// check finds the seed and makes the plans, or returns all that is wrong. It changes nothing. Address is that of the API, if the user
+// has set one.
+func (c *command) check(ctx context.Context, address string, isNew bool) (err error) {
+	if err := machine.InspectAll(ctx, c.machines); err != nil {
+		return err
+	}
+	if c.seed = c.machines[0]; !isNew {
+		if c.seed, err = c.findSeed(ctx, address); err != nil {
+			return err
+		}
+	}
+	problems := machine.CheckDistinct(machine.FactsOf(c.machines))
+	c.plans, c.programs = map[*machine.Machine]plan{}, map[*machine.Machine]*machine.Program{}
+	for _, m := range c.machines {
+		cand, err := c.count(ctx, m)
+		if err != nil {
+			return m.Fail(fmt.Errorf("cannot find out what its cluster has: %w", err), "journalctl -u orch, there, says more")
+		}
+		p, wrong := decide(cand, c.seed.Facts, c.settings)
+		if p.Send {
+			if c.programs[m], err = c.source.For(m.Arch); err != nil {
+				wrong = append(wrong, fmt.Errorf("%s: %w", m.Name, err))
+			}
+		}
+		c.plans[m], problems = p, append(problems, wrong...)
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	return machine.Each(c.machines, func(m *machine.Machine) error {
+		if !c.plans[m].Join {
+			return nil
+		}
+		return append(cli.ErrorsIn(c.probe(ctx, m, c.seed)), cli.ErrorsIn(c.probe(ctx, c.seed, m))...).OrNil()
+	})
+}
+
+// findSeed returns the inspected machine whose cluster the others join: the one that address reaches by ssh, or this one if it is a
+// member, or else the first.
+func (c *command) findSeed(ctx context.Context, address string) (*machine.Machine, error) {
+	seed := machine.Local(c.log)
+	if address, _, _ = strings.Cut(address, ","); strings.HasPrefix(address, ssh.Scheme) {
+		named, err := machine.Parse([]string{address}, c.log)
+		if err != nil {
+			return nil, err
+		}
+		seed = named[0]
+	} else if _, err := os.Stat(machine.DataDir + "/secret"); err != nil &&
+		exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
+		return c.machines[0], nil
+	}
+	if err := seed.Inspect(ctx); err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(c.machines, func(m *machine.Machine) bool { return m.IsSame(seed.Facts) }); i >= 0 {
+		return c.machines[i], nil
+	}
+	if seed.PID == 0 && seed.Cluster != "" { // its agent may run without systemd
+		if seed.Name == machine.Here {
+			seed.Program = c.source.Self
+		}
+		_ = seed.AskAgent(ctx) // the facts have the error
+	}
+	if seed.Agent == nil || seed.Cluster == "" {
+		return nil, machine.Refuse(seed.Name, "start its agent, or add --new for the cluster of "+c.machines[0].Name,
+			"the machines are to join its cluster, but no agent answers there")
+	}
+	return seed, nil
+}
+
+// count returns m as a candidate. If its agent is alone in another cluster, it asks what that cluster has.
+func (c *command) count(ctx context.Context, m *machine.Machine) (candidate, error) {
+	if m == c.seed || m.Agent == nil || isMember(m.Facts, c.seed.Facts) || len(m.Agent.Others()) > 0 {
+		return candidate{Facts: m.Facts}, nil
+	}
+	var jobs, secrets, volumes []json.RawMessage
+	err := m.Ask(ctx, machine.Question{Command: "jobs", Answer: &jobs}, machine.Question{Command: "secret ls", Answer: &secrets},
+		machine.Question{Command: "volume ls", Answer: &volumes})
+	return candidate{m.Facts, len(jobs), len(secrets), len(volumes)}, err
+}
+
+// probeScript defines a function that prints its third argument if a connection to a host and port is neither made nor refused. A port
+// at which nobody listens yet refuses, unless a firewall is in the way. Without bash it prints nothing.
+const probeScript = `probe() {
+	said=$(timeout 4 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1)
+	case $?:$said in 124:* | *"No route"* | *unreachable*) echo "$3" ;; esac
+}
+`
+
+// probe returns an error if a firewall keeps the machine from away from the TCP ports of the agent of to.
+func (c *command) probe(ctx context.Context, from, to *machine.Machine) error {
+	settings := effective(to.Facts, c.settings)
+	addresses, ports := addressesOf(to.Facts, from.Facts, c.settings), []int{settings.GossipPort(), settings.PeerPort()}
+	script := probeScript
+	for _, a := range addresses {
+		for _, port := range ports {
+			script += fmt.Sprintf("probe %s %d %s &\n", ssh.Quote(a.String()), port, ssh.Quote(netip.AddrPortFrom(a, uint16(port)).String()))
+		}
+	}
+	out, err := from.Run(ctx, script+"wait", nil)
+	if err != nil {
+		return from.Fail(err, "")
+	}
+	var blocked []netip.AddrPort
+	for word := range strings.FieldsSeq(string(out)) {
+		if at, err := netip.ParseAddrPort(word); err == nil {
+			blocked = append(blocked, at)
+		}
+	}
+	return checkFirewall(from.Name, to.Name, addresses, ports, blocked)
+}
+
+// printPlans prints what each machine would get.
+func (c *command) printPlans() error {
+	for _, m := range c.machines {
+		p, steps := c.plans[m], []string(nil)
+		for _, s := range []struct {
+			due  bool
+			text string
+		}{
+			{p.Send, "get " + machine.ProgramPath}, {p.Unit, "get " + machine.UnitPath}, {p.Start, "start its agent"},
+			{p.Join, "join the cluster of " + c.seed.Name}, {p == plan{}, "stay as it is"},
+		} {
+			if s.due {
+				steps = append(steps, s.text)
+			}
+		}
+		if _, err := fmt.Fprintf(c.env.Stdout, "%s would %s\n", m.Name, strings.Join(steps, ", ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// install executes the plans, and returns when all machines see each other as ready.
+func (c *command) install(ctx context.Context) error {
+	if err := machine.Each(c.machines, func(m *machine.Machine) error { return c.start(ctx, m) }); err != nil {
+		return err
+	}
+	ids := []api.NodeID{c.seed.Agent.Self.ID}
+	for _, m := range c.machines {
+		if c.plans[m].Join {
+			if err := c.join(ctx, m); err != nil {
+				return err
+			}
+		}
+		ids = append(ids, m.Agent.Self.ID)
+	}
+	err := machine.Each(c.machines, func(m *machine.Machine) error {
+		if err := m.AwaitUp(ctx, readyTimeout, ids...); err != nil {
+			return m.Fail(err, "orch nodes and journalctl -u orch, there, say more. Then run orch install again")
+		}
+		m.Say("node %s is %s", m.Agent.Self.Name, m.Agent.Self.Status)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.printResult()
+}
+
+// startScript gives a machine its unit and the settings in $lines, and starts the agent.
+const startScript = `set -e
+if [ -n "$unit" ]; then
+	"$orch" systemd >"$unit.new"
+	sync "$unit.new"
+	mv -f "$unit.new" "$unit"
+fi
+if [ -n "$lines" ]; then
+	mkdir -p "${file%/*}"
+	(umask 077; { [ ! -f "$file" ] || sed -E -e "/^[[:space:]]*($keys)=/d" -e '$a\' "$file"; printf %s "$lines"; } >"$file.new")
+	sync "$file.new"
+	mv -f "$file.new" "$file"
+fi
+systemctl daemon-reload
+systemctl enable --quiet orch
+systemctl reset-failed orch 2>/dev/null || true
+timeout 90 systemctl start orch
+`
+
+// start makes the agent of m run, also after a reboot, and returns when it is up.
+func (c *command) start(ctx context.Context, m *machine.Machine) error {
+	const again = "mend that, and run orch install again"
+	p := c.plans[m]
+	if warning := m.HidesPackage(); warning != "" {
+		m.Say("%s", warning)
+	}
+	if p.Send {
+		if err := m.Send(ctx, c.programs[m], machine.ProgramPath); err != nil {
+			return m.Fail(err, again)
+		}
+		m.Program = machine.ProgramPath
+	}
+	var unit, lines string
+	var keys []string
+	if p.Unit {
+		unit = machine.UnitPath
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
+		if p.Start {
+			keys, lines = append(keys, key), lines+key+"="+c.settings[key]+"\n"
+		} else if m.Settings[key] != c.settings[key] {
+			m.Say("warning: its agent runs already, and does not get %s: write it into %s there, and restart the agent", key, machine.SettingsPath)
+		}
+	}
+	if m.Settings = effective(m.Facts, c.settings); p.Start {
+		m.Say("starting the agent")
+	}
+	variables := machine.Assign("unit", unit, "file", machine.SettingsPath, "keys", strings.Join(keys, "|"), "lines", lines)
+	_, err := m.Run(ctx, m.Shell()+variables+startScript, nil)
+	if err == nil {
+		err = m.AwaitUp(ctx, readyTimeout)
+	}
+	if err != nil {
+		return m.Fail(fmt.Errorf("the agent does not come up: %w%s", err, m.LastWords(ctx)), again)
+	}
+	return nil
+}
+
+// joinScript has the running agent join through $peer, with the token on standard input. The time is limited since orch join would
+// become the agent if that had ended.
+const joinScript = `unset ORCH_TOKEN_FILE
+timeout 90 "$orch" join "$peer" --data-dir "$dir" --token-file - --join-timeout 30s
+`
+
+// join makes the agent of m, which runs, a member of the seed's cluster. That agent itself refuses if it has got a job meanwhile.
+func (c *command) join(ctx context.Context, m *machine.Machine) error {
+	token, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" token --data-dir "$dir"`, nil)
+	if err != nil {
+		return c.seed.Fail(fmt.Errorf("cannot read the token: %w", err), "run orch install again")
+	}
+	var failures []error
+	for _, peer := range peersOf(c.seed.Facts, m.Facts, c.settings) {
+		m.Say("joining %s at %s", c.seed.Agent.Self.Name, peer)
+		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, bytes.NewReader(token)); err == nil {
+			return nil
+		}
+		if failures = append(failures, err); ctx.Err() != nil || errors.Is(err, ssh.ErrConnection) {
+			break
+		}
+		_ = m.AwaitUp(ctx, readyTimeout) // it goes back to its own cluster; if not, the next join says so
+	}
+	return m.Fail(errors.Join(failures...), "mend that, and run orch install again")
+}
+
+// printResult prints the members, warns of what will be in the way, and says how to go on.
+func (c *command) printResult() error {
+	nodes := c.machines[0].Agent.Nodes
+	for _, m := range c.machines {
+		self := m.Agent.Self
+		if v := m.Agent.Version; v.Version != c.source.Version.Version {
+			m.Say("warning: it runs orch %s, and this is %s: see orch upgrade", machine.Describe(v), machine.Describe(c.source.Version))
+		}
+		if slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == self.Name && n.ID != self.ID }) {
+			m.Say("warning: another node is called %s too: to rename one, set ORCH_NAME in %s there, and restart its agent",
+				self.Name, machine.SettingsPath)
+		}
+	}
+	_, err := fmt.Fprintf(c.env.Stdout, "the cluster has %s: %s\n", output.Count(len(nodes), "node"), output.Clean(machine.Names(nodes)))
+	if slices.Contains(c.machines, c.seed) {
+		c.log.Say("to use it from here: export ORCH_API=%s%s", ssh.Scheme, c.seed.Name)
+	}
+	return err
+}

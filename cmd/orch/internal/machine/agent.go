@@ -1,0 +1,169 @@
+package machine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// Agent is what the agent of a machine has answered.
+type Agent struct {
+	Version api.Version
+	Self    api.Node
+	Nodes   []api.Node // all members, Self among them
+}
+
+// Others returns the members other than the agent's own node.
+func (a *Agent) Others() []api.Node {
+	return slices.DeleteFunc(slices.Clone(a.Nodes), func(n api.Node) bool { return n.ID == a.Self.ID })
+}
+
+// IsUp reports whether a node is alive and has finished starting. It may be draining or drained.
+func IsUp(n api.Node) bool {
+	return n.Status == api.NodeReady || n.Status == api.NodeDraining || n.Status == api.NodeDrained
+}
+
+// CheckUp returns an error unless the agent sees all nodes with these IDs as up.
+func (a *Agent) CheckUp(ids ...api.NodeID) error {
+	for _, id := range ids {
+		i := slices.IndexFunc(a.Nodes, func(n api.Node) bool { return n.ID == id })
+		if i < 0 {
+			return fmt.Errorf("its agent does not know node %s", id.Short())
+		}
+		if n := a.Nodes[i]; !IsUp(n) {
+			return errors.New(strings.TrimSuffix(fmt.Sprintf("node %s is %s: %s", n.Name, n.Status, n.Reason), ": "))
+		}
+	}
+	return nil
+}
+
+// Names returns the names of nodes, separated by commas.
+func Names(nodes []api.Node) string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// Describe returns a version for people, with its commit if that is known, since early releases all have the same number.
+func Describe(v api.Version) string {
+	if v.Commit == "" {
+		return v.Version
+	}
+	return fmt.Sprintf("%s (%.7s)", v.Version, v.Commit)
+}
+
+// CompareVersions compares the first three numbers of two versions, and returns -1, 0 or 1. So 0.4.0-dev equals 0.4.0.
+func CompareVersions(a, b string) int {
+	numbers := func(version string) []int {
+		n := make([]int, 3)
+		_, _ = fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d.%d", &n[0], &n[1], &n[2]) // those that are missing are 0
+		return n
+	}
+	return slices.Compare(numbers(a), numbers(b))
+}
+
+// Versions is what orch version prints as JSON. Server is nil if no agent answers.
+type Versions struct {
+	Client api.Version  `json:"client"`
+	Server *api.Version `json:"server"`
+}
+
+// Shell returns the first lines of a script in which "$orch" is the machine's program, and its commands reach the agent. If the API
+// wants a token, they derive it from the secret in the data directory.
+func (f Facts) Shell() string {
+	s := Assign("orch", cmp.Or(f.Program, ProgramPath), "dir", f.DataDir) + "export " + Assign("ORCH_API", f.Settings.API())
+	if address := f.Settings["ORCH_API"]; address != "" && !agent.IsLocalOnly(strings.TrimPrefix(address, "http://")) {
+		s += `export ORCH_TOKEN_FILE="$dir/secret"` + "\n"
+	}
+	return s
+}
+
+// A Question is a command of orch that has -o json, such as "ps", and a pointer to which its answer is decoded.
+type Question struct {
+	Command string
+	Answer  any
+}
+
+// Ask asks the agent of m the questions, through one connection.
+func (m *Machine) Ask(ctx context.Context, questions ...Question) error {
+	script := m.Shell()
+	for _, q := range questions {
+		script += `timeout 10 "$orch" ` + q.Command + " -o json || exit\n"
+	}
+	out, err := m.Run(ctx, script, nil)
+	if err != nil {
+		return withoutJSON(err)
+	}
+	answers := json.NewDecoder(bytes.NewReader(out))
+	for _, q := range questions {
+		if err := answers.Decode(q.Answer); err != nil {
+			return fmt.Errorf("read the answer of orch %s: %w", q.Command, err)
+		}
+	}
+	return nil
+}
+
+// withoutJSON returns only the sentence of an error that orch has printed as JSON, and other errors as they are.
+func withoutJSON(err error) error {
+	var problem struct{ Detail string }
+	_, rest, _ := strings.Cut(err.Error(), "{")
+	if errors.Is(err, ssh.ErrConnection) || json.NewDecoder(strings.NewReader("{"+rest)).Decode(&problem) != nil || problem.Detail == "" {
+		return err
+	}
+	return errors.New(problem.Detail)
+}
+
+// AskAgent asks the agent of m which node it is, and the further questions. It sets m.Agent, or else m.Silence.
+func (m *Machine) AskAgent(ctx context.Context, more ...Question) error {
+	var versions Versions
+	var nodes []api.Node
+	err := m.Ask(ctx, append([]Question{{"version", &versions}, {"nodes", &nodes}}, more...)...)
+	self := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Self })
+	if err == nil && (versions.Server == nil || self < 0) {
+		err = errors.New("it does not say which node it is")
+	}
+	if err != nil {
+		m.Agent, m.Silence = nil, err.Error()
+		return err
+	}
+	m.Agent, m.Silence = &Agent{Version: *versions.Server, Self: nodes[self], Nodes: nodes}, ""
+	return nil
+}
+
+// AwaitUp asks the agent of m until it is up and sees the nodes with these IDs so, for at most limit.
+func (m *Machine) AwaitUp(ctx context.Context, limit time.Duration, ids ...api.NodeID) error {
+	return Retry(ctx, limit, func() error {
+		if err := m.AskAgent(ctx); err != nil {
+			return err
+		}
+		return m.Agent.CheckUp(append([]api.NodeID{m.Agent.Self.ID}, ids...)...)
+	})
+}
+
+// LastWords returns the last lines that the agent of m has logged, each after a line break, or "" if there are none.
+func (m *Machine) LastWords(ctx context.Context) string {
+	out, _ := m.Run(ctx, "journalctl --unit orch.service --lines 6 --output cat --no-pager --quiet", nil) // they only add to an error
+	return Indent(string(out))
+}
+
+// Indent returns the lines of text as the end of an error: each is indented and follows a line break.
+func Indent(text string) (indented string) {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" {
+			indented += "\n  " + line
+		}
+	}
+	return indented
+}

@@ -1,0 +1,209 @@
+// Package machine is what orch install, orch upgrade and orch uninstall share. It runs scripts as root on a [Machine], reads the
+// [Facts] from which these commands decide, asks the agent there, and sends a [Program].
+//
+// A machine needs only a POSIX shell and the usual tools. Its agent is asked through the orch that is installed there, with commands
+// that every release has.
+package machine
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// A Machine is a host that is reached through ssh, or the one on which this program runs.
+type Machine struct {
+	Facts // only Name is set before [Machine.Inspect]
+
+	target *ssh.Target // nil for this machine
+	log    *Log
+}
+
+// A Log prints the progress of several machines, one whole line at a time. It is safe for concurrent use.
+type Log struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+// NewLog returns a log that writes to w.
+func NewLog(w io.Writer) *Log { return &Log{w: w} }
+
+// Say prints a line, with control characters escaped.
+func (l *Log) Say(format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintln(l.w, output.Clean(fmt.Sprintf(format, args...)))
+}
+
+// Unchanged says that the checks have stopped a command before its first change, and returns their error err.
+func (l *Log) Unchanged(err error) error {
+	l.Say("nothing was changed")
+	return err
+}
+
+// Here is the name of the machine on which this program runs.
+const Here = "this machine"
+
+// Local returns the machine on which this program runs.
+func Local(log *Log) *Machine { return &Machine{Facts: Facts{Name: Here}, log: log} }
+
+// SomeMachines is a [cobra.PositionalArgs] that requires at least one argument.
+func SomeMachines(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return exit.Usagef("a machine is missing: %s root@HOST...", cmd.CommandPath())
+	}
+	return nil
+}
+
+// Parse returns the machines that the arguments of a command name, in their order. The error is a usage error.
+func Parse(args []string, log *Log) ([]*Machine, error) {
+	var all []*Machine
+	seen := map[ssh.Target]bool{}
+	for _, arg := range args {
+		t, err := ssh.Parse(arg)
+		if err != nil {
+			return nil, exit.Usagef("%v", err)
+		}
+		if seen[t] {
+			return nil, exit.Usagef("%s is given twice", t)
+		}
+		seen[t] = true
+		all = append(all, &Machine{Facts: Facts{Name: t.String()}, target: &t, log: log})
+	}
+	return all, nil
+}
+
+// Say prints a line of progress after the name of m.
+func (m *Machine) Say(format string, args ...any) {
+	m.log.Say("%s: %s", m.Name, fmt.Sprintf(format, args...))
+}
+
+// begin is the line after which the output of a script begins. The files that a shell reads at login may print others before it.
+const begin = "-- orch --\n"
+
+// prelude makes a script independent of the user's settings.
+const prelude = `export LC_ALL=C PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin"
+unset ORCH_API ORCH_TOKEN ORCH_TOKEN_FILE ORCH_DATA_DIR
+umask 022
+`
+
+// Run runs script as root with stdin, which may be nil, and returns its standard output. Every user of the machine can see the
+// script, so secrets go by standard input. The error has the last lines of standard error. If it wraps [ssh.ErrConnection], the
+// script may have run, or may still run.
+func (m *Machine) Run(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
+	return m.runAsUser(ctx, asRoot(script), stdin)
+}
+
+func asRoot(script string) string { return ssh.AsRoot(prelude + script) }
+
+// runAsUser is like Run for a script of the user who logs in.
+func (m *Machine) runAsUser(ctx context.Context, script string, stdin io.Reader) (out []byte, err error) {
+	script = "printf %s " + ssh.Quote(begin) + "; " + script
+	if m.target != nil {
+		out, err = m.target.Run(ctx, script, stdin)
+	} else {
+		out, err = runHere(ctx, script, stdin)
+	}
+	_, out, _ = bytes.Cut(out, []byte(begin))
+	return out, err
+}
+
+func runHere(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, "sh", "-c", script)
+	cmd.Stdin, cmd.WaitDelay = stdin, time.Second
+	out, err := cmd.Output()
+	var failed *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		return out, ctx.Err()
+	case errors.As(err, &failed) && len(failed.Stderr) > 0:
+		return out, fmt.Errorf("%s (%w)", strings.ReplaceAll(strings.TrimSpace(string(failed.Stderr)), "\n", "; "), err)
+	}
+	return out, err
+}
+
+// Refuse returns the error of a check that the machine with that name has failed. Its exit code is [exit.Refused].
+func Refuse(name, hint, format string, args ...any) error {
+	return api.Errorf(api.Stale, "%s: %s", name, fmt.Sprintf(format, args...)).WithHint("%s", hint)
+}
+
+// Fail returns the error of a step, with the name of m and the hint. If ssh has failed, its exit code is [exit.Unreachable], and
+// the hint is about that. The error of a context that was cancelled is returned as it is.
+func (m *Machine) Fail(err error, hint string) error {
+	code := api.Internal
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, ssh.ErrConnection):
+		code, hint = api.NotReady, "when ssh "+m.login()+" works, run the command again: it goes on where it has stopped"
+	}
+	return api.Errorf(code, "%s: %v", m.Name, err).WithHint("%s", hint)
+}
+
+// login returns the arguments with which a person reaches m by ssh.
+func (m *Machine) login() string {
+	if m.target.Port != "" {
+		return ssh.Scheme + m.Name
+	}
+	return m.Name
+}
+
+// Each calls do for all machines at once, and returns their errors in the order of the machines, as a [cli.ErrorList].
+func Each(all []*Machine, do func(*Machine) error) error {
+	const atOnce = 8 // sshd refuses connections if more than ten have not logged in, and a jump host sees all of them
+	errs, turns := make([]error, len(all)), make(chan struct{}, atOnce)
+	var running sync.WaitGroup
+	for i, m := range all {
+		turns <- struct{}{}
+		running.Go(func() {
+			errs[i] = do(m)
+			<-turns
+		})
+	}
+	running.Wait()
+	var list cli.ErrorList
+	for _, err := range errs {
+		list = append(list, cli.ErrorsIn(err)...)
+	}
+	return list.OrNil()
+}
+
+// Retry calls try, with pauses, until it returns nil or limit has passed, and returns its last error. It returns the error of ctx
+// when that ends.
+func Retry(ctx context.Context, limit time.Duration, try func() error) error {
+	const pause = 300 * time.Millisecond
+	for end := time.Now().Add(limit); ; {
+		err := try()
+		if err == nil || time.Now().After(end) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+}
+
+// Assign returns lines of shell that set variables. The arguments are names and values in turn.
+func Assign(pairs ...string) string {
+	var b strings.Builder
+	for i := 0; i+1 < len(pairs); i += 2 {
+		b.WriteString(pairs[i] + "=" + ssh.Quote(pairs[i+1]) + "\n")
+	}
+	return b.String()
+}

@@ -1,0 +1,199 @@
+package machine
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// maxProgram is how many bytes the program in an archive may have.
+const maxProgram = 512 << 20
+
+// A Program is an orch that can be sent to machines.
+type Program struct {
+	Digest string // its SHA-256
+	packed []byte // in the format of gzip
+}
+
+// A Source finds the program of one version for each processor. It is not safe for concurrent use.
+type Source struct {
+	Version api.Version // that of this program, with its platform
+	Self    string      // the file of this program
+	Dir     string      // a directory with archives of make dist, or ""
+
+	found map[string]*Program // by processor
+}
+
+// NewSource returns the source of this program, which has that version, and of the archives in dir, which may be "".
+func NewSource(version api.Version, dir string) Source {
+	self, _ := os.Executable() // without it, reading the program fails
+	return Source{Version: version, Self: self, Dir: dir}
+}
+
+// For returns the program for Linux on a processor: from the archive in s.Dir if that is there, or else this program if it is static
+// and of that platform. The error names the archive that is needed.
+func (s *Source) For(arch string) (*Program, error) {
+	if p := s.found[arch]; p != nil {
+		return p, nil
+	}
+	file, err := s.read(arch)
+	if err != nil {
+		return nil, err
+	}
+	var packed bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid
+	_, err = w.Write(file)
+	if err = errors.Join(err, w.Close()); err != nil {
+		return nil, fmt.Errorf("compress the program: %w", err)
+	}
+	if s.found == nil {
+		s.found = map[string]*Program{}
+	}
+	s.found[arch] = &Program{Digest: fmt.Sprintf("%x", sha256.Sum256(file)), packed: packed.Bytes()}
+	return s.found[arch], nil
+}
+
+func (s *Source) read(arch string) ([]byte, error) {
+	suffix := "_linux_" + arch + ".tar.gz"
+	name := "orch_" + s.Version.Version + suffix
+	missing := func(format string, args ...any) error {
+		return api.Errorf(api.Stale, format, args...).
+			WithHint("put %s, of the release or of make dist, into a directory, and name that with --from DIR", name)
+	}
+	if s.Dir != "" {
+		files, err := os.ReadDir(s.Dir)
+		if err != nil {
+			return nil, missing("--from: %v", err)
+		}
+		if slices.ContainsFunc(files, func(f fs.DirEntry) bool { return f.Name() == name }) {
+			return readArchive(s.Dir, name, arch, files)
+		}
+		for _, f := range files { // whoever names this directory does not expect that another version is sent
+			if strings.HasPrefix(f.Name(), "orch_") && strings.HasSuffix(f.Name(), suffix) {
+				return nil, api.Errorf(api.Stale, "%s has %s, but not %s", s.Dir, f.Name(), name).
+					WithHint("orch sends its own version: run the orch of the version that the machines are to get")
+			}
+		}
+	}
+	why := fmt.Errorf("is for %s/%s", s.Version.OS, s.Version.Arch)
+	if s.Version.OS == "linux" && s.Version.Arch == arch {
+		file, err := os.ReadFile(s.Self)
+		if err != nil {
+			return nil, fmt.Errorf("read this program: %w", err)
+		}
+		if why = checkProgram(file, arch); why == nil {
+			return file, nil
+		}
+	}
+	return nil, missing("this program %v, so it needs %s", why, filepath.Join(s.Dir, name))
+}
+
+// checkProgram returns an error unless file is a static program for a processor. Its text lacks a subject.
+func checkProgram(file []byte, arch string) error {
+	program, err := elf.NewFile(bytes.NewReader(file))
+	switch {
+	case err != nil || program.Machine != map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]:
+		return fmt.Errorf("is not for linux/%s", arch)
+	case slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }):
+		return errors.New("is not static (CGO_ENABLED=0 builds one that is)")
+	}
+	return nil
+}
+
+// readArchive returns the program in the archive with that name, which is one of the files of dir.
+func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
+	archive, err := os.ReadFile(filepath.Join(dir, name))
+	for _, f := range files {
+		if lower := strings.ToLower(f.Name()); err == nil && (strings.Contains(lower, "checksums") || lower == "sha256sums") {
+			var list []byte
+			if list, err = os.ReadFile(filepath.Join(dir, f.Name())); err == nil && !agrees(string(list), name, archive) {
+				err = fmt.Errorf("its checksum is not the one in %s", f.Name())
+			}
+		}
+	}
+	var file []byte
+	if err == nil {
+		file, err = unpack(archive)
+	}
+	if err == nil {
+		if err = checkProgram(file, arch); err != nil {
+			err = fmt.Errorf("its orch %w", err)
+		}
+	}
+	if err != nil {
+		return nil, api.Errorf(api.Stale, "%s: %v", filepath.Join(dir, name), err).WithHint("download or build it again")
+	}
+	return file, nil
+}
+
+// agrees reports whether a list in the format of sha256sum has no other checksum for the file with that name and content.
+func agrees(list, name string, content []byte) bool {
+	for line := range strings.Lines(strings.TrimPrefix(list, "\ufeff")) {
+		if words := strings.Fields(line); len(words) == 2 && path.Base(strings.TrimPrefix(words[1], "*")) == name {
+			return strings.EqualFold(words[0], fmt.Sprintf("%x", sha256.Sum256(content)))
+		}
+	}
+	return true
+}
+
+// unpack returns the file orch at the top of a compressed tar archive.
+func unpack(archive []byte) ([]byte, error) {
+	plain, err := gzip.NewReader(bytes.NewReader(archive))
+	if err != nil {
+		return nil, err
+	}
+	for files := tar.NewReader(plain); ; {
+		switch h, err := files.Next(); {
+		case errors.Is(err, io.EOF):
+			return nil, errors.New("it has no file orch at its top")
+		case err != nil:
+			return nil, err
+		case path.Clean(h.Name) != "orch" || h.Typeflag != tar.TypeReg:
+		case h.Size > maxProgram:
+			return nil, fmt.Errorf("its orch has more than %d MiB", maxProgram>>20)
+		default:
+			file, err := io.ReadAll(files)
+			if err == nil {
+				_, err = io.Copy(io.Discard, io.LimitReader(plain, maxProgram)) // the checksum of gzip is at its end
+			}
+			return file, err
+		}
+	}
+}
+
+// sendScript stores the program on its standard input as $to, if it is whole and runs.
+const sendScript = `set -e
+mkdir -p "${to%/*}"
+part=$(mktemp "$to.part-XXXXXX")
+trap 'rm -f "$part"' EXIT
+trap 'exit 1' HUP PIPE TERM
+gzip -d >"$part"
+[ "$(sha256sum <"$part")" = "$digest  -" ] || { echo "it was damaged on the way" >&2; exit 1; }
+chmod 755 "$part"
+timeout -s KILL 20 "$part" --help >/dev/null || { echo "it does not run there" >&2; exit 1; }
+sync "$part"
+mv -f "$part" "$to"
+`
+
+// Send stores p on m under the path to, and tries whether it runs there. The file is replaced in one step, or not at all.
+func (m *Machine) Send(ctx context.Context, p *Program, to string) error {
+	m.Say("sending the program (%d MB)", (len(p.packed)+1e6-1)/1e6)
+	if _, err := m.Run(ctx, Assign("to", to, "digest", p.Digest)+sendScript, bytes.NewReader(p.packed)); err != nil {
+		return fmt.Errorf("cannot send the program: %w", err)
+	}
+	return nil
+}

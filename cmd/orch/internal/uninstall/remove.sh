@@ -1,0 +1,81 @@
+# Takes orch off a machine that is no member of a cluster, and prints what stays: kind, name and place, with tabs between them.
+# It deletes no volume that can have data, and of the data directory only what orch is known to have put there.
+# Each step can be repeated, and the unit, by which the next run finds the others, goes last.
+set -e
+keep() { printf '%s\t%s\t%s\n' "$1" "$2" "$3"; }
+fail() { echo "$1" >&2; exit 1; }
+
+# An agent that has left deletes the secret last, a moment after its API has closed.
+tries=0
+while [ -e "$dir/secret" ]; do
+	[ $((tries += 1)) -le 300 ] || fail "it is still a member: $dir has the secret of a cluster"
+	sleep 0.2
+done
+if [ -n "$unit" ]; then
+	systemctl stop orch.service
+	[ ! -e "$dir/secret" ] || fail "it has become a member again: $dir has the secret of a cluster"
+	systemctl disable --quiet orch.service
+fi
+if [ -e "$dir/lock" ] && command -v flock >/dev/null; then
+	flock --nonblock "$dir/lock" true || fail "an agent that systemd does not run uses $dir: end it"
+fi
+
+volumes=
+if [ -n "$docker" ]; then
+	export DOCKER_HOST="$docker"
+	docker version >/dev/null || fail "Docker does not answer, so the volumes cannot be listed: start it"
+	for id in $(docker ps --all --quiet --filter "label=orch.network.folder=$dir/gateway"); do docker rm --force "$id" >/dev/null; done
+	for name in $(docker ps --all --format '{{.Names}}' --filter "label=orch.lock=$dir/lock"); do
+		keep container "$name" "(docker rm -f removes it)"
+	done
+	for name in $(docker network ls --format '{{.Name}}' --filter "label=orch.network.folder=$dir/gateway"); do
+		docker network rm "$name" >/dev/null 2>&1 || keep network "$name" "(containers use it)"
+	done
+	volumes=$({
+		for label in orch.volume orch.path; do docker volume ls --quiet --filter "label=$label"; done
+		for name in $listed; do docker volume inspect --format '{{.Name}}' "$name" 2>/dev/null || true; done
+	} | sort -u)
+	for name in $volumes; do
+		data=$(docker volume inspect --format '{{with .Options}}{{with .device}}{{.}}{{end}}{{end}}' "$name")
+		copy=${data%/*}/.${data##*/}.orch-copy
+		if [ -z "$data" ]; then
+			data=$(docker volume inspect --format '{{.Mountpoint}}' "$name")
+			copy=${data%/*}/orch-copy
+		fi
+		if [ -d "$copy" ]; then keep copy "$name" "$copy"; fi
+		if [ ! -d "$copy" ] || [ -n "$(ls -A "$data" 2>/dev/null)" ]; then keep volume "$name" "$data"; fi
+	done
+	# Agents with other data directories may share the engine.
+	if [ -z "$(docker network ls --quiet --filter label=orch.network.node)" ]; then
+		for image in $(docker image ls --format '{{.Repository}}:{{.Tag}}' --filter reference=orch-gateway --filter reference=orch-files); do
+			docker image rm "$image" >/dev/null 2>&1 || keep image "$image" "(containers use it)"
+		done
+		if docker volume inspect orch-engine >/dev/null 2>&1; then
+			if [ -n "$volumes" ] || ! docker volume rm orch-engine >/dev/null 2>&1; then
+				keep id orch-engine "(a volume by which the cluster knows these, if the machine joins again)"
+			fi
+		fi
+	fi
+fi
+
+if [ -d "$dir" ]; then
+	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden copies carried orch-api.sock lock)
+	rmdir "$dir" 2>/dev/null || for file in "$dir"/* "$dir"/.[!.]*; do [ ! -e "$file" ] || keep file "$file" ""; done
+fi
+rm -f /etc/orch/env /etc/orch/env.new
+rm -rf /run/orch-upgrade
+for program in "$program" /usr/local/bin/orch; do
+	[ -z "$program" ] || rm -f "$program" "$program.old" "$program.old.part" "$program.new" "$program".part-* "$program".new.part-*
+done
+case $package in
+dpkg) dpkg --purge orch >&2 ;;
+rpm) rpm --erase orch >&2 ;;
+esac
+[ ! -d /etc/orch ] || rmdir /etc/orch 2>/dev/null || for file in /etc/orch/*; do keep file "$file" ""; done
+rm -rf /etc/systemd/system/orch.service.d /etc/systemd/system/orch.service.new
+rm -f /etc/systemd/system/orch.service
+if [ -d /run/systemd/system ]; then
+	systemctl daemon-reload
+	systemctl reset-failed orch.service 2>/dev/null || true
+	[ -z "$unit" ] || [ ! -f "$unit" ] || keep file "$unit" ""
+fi

@@ -1,0 +1,223 @@
+// Package uninstall is the command orch uninstall, which takes machines out of their cluster, and orch off them.
+//
+// Nothing is removed from a machine while its data directory has the secret of a cluster, which only its agent deletes, when it has
+// left. The decisions are in plan.go, and remove.sh says what goes and what stays.
+package uninstall
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+//go:embed remove.sh
+var removeScript string
+
+// A command is one run of orch uninstall.
+type command struct {
+	env     *cli.Env
+	log     *machine.Log
+	yes     bool
+	timeout time.Duration
+	listed  map[*machine.Machine][]string // the volumes that the cluster has on each machine, also those that orch has not made
+}
+
+// NewCommand returns the command orch uninstall.
+func NewCommand(env *cli.Env) *cobra.Command {
+	c := &command{env: env}
+	cmd := &cobra.Command{
+		Use:   "uninstall [[USER@]HOST[:PORT]...]",
+		Short: "Take machines out of their cluster, and orch off them",
+		Long: `Take orch off this machine, or off the given ones over ssh. Each first leaves its cluster as
+with orch leave: its tasks move to other nodes, with their named volumes. If that fails,
+the command stops, and removes nothing there.
+
+With the last member, the jobs, secrets and tokens of the cluster are gone, so the command
+asks. orch cluster backup FILE keeps them.
+
+Volumes, copies and their histories stay, and are listed. So do the images of tasks, and
+directories that tasks have mounted. All else of orch goes: agent, unit, program or package,
+settings, the node's key, and its network. The command can be run again.`,
+		Example: `  sudo orch uninstall
+  orch uninstall root@third
+  orch uninstall --yes root@first root@second    # the whole cluster`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c.log = machine.NewLog(env.Stderr)
+			machines, err := machine.Parse(args, c.log)
+			if err != nil {
+				return err
+			}
+			if c.timeout < 0 {
+				return exit.Usagef("--timeout %s: want 0 or more", c.timeout)
+			}
+			if address, _ := cmd.Flags().GetString("api"); len(machines) == 0 && address+env.Getenv("ORCH_API") != "" {
+				return &exit.UsageError{Text: "ORCH_API or --api names a node, so it is not clear which machine is meant",
+					Hint: "name the machine, as in orch uninstall root@HOST; for this one, run ORCH_API= orch uninstall"}
+			} else if len(machines) == 0 {
+				machines = append(machines, machine.Local(c.log))
+			}
+			end, err := c.check(cmd.Context(), machines)
+			if err != nil {
+				return c.log.Unchanged(err)
+			}
+			return c.uninstall(cmd.Context(), machines, end != nil)
+		},
+	}
+	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not ask before the last member goes")
+	cmd.Flags().DurationVar(&c.timeout, "timeout", 5*time.Minute, "how long the tasks of a machine may take to move; 0 waits for ever")
+	return cmd
+}
+
+// check inspects the machines, and asks the user if the cluster ends with them. It changes nothing.
+func (c *command) check(ctx context.Context, machines []*machine.Machine) (*ending, error) {
+	if err := machine.InspectAll(ctx, machines); err != nil {
+		return nil, err
+	}
+	if problems := check(machine.FactsOf(machines)); len(problems) > 0 {
+		return nil, problems
+	}
+	c.listed = map[*machine.Machine][]string{}
+	for _, m := range machines {
+		if m.Cluster == "" {
+			continue
+		}
+		var volumes []api.VolumeCopy
+		_ = m.Ask(ctx, machine.Question{Command: "volume ls", Answer: &volumes}) // early releases have none, and all volumes stay anyway
+		for _, v := range volumes {
+			if v.Node == m.Agent.Self.ID && api.ValidVolumeName(v.Name) {
+				c.listed[m] = append(c.listed[m], v.Name)
+			}
+		}
+	}
+	end := endingOf(machine.FactsOf(machines))
+	if end == nil {
+		return nil, nil
+	}
+	return end, c.confirm(ctx, end)
+}
+
+// confirm returns nil if the user wants the cluster to end.
+func (c *command) confirm(ctx context.Context, end *ending) error {
+	if !c.yes && !c.env.IsTerminal(c.env.Stdin) {
+		return &exit.UsageError{Text: end.warning(), Hint: end.advice() + ". Then add --yes, since nobody can be asked here"}
+	}
+	if c.log.Say("%s.", end.warning()); c.yes {
+		return nil
+	}
+	c.log.Say("hint: %s", end.advice())
+	fmt.Fprint(c.env.Stderr, "End the cluster? [y/N] ")
+	answered := make(chan string, 1)
+	go func() {
+		answer, _ := bufio.NewReader(c.env.Stdin).ReadString('\n') // without an answer, it is no
+		answered <- strings.ToLower(strings.TrimSpace(answer))
+	}()
+	select {
+	case <-ctx.Done(): // the goroutine ends with the process
+		return ctx.Err()
+	case answer := <-answered:
+		if answer != "y" && answer != "yes" {
+			return exit.Status(exit.Refused)
+		}
+		return nil
+	}
+}
+
+// uninstall takes orch off one machine after the other. If the cluster ends with them, all leave at once, so that their tasks and data
+// stay where they are.
+func (c *command) uninstall(ctx context.Context, machines []*machine.Machine, ends bool) error {
+	if ends {
+		if err := machine.Each(machines, func(m *machine.Machine) error { return c.leave(ctx, m, "--force") }); err != nil {
+			return err
+		}
+	}
+	for i, m := range machines {
+		if !ends {
+			if err := c.leaveAlone(ctx, m, machines[i:], i > 0); err != nil {
+				return err
+			}
+		}
+		if err := c.remove(ctx, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leaveAlone has m, the first of the remaining machines, leave a cluster that goes on. If time has passed since the check, it first makes
+// sure that this is still so.
+func (c *command) leaveAlone(ctx context.Context, m *machine.Machine, remaining []*machine.Machine, later bool) error {
+	if later && m.Cluster != "" {
+		if err := m.AskAgent(ctx); err != nil {
+			return m.Fail(err, "run orch uninstall again")
+		}
+		if end := endingOf(machine.FactsOf(remaining)); end != nil {
+			return machine.Refuse(m.Name, "orch nodes, there, says more. Then run orch uninstall again", "the other members have gone meanwhile")
+		}
+	}
+	return c.leave(ctx, m, "")
+}
+
+// leave runs orch leave on m with a further flag, unless m is no member.
+func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) error {
+	if m.Cluster == "" {
+		return nil
+	}
+	if m.Agent.Self.Tasks > 0 && flag == "" {
+		m.Say("leaving the cluster; %s to move first", output.Count(m.Agent.Self.Tasks, "task"))
+	} else {
+		m.Say("leaving the cluster")
+	}
+	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
+	if err != nil {
+		return m.Fail(fmt.Errorf("it has not left its cluster, so orch stays there: %w%s", err, machine.Indent(string(out))),
+			"run orch uninstall again when its tasks can move. There, orch leave --force stops them, and orch node resume self calls the leave off")
+	}
+	return nil
+}
+
+// remove takes orch off m, which is no member any more, and prints what stays.
+func (c *command) remove(ctx context.Context, m *machine.Machine) error {
+	var docker, program, unit string
+	if drivers := m.Settings["ORCH_DRIVERS"]; m.Docker != nil && (drivers == "" || strings.Contains(drivers, "docker")) {
+		docker = cmp.Or(m.Settings["DOCKER_HOST"], "unix:///var/run/docker.sock")
+	}
+	if !m.Packaged && strings.HasPrefix(m.Program[strings.LastIndex(m.Program, "/")+1:], "orch") { // a unit may run a wrapper, such as env
+		program = m.Program
+	}
+	if !m.Masked {
+		unit = m.Unit
+	}
+	variables := machine.Assign("dir", m.DataDir, "unit", unit, "program", program, "package", m.Package, "docker", docker,
+		"listed", strings.Join(c.listed[m], " "))
+	out, err := m.Run(ctx, variables+removeScript, nil)
+	if err != nil {
+		return m.Fail(fmt.Errorf("cannot remove orch: %w", err), "mend that, and run orch uninstall again")
+	}
+	left := parseLeftovers(string(out))
+	text := m.Name + ": orch is removed\n"
+	if m.Program == "" && m.Unit == "" && m.Package == "" {
+		text = m.Name + ": orch is not installed\n"
+	}
+	for _, l := range left {
+		text += "  kept: " + output.Clean(l.String()) + "\n"
+	}
+	_, err = fmt.Fprint(c.env.Stdout, text)
+	if slices.ContainsFunc(left, func(l leftover) bool { return l.Kind == "copy" }) {
+		m.Say("to Docker a copy is an unused volume, so docker volume prune --all deletes it")
+	}
+	return err
+}

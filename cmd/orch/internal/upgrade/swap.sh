@@ -1,0 +1,72 @@
+# Restarts the agent as the program $new, and goes back to $old if it does not come up. Without these two it only restarts the agent.
+# A unit of its own runs this script, so that it gets to its end without a connection. It needs nothing of the new program.
+#
+# It writes $result: a line with the outcome and the hundredths of a second for which no agent was up, and then what the new one logged.
+#
+# The limits count from the old agent's stop. Leases of tasks with copies run out after 30 seconds, which leaves 11 for going back.
+stop_limit=600 up_limit=1800 back_limit=6000
+
+now() { read -r up _ </proc/uptime && echo $((${up%.*} * 100 + 1${up#*.} - 100)); }
+passed() { [ $(($(now) - began)) -ge "$1" ]; }
+property() { systemctl show orch.service -p "$1" | sed "s/^$1=//"; }
+# A unit that the agent wants, such as the one that waits for the network, could take minutes.
+job() { systemctl --no-block --job-mode=ignore-dependencies "$1" orch.service; }
+
+# stop ends the agent, and kills it once the time $1 has passed. Tasks of the driver process are in the same unit, and go on.
+stop() {
+	job stop
+	until case $(property ActiveState) in inactive | failed) ;; *) false ;; esac do
+		pid=$(property MainPID)
+		if passed "$1" && [ "$pid" != 0 ]; then kill -KILL "$pid"; fi
+		! passed $(($1 + 500)) || break # the kernel does not let it go
+		sleep 0.05
+	done
+	systemctl reset-failed orch.service 2>/dev/null
+}
+
+# start starts the agent, and asks it through the program $1 until it is up, ends, or the time $2 has passed. It sets $outcome.
+start() {
+	job start
+	first=0
+	until passed "$2"; do
+		pid=$(property MainPID)
+		[ "$first" != 0 ] || first=$pid
+		outcome=ended
+		if [ "$pid" != "$first" ] || [ "$(property SubState)" = auto-restart ]; then return 1; fi
+		if [ "$pid" = 0 ] && [ -z "$(systemctl list-jobs --no-legend orch.service)" ] && [ "$(property MainPID)" = 0 ]; then return 1; fi
+		outcome=up
+		case $(timeout -s KILL 1 "$1" nodes --format '{{if .Self}}{{.Status}}{{end}}' 2>/dev/null | tr -d '\n') in
+		ready | draining | drained) [ "$(property ActiveState)" != active ] || return 0 ;;
+		esac
+		sleep 0.2
+	done
+	outcome=late
+	return 1
+}
+
+finish() {
+	echo "$1 $(($(now) - began))" | tee "$result.new"
+	[ -z "$until" ] || journalctl --unit orch.service --since "@$since" --until "@$until" --output cat --no-pager --quiet | tail -n 6 >>"$result.new"
+	mv -f "$result.new" "$result"
+	exit 0
+}
+
+since= until= began=$(now)
+if [ -n "$new" ]; then mv -f "$new" "$orch" || finish unchanged; fi
+began=$(now)
+stop $stop_limit
+since=$(date +%s.%6N)
+start "${old:-$orch}" $up_limit && finish up
+failure=$outcome
+if [ -z "$old" ]; then # a program of a package has nothing to go back to, and gets more time
+	[ "$failure" = ended ] || { start "$orch" $back_limit && finish up; }
+	until=$(date +%s.%6N)
+	finish down
+fi
+until=$(date +%s.%6N)
+# The name of the old file stays, and a link needs no room on the disk.
+ln -f "$old" "$new" && mv -f "$new" "$orch"
+stop 0
+start "$old" $back_limit && finish "$failure"
+until=$(date +%s.%6N)
+finish down
