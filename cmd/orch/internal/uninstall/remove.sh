@@ -52,7 +52,7 @@ if [ -n "$docker" ]; then
 		done
 		if docker volume inspect orch-engine >/dev/null 2>&1; then
 			if [ -n "$volumes" ] || ! docker volume rm orch-engine >/dev/null 2>&1; then
-				keep id orch-engine "(a volume by which the cluster knows these, if the machine joins again)"
+				keep marker orch-engine "(a volume with an id, by which the cluster knows the volumes here if the machine joins again)"
 			fi
 		fi
 	fi

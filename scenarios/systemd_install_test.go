@@ -1,0 +1,386 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
+	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+)
+
+// A fleet is a laptop that has orch, and three servers that have only Docker and the image tiny.
+type fleet struct {
+	laptop, first, second, third *systemdtest.Machine
+	servers                      []*systemdtest.Machine
+}
+
+// allServers are the servers of a fleet as arguments. The second one is reached as a user who needs sudo.
+const allServers = "root@first admin@second root@third"
+
+func bootFleet(t testing.TB, n *systemdtest.Network) *fleet {
+	t.Helper()
+	program, err := orchBinary()
+	must(t, err)
+	servers, tiny := n.Boot(t, "first", "second", "third"), dockertest.Program(t)
+	for _, m := range servers {
+		must(t, tinyimage.Import(t.Context(), m.DockerHost(), "tiny", tiny))
+	}
+	n.Laptop.Copy(t, program, "/usr/local/bin/orch")
+	n.Laptop.Write(t, "/root/shop/compose.yaml", `services:
+  web:
+    image: tiny
+    command: [serve, "80"]
+    ports: ["8080:80"]
+    restart: always
+    deploy: {replicas: 3}
+`)
+	return &fleet{n.Laptop, servers[0], servers[1], servers[2], servers}
+}
+
+// onAll runs a line on each server, and returns all that it has printed.
+func (f *fleet) onAll(t testing.TB, line string) (out string) {
+	t.Helper()
+	for _, m := range f.servers {
+		out += m.Name + ": " + m.Must(t, line) + "\n"
+	}
+	return out
+}
+
+// serveShop makes a cluster of the bare servers and deploys a Compose file, by two commands. It returns when each server answers.
+func (f *fleet) serveShop(t testing.TB) {
+	t.Helper()
+	if got, want := f.laptop.Must(t, "orch install "+allServers), "the cluster has 3 nodes: first, second, third"; got != want {
+		t.Fatalf("orch install: got %q, want %q", got, want)
+	}
+	f.laptop.Must(t, "cd shop && ORCH_API=ssh://root@first orch deploy")
+	for _, m := range f.servers {
+		f.laptop.Await(t, "curl -sm 5 -o /dev/null -w '%{http_code}' http://"+m.Name+":8080/200", "200")
+	}
+}
+
+// exitsWith runs a line that has to end with that code, and to say the words on one of its streams.
+func exitsWith(t *testing.T, m *systemdtest.Machine, line string, code int, words ...string) string {
+	t.Helper()
+	r := m.Run(t, line)
+	if r.Code != code {
+		t.Fatalf("%s: got exit code %d, want %d", line, r.Code, code)
+	}
+	says(t, line, r.Stdout+r.Stderr, words...)
+	return r.Stdout + r.Stderr
+}
+
+// stays fails the test if a line prints something else on any server after do than before.
+func (f *fleet) stays(t *testing.T, line string, do func()) {
+	t.Helper()
+	before := f.onAll(t, line)
+	do()
+	if after := f.onAll(t, line); after != before {
+		t.Errorf("%s: got\n%swant as before\n%s", line, after, before)
+	}
+}
+
+// Lines that describe a server.
+const (
+	// tracesOfOrch lists the files, units, processes and objects of Docker that orch has there, other than volumes.
+	tracesOfOrch = `find /usr/local/bin /usr/bin /etc /var/lib /run -maxdepth 4 -name 'orch*' -not -path '/var/lib/docker/*'
+systemctl list-units --all --no-legend 'orch*'; grep -lx orch /proc/[0-9]*/comm 2>/dev/null
+docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}' | grep orch; docker image ls -q 'orch*'; true`
+	agentProcess = "systemctl show orch -p MainPID"
+	// taskProcesses changes if any task stops or starts.
+	taskProcesses = "docker inspect --format '{{.Name}} {{.State.Pid}} {{.State.StartedAt}}' $(docker ps -aq --filter label=orch.task) | sort"
+)
+
+// inTurn runs subtests that build on each other, until one fails.
+type inTurn struct{ t *testing.T }
+
+func (s inTurn) run(name string, f func(*testing.T)) {
+	s.t.Helper()
+	if !s.t.Run(name, f) {
+		s.t.FailNow()
+	}
+}
+
+// TestInstallAndUninstall takes three bare servers to a cluster, and back.
+func TestInstallAndUninstall(t *testing.T) {
+	parallelLong(t)
+	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
+	steps.run("a failed check changes nothing", f.failChecks)
+	steps.run("another cluster is refused", f.refuseOtherCluster)
+	steps.run("two commands serve a Compose file", func(t *testing.T) {
+		f.serveShop(t)
+		if got := f.onAll(t, `journalctl | grep -c orch-join- || true`); strings.Count(got, ": 0\n") != 3 {
+			t.Errorf("lines of the journals, where sudo logs command lines, with a token: got\n%swant none", got)
+		}
+	})
+	steps.run("a second run changes nothing", func(t *testing.T) {
+		f.stays(t, agentProcess+"; stat -c %i /usr/local/bin/orch /etc/systemd/system/orch.service", func() {
+			exitsWith(t, f.laptop, "orch install --dry-run "+allServers, 0, "root@third would stay as it is")
+			exitsWith(t, f.laptop, "orch install "+allServers, 0, "the cluster has 3 nodes")
+		})
+	})
+	steps.run("a machine that cannot leave keeps all", func(t *testing.T) {
+		f.third.Must(t, "orch run --name only --constraint node.name==third tiny sleep")
+		exitsWith(t, f.laptop, "orch uninstall --timeout 1s root@third", 1, "it has not left its cluster", "only.0")
+		f.third.Must(t, "test -f /var/lib/orch/secret && orch node resume self && orch rm only")
+		f.third.Must(t, "systemctl stop orch")
+		exitsWith(t, f.laptop, "orch uninstall root@third", 4, "its agent does not run", "nothing was changed")
+		exitsWith(t, f.laptop, "orch install "+allServers, 0, "root@third: starting the agent")
+	})
+	steps.run("a machine goes", func(t *testing.T) {
+		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
+		exitsWith(t, f.laptop, "orch uninstall root@third", 0, "root@third: orch is removed")
+		f.third.Await(t, tracesOfOrch+"; docker volume ls -q --filter name=orch", `^orch-engine\n$`) // the volume notes is still there
+		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes -q", `^running\nrunning\nrunning\nfirst\nsecond\n$`)
+	})
+	steps.run("a member adds a machine after a break", func(t *testing.T) {
+		f.first.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/ && orch systemd | ssh third 'cat >/etc/systemd/system/orch.service'")
+		exitsWith(t, f.first, "orch install --env ORCH_LABEL=zone=b root@third", 0, "the cluster has 3 nodes")
+		exitsWith(t, f.first, "orch nodes --format '{{.Name}}:{{.Labels.zone}}'", 0, "third:b")
+	})
+	steps.run("the whole cluster goes, and its data stay", f.endCluster)
+}
+
+func (f *fleet) failChecks(t *testing.T) {
+	f.stays(t, tracesOfOrch, func() {
+		exitsWith(t, f.laptop, "orch install root@first guest@second", 1, "guest@second: ", "sudo without a password")
+		exitsWith(t, f.laptop, "orch install root@first root@second:2222", 7, "ssh ssh://root@second:2222")
+		exitsWith(t, f.laptop, "orch install root@first root@"+f.first.Addr, 4, "the same machine as root@first")
+
+		f.first.Copy(t, dockertest.Program(t), "/opt/tiny")
+		f.first.Must(t, "systemd-run --unit squatter /opt/tiny listen 7072")
+		f.first.Await(t, "ss -Hltn 'sport = 7072'", "7072")
+		f.second.Must(t, "mv /run/docker.sock /run/away.sock")
+		f.third.Must(t, `printf '#!/bin/sh\nexec /usr/bin/date -d "+5 minutes" "$@"\n' >/usr/local/sbin/date && chmod +x /usr/local/sbin/date`)
+		exitsWith(t, f.laptop, "orch install "+allServers, 4, "nothing was changed",
+			"root@first: port 7072/tcp is in use", "admin@second: Docker does not answer", "ahead of that of root@first")
+		f.first.Must(t, "systemctl stop squatter")
+		f.second.Must(t, "mv /run/away.sock /run/docker.sock")
+		f.third.Must(t, "rm /usr/local/sbin/date")
+
+		const rule = " INPUT -p tcp --dport 7071 -j REJECT --reject-with icmp-host-prohibited"
+		f.third.Must(t, "iptables -A"+rule)
+		exitsWith(t, f.laptop, "orch install "+allServers, 4, "root@third: root@first does not reach it at "+f.third.Addr+":7071\n")
+		f.third.Must(t, "iptables -D"+rule)
+	})
+}
+
+func (f *fleet) refuseOtherCluster(t *testing.T) {
+	f.laptop.Must(t, "orch install root@third admin@second")
+	f.stays(t, agentProcess+"; ls /usr/local/bin; orch nodes -q 2>&1; true", func() {
+		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "root@third: it is a member of another cluster, with second")
+	})
+	f.laptop.Must(t, "orch uninstall admin@second")
+	f.third.Must(t, "orch run --name notes -v notes:/data tiny count /data/lines sleep")
+	f.third.Await(t, "orch logs notes", "1")
+	f.stays(t, agentProcess, func() {
+		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "it is a cluster of its own, with 1 job")
+		exitsWith(t, f.third, "orch uninstall", 2, "third is the last member", "orch cluster backup FILE", "--yes")
+		exitsWith(t, f.third, "echo n | script -qec 'orch uninstall' /dev/null", 4, "orch cluster backup FILE", "[y/N]")
+	})
+	f.third.Write(t, "/var/lib/orch/backup", "of a person")
+	exitsWith(t, f.third, "echo y | script -qec 'orch uninstall' /dev/null", 0,
+		"kept: volume notes, in /var/lib/docker/volumes/notes/_data", "kept: file /var/lib/orch/backup")
+	f.third.Must(t, "test -s /var/lib/docker/volumes/notes/_data/lines && rm /var/lib/orch/backup && rmdir /var/lib/orch")
+}
+
+// runDatabase runs a task that writes to a volume on first, and returns when both other servers have a copy of it.
+func (f *fleet) runDatabase(t *testing.T) {
+	t.Helper()
+	f.first.Must(t, "orch node cordon second && orch node cordon third")
+	f.first.Must(t, "orch run --name db -v data:/data --copies 2 --copy-every 5s --failover-after 1m tiny rows /data/rows")
+	f.first.Must(t, "orch node resume second && orch node resume third")
+	f.awaitCopies(t)
+}
+
+// awaitCopies returns when both copies of the volume of runDatabase show a moment that is not past yet.
+func (f *fleet) awaitCopies(t *testing.T) {
+	t.Helper()
+	line := fmt.Sprintf("orch volume ls --format '{{if .Shows}}{{gt .Shows.Unix %d}}{{end}}' | grep -c true", time.Now().Unix())
+	f.first.Await(t, line, "^2")
+}
+
+func (f *fleet) endCluster(t *testing.T) {
+	f.runDatabase(t)
+	out := exitsWith(t, f.laptop, "orch uninstall --yes "+allServers, 0, "first, second, third are the last members",
+		"root@first: orch is removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data\n")
+	const kept = "kept: copy of volume data with its history, in /var/lib/docker/volumes/data/orch-copy\n"
+	if got := strings.Count(out, kept); got != 2 {
+		t.Errorf("got %d lines %q, want 2", got, kept)
+	}
+	for _, m := range f.servers {
+		m.Await(t, tracesOfOrch, `^$`)
+		m.Must(t, "find /var/lib/docker/volumes/data -type f -size +0 | grep -E '_data/rows|orch-copy/files/'")
+	}
+	exitsWith(t, f.laptop, "orch uninstall root@first", 0, "orch is not installed", "kept: volume data")
+}
+
+// BenchmarkInstall reports the time from three bare servers until each serves a Compose file (s/cluster).
+func BenchmarkInstall(b *testing.B) {
+	var took time.Duration
+	for b.Loop() {
+		f := bootFleet(b, systemdtest.New(b))
+		began := time.Now()
+		f.serveShop(b)
+		took += time.Since(began)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(took.Seconds()/float64(b.N), "s/cluster")
+}
+
+// TestUpgradeOverSSH upgrades three servers from the third release, while a task writes to a volume with copies and a client asks a
+// service. No task stops, whatever the new program or the connection does.
+func TestUpgradeOverSSH(t *testing.T) {
+	parallelLong(t)
+	old := buildRelease(t, thirdRelease)
+	failing, err := build("failing", "./testdata/failing")
+	must(t, err)
+	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
+	f.installByHand(t, old)
+	f.packProgram(t, "old", old)
+	f.packProgram(t, "failing", failing)
+	f.laptop.Must(t, "scp /usr/local/bin/orch first:/opt/orch")
+	f.laptop.Must(t, "ssh first mkdir shop && scp shop/compose.yaml first:shop/ && ssh first 'cd shop && orch deploy'")
+	f.runDatabase(t)
+	f.first.Await(t, "ls /var/lib/orch/warden", "[0-9a-f]{64}") // the task has a lease
+	answers := f.keepAsking(t)
+	f.stays(t, taskProcesses+"; cat /etc/systemd/system/orch.service | sha256sum", func() {
+		steps.run("a program that does not run is not used", func(t *testing.T) {
+			f.first.Write(t, "/opt/failure", "always")
+			f.stays(t, agentProcess+"; ls /usr/local/bin", func() {
+				exitsWith(t, f.laptop, "orch upgrade --from failing "+allServers, 1, "root@first: cannot send the program", "it does not run there")
+			})
+		})
+		steps.run("an agent that exits with 2 is taken back", func(t *testing.T) {
+			f.takeBack(t, "exit", "", "the new agent has ended at its start", "failing on purpose")
+		})
+		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
+			f.takeBack(t, "hang", "kill -KILL $(cat /proc/$upgrade/task/*/children)", "the new agent was not ready in time", "the connection broke")
+		})
+		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
+		steps.run("the third release starts on what this one has stored", func(t *testing.T) {
+			f.awaitCopies(t)
+			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.1.0-dev")
+			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
+				"second runs orch 0.1.0-dev", "these members were not given, and keep their version: first, third")
+			f.awaitCopies(t)
+		})
+	})
+	if answers() == 0 {
+		t.Error("the service has answered no request during the upgrades")
+	}
+	steps.run("a program of a package is only restarted", f.restartPackaged)
+}
+
+// installByHand makes a cluster of the servers with a program, as the manual of the third release says.
+func (f *fleet) installByHand(t *testing.T, program string) {
+	t.Helper()
+	for _, m := range f.servers {
+		m.Copy(t, program, "/usr/local/bin/orch")
+		m.Must(t, "orch systemd >/etc/systemd/system/orch.service && systemctl enable --now orch")
+		m.Await(t, "orch nodes", "ready")
+		if m != f.first {
+			m.Must(t, "ssh first orch token | orch join first --token-file - --join-timeout 1m")
+		}
+	}
+	// The agent of third is asked with a token, at another port.
+	f.third.Must(t, `echo 'ORCH_API="0.0.0.0:7080"' >/etc/orch/env && systemctl restart orch`)
+	f.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
+}
+
+// packProgram makes a directory for --from on the laptop, whose archive has another program.
+func (f *fleet) packProgram(t *testing.T, dir, program string) {
+	t.Helper()
+	f.laptop.Copy(t, program, "/root/"+dir+"/orch")
+	f.laptop.Must(t, fmt.Sprintf(`cd %s && tar -c orch | gzip -1 >"orch_$(orch version --format '{{.Client.Version}}')_linux_%s.tar.gz"`,
+		dir, runtime.GOARCH))
+}
+
+// keepAsking has the laptop ask the service on all servers in turn, until the result is called. That returns how many have answered.
+func (f *fleet) keepAsking(t *testing.T) (answers func() int) {
+	t.Helper()
+	ctx, stop := context.WithCancel(t.Context())
+	var out strings.Builder
+	load := f.laptop.Command(ctx, `while :; do curl -sm 2 --rate 20/s -w '%{http_code}\n' 'http://{first,second,third}:8080/200?[1-10]'; done`)
+	load.Stdout = &out
+	must(t, load.Start())
+	answers = func() int {
+		stop()
+		_ = load.Wait() // it was killed
+		return strings.Count(out.String(), "200\n")
+	}
+	t.Cleanup(func() { answers() })
+	return answers
+}
+
+// duringSwap returns a line that runs orch upgrade with these arguments, and the line then as soon as first is on its own. That line
+// finds the ID of the process in $upgrade.
+func duringSwap(args, then string) string {
+	return "ssh first rm -rf /run/orch-upgrade\norch upgrade " + args + ` & upgrade=$!
+ssh first 'until systemctl is-active --quiet orch-upgrade || ls /run/orch-upgrade/result* >/dev/null 2>&1; do sleep 0.05; done'
+` + then + "\nwait $upgrade"
+}
+
+// takeBack upgrades to a program that fails in that way. First has to be back with its old program in time, and the others untouched.
+func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...string) {
+	f.first.Write(t, "/opt/failure", failure)
+	second := f.second.Must(t, agentProcess)
+	f.stays(t, `sha256sum </usr/local/bin/orch; sha256sum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
+		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopping at root@first")...)
+		gap := append(regexp.MustCompile(`the old one was back after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
+		if seconds, err := strconv.ParseFloat(gap, 64); err != nil || seconds > 30 {
+			t.Errorf("no agent was up for %q seconds, want at most 30", gap)
+		}
+	})
+	if got := f.second.Must(t, agentProcess); got != second {
+		t.Errorf("the agent of second: got %s, want %s as before", got, second)
+	}
+	f.awaitCopies(t)
+}
+
+func (f *fleet) upgradeTwice(t *testing.T) {
+	old := f.first.Must(t, "sha256sum </usr/local/bin/orch")
+	exitsWith(t, f.laptop, duringSwap(allServers, "kill -KILL $(cat /proc/$upgrade/task/*/children) $upgrade"), 128+9)
+	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
+	out := exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (")
+	if want := `(?m)^first runs .* already\nsecond runs .*, and ran 0.1.0-dev.*\nthird runs .*, and ran`; !regexp.MustCompile(want).MatchString(out) {
+		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
+	}
+	f.first.Await(t, "orch nodes --format '{{.Version}}'", "^("+regexp.QuoteMeta(version)+".*\n){3}$")
+	if got, want := f.onAll(t, "sha256sum </usr/local/bin/orch.old"), old+"\n"; strings.Count(got, want) != 3 {
+		t.Errorf("the old programs: got\n%swant each %s", got, want)
+	}
+	f.stays(t, agentProcess, func() { f.laptop.Must(t, "orch upgrade "+allServers) })
+}
+
+// makePackage installs a package orch with a version ($1), whose program differs from /opt/orch by that version at its end.
+const makePackage = `set -e
+mkdir -p p/DEBIAN p/usr/bin p/usr/lib/systemd/system
+printf 'Package: orch\nVersion: %s\nArchitecture: all\nMaintainer: orch\nDescription: orch\n' "$1" >p/DEBIAN/control
+{ cat /opt/orch; echo "$1"; } >p/usr/bin/orch && chmod +x p/usr/bin/orch
+/opt/orch systemd --binary /usr/bin/orch >p/usr/lib/systemd/system/orch.service
+dpkg-deb -Znone --build p orch.deb && dpkg --install orch.deb && systemctl daemon-reload`
+
+func (f *fleet) restartPackaged(t *testing.T) {
+	f.laptop.Must(t, "scp /usr/local/bin/orch third:/opt/orch")
+	f.third.Must(t, "set -- 1; "+makePackage)
+	exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "/etc/systemd/system/orch.service hides the unit of the package")
+	f.laptop.Must(t, "orch uninstall root@third")
+	f.third.Await(t, tracesOfOrch+"; dpkg-query -W orch 2>/dev/null; true", `^$`)
+
+	f.third.Must(t, "set -- 1; "+makePackage)
+	f.laptop.Must(t, "orch install root@first root@third")
+	f.third.Must(t, "set -- 2; "+makePackage)
+	f.stays(t, "ls /usr/local/bin /usr/bin/orch* /etc/systemd/system/orch* 2>&1; true", func() {
+		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "the agent is ready after")
+		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "that of its package, already")
+	})
+	f.third.Must(t, "cmp p/usr/bin/orch /usr/bin/orch && cmp /usr/bin/orch /proc/$(systemctl show orch -p MainPID --value)/exe")
+	f.third.Must(t, "test ! -e /usr/local/bin/orch && test ! -e /etc/systemd/system/orch.service")
+}

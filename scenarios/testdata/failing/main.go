@@ -1,0 +1,28 @@
+// Command failing stands for a release of orch whose agent does not come up. Its other commands are those of /opt/orch.
+//
+// The file /opt/failure says how it fails: "exit" ends the agent with code 2, "hang" makes it ignore SIGTERM and never answer, and
+// "always" ends every command with code 2.
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+)
+
+func main() {
+	how, _ := os.ReadFile("/opt/failure") // without it nothing fails
+	switch start := slices.Contains(os.Args, "start"); {
+	case string(how) == "always", string(how) == "exit" && start:
+		fmt.Fprintln(os.Stderr, "failing on purpose")
+		os.Exit(2)
+	case string(how) == "hang" && start:
+		signals := make(chan os.Signal, 1)
+		for signal.Notify(signals, syscall.SIGTERM); ; {
+			<-signals
+		}
+	}
+	panic(syscall.Exec("/opt/orch", os.Args, os.Environ()))
+}
