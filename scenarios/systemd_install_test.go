@@ -94,7 +94,7 @@ systemctl list-units --all --no-legend 'orch*'; grep -lx orch /proc/[0-9]*/comm 
 docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}' | grep orch; docker image ls -q 'orch*'; true`
 	agentProcess = "systemctl show orch -p MainPID"
 	// taskProcesses changes if any task stops or starts.
-	taskProcesses = "docker inspect --format '{{.Name}} {{.State.Pid}} {{.State.StartedAt}}' $(docker ps -aq --filter label=orch.task) | sort"
+	taskProcesses = "docker inspect -f '{{.Name}} {{.State.Pid}} {{.State.StartedAt}}' $(docker ps -aq -f label=orch.task) | sort"
 )
 
 // inTurn runs subtests that build on each other, until one fails.
@@ -133,16 +133,25 @@ func TestInstallAndUninstall(t *testing.T) {
 		exitsWith(t, f.laptop, "orch uninstall root@third", 4, "its agent does not run", "nothing was changed")
 		exitsWith(t, f.laptop, "orch install "+allServers, 0, "root@third: starting the agent")
 	})
+	var gone time.Time // when third was uninstalled
 	steps.run("a machine goes", func(t *testing.T) {
 		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
-		exitsWith(t, f.laptop, "orch uninstall root@third", 0, "root@third: orch is removed")
-		f.third.Await(t, tracesOfOrch+"; docker volume ls -q --filter name=orch", `^orch-engine\n$`) // the volume notes is still there
-		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes -q", `^running\nrunning\nrunning\nfirst\nsecond\n$`)
+		f.runDatabase(t)
+		gone = time.Now()
+		exitsWith(t, f.laptop, "orch uninstall root@third", 0, "root@third: orch is removed", "kept: copy of volume data")
+		f.third.Await(t, tracesOfOrch+"; docker volume ls -q --filter name=orch", `^orch-engine\n$`)
+		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes --format '{{.Name}}'",
+			`^running\nrunning\nrunning\nfirst\nsecond\n$`)
 	})
 	steps.run("a member adds a machine after a break", func(t *testing.T) {
 		f.first.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/ && orch systemd | ssh third 'cat >/etc/systemd/system/orch.service'")
 		exitsWith(t, f.first, "orch install --env ORCH_LABEL=zone=b root@third", 0, "the cluster has 3 nodes")
 		exitsWith(t, f.first, "orch nodes --format '{{.Name}}:{{.Labels.zone}}'", 0, "third:b")
+		f.awaitCopies(t)
+		const oldest = `orch volume inspect data --format '{{if eq .NodeName "third"}}{{(index .Past 0).Unix}}{{end}}'`
+		if got, err := strconv.ParseInt(f.first.Must(t, oldest), 10, 64); err != nil || got > gone.Unix() {
+			t.Errorf("the oldest moment of the copy on third: got %d, %v, want one up to %d, when it has left", got, err, gone.Unix())
+		}
 	})
 	steps.run("the whole cluster goes, and its data stay", f.endCluster)
 }
@@ -157,7 +166,7 @@ func (f *fleet) failChecks(t *testing.T) {
 		f.first.Must(t, "systemd-run --unit squatter /opt/tiny listen 7072")
 		f.first.Await(t, "ss -Hltn 'sport = 7072'", "7072")
 		f.second.Must(t, "mv /run/docker.sock /run/away.sock")
-		f.third.Must(t, `printf '#!/bin/sh\nexec /usr/bin/date -d "+5 minutes" "$@"\n' >/usr/local/sbin/date && chmod +x /usr/local/sbin/date`)
+		f.third.Must(t, `printf '#!/bin/sh\nexec /usr/bin/date -d "+5 minutes" "$@"\n' | install /dev/stdin /usr/local/sbin/date`)
 		exitsWith(t, f.laptop, "orch install "+allServers, 4, "nothing was changed",
 			"root@first: port 7072/tcp is in use", "admin@second: Docker does not answer", "ahead of that of root@first")
 		f.first.Must(t, "systemctl stop squatter")
@@ -194,7 +203,7 @@ func (f *fleet) refuseOtherCluster(t *testing.T) {
 func (f *fleet) runDatabase(t *testing.T) {
 	t.Helper()
 	f.first.Must(t, "orch node cordon second && orch node cordon third")
-	f.first.Must(t, "orch run --name db -v data:/data --copies 2 --copy-every 5s --failover-after 1m tiny rows /data/rows")
+	f.first.Must(t, "orch run --name db -v data:/data --copies 2 --copy-every 10s --failover-after 1m tiny rows /data/rows")
 	f.first.Must(t, "orch node resume second && orch node resume third")
 	f.awaitCopies(t)
 }
@@ -207,7 +216,6 @@ func (f *fleet) awaitCopies(t *testing.T) {
 }
 
 func (f *fleet) endCluster(t *testing.T) {
-	f.runDatabase(t)
 	out := exitsWith(t, f.laptop, "orch uninstall --yes "+allServers, 0, "first, second, third are the last members",
 		"root@first: orch is removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data\n")
 	const kept = "kept: copy of volume data with its history, in /var/lib/docker/volumes/data/orch-copy\n"
@@ -254,14 +262,18 @@ func TestUpgradeOverSSH(t *testing.T) {
 		steps.run("a program that does not run is not used", func(t *testing.T) {
 			f.first.Write(t, "/opt/failure", "always")
 			f.stays(t, agentProcess+"; ls /usr/local/bin", func() {
-				exitsWith(t, f.laptop, "orch upgrade --from failing "+allServers, 1, "root@first: cannot send the program", "it does not run there")
+				exitsWith(t, f.laptop, "orch upgrade --from failing "+allServers, 1, "cannot send the program", "it does not run there")
 			})
 		})
 		steps.run("an agent that exits with 2 is taken back", func(t *testing.T) {
-			f.takeBack(t, "exit", "", "the new agent has ended at its start", "failing on purpose")
+			f.takeBack(t, "exit", "", "the new agent has ended", "failing on purpose")
 		})
 		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
-			f.takeBack(t, "hang", "kill -KILL $(cat /proc/$upgrade/task/*/children)", "the new agent was not ready in time", "the connection broke")
+			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "the connection broke")
+		})
+		steps.run("an agent that dies when it is ready is taken back", func(t *testing.T) {
+			f.takeBack(t, "crash", "", "the new agent has ended", "crashing on purpose")
+			f.awaitCopies(t)
 		})
 		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
 		steps.run("the third release starts on what this one has stored", func(t *testing.T) {
@@ -307,7 +319,8 @@ func (f *fleet) keepAsking(t *testing.T) (answers func() int) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	var out strings.Builder
-	load := f.laptop.Command(ctx, `while :; do curl -sm 2 --rate 20/s -w '%{http_code}\n' 'http://{first,second,third}:8080/200?[1-10]'; done`)
+	const round = `curl -sm 2 --rate 20/s -w '%{http_code}\n' 'http://{first,second,third}:8080/200?[1-10]'`
+	load := f.laptop.Command(ctx, "while :; do "+round+"; done")
 	load.Stdout = &out
 	must(t, load.Start())
 	answers = func() int {
@@ -327,6 +340,9 @@ ssh first 'until systemctl is-active --quiet orch-upgrade || ls /run/orch-upgrad
 ` + then + "\nwait $upgrade"
 }
 
+// killSSH is a line for duringSwap that breaks the connection of orch upgrade.
+const killSSH = "kill -KILL $(cat /proc/$upgrade/task/*/children)"
+
 // takeBack upgrades to a program that fails in that way. First has to be back with its old program in time, and the others untouched.
 func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...string) {
 	f.first.Write(t, "/opt/failure", failure)
@@ -341,15 +357,15 @@ func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...strin
 	if got := f.second.Must(t, agentProcess); got != second {
 		t.Errorf("the agent of second: got %s, want %s as before", got, second)
 	}
-	f.awaitCopies(t)
 }
 
 func (f *fleet) upgradeTwice(t *testing.T) {
 	old := f.first.Must(t, "sha256sum </usr/local/bin/orch")
-	exitsWith(t, f.laptop, duringSwap(allServers, "kill -KILL $(cat /proc/$upgrade/task/*/children) $upgrade"), 128+9)
+	exitsWith(t, f.laptop, duringSwap(allServers, killSSH+" $upgrade"), 128+9)
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
 	out := exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (")
-	if want := `(?m)^first runs .* already\nsecond runs .*, and ran 0.1.0-dev.*\nthird runs .*, and ran`; !regexp.MustCompile(want).MatchString(out) {
+	const want = `(?m)^first runs .* already\nsecond runs .*, and ran 0.1.0-dev.*\nthird runs .*, and ran`
+	if !regexp.MustCompile(want).MatchString(out) {
 		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
 	}
 	f.first.Await(t, "orch nodes --format '{{.Version}}'", "^("+regexp.QuoteMeta(version)+".*\n){3}$")
@@ -378,7 +394,7 @@ func (f *fleet) restartPackaged(t *testing.T) {
 	f.laptop.Must(t, "orch install root@first root@third")
 	f.third.Must(t, "set -- 2; "+makePackage)
 	f.stays(t, "ls /usr/local/bin /usr/bin/orch* /etc/systemd/system/orch* 2>&1; true", func() {
-		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "the agent is ready after")
+		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "the agent was ready after")
 		exitsWith(t, f.laptop, "orch upgrade root@third", 0, "that of its package, already")
 	})
 	f.third.Must(t, "cmp p/usr/bin/orch /usr/bin/orch && cmp /usr/bin/orch /proc/$(systemctl show orch -p MainPID --value)/exe")

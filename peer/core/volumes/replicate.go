@@ -157,12 +157,18 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 // AcceptsReplica reports whether this node should accept replication of a volume from another node: the table has to name this engine as
 // a replica, and the sender as the primary. Otherwise a late message could bring a removed replica back, or an old primary could
 // overwrite newer data. It also returns the incarnation that the engine should store with the replica.
+//
+// A node that is not ready accepts none. An update converts a replica of an earlier release, and an upgrade goes back to that release
+// if the node does not become ready.
 func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) (incarnation int64, ok bool) {
 	own, primary := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[volume])
 	if m.bug.AcceptsAnyReplica() {
 		return 1, true
 	}
-	if primary == nil || !m.index.HasReplica(volume, m.engine) || m.host.World(now).Node(from).Engine() != primary.Key.Engine {
+	if primary == nil || !m.index.HasReplica(volume, m.engine) {
+		return 0, false
+	}
+	if w := m.host.World(now); w.NotReady != nil || w.Node(from).Engine() != primary.Key.Engine {
 		return 0, false
 	}
 	return own.Incarnation, true

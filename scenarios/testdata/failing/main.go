@@ -1,12 +1,13 @@
 // Command failing stands for a release of orch whose agent does not come up. Its other commands are those of /opt/orch.
 //
-// The file /opt/failure says how it fails: "exit" ends the agent with code 2, "hang" makes it ignore SIGTERM and never answer, and
-// "always" ends every command with code 2.
+// The file /opt/failure says how it fails: "exit" ends the agent with code 2, "hang" makes it ignore SIGTERM and never answer,
+// "crash" kills it a moment after it has become ready, and "always" ends every command with code 2.
 package main
 
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"slices"
 	"syscall"
@@ -18,6 +19,14 @@ func main() {
 	case string(how) == "always", string(how) == "exit" && start:
 		fmt.Fprintln(os.Stderr, "failing on purpose")
 		os.Exit(2)
+	case string(how) == "crash" && start:
+		const script = `until /opt/orch nodes --format '{{.Self}} {{.Status}}' | grep -q 'true ready'; do sleep 0.1; done
+sleep 0.5; echo crashing on purpose >&2; kill -9 $PPID`
+		killer := exec.Command("sh", "-c", script)
+		killer.Stderr = os.Stderr
+		if err := killer.Start(); err != nil {
+			panic(err)
+		}
 	case string(how) == "hang" && start:
 		signals := make(chan os.Signal, 1)
 		for signal.Notify(signals, syscall.SIGTERM); ; {

@@ -219,7 +219,8 @@ func (c *command) probe(ctx context.Context, from, to *machine.Machine) error {
 	script := probeScript
 	for _, a := range addresses {
 		for _, port := range ports {
-			script += fmt.Sprintf("probe %s %d %s &\n", ssh.Quote(a.String()), port, ssh.Quote(netip.AddrPortFrom(a, uint16(port)).String()))
+			at := netip.AddrPortFrom(a, uint16(port))
+			script += fmt.Sprintf("probe %s %d %s &\n", ssh.Quote(a.String()), port, ssh.Quote(at.String()))
 		}
 	}
 	out, err := from.Run(ctx, script+"wait", nil)
@@ -325,7 +326,8 @@ func (c *command) start(ctx context.Context, m *machine.Machine) error {
 		if p.Start {
 			keys, lines = append(keys, key), lines+key+"="+c.settings[key]+"\n"
 		} else if m.Settings[key] != c.settings[key] {
-			m.Say("warning: its agent runs already, and does not get %s: write it into %s there, and restart the agent", key, machine.SettingsPath)
+			m.Say("warning: its agent runs already, and does not get %s: write it into %s there, and restart the agent",
+				key, machine.SettingsPath)
 		}
 	}
 	if m.Settings = effective(m.Facts, c.settings); p.Start {

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -34,7 +35,9 @@ type plan struct {
 // and may be the candidate. Settings are those that the user has given.
 func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, cli.ErrorList) {
 	if c.OS != "linux" || c.Arch != "amd64" && c.Arch != "arm64" {
-		return plan{}, cli.ErrorList{machine.Refuse(c.Name, "leave it out", "it is %s/%s, and a node needs Linux on amd64 or arm64", c.OS, c.Arch)}
+		return plan{}, cli.ErrorList{
+			machine.Refuse(c.Name, "leave it out", "it is %s/%s, and a node needs Linux on amd64 or arm64", c.OS, c.Arch),
+		}
 	}
 	p := plan{
 		// A program that has run on these data stays: to replace it is an upgrade.
@@ -46,14 +49,17 @@ func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, c
 	settings = effective(c.Facts, settings)
 	problems := slices.Concat(checkSystem(c.Facts), checkDocker(c.Facts, settings), checkCluster(c, seed, settings))
 	if skew := c.Ahead - seed.Ahead; p.Join && skew.Abs() > maxSkew {
+		way := "ahead of"
+		if skew < 0 {
+			way = "behind"
+		}
 		problems = append(problems, machine.Refuse(c.Name, "set the clocks of both: timedatectl set-ntp true",
-			"its clock is %s %s that of %s", output.Span(skew.Abs()), map[bool]string{true: "ahead of", false: "behind"}[skew > 0], seed.Name))
+			"its clock is %s %s that of %s", output.Span(skew.Abs()), way, seed.Name))
 	}
 	for _, port := range settings.Ports() {
 		if p.Start && slices.Contains(c.Listens, port) {
-			problems = append(problems, machine.Refuse(c.Name,
-				fmt.Sprintf("ss -lnp 'sport = %d' there names the program: end it, or choose other ports with --env ORCH_PORTS=BASE", port.Number),
-				"port %s is in use", port))
+			const hint = "ss -lntup 'sport = %d' there names the program: end it, or choose other ports with --env ORCH_PORTS=BASE"
+			problems = append(problems, machine.Refuse(c.Name, fmt.Sprintf(hint, port.Number), "port %s is in use", port))
 		}
 	}
 	return p, problems
@@ -140,7 +146,7 @@ func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) cl
 func addressesOf(f, from machine.Facts, given machine.Settings) (found []netip.Addr) {
 	settings := effective(f, given)
 	found = slices.Clone(f.Addresses)
-	if chosen := settings["ORCH_ADVERTISE"] + settings["ORCH_BIND"]; chosen != "" {
+	if chosen := cmp.Or(settings["ORCH_ADVERTISE"], settings["ORCH_BIND"]); chosen != "" {
 		a, err := netip.ParseAddr(chosen)
 		if err != nil {
 			a = f.Interfaces[chosen]

@@ -42,7 +42,6 @@ type Facts struct {
 	Package  string // what has installed the package orch: "dpkg", "rpm" or ""
 	Program  string // the file that the unit runs or, without a unit, would run; "" if it does not exist
 	Packaged bool   // Program belongs to the package
-	Digest   string // the SHA-256 of Program
 	Unit     string // the file of the unit, or ""
 	Masked   bool
 	Command  string // the command line in the unit
@@ -51,7 +50,6 @@ type Facts struct {
 	Cluster  string // a hash of the secret in DataDir, and so the same on all members; "" if there is none
 
 	PID     int    // of the agent that systemd runs, or 0
-	Running string // the SHA-256 of the program of that process
 	Agent   *Agent // nil if no agent runs, or it does not answer
 	Silence string // why the agent does not answer
 }
@@ -112,8 +110,8 @@ func (f Facts) HidesPackage() string {
 	if f.Package == "" || f.Packaged || f.Unit != UnitPath {
 		return ""
 	}
-	return fmt.Sprintf("warning: %s hides the unit of the package, and runs %s. To use the package: rm %[1]s %[2]s && "+
-		"systemctl daemon-reload && systemctl reenable orch && systemctl restart orch", UnitPath, cmp.Or(f.Program, ProgramPath))
+	return fmt.Sprintf("warning: %s hides the unit of the package, and runs %s. To use the package: mv %[1]s %[1]s.old && "+
+		"mv %[2]s %[2]s.old && systemctl reenable orch && systemctl restart orch", UnitPath, cmp.Or(f.Program, ProgramPath))
 }
 
 // IsSame reports whether f and o are of one machine. Containers that run systemd may share the boot of their kernel.
@@ -197,10 +195,9 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 	}
 	f.Ahead = time.Unix(clock, 0).Sub(now.Truncate(time.Second))
 	f.Hostname, f.Boot, f.Lacks, f.Systemd = one("hostname"), one("boot"), lines["lacks"], lines["systemd"] != nil
-	f.Package, f.Program, f.Packaged, f.Digest = one("package"), one("program"), lines["packaged"] != nil, one("digest")
+	f.Package, f.Program, f.Packaged, f.Command = one("package"), one("program"), lines["packaged"] != nil, one("command")
 	f.Unit, f.Masked, f.DataDir, f.Cluster = one("unit"), one("load") == "masked", one("dir"), one("cluster")
 	f.PID, _ = strconv.Atoi(one("pid"))
-	f.Running, f.Command = one("running"), one("command")
 	if lines["docker"] != nil {
 		version, rest, _ := strings.Cut(one("docker"), " ")
 		if !strings.Contains(version, ".") { // some releases of docker info print empty fields and succeed if no engine answers

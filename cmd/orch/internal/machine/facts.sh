@@ -6,8 +6,7 @@ echo "boot $(cat /proc/sys/kernel/random/boot_id)"
 for tool in gzip sha256sum timeout; do
 	command -v $tool >/dev/null || echo "lacks $tool"
 done
-property() { systemctl show orch.service -p "$1" 2>/dev/null | sed "s/^$1=//"; }
-digest() { sha256sum <"$1" | cut -d ' ' -f 1; }
+property() { echo "$properties" | sed -n "s/^$1=//p"; }
 owner() {
 	if dpkg-query -S "$1" 2>/dev/null | grep -q '^orch[:,]'; then
 		echo dpkg
@@ -16,14 +15,12 @@ owner() {
 	fi
 }
 
-command= pid=0
+command= properties=
 if [ -d /run/systemd/system ]; then
 	echo systemd
 	while systemctl is-active --quiet orch-upgrade.service; do sleep 1; done # an upgrade whose connection broke
-	echo "unit $(property FragmentPath)"
-	echo "load $(property LoadState)"
-	pid=$(property MainPID)
-	echo "pid $pid"
+	properties=$(systemctl show orch.service -p FragmentPath,LoadState,MainPID,ExecStart,Environment)
+	echo "$properties" | sed -n 's/^FragmentPath=/unit /p; s/^LoadState=/load /p; s/^MainPID=/pid /p'
 	command=$(property ExecStart | sed -n 's/.* argv\[\]=\([^;]*\) ;.*/\1/p' | tail -n 1)
 fi
 settings=$({
@@ -34,23 +31,22 @@ echo "$settings" | sed '/^ORCH_TOKEN=/d; /^$/d; s/^/setting /'
 setting() { echo "$settings" | sed -n "s/^$1=//p" | tail -n 1; }
 echo "command $command" | sed 's/ --token[ =][^ ]*//'
 
-package=$(owner /usr/bin/orch)
+package=
+[ ! -e /usr/bin/orch ] || package=$(owner /usr/bin/orch)
 echo "package $package"
 program=${command%% *}
 [ -n "$program" ] || [ -z "$package" ] || program=/usr/bin/orch
 program=$(readlink -f "${program:-/usr/local/bin/orch}")
 if [ -f "$program" ]; then
 	echo "program $program"
-	echo "digest $(digest "$program")"
-	[ -z "$(owner "$program")" ] || echo packaged
+	[ -z "$package" ] || [ -z "$(owner "$program")" ] || echo packaged
 fi
-[ "${pid:-0}" = 0 ] || echo "running $(digest "/proc/$pid/exe" 2>/dev/null)"
 
 dir=$(echo "$command" | sed -n 's/.* --data-dir[ =]\([^ ]*\).*/\1/p')
 dir=${dir:-$(setting ORCH_DATA_DIR)}
 dir=${dir:-/var/lib/orch}
 echo "dir $dir"
-[ ! -f "$dir/secret" ] || echo "cluster $(digest "$dir/secret")"
+[ ! -f "$dir/secret" ] || echo "cluster $(sha256sum <"$dir/secret" | cut -d ' ' -f 1)"
 
 if command -v docker >/dev/null; then
 	host=$(setting DOCKER_HOST)
@@ -62,12 +58,8 @@ if command -v docker >/dev/null; then
 	fi
 fi
 
-for table in tcp tcp6; do
-	[ ! -f /proc/net/$table ] || sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [0-9A-F:]* 0A .*/listens tcp \1/p' /proc/net/$table
-done
-for table in udp udp6; do
-	[ ! -f /proc/net/$table ] || sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [0-9A-F:]* 07 .*/listens udp \1/p' /proc/net/$table
-done
+sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [0-9A-F:]* 0A .*/listens tcp \1/p' /proc/net/tcp*
+sed -n 's/^ *[0-9]*: [0-9A-F]*:\([0-9A-F]*\) [0-9A-F:]* 07 .*/listens udp \1/p' /proc/net/udp /proc/net/udp[6] 2>/dev/null
 ip -o address show scope global 2>/dev/null | sed -n 's/^[0-9]*: \([^ ]*\) *inet6\? \([^/ ]*\).*/address \1 \2/p'
 ip -o route get 192.0.2.1 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/route \1/p' # a look at the routes, which sends nothing
 echo "clock $(date +%s)"

@@ -26,11 +26,13 @@ func check(all []machine.Facts) cli.ErrorList {
 			refuse("systemctl stop orch there, and run this again", "its agent does not answer: %s", f.Silence)
 		case f.Cluster == "":
 		case f.Unit == "":
-			refuse("run orch leave there while its agent runs, and then this again", "it is a member of a cluster, and systemd does not run its agent")
+			refuse("run orch leave there while its agent runs, and then this again",
+				"it is a member of a cluster, and systemd does not run its agent")
 		case f.PID == 0:
 			refuse("systemctl start orch there, and run this again. "+aside, "it cannot leave its cluster, since its agent does not run")
 		case f.Agent == nil:
-			refuse("journalctl -u orch, there, says why. "+aside, "it cannot leave its cluster, since its agent does not answer: %s", f.Silence)
+			refuse("journalctl -u orch, there, says why. "+aside,
+				"it cannot leave its cluster, since its agent does not answer: %s", f.Silence)
 		case !machine.IsUp(f.Agent.Self):
 			refuse("orch nodes, there, says more. "+aside, "it cannot leave its cluster, since %v", f.Agent.CheckUp(f.Agent.Self.ID))
 		case f.Cluster != all[first].Cluster:
@@ -86,9 +88,9 @@ func (e *ending) advice() string {
 
 // A leftover is something that stays on a machine.
 type leftover struct {
-	Kind  string // "volume", "copy", "container", "network" or "file"
+	Kind  string // "volume", "copy", "file", or the kind of an object of Docker
 	Name  string
-	Where string // the directory with the data of a volume or a copy
+	Where string // the directory with the data of a volume or a copy; for others, a remark
 }
 
 // parseLeftovers parses the output of remove.sh, and ignores lines that are no leftovers.

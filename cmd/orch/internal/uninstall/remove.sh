@@ -47,7 +47,8 @@ if [ -n "$docker" ]; then
 	done
 	# Agents with other data directories may share the engine.
 	if [ -z "$(docker network ls --quiet --filter label=orch.network.node)" ]; then
-		for image in $(docker image ls --format '{{.Repository}}:{{.Tag}}' --filter reference=orch-gateway --filter reference=orch-files); do
+		own='--filter reference=orch-gateway --filter reference=orch-files'
+		for image in $(docker image ls --format '{{.Repository}}:{{.Tag}}' $own); do
 			docker image rm "$image" >/dev/null 2>&1 || keep image "$image" "(containers use it)"
 		done
 		if docker volume inspect orch-engine >/dev/null 2>&1; then

@@ -10,6 +10,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -165,7 +166,8 @@ func (c *command) leaveAlone(ctx context.Context, m *machine.Machine, remaining 
 			return m.Fail(err, "run orch uninstall again")
 		}
 		if end := endingOf(machine.FactsOf(remaining)); end != nil {
-			return machine.Refuse(m.Name, "orch nodes, there, says more. Then run orch uninstall again", "the other members have gone meanwhile")
+			return machine.Refuse(m.Name, "orch nodes, there, says more. Then run orch uninstall again",
+				"the other members have gone meanwhile")
 		}
 	}
 	return c.leave(ctx, m, "")
@@ -184,7 +186,8 @@ func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) er
 	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
 	if err != nil {
 		return m.Fail(fmt.Errorf("it has not left its cluster, so orch stays there: %w%s", err, machine.Indent(string(out))),
-			"run orch uninstall again when its tasks can move. There, orch leave --force stops them, and orch node resume self calls the leave off")
+			"run orch uninstall again when its tasks can move. "+
+				"There, orch leave --force stops them, and orch node resume self calls the leave off")
 	}
 	return nil
 }
@@ -195,7 +198,7 @@ func (c *command) remove(ctx context.Context, m *machine.Machine) error {
 	if drivers := m.Settings["ORCH_DRIVERS"]; m.Docker != nil && (drivers == "" || strings.Contains(drivers, "docker")) {
 		docker = cmp.Or(m.Settings["DOCKER_HOST"], "unix:///var/run/docker.sock")
 	}
-	if !m.Packaged && strings.HasPrefix(m.Program[strings.LastIndex(m.Program, "/")+1:], "orch") { // a unit may run a wrapper, such as env
+	if !m.Packaged && strings.HasPrefix(path.Base(m.Program), "orch") { // a unit may run a wrapper, such as env
 		program = m.Program
 	}
 	if !m.Masked {

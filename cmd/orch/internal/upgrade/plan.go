@@ -63,12 +63,12 @@ const (
 	replace
 )
 
-// stepOf returns what a machine needs to run the program with that digest, or that of its package.
-func stepOf(f machine.Facts, digest string) step {
+// stepOf returns what a machine needs, given the SHA-256 of its program's file, of the program that its agent runs, and of the new one.
+func stepOf(packaged bool, file, running, wanted string) step {
 	switch {
-	case f.Packaged && f.Running == f.Digest, f.Running == digest && f.Digest == digest:
+	case running == file && (packaged || file == wanted):
 		return none
-	case f.Packaged:
+	case packaged:
 		return restart
 	}
 	return replace
@@ -81,7 +81,8 @@ func checkVersions(name string, from, to api.Version, downgrade bool) error {
 		return machine.Refuse(name, "the changelog names the release to go to first", "orch %s cannot talk to nodes of %s, which it runs",
 			machine.Describe(to), machine.Describe(from))
 	case !downgrade && machine.CompareVersions(to.Version, from.Version) < 0:
-		return machine.Refuse(name, "use the newer orch. --downgrade goes back, but an earlier release may not read what a later one has stored",
+		return machine.Refuse(name,
+			"use the newer orch. --downgrade goes back, but an earlier release may not read what a later one has stored",
 			"it runs orch %s, which is newer than %s", machine.Describe(from), machine.Describe(to))
 	}
 	return nil

@@ -3,8 +3,10 @@
 #
 # It writes $result: a line with the outcome and the hundredths of a second for which no agent was up, and then what the new one logged.
 #
-# The limits count from the old agent's stop. Leases of tasks with copies run out after 30 seconds, which leaves 11 for going back.
+# Times are in hundredths of a second, from the old agent's stop. Leases of tasks with copies run out after 30 seconds. A question to
+# the agent may take two, so ten are left for going back.
 stop_limit=600 up_limit=1800 back_limit=6000
+trial=300 # how long the new agent has to stay up: most of its code first runs when it is ready
 
 now() { read -r up _ </proc/uptime && echo $((${up%.*} * 100 + 1${up#*.} - 100)); }
 passed() { [ $(($(now) - began)) -ge "$1" ]; }
@@ -24,7 +26,8 @@ stop() {
 	systemctl reset-failed orch.service 2>/dev/null
 }
 
-# start starts the agent, and asks it through the program $1 until it is up, ends, or the time $2 has passed. It sets $outcome.
+# start starts the agent, and asks it through the program $1 until it is up, ends, or the time $2 has passed. It sets $outcome,
+# and $gap if the agent is up.
 start() {
 	job start
 	first=0
@@ -35,8 +38,8 @@ start() {
 		if [ "$pid" != "$first" ] || [ "$(property SubState)" = auto-restart ]; then return 1; fi
 		if [ "$pid" = 0 ] && [ -z "$(systemctl list-jobs --no-legend orch.service)" ] && [ "$(property MainPID)" = 0 ]; then return 1; fi
 		outcome=up
-		case $(timeout -s KILL 1 "$1" nodes --format '{{if .Self}}{{.Status}}{{end}}' 2>/dev/null | tr -d '\n') in
-		ready | draining | drained) [ "$(property ActiveState)" != active ] || return 0 ;;
+		case $(timeout -s KILL 2 "$1" nodes --format '{{if .Self}}{{.Status}}{{end}}' 2>/dev/null | tr -d '\n') in
+		ready | draining | drained) [ "$(property ActiveState)" = active ] && gap=$(($(now) - began)) && return ;;
 		esac
 		sleep 0.2
 	done
@@ -44,29 +47,39 @@ start() {
 	return 1
 }
 
+# lasts fails if the agent that start has found up ends during its trial.
+lasts() {
+	until passed $((gap + trial)); do
+		sleep 0.2
+		[ "$(property MainPID)" = "$first" ] || { outcome=ended && return 1; }
+	done
+}
+
+# finish writes the result with the outcome $1, and the agent's log up to the time $2, if that is given.
 finish() {
-	echo "$1 $(($(now) - began))" | tee "$result.new"
-	[ -z "$until" ] || journalctl --unit orch.service --since "@$since" --until "@$until" --output cat --no-pager --quiet | tail -n 6 >>"$result.new"
+	echo "$1 $gap" | tee "$result.new"
+	if [ -n "$2" ]; then
+		journalctl _SYSTEMD_UNIT=orch.service --since "@$since" --until "@$2" --output cat --no-pager --quiet | tail -n 6 >>"$result.new"
+	fi
 	mv -f "$result.new" "$result"
 	exit 0
 }
+clock() { date +%s.%6N; }
 
-since= until= began=$(now)
+gap=0
 if [ -n "$new" ]; then mv -f "$new" "$orch" || finish unchanged; fi
 began=$(now)
 stop $stop_limit
-since=$(date +%s.%6N)
-start "${old:-$orch}" $up_limit && finish up
-failure=$outcome
+since=$(clock)
 if [ -z "$old" ]; then # a program of a package has nothing to go back to, and gets more time
-	[ "$failure" = ended ] || { start "$orch" $back_limit && finish up; }
-	until=$(date +%s.%6N)
-	finish down
+	start "$orch" $back_limit && lasts && finish up
+	finish down "$(clock)"
 fi
-until=$(date +%s.%6N)
-# The name of the old file stays, and a link needs no room on the disk.
-ln -f "$old" "$new" && mv -f "$new" "$orch"
+start "$old" $up_limit && lasts && finish up
+
+failure=$outcome
+ln -f "$old" "$new" && mv -f "$new" "$orch" # the old file keeps its name too, and a link needs no room on the disk
 stop 0
-start "$old" $back_limit && finish "$failure"
-until=$(date +%s.%6N)
-finish down
+failed=$(clock)
+start "$old" $back_limit && finish "$failure" "$failed"
+finish down "$(clock)"

@@ -26,8 +26,6 @@ import (
 const (
 	// unit runs swap.sh. Its name keeps two upgrades of one machine apart, and package machine waits for it.
 	unit = "orch-upgrade.service"
-	// watchFor is how long a new agent has to run with its tasks as before. It takes some ticks to act on what it has found.
-	watchFor = 3 * time.Second
 	// patience is how long it may take until nodes see each other, tasks are healthy, or a broken connection works again.
 	patience = 90 * time.Second
 )
@@ -129,7 +127,7 @@ func (c *command) upgradeAll(ctx context.Context) error {
 		result, err := c.upgrade(ctx, m, ids)
 		if err != nil {
 			if rest := len(c.machines) - i - 1; rest > 0 {
-				c.log.Say("stopping at %s: %s after it not changed", m.Name, output.Count(rest, "machine"))
+				c.log.Say("stopping at %s, with %s to go", m.Name, output.Count(rest, "machine"))
 			}
 			return err
 		}
@@ -143,12 +141,11 @@ func (c *command) upgradeAll(ctx context.Context) error {
 // upgrade upgrades m once it sees all nodes with these IDs as up, and says what has become of it, in words that follow its name.
 func (c *command) upgrade(ctx context.Context, m *machine.Machine, ids []api.NodeID) (string, error) {
 	const look = "orch nodes and journalctl -u orch, there, say more. Then run orch upgrade again"
-	var digest string
-	if p := c.programs[m]; p != nil {
-		digest = p.Digest
-	}
-	old, step := m.Agent.Version, stepOf(m.Facts, digest)
+	old := m.Agent.Version
+	step, err := c.findStep(ctx, m)
 	switch {
+	case err != nil:
+		return "", m.Fail(err, look)
 	case step == none && m.Packaged:
 		return "runs orch " + machine.Describe(old) + ", that of its package, already", nil
 	case step == none:
@@ -179,13 +176,32 @@ func (c *command) upgrade(ctx context.Context, m *machine.Machine, ids []api.Nod
 	return fmt.Sprintf("runs orch %s, and ran %s", machine.Describe(m.Agent.Version), machine.Describe(old)), nil
 }
 
+// agentFile is a word of shell for the program that the agent runs, also if that has been replaced since its start.
+const agentFile = `"/proc/$(systemctl show orch.service -p MainPID | cut -d = -f 2)/exe"`
+
+// findStep returns what m needs. It compares the programs themselves, since different builds can have one version.
+func (c *command) findStep(ctx context.Context, m *machine.Machine) (step, error) {
+	var file, running, wanted string
+	out, err := m.Run(ctx, m.Shell()+`sha256sum <"$orch" && sha256sum <`+agentFile, nil)
+	if err == nil {
+		_, err = fmt.Sscanf(string(out), "%s -\n%s -", &file, &running)
+	}
+	if err != nil {
+		return none, fmt.Errorf("cannot read its program: %w", err)
+	}
+	if p := c.programs[m]; p != nil {
+		wanted = p.Digest
+	}
+	return stepOf(m.Packaged, file, running, wanted), nil
+}
+
 // tryScript prints the version of the program $new, and that of the agent as that program gets it.
 const tryScript = `timeout -s KILL 20 "$new" version -o json`
 
-// keepScript copies the program of the running agent to $old. The file at $orch may have been replaced since the agent has started.
+// keepScript copies the program of the running agent to $old.
 const keepScript = `set -e
 trap 'rm -f "$old.part"' EXIT
-cp "/proc/$(systemctl show orch.service -p MainPID | cut -d = -f 2)/exe" "$old.part"
+cp ` + agentFile + ` "$old.part"
 chmod 755 "$old.part"
 sync "$old.part"
 mv -f "$old.part" "$old"
@@ -277,14 +293,15 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	gap, log := o.Gap.Round(100*time.Millisecond).Seconds(), machine.Indent(o.Log)
 	switch o.Word {
 	case "up":
-		m.Say("the agent is ready after %.1fs", gap)
+		m.Say("the agent was ready after %.1fs", gap)
 		return nil
 	case "ended", "late":
-		how := map[string]string{"ended": "has ended at its start", "late": "was not ready in time"}[o.Word]
+		how := map[string]string{"ended": "has ended", "late": "was not ready in time"}[o.Word]
 		return m.Fail(fmt.Errorf("the new agent %s, and the old one was back after %.1fs%s", how, gap, log),
 			"journalctl -u orch, there, has all that the new agent has said")
 	case "unchanged":
-		return m.Fail(fmt.Errorf("%s cannot be replaced", m.Program), "its agent goes on as it was. journalctl -u "+unit+", there, says why")
+		return m.Fail(fmt.Errorf("%s cannot be replaced", m.Program),
+			"its agent goes on as it was. journalctl -u "+unit+", there, says why")
 	}
 	hint := "journalctl -u orch, there, says why. The machine has its old program again"
 	if m.Packaged {
@@ -293,12 +310,12 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	return m.Fail(fmt.Errorf("no agent has come up, so the other nodes will replace its tasks%s", log), hint)
 }
 
-// watch returns nil when the new agent of m has been up for watchFor, and the tasks that it had before run as they did.
+// watch returns nil when the new agent of m is up, and the tasks that it had before run as they did. It has looked at them by now,
+// since swap.sh lets it run for some seconds.
 func watch(ctx context.Context, m *machine.Machine, before []api.Task) error {
-	node, since := m.Agent.Self.ID, time.Now()
+	node := m.Agent.Self.ID
 	var failure error // what no waiting mends
 	err := machine.Retry(ctx, patience, func() error {
-		watched := time.Since(since) >= watchFor
 		var after []api.Task
 		if err := m.AskAgent(ctx, machine.Question{Command: "ps", Answer: &after}); errors.Is(err, ssh.ErrConnection) {
 			return err
@@ -314,8 +331,6 @@ func watch(ctx context.Context, m *machine.Machine, before []api.Task) error {
 			failure = fmt.Errorf("its tasks do not run as before:%s", machine.Indent(strings.Join(stopped, "\n")))
 		case len(unsure) > 0:
 			return fmt.Errorf("its tasks do not run as before:%s", machine.Indent(strings.Join(unsure, "\n")))
-		case !watched:
-			return errors.New("was not watched for long enough")
 		default:
 			return m.Agent.CheckUp(node)
 		}
