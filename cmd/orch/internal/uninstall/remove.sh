@@ -60,7 +60,7 @@ if [ -n "$docker" ]; then
 fi
 
 if [ -d "$dir" ]; then
-	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden copies carried orch-api.sock lock)
+	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden copies carried versions.vary orch-api.sock lock)
 	rmdir "$dir" 2>/dev/null || for file in "$dir"/* "$dir"/.[!.]*; do [ ! -e "$file" ] || keep file "$file" ""; done
 fi
 rm -f /etc/orch/env /etc/orch/env.new
