@@ -48,6 +48,20 @@ var arrows = map[string][]string{
 	},
 	"cmd/orch/internal/deploy/placement": {"api", "cmd/orch/compose"},
 	"cmd/orch/internal/exit":             {"api", "api/rest", "cmd/orch/internal/output", "gossip/presence"},
+	"cmd/orch/internal/install": {
+		"api", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/machine", "cmd/orch/internal/output",
+		"cmd/orch/internal/ssh",
+	},
+	"cmd/orch/internal/machine": {
+		"api", "cmd/orch/internal/agent", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/output",
+		"cmd/orch/internal/ssh",
+	},
+	"cmd/orch/internal/uninstall": {
+		"api", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/machine", "cmd/orch/internal/output",
+	},
+	"cmd/orch/internal/upgrade": {
+		"api", "cmd/orch/internal/cli", "cmd/orch/internal/machine", "cmd/orch/internal/output", "cmd/orch/internal/ssh",
+	},
 	"cmd/orch/internal/jobspec": {
 		"api", "api/rest", "cmd/orch/compose", "cmd/orch/internal/exit", "cmd/orch/internal/text",
 	},

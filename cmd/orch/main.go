@@ -20,7 +20,10 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/install"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/uninstall"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/upgrade"
 )
 
 func main() { os.Exit(run()) }
@@ -84,7 +87,9 @@ func newRoot(env *cli.Env) *cobra.Command {
 	group("agent", "AGENT: this machine",
 		newStartCommand(env), newJoinCommand(env), newLeaveCommand(env), newTokenCommand(env), newAPITokenCommand(env),
 		newSystemdCommand(env))
-	group("nodes", "NODES: the machines of the cluster", newNodesCommand(env), newNodeCommand(env))
+	group("nodes", "NODES: the machines of the cluster",
+		install.NewCommand(env, buildVersion()), upgrade.NewCommand(env, buildVersion()), uninstall.NewCommand(env),
+		newNodesCommand(env), newNodeCommand(env))
 	group("jobs", "JOBS: what is to run",
 		newRunCommand(env), deploy.NewCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env),
 		newRollbackCommand(env), newScaleCommand(env), newStopCommand(env), newRestartCommand(env), newMoveCommand(env),
