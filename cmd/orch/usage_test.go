@@ -198,7 +198,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"rm --timeout never web", "it is not a length of time"},
 		{"version now", `orch version takes no "now"`},
 		{"--api nowhere ps", "the port is missing"},
-		{"--api ssh://n1:7070 ps", "only https, http and unix are spoken"},
+		{"--api ftp://n1:7070 ps", "only https, http and unix are spoken"},
 	} {
 		got := orch(&fake{}, strings.Fields(c.line)...)
 		got.want(t, exit.Usage).wantOut(t, "").wantCalls(t, "")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
@@ -110,6 +111,8 @@ func Hint(err error) string {
 		return usage.Hint
 	case errors.Is(err, presence.ErrWrongToken):
 		return "orch token, on a member of that cluster, prints the right one"
+	case errors.Is(err, rest.ErrUnreachable) && strings.Contains(err.Error(), "ssh://"): // the client keeps only the text of each try
+		return "ssh://USER@HOST works where ssh USER@HOST orch nodes does; --api or ORCH_API names another node"
 	case errors.Is(err, rest.ErrUnreachable):
 		return "is a node running there? orch start runs one here; --api or ORCH_API names another"
 	case errors.Is(err, rest.ErrOutcomeUnknown):

@@ -1,0 +1,57 @@
+package scenarios_test
+
+import (
+	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+)
+
+// TestAPIOverSSH uses a node from a laptop that reaches only its sshd.
+func TestAPIOverSSH(t *testing.T) {
+	parallelLong(t)
+	program, err := orchBinary()
+	must(t, err)
+	n := systemdtest.New(t)
+	first, laptop := n.Boot(t, "first")[0], n.Laptop
+	laptop.Copy(t, program, "/usr/local/bin/orch")
+	fails := func(line string, code int, words ...string) {
+		t.Helper()
+		got := laptop.Run(t, line)
+		if got.Code != code {
+			t.Errorf("%s: got %s, want the exit code %d", line, got, code)
+		}
+		says(t, line, got.Stderr, words...)
+	}
+	const root = "ORCH_API=ssh://root@first orch "
+
+	fails(root+"ps", 7, "orch install root@first")
+	first.Copy(t, buildRelease(t, thirdRelease), "/usr/local/bin/orch")
+	fails(root+"ps", 7, "orch upgrade root@first")
+	first.Copy(t, program, "/usr/local/bin/orch")
+	fails(root+"ps", 7, "no agent answers there")
+	fails("ORCH_API=ssh://stranger@first orch ps", 7, "Permission denied")
+
+	haveImage(t, first.DockerHost(), "tiny:1")
+	first.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl start orch")
+	laptop.Await(t, root+"status", `1 ready(?s:.*)Nothing needs attention`)
+
+	laptop.Write(t, "/root/shop/site.conf", "from the laptop\n")
+	laptop.Write(t, "/root/shop/compose.yaml",
+		`services: {web: {image: "tiny:1", command: [cat, /site.conf, sleep], volumes: ["./site.conf:/site.conf:ro"]}}`)
+	laptop.Must(t, "cd shop && "+root+"deploy")
+	laptop.Await(t, "ORCH_API=ssh://stranger@first,ssh://admin@first orch logs shop-web", "from the laptop")
+	says(t, "exec", laptop.Must(t, "echo through ssh | "+root+"exec -i shop-web /tiny copy"), "through ssh")
+	laptop.Write(t, "/root/data/compose.yaml", `services: {db: {image: "tiny:1", command: [sleep], volumes: ["./data:/data"]}}`)
+	fails("cd data && "+root+"deploy", 2, "is another machine")
+
+	ui := laptop.Command(t.Context(), root+"ui > /root/ui")
+	must(t, ui.Start())
+	t.Cleanup(func() { _ = ui.Wait() }) // it is killed
+	laptop.Await(t, `grep http ui && curl -fsS "$(cat ui)v1/jobs"`, "shop-web")
+
+	first.Must(t, "mkdir -p /etc/orch && echo ORCH_API="+first.Addr+":7070 >> /etc/orch/env && systemctl restart orch")
+	laptop.Await(t, "ORCH_API=ssh://admin@first orch jobs", "shop-web") // by sudo, since the API now wants a token from others
+	token := laptop.Must(t, root+"api-token create viewer --role read")
+	fails("ORCH_TOKEN="+token+" "+root+"rm shop-web", 8, "has the role read")
+	fails(root+"token", 1, "ssh root@first orch token")
+}
