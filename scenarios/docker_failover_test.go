@@ -49,6 +49,10 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
 	died := time.Now()
 	lose(ctx, t, lab, primary)
 	asked := others(lab, primary)[0]
+	reader := onCall{t, ctx, lab, asked}
+	const coming = "after 1m0s, the node with the newest copy starts it"
+	unserved := reader.sees("task_unserved/db", coming)
+	reader.follows(unserved, coming)
 	moment, _ := copyMoment(awaitTask(ctx, t, asked, "db.0", 3*time.Minute, func(now api.Task) bool {
 		_, fromCopy := copyMoment(now)
 		return now.State == api.Running && fromCopy
@@ -76,9 +80,17 @@ func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
 		}
 	}
 
+	reader.seesEnd(unserved)
+	reader.follows(reader.sees("copy_missing/"+data, "1 of the 2 copies"), "has 1 of 2 copies")
+
 	must(t, mend(ctx, lab, primary))
 	// the later rows are kept; further mentions are part of the match
 	awaitOutput(ctx, t, lab, asked, 2*engineTime, 1, `(?s)`+data+`\.`+primary.Name+`-.*`, "volume", "ls")
+	aside := reader.sees("data_set_aside/"+data+"."+primary.Name, "may exist nowhere else")
+	reader.follows(aside, aside.Volume, "set aside: ")
+	reader.types(0, "volume", "rm", aside.Volume)
+	reader.seesEnd(aside)
+	reader.seesNone("volume " + data)
 }
 
 // copyMoment returns the moment of the copy with which a task has started, as orch ps names it.

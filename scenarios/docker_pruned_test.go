@@ -16,7 +16,7 @@ import (
 )
 
 // TestDockerImagePruned removes the pushed image of a scheduled job from one node after the other. Once none has it, orch check
-// says so, and so does the run. What they advise brings the job back.
+// says so, and so do an alert and the run. What they advise brings the job back.
 func TestDockerImagePruned(t *testing.T) {
 	parallel(t)
 	second := bareEngine(t, dockertest.SecondConfig{})
@@ -39,6 +39,8 @@ func TestDockerImagePruned(t *testing.T) {
 	types(0, "check")
 	prune(second.Client())
 	says(t, "orch check", types(6, "check", "--wait", "2s").Stdout, "job backup needs image "+tag, "orch image push "+tag)
+	reader := onCall{t, ctx, l, asked}
+	missing := reader.sees("image_missing/backup", tag)
 	types(0, "restart", "-d", "backup")
 	eventually(ctx, t, "the run says what to do", engineTime, func(ctx context.Context) error {
 		if tasks := tasksOf(ctx, t, asked, "backup"); len(tasks) == 0 || !strings.Contains(tasks[0].Reason, "push it again") {
@@ -48,8 +50,9 @@ func TestDockerImagePruned(t *testing.T) {
 	})
 
 	newBuild(ctx, t, l.Engine(), tag)
-	types(0, "image", "push", tag)
+	reader.follows(missing, "n2 has the image")
 	types(0, "update", "-d", "backup", "--image", tag)
+	reader.seesEnd(missing)
 	if got := types(0, "check", "--wait", "1m").Stdout; strings.Contains(got, "needs image") {
 		t.Errorf("after the advice was followed, orch check says: %s", got)
 	}

@@ -40,7 +40,7 @@ func (c *copied) damage(n *lab.Node, size int, change func(*os.File) error) {
 }
 
 // TestDockerVerify damages one of two copies, which have their next turn in a day. It is repaired when a person asks for that, and
-// before the task moves there.
+// before the task moves there. Damage that a node finds when it starts is an alert.
 func TestDockerVerify(t *testing.T) {
 	parallel(t)
 	files := map[string]string{"zeroed": strings.Repeat("a", 300_001), "short": strings.Repeat("b", 200_003), "good": "rows"}
@@ -68,7 +68,11 @@ func TestDockerVerify(t *testing.T) {
 	must(t, c.Terminate(c.ctx, n3))
 	says(t, "the verification without a node",
 		typist(c.ctx, t, c.Lab, n1)(6, "volume", "verify", "data").Stdout, "n2    intact", "n3    unverified")
+	c.damage(n3, len(files["short"]), func(f *os.File) error { return f.Truncate(1000) })
 	bringBack(c.ctx, t, c.Lab, n3)
+	reader := onCall{t, c.ctx, c.Lab, n1}
+	reader.follows(reader.sees("copy_damaged/data", "on n3"), "n3    repaired")
+	reader.seesNone("volume data")
 
 	damage()
 	types(0, "move", "db.0", n2.Name)

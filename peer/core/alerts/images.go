@@ -90,10 +90,14 @@ func aboutImages(in Input) (out []api.Alert) {
 
 // ofImage returns the alert that an image of j is missing. Its command has to be run where the image is, or can be built.
 func ofImage(j *record.Job, image string, since time.Time) api.Alert {
-	name, _, _ := strings.Cut(image, "@")
-	a := ofJob(api.AlertImageMissing, j, since, reason.New(reason.ImageNowhere, j.Spec.Name, name), reason.RunTasks)
-	if a.Command = fmt.Sprintf(reason.RunPush, name); strings.HasPrefix(image, api.FilesImage) {
-		a.Command = reason.RunRedeploy
+	name, _, pinned := strings.Cut(image, "@")
+	message, command := reason.New(reason.ImageNowhere, j.Spec.Name, name), fmt.Sprintf(reason.RunPush, name)
+	if strings.HasPrefix(image, api.FilesImage) {
+		command = reason.RunRedeploy
+	} else if pinned {
+		message = reason.New(reason.PinnedNowhere, j.Spec.Name, name)
 	}
+	a := ofJob(api.AlertImageMissing, j, since, message, reason.RunTasks)
+	a.Command = command
 	return a
 }

@@ -426,8 +426,12 @@ const (
 	RunUnplaced Code = "no node took the run of %s that was due at %s"
 )
 
-// ImageNowhere says that a job cannot start. Its facts are the job and the image.
-const ImageNowhere Code = "%s needs image %s, which no live node has and no registry gives"
+// Why a job cannot start. The facts are the job and the image.
+const (
+	ImageNowhere  Code = "%s needs image %s, which no live node has and no registry gives"
+	PinnedNowhere Code = "%s needs image %s, which no live node has and no registry gives; " +
+		"if you build it anew, orch update %[1]s --image %[2]s has to follow the push"
+)
 
 // What is wrong with the data of a volume. The first fact is the volume.
 const (

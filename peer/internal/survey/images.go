@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	searchEvery = time.Minute // how often the nodes are asked for an image that one of them had; for a missing one, in each round
-	maxSearches = 10          // the most images that are searched for in one round
+	searchEvery = 30 * time.Second // how often the nodes are asked for an image that one of them had; for a missing one, in each round
+	maxSearches = 10               // the most images that are searched for in one round
 
 	// Registries limit how often they may be asked, so their answers are believed for this long.
 	givesFor   = 6 * time.Hour

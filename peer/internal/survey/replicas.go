@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	checkEvery = time.Hour // how often a replica in which nothing was found is checked for damage
-	checkShare = 20        // checks of a damaged replica, which wait for its repair, take one part in so many of the time at most
+	engineWait = 30 * time.Second // how long the engine may take to say where a replica is
+	checkEvery = time.Hour        // how often a replica in which nothing was found is checked for damage
+	checkShare = 20               // checks of a damaged replica, which wait for its repair, take one part in so many of the time at most
 )
 
 // A replica is what the survey remembers of one replica on this node.
@@ -46,23 +47,36 @@ func (s *Survey) lookAtReplicas(ctx context.Context, w *world.World, known map[s
 			known[name] = &replica{}
 		}
 		r := known[name]
-		if at, err := s.cfg.SnapshotTime(ctx, name); err == nil {
-			r.noteSnapshot(at, time.Now())
+		if suspects[name] {
+			r.checkAt = time.Time{}
 		}
-		if began := time.Now(); suspects[name] || !began.Before(r.checkAt) {
-			if damaged, err := s.cfg.Damaged(ctx, name); err == nil {
-				r.Damaged = damaged
-			}
-			if r.checkAt = began.Add(checkEvery); r.Damaged {
-				r.checkAt = began.Add(checkShare * time.Since(began))
-			}
-		}
+		s.read(ctx, name, r)
 		if !r.seen.IsZero() {
 			r.Unchanged = time.Since(r.seen)
 		}
 		found[name] = r.Replica
 	}
 	return alerts.ReplicaConditions(w, found)
+}
+
+// read updates r from the replica of a volume, and checks that for damage if it is due.
+func (s *Survey) read(ctx context.Context, volume string, r *replica) {
+	ctx, cancel := context.WithTimeout(ctx, engineWait)
+	defer cancel()
+	if at, err := s.cfg.SnapshotTime(ctx, volume); err == nil {
+		r.noteSnapshot(at, time.Now())
+	}
+	began := time.Now()
+	if began.Before(r.checkAt) {
+		return
+	}
+	damaged, err := s.cfg.Damaged(ctx, volume)
+	if err == nil {
+		r.Damaged = damaged
+	}
+	if r.checkAt = began.Add(checkEvery); r.Damaged || err != nil {
+		r.checkAt = began.Add(checkShare * time.Since(began))
+	}
 }
 
 // noteSnapshot notes that the replica has the snapshot time at now. Only the first one is compared with this node's clock, so that a

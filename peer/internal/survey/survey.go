@@ -25,6 +25,7 @@ type Config struct {
 	// can have no replicas.
 	SnapshotTime func(ctx context.Context, volume string) (time.Time, error)
 	// Damaged reports whether files of that replica are missing or known to differ. It looks at each file, but does not read them.
+	// Its context limits only the wait for the engine.
 	Damaged func(ctx context.Context, volume string) (bool, error)
 
 	// Driver is the name of the driver that has images, or "" if the node has none.
