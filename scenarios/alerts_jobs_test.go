@@ -31,7 +31,8 @@ func (o onCall) sees(id string, words ...string) (found api.Alert) {
 	eventually(o.ctx, o.t, o.at.Name+" has the alert "+id, 3*time.Minute, func(ctx context.Context) error {
 		all, err := o.alerter().Alerts(ctx)
 		i := slices.IndexFunc(all, func(a api.Alert) bool {
-			return strings.HasPrefix(a.ID, id) && !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(a.Message, w) })
+			lacks := func(word string) bool { return !strings.Contains(a.Message, word) }
+			return strings.HasPrefix(a.ID, id) && !slices.ContainsFunc(words, lacks)
 		})
 		if i < 0 {
 			return fmt.Errorf("it has %+v (%v), and none with %q", all, err, words)

@@ -377,8 +377,8 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	c.pass(30 * time.Second)
 	const coming = "after 2m0s, the node with the newest copy starts it"
 	c.says(c.wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
-	if got := status.Task(c.World(c.now), c.Job("db"), k).Reason; !strings.Contains(got, coming) {
-		t.Errorf("the reason of the task is %q, want %q in it", got, coming)
+	if got := status.Task(c.World(c.now), c.Job("db"), k); !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
+		t.Errorf("the task says %q and %q, want %q in both", got.Reason, got.Unknown, coming)
 	}
 }
 

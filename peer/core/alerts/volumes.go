@@ -147,6 +147,9 @@ func usableReplicas(w *world.World, name string) []*record.Volume {
 // primarySince returns since when the primary has been able to keep its replicas current.
 func primarySince(w *world.World, primary *record.Volume) time.Time {
 	since := latest(time.UnixMilli(int64(primary.Stamp.Major)), w.Node(w.NodeOfVolume(primary)).Since)
+	for _, v := range w.Volumes(primary.Key.Name) {
+		since = latest(since, v.LeftAt) // when the tasks were moved
+	}
 	if primary.Failover != nil {
 		return latest(since, primary.Failover.At)
 	}

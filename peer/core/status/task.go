@@ -101,6 +101,13 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
 	unknown := whyUnknown(w, j, a)
 	t.Unknown, t.UnknownCode = unknown.String(), unknown.Kind().Public()
+	var failover string
+	if t.State != api.Lost && !t.State.Final() && !w.Node(a.Owner()).Up() && w.AbsentHolders(j, a.Key) != nil {
+		failover = WhyNoFailoverYet(w, j, a.Key).String()
+	}
+	if t.Unknown != "" { // tables show it in place of the reason
+		t.Unknown = reason.Join(t.Unknown, failover)
+	}
 	if t.State == api.Running {
 		t.Reason = reason.Join(t.Reason, whyDataOlder(w, j, a.Key).String())
 	}
@@ -117,10 +124,9 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	switch n := w.Node(a.Owner()); {
 	case t.State == api.Running && !n.Up():
 		setReason(t, reason.New(reason.AsFarAsKnown, ownerAway(t.NodeName, n)))
+		t.Reason = reason.Join(t.Reason, failover)
 		if h := w.AbsentHolders(j, a.Key); h != nil && h.Why.Is(reason.OldPrimaryMayWrite) {
 			t.Reason = reason.Join(t.Reason, h.Why.String())
-		} else if h != nil {
-			t.Reason = reason.Join(t.Reason, WhyNoFailoverYet(w, j, a.Key).String())
 		}
 	case t.State == api.Running && t.Unknown != "":
 		setReason(t, reason.New(reason.AsFarAsKnown, t.Unknown))
