@@ -309,8 +309,7 @@ func TestClusterAlertOfFullTable(t *testing.T) {
 	})
 }
 
-// While nothing changes, no node sends a report, however often users ask. One of an earlier release is asked once, and its disk is known
-// from gossip.
+// While nothing changes, no node sends a report, however often users ask. One of an earlier release is asked once.
 func TestClusterReportsOnlyChanges(t *testing.T) {
 	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
 		c.within(time.Minute, "all is well", listOnly(c.nodes))

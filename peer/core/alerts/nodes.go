@@ -18,7 +18,8 @@ func aboutNodes(in Input) []api.Alert {
 	out := slices.Concat(awayAlerts(w), cutOffAlerts(in), versionsAlert(in))
 	for _, n := range w.Nodes {
 		if isMember(n) {
-			out = append(out, slices.Concat(gossiped(w, n), ofConditions(w, n, in.Reports[n.ID]), diskAlerts(in, n))...)
+			report := in.Reports[n.ID]
+			out = append(out, slices.Concat(gossiped(w, n), ofConditions(w, n, report), diskAlerts(w, n, report))...)
 		}
 	}
 	return append(out, unconfirmed(in, out)...)

@@ -49,21 +49,11 @@ func DiskLow(subject string, d world.Disk, before []Condition) []Condition {
 }
 
 // diskAlerts returns an alert for each disk of n that is full or nearly so.
-func diskAlerts(in Input, n *world.Node) (out []api.Alert) {
-	w := in.World
-	conditions, reports := in.Reports[n.ID]
-	conditions = slices.DeleteFunc(slices.Clone(conditions), func(c Condition) bool { return c.Kind != api.AlertDiskLow })
-	full := n.Alive && n.Shortage != ""
-	switch {
-	case full:
-		if !slices.ContainsFunc(conditions, func(c Condition) bool { return c.Subject == DataDisk }) {
-			conditions = append(conditions, Condition{Subject: DataDisk})
-		}
-	case n.Alive && !reports: // a node of an earlier release only gossips about that disk
-		d, id := world.Disk{Free: int64(n.DiskFree), Size: int64(n.DiskSize)}, ID(api.AlertDiskLow, n.ID.Short(), DataDisk)
-		if lack(d, slices.ContainsFunc(in.Before, func(a api.Alert) bool { return a.ID == id })) != "" {
-			conditions = append(conditions, Condition{Subject: DataDisk, Detail: world.EncodeDisk(d, world.NoBytes)})
-		}
+func diskAlerts(w *world.World, n *world.Node, report []Condition) (out []api.Alert) {
+	conditions := slices.DeleteFunc(slices.Clone(report), func(c Condition) bool { return c.Kind != api.AlertDiskLow })
+	full := n.Alive && n.Shortage != "" // gossip says that sooner, and also of a node that is not ready
+	if full && !slices.ContainsFunc(conditions, func(c Condition) bool { return c.Subject == DataDisk }) {
+		conditions = append(conditions, Condition{Subject: DataDisk})
 	}
 	for _, c := range conditions {
 		a := nodeAlert(w, n, api.AlertDiskLow, c.Subject)
