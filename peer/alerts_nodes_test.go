@@ -79,8 +79,8 @@ func TestClusterAlertOfDeadNode(t *testing.T) {
 		}
 		c.holds("all is well", listOnly(c.nodes))
 		c.crash(dead)
-		one := listOnly(rest, "node_away node n2: node n2 does not answer, and has 40 tasks: 10 will not start elsewhere unless you decide "+
-			"so, 30 will start elsewhere when a node can take over [orch ps -f node=n2]")
+		one := listOnly(rest, "node_away node n2: node n2 does not answer, and has 40 tasks (web0, web1, web2 and 1 more): "+
+			"10 will not start elsewhere unless you decide so, 30 will start elsewhere when a node can take over [orch ps -f node=n2]")
 		c.within(time.Minute, "the others name it", one)
 		c.keeps(3*time.Minute, "it stays one alert", allOf(one, sameAlerts(rest, rest[0].attention())))
 
@@ -148,7 +148,7 @@ func TestClusterAlertOfLowDiskLasts(t *testing.T) {
 		c.keeps(30*time.Second, "its next agent has looked", lasts)
 
 		free(0)
-		c.within(10*time.Second, "all say that it is full", allOf(lasts, listOnly(c.nodes, "disk_low node n2: the disk of node n2 is full")))
+		c.within(10*time.Second, "all call it full", allOf(lasts, listOnly(c.nodes, "disk_low node n2: the disk of node n2 is full")))
 		free(500)
 		c.within(10*time.Second, "all is well", listOnly(c.nodes))
 
@@ -254,7 +254,8 @@ func TestClusterAlertsOfAlarms(t *testing.T) {
 
 		clone := c.copyOf(bad)
 		clone.start(false)
-		c.within(time.Minute, "all name the clone", listOnly(all, "node_twin node n1: another agent has the key of node n1, at "+clone.address()))
+		c.within(time.Minute, "all name the clone",
+			listOnly(all, "node_twin node n1: another agent has the key of node n1, at "+clone.address()))
 		c.refused(api.NotReady, "is a clone")(clone.agent.Alerts(t.Context()))
 		clone.stop()
 		c.nodes = all
@@ -286,8 +287,8 @@ func TestClusterAlertOfJobsSetAside(t *testing.T) {
 		c.did(asked.agent.RemoveNode(t.Context(), away.name))
 		time.Sleep(c.retention + 2*time.Minute)
 		c.restartAll()
-		c.within(2*time.Minute, "all name the job", listOnly(c.nodes,
-			"jobs_set_aside node n2: node n2 was away for long, and has set aside jobs that the others do not know: old [orch recover --node n2]"))
+		c.within(2*time.Minute, "all name the job", listOnly(c.nodes, "jobs_set_aside node n2: node n2 was away for long, "+
+			"and has set aside jobs that the others do not know: old [orch recover --node n2]"))
 		c.did(asked.agent.Restore(t.Context(), away.name, api.Restoring{Job: "old"}, api.WriteOptions{}))
 		c.want["old"] = 1
 		c.within(time.Minute, "all is well", listOnly(c.nodes))

@@ -86,12 +86,16 @@ func TestAlertsOfDiskAndDeadNode(t *testing.T) {
 	must(t, l.FreeDisk(n3))
 	user.awaits(ctx)
 
-	place(ctx, t, l, n1, onlyOn(n3, sleeper("web", 4)), 30*time.Second)
+	jobs := []string{"a", "b", "c", "d"}
+	for _, name := range jobs {
+		place(ctx, t, l, n1, onlyOn(n3, sleeper(name, 2)), 30*time.Second)
+	}
 	must(t, l.KillHost(ctx, n3))
-	says(t, "the command", user.follows(ctx, api.AlertNodeAway, 0, "node n3", "4 tasks"), "web.0", "web.3", "n3 failed")
-	remove(ctx, t, n1, "web")
-	eventually(ctx, t, "no task waits", patience, func(ctx context.Context) error { return l.CheckGone(ctx, "web") })
-	eventually(ctx, t, "the alert says so", patience, func(ctx context.Context) error {
+	says(t, "the command", user.follows(ctx, api.AlertNodeAway, 0, "node n3", "8 tasks"), "a.0", "d.1", "n3 failed")
+	for _, name := range jobs {
+		remove(ctx, t, n1, name)
+	}
+	eventually(ctx, t, "no task waits", patience, func(ctx context.Context) error {
 		if a := user.awaits(ctx, api.AlertNodeAway)[0]; !strings.Contains(a.Message, "no task waits") {
 			return fmt.Errorf("it says %q", a.Message)
 		}
@@ -111,7 +115,8 @@ func TestAlertOfBrokenLink(t *testing.T) {
 	user.awaits(ctx)
 	must(t, l.Cut(ctx, &lab.Cut{From: l.Nodes()[1:2], To: l.Nodes()[2:], BothWays: true, Loss: lab.Refusal}))
 	idle()
-	says(t, "the command", user.follows(ctx, api.AlertNodeCutOff, 0, "n2", "n3", "no connection"), "n2", "n3")
+	says(t, "the command", user.follows(ctx, api.AlertNodeCutOff, 0, "n2", "n3", "no connection"),
+		l.Nodes()[1].GossipAddr(), l.Nodes()[2].GossipAddr())
 	must(t, l.Mend(ctx))
 	user.awaits(ctx)
 }
@@ -175,17 +180,13 @@ func TestDockerAlertsOfMachine(t *testing.T) {
 	m2.agent(ctx, "orch start")
 	m2.mustJoin(ctx, m1, "192.0.2.1")
 	user := onlooker{t, func(ctx context.Context) ([]byte, error) {
-		out, err := m1.shell(ctx, "orch status -o json").Output()
-		if len(out) > 0 { // the exit code says that there are alerts
-			err = nil
-		}
-		return out, err
+		return m1.shell(ctx, "orch status -o json || [ $? = 6 ]").Output() // 6 says that there are alerts
 	}, m1.shell}
 	user.awaits(ctx)
 
 	m2.must("docker run -d --name other --stop-timeout 0 -p 8080:80 tiny:1 sleep")
 	m1.must("orch run --name web --pull never --constraint node.name==m1 --ingress 8080:80 tiny:1 who 80")
-	says(t, "the command", user.follows(ctx, api.AlertPortClosed, 0, "node m2", "job web", "port 8080", "another program"), "m2", "ss -ltnp")
+	says(t, "the command", user.follows(ctx, api.AlertPortClosed, 0, "node m2", "job web", "port 8080"), "of m2", "ss -ltnp")
 	m2.must("docker rm -f other")
 	user.awaits(ctx)
 

@@ -30,8 +30,9 @@ type Input struct {
 // List returns what needs attention, in the order of [api.Alerter], and never nil. An alert that is also in in.Before keeps the Since that
 // it has there. One whose beginning nobody knows begins now.
 func List(in Input) []api.Alert {
-	all := append([]api.Alert{}, aboutNodes(in)...)
-	all = append(all, aboutJobsAndData(in)...)
+	away := awayNodes(in.World)
+	all := append([]api.Alert{}, aboutNodes(in, away)...)
+	all = append(all, slices.DeleteFunc(aboutJobsAndData(in), func(a api.Alert) bool { return away.covers(in.World, a) })...)
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
 		began[a.ID] = a.Since

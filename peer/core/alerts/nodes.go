@@ -13,9 +13,9 @@ import (
 )
 
 // aboutNodes returns the alerts about nodes, in any order.
-func aboutNodes(in Input) []api.Alert {
+func aboutNodes(in Input, away absences) []api.Alert {
 	w := in.World
-	out := slices.Concat(awayAlerts(w), cutOffAlerts(in), versionsAlert(in))
+	out := slices.Concat(away.alerts(w), cutOffAlerts(in), versionsAlert(in))
 	for _, n := range w.Nodes {
 		if isMember(n) {
 			report := in.Reports[n.ID]

@@ -10,9 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Away reports whether the list says that n is away. That alert counts the tasks that wait for n, so they need none of their own. A node
-// that restarts is not away while the others wait for it. Nor is one that was drained and has no tasks: it is off on purpose.
-func Away(w *world.World, n *world.Node) bool {
+// isAway reports whether n gets an alert for being away. A node that restarts gets none while the others wait for it. Nor does one that
+// was drained and has no tasks: it is off on purpose.
+func isAway(w *world.World, n *world.Node) bool {
 	return isMember(n) && n.PresenceAt(w.Now, 0) == world.Gone && !drained(n)
 }
 
@@ -34,29 +34,52 @@ func Ready(w *world.World) error {
 
 // stranded counts the wanted tasks that a node had when it went away, and that no other node has taken.
 type stranded struct {
-	failOver int // their volumes are about to fail over
-	tied     int // they start nowhere else unless a user says so
-	free     int // any node with room may take them
+	jobs     reason.List // of these tasks, sorted
+	failOver int         // their volumes are about to fail over
+	tied     int         // they start nowhere else unless a user says so
+	free     int         // any node with room may take them
 }
 
-// awayAlerts returns an alert for each node that is away.
-func awayAlerts(w *world.World) (out []api.Alert) {
-	away := map[api.NodeID]*stranded{}
+// absences has the nodes that are away.
+type absences map[api.NodeID]*stranded
+
+func awayNodes(w *world.World) absences {
+	away := absences{}
 	for id, n := range w.Nodes {
-		if Away(w, n) {
+		if isAway(w, n) {
 			away[id] = &stranded{}
 		}
 	}
-	if len(away) == 0 {
-		return nil
+	if len(away) > 0 {
+		away.count(w)
 	}
-	countStranded(w, away)
+	return away
+}
+
+// fewJobs is how many jobs may have alerts of their own for tasks on one node that is away. More would bury their cause.
+const fewJobs = 3
+
+// covers reports whether a, an alert about a job, only repeats what that about an absent node says.
+func (away absences) covers(w *world.World, a api.Alert) bool {
+	if len(away) == 0 || a.Kind != api.AlertTaskUnserved {
+		return false
+	}
+	id, err := api.ParseTaskID(a.Task)
+	if err != nil { // it is about no single task
+		return false
+	}
+	attempt := w.Slots(w.Job(a.Job).Slot(id.Index))
+	return attempt != nil && !attempt.State.Final() && away[attempt.Owner()] != nil && len(away[attempt.Owner()].jobs) > fewJobs
+}
+
+// alerts returns an alert for each node.
+func (away absences) alerts(w *world.World) (out []api.Alert) {
 	for id, s := range away {
 		n := w.Nodes[id]
 		a := nodeAlert(w, n, api.AlertNodeAway)
 		var message *reason.Reason
 		switch {
-		case *s != stranded{}:
+		case len(s.jobs) > 0:
 			message, a.Command = reason.New(reason.AwayWithTasks, a.Node, s), reason.ShowTasksOn+argument(w, n)
 		case w.SeesHalf():
 			message, a.Command = reason.New(reason.AwayIdle, a.Node), reason.ForgetNode+argument(w, n)
@@ -69,8 +92,8 @@ func awayAlerts(w *world.World) (out []api.Alert) {
 	return out
 }
 
-// countStranded counts the tasks of each node in away.
-func countStranded(w *world.World, away map[api.NodeID]*stranded) {
+// count counts the tasks of each node.
+func (away absences) count(w *world.World) {
 	for _, j := range w.CurrentJobs() {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
@@ -78,7 +101,11 @@ func countStranded(w *world.World, away map[api.NodeID]*stranded) {
 			if a == nil || a.State.Final() || away[a.Owner()] == nil {
 				continue
 			}
-			switch s, bound := away[a.Owner()], w.AbsentHolders(j, k) != nil; {
+			s := away[a.Owner()]
+			if len(s.jobs) == 0 || s.jobs[len(s.jobs)-1] != j.Spec.Name {
+				s.jobs = append(s.jobs, j.Spec.Name)
+			}
+			switch bound := w.AbsentHolders(j, k) != nil; {
 			case bound && status.FailsOver(w, j, k):
 				s.failOver++
 			case bound || j.Spec.Frozen() || j.Lifecycle().AtMostOnce:
@@ -108,7 +135,7 @@ func (s stranded) String() string {
 	if all == 1 {
 		tasks = "1 task"
 	}
-	if len(parts) == 1 {
+	if tasks += " (" + s.jobs.String() + ")"; len(parts) == 1 {
 		return tasks + ", " + parts[0]
 	}
 	return tasks + ": " + strings.Join(parts, ", ")

@@ -56,9 +56,10 @@ func diskAlerts(w *world.World, n *world.Node, report []Condition) (out []api.Al
 		conditions = append(conditions, Condition{Subject: DataDisk})
 	}
 	for _, c := range conditions {
-		a := nodeAlert(w, n, api.AlertDiskLow, c.Subject)
+		a := nodeAlert(w, n, api.AlertDiskLow, DataDisk)
 		message := reason.New(reason.DataDiskLow, a.Node, room(world.DecodeDisk(c.Detail)))
 		if c.Subject != DataDisk {
+			a = nodeAlert(w, n, api.AlertDiskLow, "docker"+c.Subject)
 			message = reason.New(reason.EngineDiskLow, a.Node, c.Subject, room(world.DecodeDisk(c.Detail)))
 		} else if full {
 			message = reason.New(reason.DataDiskFull, a.Node, room(n.DiskFree, n.DiskSize, n.Shortage))

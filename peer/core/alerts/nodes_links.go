@@ -68,7 +68,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		slices.Sort(names)
 		a := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)
 		a.Message = reason.New(reason.LinksBroken, a.Node, reason.List(names)).String()
-		a.Since, a.Command = since, reason.ShowFindings
+		a.Since, a.Command = since, reason.ShowNodes
 		out = append(out, a)
 	}
 	if inMinority(w) {
@@ -84,7 +84,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 func inMinority(w *world.World) bool {
 	away := 0
 	for _, n := range w.Nodes {
-		if Away(w, n) {
+		if isAway(w, n) {
 			away++
 		}
 	}

@@ -32,7 +32,7 @@ const (
 const (
 	DataDiskFull  Code = "the disk of node %s is full, so it takes no new tasks: %s"
 	DataDiskLow   Code = "the disk of node %s is nearly full: %s"
-	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s"
+	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s; docker system df there shows what takes the room"
 	BytesLeft     Code = "%s of %s are free"
 	FewInodes     Code = "it runs out of inodes"
 )
@@ -53,7 +53,6 @@ const (
 	ShowAsideOn   = "orch recover --node "
 	ShowService   = "orch services "
 	ShowJobs      = "orch jobs"
-	ShowFindings  = "orch check"
 	ForgetNode    = "orch node rm "
 	SetClock      = "timedatectl set-ntp true"
 )

@@ -77,7 +77,8 @@ func (m *machine) lowDisks(data world.Disk, now time.Time) []alerts.Condition {
 			continue
 		}
 		seen = append(seen, r)
-		out = append(out, alerts.DiskLow(dir, world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes}, m.last)...)
+		d := world.Disk{Free: r.Free, Size: r.Size, FreeInodes: r.FreeInodes, Inodes: r.Inodes}
+		out = append(out, alerts.DiskLow(dir, d, m.last)...)
 	}
 	return out
 }
