@@ -377,6 +377,7 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	c.pass(30 * time.Second)
 	const coming = "after 2m0s, the node with the newest copy starts it"
 	c.says(c.wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
+	c.says(alerts.List(alerts.Input{World: c.World(c.now)})[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
 	if got := status.Task(c.World(c.now), c.Job("db"), k); !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
 		t.Errorf("the task says %q and %q, want %q in both", got.Reason, got.Unknown, coming)
 	}
