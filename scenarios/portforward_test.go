@@ -47,7 +47,9 @@ func TestPortForwardDocker(t *testing.T) {
 	before := taskAt(ctx, t, asked, "shop-db.0")
 	_, err := asked.Service().Restart(ctx, "shop-db", api.WriteOptions{})
 	must(t, err)
-	awaitTask(ctx, t, asked, "shop-db.0", engineTime, func(now api.Task) bool { return now.Epoch > before.Epoch && now.State == api.Running })
+	awaitTask(ctx, t, asked, "shop-db.0", engineTime, func(now api.Task) bool {
+		return now.Epoch > before.Epoch && now.State == api.Running
+	})
 	repeatsAtOnce(t, f.at[0], 3)
 	f.ends()
 }

@@ -43,8 +43,8 @@ func newShop() *shop {
 func crashing() *shop {
 	s := newShop()
 	s.task.Task.Restarts = 3
-	s.alerts = []api.Alert{{ID: "task_crashing/shop-db", Kind: api.AlertTaskCrashing, About: "job shop-db", Job: "shop-db", Task: "shop-db.0",
-		Project: "shop",
+	s.alerts = []api.Alert{{ID: "task_crashing/shop-db", Kind: api.AlertTaskCrashing, About: "job shop-db", Job: "shop-db",
+		Task: "shop-db.0", Project: "shop",
 		Since:   time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), Message: "it ends " + nasty, Command: "orch logs " + nasty}}
 	s.logs = map[string][]string{"shop-db.0@2": {"\x1b[31mno config\x1b[0m", nasty}}
 	return s
@@ -273,9 +273,11 @@ func TestPorts(t *testing.T) {
 	}{
 		{port: api.Port{Published: 8080, Target: 80}, want: `<a href="http://[fd00::2]:8080/` + rest + `>8080→80</a>`},
 		{port: api.Port{Published: 8080}, want: `<a href="http://[fd00::2]:8080/` + rest + `>8080</a>`},
-		{port: api.Port{Published: 80, Target: 80, Mode: api.PortIngress}, want: `<a href="http://10.0.0.1:80/` + rest + ` data-here>80→80</a>`},
+		{port: api.Port{Published: 80, Target: 80, Mode: api.PortIngress},
+			want: `<a href="http://10.0.0.1:80/` + rest + ` data-here>80→80</a>`},
 		{port: api.Port{Published: 9443, Target: 443}, want: `<a href="https://[fd00::2]:9443/` + rest + `>9443→443</a>`},
-		{port: api.Port{Published: 80, Target: 80, HostIP: "192.0.2.1"}, want: `<a href="http://192.0.2.1:80/` + rest + `>192.0.2.1:80→80</a>`},
+		{port: api.Port{Published: 80, Target: 80, HostIP: "192.0.2.1"},
+			want: `<a href="http://192.0.2.1:80/` + rest + `>192.0.2.1:80→80</a>`},
 		{port: api.Port{Published: 80, Target: 80, HostIP: "127.0.0.1"}, want: "127.0.0.1:80→80"},
 		{port: api.Port{Published: 53, Target: 53, Protocol: "udp"}, want: "53→53/udp"},
 		{port: api.Port{Published: 8080, Target: 80}, state: api.Failed, want: "8080→80"},

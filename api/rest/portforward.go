@@ -31,6 +31,9 @@ type taskDialer interface {
 // forward connects to a port of a task, and then makes a WebSocket of the request. So a failure to connect is answered like any other.
 // A dry run connects to nothing, and closes the WebSocket at once.
 func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
+	if r.Method == http.MethodHead {
+		return s.logsHead(r, []string{pathName(r)}, &lineWriter{w: w})
+	}
 	port, err := strconv.ParseUint(r.URL.Query().Get("port"), 10, 16)
 	if err != nil || port == 0 {
 		return api.Errorf(api.BadQuery, "the parameter port must be a number from 1 to 65535")
@@ -40,8 +43,6 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case err != nil:
 		return err
-	case r.Method == http.MethodHead:
-		return s.logsHead(r, []string{pathName(r)}, &lineWriter{w: w})
 	case r.Header.Get("Upgrade") == "":
 		return api.Errorf(api.BadRequest, "this path is for WebSockets").WithHint("orch port-forward uses it")
 	case !ok:

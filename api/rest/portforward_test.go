@@ -154,7 +154,8 @@ func TestForwardRefusals(t *testing.T) {
 		{"SHOP", "shop-web,blog-web", 80, api.Forbidden}, {"SHOP", "shop-web", 0, api.BadQuery},
 	} {
 		client := dial(t, api.TokenPrefix+c.token, url)
-		if err := client.CheckForward(t.Context(), c.name, c.port); (err == nil) != (c.want == "") || err != nil && api.CodeOf(err) != c.want {
+		err := client.CheckForward(t.Context(), c.name, c.port)
+		if (err == nil) != (c.want == "") || err != nil && api.CodeOf(err) != c.want {
 			t.Errorf("check of %+v: %v", c, err)
 		}
 		if _, accepted := tcpPair(t); c.want != "" {

@@ -247,7 +247,8 @@ func listenLocally(addresses []localAddress, pairs []portPair) (ports []forwarde
 			case a.optional && (!taken || pair.local == 0):
 				continue
 			case taken:
-				err = api.Errorf(api.PortTaken, "%v", err).WithHint("write :%d in its place, which takes a free port of this machine", pair.remote)
+				err = api.Errorf(api.PortTaken, "%v", err).
+					WithHint("write :%d in its place, which takes a free port of this machine", pair.remote)
 			}
 			for _, open := range ports {
 				_ = open.Close()

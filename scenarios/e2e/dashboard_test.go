@@ -49,9 +49,11 @@ func TestPage(t *testing.T) {
 		for _, tab := range tabs {
 			tab.show()
 			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("does not answer")`, nodes[2].ID()))
+			tab.await(`document.querySelector("[id^=alert-node_away] a")?.search === "?node=n3"`)
 			tab.await(fmt.Sprintf(
 				`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
 		}
+		tabs[len(tabs)-1].picture("node-away")
 	})
 	t.Run("nginx with nothing but proxy_pass", func(t *testing.T) { passThrough(ctx, t, browser, lab) })
 	t.Run("a button says what it does, and does it", func(t *testing.T) {
