@@ -45,7 +45,7 @@ func crashing() *shop {
 	s.task.Task.Restarts = 3
 	s.alerts = []api.Alert{{ID: "task_crashing/shop-db", Kind: api.AlertTaskCrashing, About: "job shop-db", Job: "shop-db",
 		Task: "shop-db.0", Project: "shop",
-		Since:   time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), Message: "it ends " + nasty, Command: "orch logs " + nasty}}
+		Since: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), Message: "it ends " + nasty, Command: "orch logs " + nasty}}
 	s.logs = map[string][]string{"shop-db.0@2": {"\x1b[31mno config\x1b[0m", nasty}}
 	return s
 }
