@@ -122,7 +122,10 @@ func newVolumeCreateCommand(env *cli.Env) *cobra.Command {
 		Args:  cli.OneName,
 		Short: "Make a named volume on a node",
 		Long: `Make a named volume on a node, or have tasks use the one that its engine has already. Tasks that
-mount it run there. Without this command, a volume is made where the first of them runs.`,
+mount it run there. Without this command, a volume is made where the first of them runs.
+
+After orch cluster restore, tasks wait for this command. It takes the volume that lies on NODE.
+If that has no data, it makes an empty one, but only while the jobs that mount it are stopped.`,
 		Example: `  orch volume create pgdata --node vps2`,
 	}
 	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` that has the volume (default the one that answers)")
@@ -135,10 +138,16 @@ mount it run there. Without this command, a volume is made where the first of th
 			v.Options[key] = value
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-			if _, err := c.CreateVolume(ctx, v); err != nil {
+			records, err := c.CreateVolume(ctx, v)
+			if err != nil {
 				return fmt.Errorf("cannot create volume %.80q: %w", v.Name, err)
 			}
-			_, err := fmt.Fprintln(env.Stdout, v.Name)
+			for _, r := range records {
+				if r.Reason != "" {
+					fmt.Fprintf(env.Stderr, "%s on %s: %s\n", v.Name, output.Clean(r.NodeName), output.Clean(r.Reason))
+				}
+			}
+			_, err = fmt.Fprintln(env.Stdout, v.Name)
 			return err
 		})
 	}

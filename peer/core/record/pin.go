@@ -50,6 +50,9 @@ type Pin struct {
 	Shared   []string   `json:"shared,omitempty"`  // paths that other nodes have too, and that do not tie the slot
 	Unused   bool       `json:"unused,omitempty"`  // no task of the slot has run on Node yet
 
+	// Anonymous has the paths in the container at which the task had unnamed volumes in the former cluster, see [FormerNode].
+	Anonymous []string `json:"kept,omitempty"`
+
 	Left   []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
 	Forget time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
 
@@ -102,7 +105,8 @@ func (p *Pin) Holds(spec *api.Job) []string {
 	if p == nil || p.Node == "" {
 		return nil
 	}
-	return slices.DeleteFunc(spec.Data(), func(path string) bool { return !slices.Contains(p.Sources, path) })
+	dirs := slices.DeleteFunc(spec.Data(), func(path string) bool { return !slices.Contains(p.Sources, path) })
+	return append(dirs, p.AnonymousOf(spec)...)
 }
 
 // MovedAway lists the pinned directories that the slot now mounts as named volumes, and that have been migrated with it to the

@@ -54,6 +54,8 @@ type Volume struct {
 	Shared     bool `json:"shared,omitempty"` // the data are on network storage, and tie no task to this engine
 	// Unused says that no task has started with the volume yet or, of a removed volume, that no task used it by then.
 	Unused bool `json:"unused,omitempty"`
+	// TakenEmpty says that the volume had no data when it took the place of an awaited one, see [Volume.Awaited].
+	TakenEmpty bool `json:"taken_empty,omitempty"`
 	// LeftAt is when the tasks were moved away from this volume. It is zero if they use it, or never did.
 	LeftAt time.Time `json:"until,omitzero"`
 	// Incarnation is the number that the engine has stored with the volume, which tells it from others of that name. It is 0 if

@@ -49,6 +49,8 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
 	}
 	switch {
+	case v.Awaited():
+		out.Reason = reason.New(reason.NotTakenYet, v.Key.Name).String()
 	case v.Replica && n.Up():
 	case v.Aside != nil && len(jobs) == 0 && n.Up():
 		out.Reason = v.WhyAside(v.Aside.Filled).String()

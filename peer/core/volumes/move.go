@@ -87,6 +87,9 @@ func (m *Manager) movedPin(w *world.World, j *record.Job, k record.SlotKey, to a
 	if to.ID != "" {
 		next.Sources = j.Spec.Data()
 	}
+	if old.Awaited() && len(next.Sources) == 0 { // until its first start, only this ties the task to the node that the user has named
+		next.Anonymous, next.Unused = old.Anonymous, true
+	}
 	paths := slices.DeleteFunc(slices.Clone(old.Sources), func(source string) bool { return !record.IsPath(source) })
 	if old.Node != "" && !old.Unused && len(paths) > 0 {
 		next.Left = append(next.Left, record.LeftData{Node: old.Node, Sources: paths, Until: w.Now.UTC()})
@@ -147,6 +150,9 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		if to.ID == "" {
 			left.Priority = record.GivenUp
 		}
+		if v.Awaited() {
+			left = *m.writer.Deleted(v)
+		}
 		if v.Key != key && (v == primary || !v.Shared && left.Priority != v.Priority) {
 			next = append(next, &left)
 		}
@@ -182,7 +188,7 @@ func (m *Manager) movedToReplica(
 ) []*record.Volume {
 	next := m.movedVolume(w, own.Key.Name, primary, to, own.Incarnation)
 	chosen := next[len(next)-1]
-	if chosen.MigrateTo = then; primary == nil {
+	if chosen.MigrateTo = then; primary == nil || primary.Awaited() {
 		return next
 	}
 	last := w.Node(w.NodesWith(primary)[0])

@@ -68,6 +68,9 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case *effect.Unseal:
 		return w.unseal(e)
 	case *effect.Run:
+		if err := w.mayMount(ctx, e.Spec.Access.Volumes); err != nil {
+			return err
+		}
 		return w.run(ctx, e)
 	case effect.End:
 		return w.end(ctx, e)

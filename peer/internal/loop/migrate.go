@@ -30,14 +30,14 @@ func (l *Loop) openVolumes() {
 	d := paths.Recovering{FilesDriver: driver}
 	turns, keeper := &paths.Locks{}, &aside.Saver{Engine: d, Name: l.divergedName, Record: l.recordDiverged, Notify: l.announce}
 	l.replicator = replicate.Open(replicate.Config{
-		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareJob, Accepts: l.acceptsReplica,
-		Locks: turns, Log: l.log,
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](l.state), Links: l.tunnels, Prepare: l.prepareForData,
+		Accepts: l.acceptsReplica, Locks: turns, Log: l.log,
 		Aside: keeper, Known: l.volumeFacts, Notify: l.announce, Fault: l.noteFault,
 		Now: l.cfg.Now, Dir: filepath.Join(l.cfg.Dir.Path, "copies"),
 	})
 	l.migrator = migrate.Open(migrate.Config{
 		Dir: filepath.Join(l.cfg.Dir.Path, "carried"), Engine: d, Links: l.tunnels,
-		Prepare: l.prepareJob, Removed: l.isRemoved, Locks: turns,
+		Prepare: l.prepareForData, Removed: l.isRemoved, Locks: turns, MayReplace: l.mayReplace,
 		Aside: keeper, Log: l.log,
 		Vacate: l.replicator.Vacate, Left: func(name string) time.Time { return l.volumeFacts(name).Left },
 	})

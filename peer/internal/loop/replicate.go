@@ -40,8 +40,12 @@ func (l *Loop) acceptsReplica(volume string, primary peer.ID) (incarnation int64
 
 // volumeFacts returns what the table says about a volume on this node, for the packages that replicate and migrate it.
 func (l *Loop) volumeFacts(volume string) replicate.Known {
+	var restored string
+	if l.isRestored() {
+		restored = l.cfg.Secret.ClusterID() + " "
+	}
 	return state.Get(l.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{Node: l.cfg.Name, Tenure: c.Volumes().Term(volume)}
+		known := replicate.Known{Node: l.cfg.Name, Tenure: restored + c.Volumes().Term(volume), Restored: restored}
 		if own := c.Volumes().OwnRecord(volume); own != nil {
 			known.Incarnation, known.Left = int64(own.Stamp.Major), own.LeftAt
 		}

@@ -83,7 +83,7 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 		}
 	})
 	if becomesReady {
-		stored := l.state.StoreMembership() // the disk may be slow, and others need the core
+		stored := l.storeMembership(ctx) // the disk may be slow, and others need the core
 		l.update(func(c *core.Core) {
 			now = time.Now()
 			c.Begin(now, stored)

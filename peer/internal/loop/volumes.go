@@ -48,10 +48,16 @@ func (l *Loop) executeVolume(ctx context.Context, e effect.Effect) (err error) {
 	case *effect.FindVolumes:
 		e.Lost, err = d.LostVolumes(ctx, e.Names)
 	case *effect.MakeVolume:
+		if err := l.mayTouchData(ctx); err != nil {
+			return err
+		}
 		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation); err == nil {
 			err = l.revive(ctx, e.Volume.Source)
 		}
 	case effect.DeleteVolume:
+		if err := l.mayTouchData(ctx); err != nil {
+			return err
+		}
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
 		defer cancel()
 		why := erase.Named
@@ -73,6 +79,10 @@ func (l *Loop) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReques
 	}
 	var run func(context.Context)
 	l.update(func(c *core.Core) {
+		if v, awaited := c.Volumes().Awaited(*req.Volume); awaited {
+			run = func(ctx context.Context) { err = l.takeVolume(ctx, state.DriverWith[runtime.VolumeDriver](l.state), v) }
+			return
+		}
 		run = l.startFlow(c.CreateVolume("docker", *req.Volume, req.Project, func(fault error) { err = fault }))
 	})
 	run(ctx)

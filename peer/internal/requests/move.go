@@ -67,6 +67,19 @@ type move struct {
 func (m *move) run(ctx context.Context) error {
 	w := m.state.View()
 	replicas := w.ReplicasOf(m.slot)
+	if a := w.Awaited(w.Job(m.slot.Job), m.slot); a != nil {
+		id, err := volumes.TargetOfAwaited(w, m.slot, a, m.to.ID, m.withoutData)
+		if err != nil {
+			return err
+		}
+		if id != m.to.ID {
+			m.to = api.Node{ID: id, Name: w.NameOf(id)}
+		}
+		if replicas == nil || replicas.Primary != "" {
+			m.note = "starts with what " + m.to.Name + " has"
+			return m.record(ctx, m.to, volumes.Promoted{})
+		}
+	}
 	switch {
 	case w.AwaitsDisk(m.slot, m.to.ID), replicas == nil && m.withoutData, replicas != nil && replicas.Primary != "" && m.to.ID == "":
 		return m.record(ctx, m.to, volumes.Promoted{})

@@ -62,10 +62,13 @@ func (rq *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]a
 	if err != nil {
 		return nil, err
 	}
-	volume := v.Volume()
+	volume, awaited := v.Volume(), rq.state.View().PrimaryOf(v.Name).Awaited()
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: v.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, rq.state.RPC, on.ID, req); err != nil {
 		return nil, err
+	}
+	if awaited {
+		return rq.takenVolume(ctx, v.Name, on)
 	}
 	return rq.Volume(ctx, v.Name)
 }

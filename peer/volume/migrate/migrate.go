@@ -29,6 +29,9 @@ const (
 
 // Config configures a [Migrator]. All fields but Left and Vacate are required.
 type Config struct {
+	// MayReplace returns an error if what orch has left on this node under the name of a volume must stay as it is. It may be nil.
+	MayReplace func(ctx context.Context, volume string) error
+
 	Dir    string // holds a marker file for each unfinished incoming migration; created on demand
 	Engine runtime.FilesDriver
 	Links  *tunnel.Tunnel
@@ -89,7 +92,11 @@ func (mig *Migrator) isForeign(ctx context.Context, name string) (bool, error) {
 		return false, err
 	}
 	defer p.Close()
-	return mig.hasForeignData(name, p)
+	foreign, err := mig.hasForeignData(name, p)
+	if err == nil && !foreign && mig.cfg.MayReplace != nil {
+		err = mig.cfg.MayReplace(ctx, name)
+	}
+	return foreign, err
 }
 
 // hasForeignData reports whether a volume has data that a user or another program has put there. Data that tasks have left behind do not

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -93,8 +94,9 @@ func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
 	if f.Cleared.Equal(a.snapshotTime) || !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime)) {
 		return nil
 	}
-	tenure := rep.known(a.volume).Tenure
-	decided := f.Unproven || f.Tenure != "" && f.Tenure != tenure
+	known := rep.known(a.volume)
+	tenure, former := known.Tenure, !strings.HasPrefix(f.Tenure, known.Restored) // a restore is no choice between the data
+	decided := f.Unproven || f.Tenure != "" && f.Tenure != tenure && !former
 	if !decided && f.Refused.Equal(a.snapshotTime) { // refused before; comparing again would read all files
 		return ErrNewer
 	}

@@ -27,6 +27,9 @@ type Known struct {
 	Incarnation int64     // the incarnation in this node's volume record
 	Tenure      string    // identifies the choice of the current primary; changes with each move and failover
 	Left        time.Time // when tasks moved away from this node's volume; zero if it never was the primary
+	// Restored is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the replicas of this cluster
+	// from those that the former one has left.
+	Restored string
 }
 
 func (rep *Replicator) known(volume string) Known {
@@ -166,7 +169,8 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 		return rep.endAdoption(ctx, name, p, f)
 	case has == paths.Transferred && status == consumed && left.Before(f.TakenAt): // promoted, but no task has started with it
 		left = snapshotTime
-	case has == paths.Foreign && !f.Adopting && (left.IsZero() || status == complete):
+	case has == paths.Foreign && !f.Adopting && (left.IsZero() || status == complete),
+		left.IsZero() && rep.known(name).Restored != "": // the former cluster may have left these data
 		return foreignDataError(refusal, p)
 	}
 	return rep.adopt(ctx, name, p, left, false)

@@ -1,0 +1,90 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/exitae337/orchestergo/runtime/atomicfile"
+)
+
+// Load reads the backup in the file at path. Its errors leave out the path.
+func Load(path, passphrase string) (*Backup, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, withoutPath(err)
+	}
+	defer f.Close()
+	b, err := Decode(f, passphrase)
+	return b, withoutPath(err)
+}
+
+func withoutPath(err error) error {
+	if of := new(fs.PathError); errors.As(err, &of) {
+		return of.Err
+	}
+	return err
+}
+
+// Save writes b to the file at path, with mode 0600, and returns what it has read back. The file that was there stays until then. Save
+// replaces only a backup of the same cluster: a machine that was installed anew must not overwrite the last backup of its predecessor.
+func Save(path string, b *Backup, passphrase string) (_ *Backup, err error) {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	if err := checkReplaceable(path, b.Cluster(), passphrase); err != nil {
+		return nil, fmt.Errorf("%s exists, and stays as it is: %w; choose another name, or move that file away", path, err)
+	}
+	content, err := Encode(b, passphrase)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(path), ".orch-backup-")
+	if err != nil {
+		return nil, fmt.Errorf("write into %s: %w", filepath.Dir(path), withoutPath(err))
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	draft := filepath.Join(dir, "draft")
+	if err := atomicfile.Replace(draft, content); err != nil {
+		return nil, fmt.Errorf("write %s: %w", path, withoutPath(err))
+	}
+	written, err := os.ReadFile(draft)
+	if err == nil {
+		b, err = Decode(bytes.NewReader(written), passphrase)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s back: %w", path, err)
+	}
+	if err := os.Rename(draft, path); err != nil {
+		return nil, err
+	}
+	parent, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	return b, errors.Join(parent.Sync(), parent.Close())
+}
+
+// checkReplaceable returns nil if there is no file at path, an empty one, or a backup of the cluster that is whole or beyond use.
+func checkReplaceable(path, cluster, passphrase string) error {
+	info, err := os.Lstat(path)
+	switch {
+	case err != nil:
+		return nil //nolint:nilerr // it does not exist, or writing fails too and says why
+	case !info.Mode().IsRegular():
+		return errors.New("it is not a regular file")
+	case info.Size() == 0:
+		return nil
+	}
+	old, err := Load(path, passphrase)
+	switch {
+	case errors.Is(err, ErrDamaged):
+		return nil
+	case err == nil && old.Cluster() != cluster:
+		return fmt.Errorf("it is the backup of another cluster, %s", old.Cluster())
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+// Take returns a backup of the cluster of the data directory at path, in which an agent may be running. It changes nothing there. It
+// fails if the table may lack what the cluster has. Synced is when the node last compared its table with another member's, or zero if
+// it is the only one.
+func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, synced time.Time, err error) {
+	dir := &identity.Dir{Path: path}
+	before, err := tokensOf(dir)
+	if err != nil {
+		return nil, synced, err
+	}
+	if err := dir.CheckWhole(); err != nil {
+		return nil, synced, fmt.Errorf("%w: make the backup on another node", err)
+	}
+	recs, meta, err := replica.ReadStore(ctx, filepath.Join(path, identity.Table))
+	switch {
+	case errors.Is(err, replica.ErrBusy):
+		return nil, synced, fmt.Errorf("%w: stop the agent meanwhile, which leaves its tasks running", err)
+	case errors.Is(err, replica.ErrCorrupt), errors.Is(err, fs.ErrNotExist):
+		return nil, synced, fmt.Errorf("the table of this node is lost (%w): make the backup on another node", err)
+	case err != nil:
+		return nil, synced, err
+	}
+	after, err := tokensOf(dir) // the secret may have been rotated meanwhile
+	if err != nil {
+		return nil, synced, err
+	}
+	switch members := countMembers(recs); {
+	case members == 0, members > 1 && meta.LastSync == 0:
+		return nil, synced, errors.New("this node has not synced its table yet: wait until orch nodes calls it ready, or use another node")
+	case members > 1:
+		synced = time.UnixMilli(meta.LastSync)
+	}
+	for _, token := range before {
+		if !slices.Contains(after, token) {
+			after = append(after, token)
+		}
+	}
+	b = &Backup{Time: now.UTC(), Release: release, Tokens: after, Records: recs}
+	if slices.ContainsFunc(b.keys(), func(key identity.Secret) bool { return key.ClusterID() != b.Cluster() }) {
+		return nil, synced, errors.New("this node has changed its cluster meanwhile: try again")
+	}
+	return b, synced, nil
+}
+
+// tokensOf returns the cluster's join token, and then the earlier ones and the next one that the directory has during a rotation.
+func tokensOf(dir *identity.Dir) ([]string, error) {
+	secret, member, err := dir.Secret()
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("%w: only the user of the agent may read it, so try sudo", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !member {
+		return nil, fmt.Errorf("there is no cluster in %s, or its node has not joined yet; --data-dir names another directory", dir.Path)
+	}
+	others, err := dir.EarlierSecrets()
+	if next, _, ok := dir.NextSecret(); ok {
+		others = append(others, next)
+	}
+	tokens := []string{secret.Token()}
+	for _, other := range others {
+		tokens = append(tokens, other.Token())
+	}
+	return tokens, err
+}
+
+func countMembers(recs []gossip.Record) (n int) {
+	for _, r := range recs {
+		if strings.HasPrefix(r.Key, record.MemberKey("")) && !r.Removed {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,93 @@
+package volumes
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A restored cluster waits for the volumes of the former one, see [record.FormerNode]. A user ends that by having a node take a volume,
+// or by moving the task. Neither changes what lies on the node.
+
+// Contents says what lies on a node under the name of an awaited volume.
+type Contents int
+
+// The contents of a volume.
+const (
+	NoData      Contents = iota // there is no such volume, or it is empty
+	SomeData                    // the volume has files, or may have
+	OnlyReplica                 // the volume is empty, and has a complete replica beside it
+)
+
+// Awaited returns the named volume as the former cluster had it, if the cluster waits for it. A driver or options in v win over the
+// former ones.
+func (m *Manager) Awaited(v api.Volume) (_ api.Volume, awaited bool) {
+	former := record.PrimaryOf(m.index.Volumes[v.Source])
+	if !former.Awaited() {
+		return v, false
+	}
+	if v.Driver == "" && len(v.Options) == 0 {
+		if v.Options = former.Options; former.Driver != "local" {
+			v.Driver = former.Driver
+		}
+	}
+	return v, true
+}
+
+// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited volume.
+func (m *Manager) MayTake(name string, has Contents) error {
+	for _, job := range m.index.JobsMounting(name) {
+		if j := m.index.Jobs[job]; has == NoData && j.ShouldRun() && !j.Lifecycle().Global {
+			return reason.New(reason.WouldBeEmpty, job).Err()
+		}
+	}
+	return nil
+}
+
+// Take returns the records that make got, a volume of this node's engine, the primary of an awaited volume. If the engine has only a
+// replica, they list that, and the tasks go on waiting: to promote it would end its history.
+func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) ([]*record.Volume, error) {
+	former := record.PrimaryOf(m.index.Volumes[name])
+	if !former.Awaited() {
+		return nil, api.Errorf(api.VolumeDiffers, "volume %s was taken meanwhile", name)
+	}
+	if err := m.MayTake(name, has); err != nil {
+		return nil, err
+	}
+	key := record.VolumeKey{Name: name, Engine: m.engine}
+	own := &record.Volume{
+		Node: m.self, NodeName: m.name, Priority: former.Priority + 1, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
+		Driver: cmp.Or(got.Driver, "local"), Options: got.Options, TakenEmpty: has == NoData,
+		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
+	}
+	if has == OnlyReplica {
+		own.Replica, own.Priority = true, record.GivenUp
+		return []*record.Volume{own}, nil
+	}
+	return []*record.Volume{own, m.writer.Deleted(former)}, nil
+}
+
+// TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node
+// that the user has named, or "". Unless withoutData is set, it fails if the task might start without some of its data. The result is ""
+// if the move has to choose among the replicas.
+func TargetOfAwaited(w *world.World, k record.SlotKey, a *world.Awaited, to api.NodeID, withoutData bool) (api.NodeID, error) {
+	j, replicas := w.Index.Jobs[k.Job], w.ReplicasOf(k)
+	refused := api.Errorf(api.NotMovable, "%s %s", k, w.WhyAwaits(j, k))
+	if withoutData {
+		if to = cmp.Or(to, a.Rest, w.NodeWithoutData(j, k, nil)); to == "" {
+			return "", refused
+		}
+		return to, nil
+	}
+	byReplica := replicas != nil && replicas.Primary == ""
+	elsewhere := to != "" && w.Node(to).Engine() != w.Node(a.Rest).Engine()
+	if len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica || len(a.Dirs) > 0 && to == "" || a.Rest != "" && elsewhere {
+		return "", refused
+	}
+	return to, nil
+}

@@ -1,0 +1,37 @@
+package requests
+
+import (
+	"context"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// takenVolume lists a volume of the former cluster that the node on has just taken. The reason of that node's entry warns if tasks do
+// not find data there.
+func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node) ([]api.VolumeCopy, error) {
+	key := record.VolumeKey{Name: name, Engine: rq.state.View().Node(on.ID).Engine()}
+	limited, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+	taken := rq.state.View().Index.Volume(key)
+	for ; (taken == nil || taken.Removed) && limited.Err() == nil; taken = rq.state.View().Index.Volume(key) {
+		select { // the record comes by gossip
+		case <-limited.Done():
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	all, err := rq.Volume(ctx, name)
+	for i := range all {
+		switch {
+		case taken == nil || all[i].Engine != key.Engine:
+		case taken.Replica:
+			all[i].Reason = reason.New(reason.TakenReplica, on.Name, name).String()
+		case taken.TakenEmpty:
+			all[i].Reason = reason.New(reason.TakenEmpty, on.Name).String()
+		}
+	}
+	return all, err
+}

@@ -1,0 +1,131 @@
+package scenarios_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/peer/volume/volumetest"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+)
+
+// TestDockerRestoreFromRestic loses all machines of a cluster. A PostgreSQL comes back on a new one, from the backup of the cluster and
+// a restic backup of its copy. All commands for that are those of the manual.
+func TestDockerRestoreFromRestic(t *testing.T) {
+	parallel(t)
+	notShort(t)
+	volumetest.Postgres.Need(t)
+	if _, err := exec.LookPath("restic"); err != nil {
+		t.Skip("this machine has no restic")
+	}
+	ctx := deadline(t, 6*patience)
+	network := newNetwork(t)
+	a, b, fresh := network.machine("a", "203.0.113.7/24"), network.machine("b", "203.0.113.8/24"), network.machine("first", "203.0.113.9/24")
+	serveRepository(t, fresh, "203.0.113.9:8000")
+	for _, m := range []*machine{a, b, fresh} {
+		image, err := dockertest.Client(t).ImageSave(ctx, []string{volumetest.Postgres.Image})
+		must(t, err)
+		load := m.shell(ctx, "docker load")
+		load.Stdin = image
+		must(t, load.Run())
+		must(t, image.Close())
+		m.must(`cd /var/lib && echo 'open sesame' >passphrase && echo RESTIC_REPOSITORY=rest:http://203.0.113.9:8000/ >restic.env`)
+		if m != a {
+			m.must(`restic=$(command -v restic) && tar -ch --no-recursion /tmp $restic $(ldd $restic | grep -o '/[^ ]*') |
+				docker import -c "ENTRYPOINT [\"$restic\"]" - restic/restic`)
+		}
+	}
+	a.agent(ctx, "orch start")
+	b.agent(ctx, "orch join 203.0.113.7 --token-file -", a.types(ctx, "orch token").stdout)
+	command := volumetest.Postgres.Command
+	a.must(`orch volume create pgdata --node a && orch run --name pg --pull never -e REST=0.5 -v pgdata:/data `+
+		volumetest.Postgres.Image+" "+strings.Join(command[:len(command)-1], " ")+` "$(cat)"`, command[len(command)-1])
+	a.shows(ctx, "orch logs --raw pg", `(?m)^30$`) // so many rows are durable
+	a.must("orch update pg --copies 1")
+	a.shows(ctx, "orch volume ls", `copy, \d+s old`)
+
+	a.must(`cd /var/lib && echo swordfish >restic.password && env $(cat restic.env) restic init --no-cache --password-file restic.password`)
+	a.must("set -e; cd /var/lib\n" + manualCommands(t, "volumes.md", "Backups"))
+	a.shows(ctx, "orch logs backup", `snapshot \w+ saved`)
+	a.must("cd /var/lib && " + manualCommands(t, "backup.md", "Back up the cluster"))
+	file := a.types(ctx, "base64 /var/lib/cluster.orch").stdout
+	for _, m := range []*machine{a, b} {
+		m.off()
+		m.Kill()
+	}
+
+	restore, _, _ := strings.Cut(manualCommands(t, "backup.md", "Restore the cluster"), "\n")
+	fresh.must("cd /var/lib && base64 -d >cluster.orch && "+restore, file)
+	fresh.agent(ctx, "orch start") // as its unit does
+	fresh.must("set -e; cd /var/lib\n" + manualCommands(t, "backup.md", "From restic"))
+	fresh.shows(ctx, "orch logs --raw -n all pg", `found \w+`)
+	found := regexp.MustCompile(`found (\w+)`).FindStringSubmatch(fresh.types(ctx, "orch logs --raw -n all pg").stdout)[1]
+	if rows, err := strconv.Atoi(found); err != nil || rows < 30 {
+		t.Errorf("PostgreSQL has found %q, want at least 30 rows and no damage", found)
+	}
+}
+
+// serveRepository keeps a repository of restic in memory, and serves it at an address of the machine m until the test ends.
+func serveRepository(t *testing.T, m *machine, address string) {
+	t.Helper()
+	var listener net.Listener
+	opened := make(chan error)
+	go func() {
+		runtime.LockOSThread() // for good, so that the thread ends in the machine's network namespace
+		ns, err := os.Open("/proc/" + m.PID() + "/ns/net")
+		if err == nil {
+			defer ns.Close()
+			err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
+		}
+		if err == nil {
+			listener, err = net.Listen("tcp", address)
+		}
+		opened <- err
+	}()
+	must(t, <-opened)
+	server := &http.Server{Handler: &repository{}, ReadHeaderTimeout: engineTime}
+	go func() { _ = server.Serve(listener) }() // until Close
+	t.Cleanup(func() { must(t, server.Close()) })
+}
+
+// A repository speaks version 1 of restic's REST protocol.
+type repository struct{ files sync.Map }
+
+func (repo *repository) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch content, found := repo.files.Load(r.URL.Path); {
+	case r.Method == http.MethodPost:
+		b, err := io.ReadAll(r.Body)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		repo.files.Store(r.URL.Path, b)
+	case r.Method == http.MethodDelete:
+		repo.files.Delete(r.URL.Path)
+	case strings.HasSuffix(r.URL.Path, "/"):
+		names := []string{}
+		for path := range repo.files.Range {
+			if name, ok := strings.CutPrefix(path.(string), r.URL.Path); ok {
+				names = append(names, name)
+			}
+		}
+		_ = json.NewEncoder(w).Encode(names) // restic notices
+	case found:
+		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content.([]byte)))
+	default:
+		http.NotFound(w, r)
+	}
+}

@@ -1,0 +1,149 @@
+package scenarios_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+)
+
+// manualCommands returns the first block of commands below a heading in a page of the manual.
+func manualCommands(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, below, found := strings.Cut(testkit.Read(t, "../.github/docs/"+page), "# "+heading+"\n")
+	_, block, _ := strings.Cut(below, "```sh\n")
+	if block, _, _ = strings.Cut(block, "```"); !found || block == "" {
+		t.Fatalf("%s has no commands below %q", page, heading)
+	}
+	return block
+}
+
+// refuses runs a command line that has to fail, and to say these words.
+func (m *machine) refuses(ctx context.Context, t *testing.T, line string, words ...string) {
+	t.Helper()
+	s := m.types(ctx, line)
+	if s.code == 0 {
+		t.Fatalf("%s$ %s: exit code 0, want a failure", m.name, line)
+	}
+	says(t, line, s.stderr, words...)
+}
+
+// onDisk is a command that prints a checksum of each file in the named volume, in its copy and in its history.
+func onDisk(volume string) string {
+	return "cd $(docker volume inspect -f '{{.Mountpoint}}' " + volume + ")/.. && find . -type f ! -name orch-follows | sort | xargs cksum"
+}
+
+// TestDockerRestore restores a backup beside the live cluster, on one of its machines. Then that cluster is lost, and a new one goes
+// on with what lies on the old machines.
+func TestDockerRestore(t *testing.T) {
+	parallel(t)
+	ctx := deadline(t, 6*patience)
+	a, b := twoMachines(ctx, t, "--allow", "host-mounts")
+	const run = "orch run -d --pull never --stop-timeout 1s --constraint node.hostname==a --name "
+	a.must(`cd /var/lib && mkdir files && printf 'open sesame\r\n' >passphrase && echo hunter2 | orch secret create password - &&
+		docker commit -c 'VOLUME /data' $(docker create tiny:1 sleep) unnamed:1 && orch api-token create ci --role deploy --project shop`)
+	const counts = " count /data/runs sleep"
+	a.must("orch run -d --pull never --stop-timeout 1s --name web --secret password tiny:1 cat /run/secrets/password sleep && " +
+		"orch volume create data --node a && orch volume create mail --node a && " +
+		"orch run -d --pull never --stop-timeout 1s --name db -v data:/data --copies 1 --copy-every 10s tiny:1" + counts + " && " +
+		"orch run -d --pull never --stop-timeout 1s --name mail -v mail:/data --copies 1 --copy-every 10s tiny:1" + counts + " && " +
+		run + "files -v /var/lib/files:/data tiny:1" + counts + " && " + run + "cache unnamed:1" + counts + " && " +
+		run + "tick --schedule '* * * * *' tiny:1 out tick")
+	a.prints(ctx, "orch ps | grep -v ^tick", 5, " running ")
+	a.shows(ctx, "orch volume ls", `(?s)data +b .*copy, \d+s old.*mail +b .*copy, \d+s old`)
+	saved := a.types(ctx, "cd /var/lib && "+manualCommands(t, "backup.md", "Back up the cluster"))
+	says(t, "the backup", saved.stderr, "6 jobs, 1 secret", "volume data, on a, with a copy on b", "directory /var/lib/files of files.0",
+		"unnamed volume at /data of cache.0", "image tiny:1")
+
+	rehearse(ctx, t, a)
+
+	a.off()
+	b.off()
+	a.must("docker ps -q --filter label=orch.cluster | xargs -r docker stop && mv /var/lib/orch /var/lib/orch.old")
+	b.must("docker run -d --name left --label orch.task=web.9 --label orch.cluster=" +
+		strings.TrimSpace(a.types(ctx, "docker ps -a --filter label=orch.job=db --format '{{.Label \"orch.cluster\"}}' | head -1").stdout) +
+		" tiny:1 sleep && mv /var/lib/orch /var/lib/orch.old")
+	mailCopy := b.types(ctx, onDisk("mail")).stdout
+	a.must("cd /var/lib && orch cluster restore cluster.orch --passphrase-file passphrase")
+	a.agent(ctx, "orch start --allow host-mounts")
+
+	token := a.types(ctx, "orch token").stdout
+	const join = "orch join 203.0.113.7 --allow host-mounts --token-file -"
+	b.begin(ctx, join+" --join-timeout 8s", token)
+	if code := b.ends(engineTime); code == 0 {
+		t.Fatal("a machine has joined while its old containers run")
+	}
+	says(t, "the join", b.log.String(), "web.9", "docker stop")
+	_, stop, _ := strings.Cut(b.log.String(), "stop them: ")
+	b.must(stop[:strings.Index(stop, ")")+1])
+	b.agent(ctx, join, token)
+
+	a.must("orch restart -d db files cache")
+	a.shows(ctx, "orch ps --no-trunc", `orch volume create data --node NODE takes .* orch move db.0 NODE --without-data`)
+	a.refuses(ctx, t, "orch move db.0", "orch volume create data")
+	a.refuses(ctx, t, "orch move db.0 b", "orch volume create data")
+	a.refuses(ctx, t, "orch move files.0", "orch move files.0 NODE")
+	a.refuses(ctx, t, "orch move cache.0 a", "unnamed volumes")
+	a.prints(ctx, "orch ps", 3, " pending ")
+
+	// A copy is listed with its history, and the volume itself is taken.
+	says(t, "taking a copy", a.types(ctx, "orch volume create data --node b").stderr, "b has only a copy")
+	a.shows(ctx, "orch ps --no-trunc", `orch move db.0 b starts it with that copy`)
+	a.must("orch volume history data && orch volume create data --node a")
+	a.must("orch move files.0 a")
+	a.must(`name=$(docker volume ls -q --filter label=orch.job=cache) && orch volume create $name --node a &&
+		orch update -d cache -v $name:/data`)
+	for _, job := range []string{"db", "files", "cache"} {
+		a.shows(ctx, "orch logs --raw "+job, `(?m)^2$`) // its second run with these data
+	}
+
+	// The volume of mail is lost, and it starts empty. Its old copy does not follow.
+	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
+	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
+	a.must("orch move mail.0 a --without-data")
+	a.shows(ctx, "orch logs --raw mail", `(?m)^1$`)
+	a.must("orch exec mail.0 /tiny count /data/runs")
+	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks`)
+	if now := b.types(ctx, onDisk("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
+		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
+	}
+	a.shows(ctx, "orch volume ls", `data +b .*copy, \d+s old\n`)
+	a.prints(ctx, "orch jobs", 2, " stopped ") // web and tick
+}
+
+// rehearse restores the backup on a machine of the live cluster, and tries to start its jobs. The live cluster must not notice.
+func rehearse(ctx context.Context, t *testing.T, live *machine) {
+	t.Helper()
+	const state = `orch nodes -q; orch volume ls -q; docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Status}}' $(cat /run/live);
+		cat /var/lib/files/runs $(docker volume inspect -f '{{.Mountpoint}}/runs' data mail)`
+	live.must("docker ps -q --filter label=orch.cluster --filter label=orch.slot=0 --format '{{.ID}} {{.Names}}' | " +
+		"grep -v orch-tick | cut -d' ' -f1 >/run/live && cp /run/agent /run/live-agent")
+	before := live.types(ctx, state).stdout
+
+	restore, start, _ := strings.Cut(manualCommands(t, "backup.md", "Rehearse"), "\n")
+	made := live.types(ctx, "cd /var/lib && "+restore)
+	says(t, "the restore", made.stdout, "6 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
+		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")
+	r := &machine{Second: live.Second, t: t, name: "rehearsal", env: append(slices.Clone(live.env), "ORCH_API=127.0.0.1:7170")}
+	r.agent(ctx, strings.TrimSpace(start)+" --allow host-mounts")
+	t.Cleanup(r.off)
+	r.prints(ctx, "orch nodes -q", 1, "")
+	r.prints(ctx, "orch jobs", 6, " stopped ")
+	r.must("orch restart web")
+	r.prints(ctx, "orch logs --raw web", 1, "hunter2")
+	r.refuses(ctx, t, "orch volume create data", "no data are touched", "/var/lib/orch")
+	r.must("orch move db.0 --without-data && orch move files.0 rehearsal && orch restart -d db files")
+	for _, job := range []string{"db", "files"} {
+		r.shows(ctx, "orch ps --all --no-trunc "+job, "no data are touched")
+	}
+	r.must("orch rm --volumes db mail files && orch leave --force")
+	r.ends(engineTime)
+	live.must("cp /run/live-agent /run/agent")
+
+	if after := live.types(ctx, state).stdout; after != before {
+		t.Errorf("the live cluster had\n%sand has after the rehearsal\n%s", before, after)
+	}
+	live.prints(ctx, "orch events --since 1h --until 0s", 0, "rehearsal")
+}
