@@ -30,8 +30,8 @@ func (m *machine) refuses(ctx context.Context, t *testing.T, line string, words 
 	says(t, line, s.stderr, words...)
 }
 
-// onDisk is a command that prints a checksum of each file in the named volume, in its copy and in its history.
-func onDisk(volume string) string {
+// checksumsOf is a command that prints a checksum of each file in the named volume, in its copy and in its history.
+func checksumsOf(volume string) string {
 	return "cd $(docker volume inspect -f '{{.Mountpoint}}' " + volume + ")/.. && find . -type f ! -name orch-follows | sort | xargs cksum"
 }
 
@@ -65,7 +65,7 @@ func TestDockerRestore(t *testing.T) {
 	b.must("docker run -d --name left --label orch.task=web.9 --label orch.cluster=" +
 		strings.TrimSpace(a.types(ctx, "docker ps -a --filter label=orch.job=db --format '{{.Label \"orch.cluster\"}}' | head -1").stdout) +
 		" tiny:1 sleep && mv /var/lib/orch /var/lib/orch.old")
-	mailCopy := b.types(ctx, onDisk("mail")).stdout
+	mailCopy := b.types(ctx, checksumsOf("mail")).stdout
 	a.must("cd /var/lib && orch cluster restore cluster.orch --passphrase-file passphrase")
 	a.agent(ctx, "orch start --allow host-mounts")
 
@@ -106,7 +106,7 @@ func TestDockerRestore(t *testing.T) {
 	a.shows(ctx, "orch logs --raw mail", `(?m)^1$`)
 	a.must("orch exec mail.0 /tiny count /data/runs")
 	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks`)
-	if now := b.types(ctx, onDisk("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
+	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}
 	a.shows(ctx, "orch volume ls", `data +b .*copy, \d+s old\n`)
@@ -145,5 +145,5 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	if after := live.types(ctx, state).stdout; after != before {
 		t.Errorf("the live cluster had\n%sand has after the rehearsal\n%s", before, after)
 	}
-	live.prints(ctx, "orch events --since 1h --until 0s", 0, "rehearsal")
+	live.prints(ctx, "orch nodes", 0, "rehearsal")
 }
