@@ -53,7 +53,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	command := volumetest.Postgres.Command
 	a.must(`orch volume create pgdata --node a && orch run --name pg --pull never -e REST=0.5 -v pgdata:/data `+
 		volumetest.Postgres.Image+" "+strings.Join(command[:len(command)-1], " ")+` "$(cat)"`, command[len(command)-1])
-	a.shows(ctx, "orch logs --raw pg", `(?m)^30$`) // so many rows are durable
+	a.shows(ctx, "orch logs --raw -n all pg.0 | grep -x 30", `30`) // so many rows are durable
 	a.must("orch update pg --copies 1")
 	a.shows(ctx, "orch volume ls", `copy, \d+s old`)
 
@@ -64,6 +64,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	file := a.types(ctx, "base64 /var/lib/cluster.orch").stdout
 	for _, m := range []*machine{a, b} {
 		m.off()
+		m.cmd = nil
 		m.Kill()
 	}
 
@@ -71,8 +72,8 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	fresh.must("cd /var/lib && base64 -d >cluster.orch && "+restore, file)
 	fresh.agent(ctx, "orch start") // as its unit does
 	fresh.must("set -e; cd /var/lib\n" + manualCommands(t, "backup.md", "From restic"))
-	fresh.shows(ctx, "orch logs --raw -n all pg", `found \w+`)
-	found := regexp.MustCompile(`found (\w+)`).FindStringSubmatch(fresh.types(ctx, "orch logs --raw -n all pg").stdout)[1]
+	fresh.shows(ctx, "orch logs --raw -n all pg.0 | grep found", `found \w+`)
+	found := regexp.MustCompile(`found (\w+)`).FindStringSubmatch(fresh.types(ctx, "orch logs --raw -n all pg.0 | grep found").stdout)[1]
 	if rows, err := strconv.Atoi(found); err != nil || rows < 30 {
 		t.Errorf("PostgreSQL has found %q, want at least 30 rows and no damage", found)
 	}

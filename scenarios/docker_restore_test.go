@@ -96,21 +96,21 @@ func TestDockerRestore(t *testing.T) {
 	a.must(`name=$(docker volume ls -q --filter label=orch.job=cache) && orch volume create $name --node a &&
 		orch update -d cache -v $name:/data`)
 	for _, job := range []string{"db", "files", "cache"} {
-		a.shows(ctx, "orch logs --raw "+job, `(?m)^2$`) // its second run with these data
+		a.shows(ctx, "orch logs --raw "+job+".0", `(?m)^2$`) // its second run with these data
 	}
 
 	// The volume of mail is lost, and it starts empty. Its old copy does not follow.
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
 	a.must("orch move mail.0 a --without-data")
-	a.shows(ctx, "orch logs --raw mail", `(?m)^1$`)
+	a.shows(ctx, "orch logs --raw mail.0", `(?m)^1$`)
 	a.must("orch exec mail.0 /tiny count /data/runs")
 	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks`)
 	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}
 	a.shows(ctx, "orch volume ls", `data +b .*copy, \d+s old\n`)
-	a.prints(ctx, "orch jobs", 2, " stopped ") // web and tick
+	a.prints(ctx, "orch jobs", 2, "  stopped") // web and tick
 }
 
 // rehearse restores the backup on a machine of the live cluster, and tries to start its jobs. The live cluster must not notice.
@@ -118,7 +118,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	t.Helper()
 	const state = `orch nodes -q; orch volume ls -q; docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Status}}' $(cat /run/live);
 		cat /var/lib/files/runs $(docker volume inspect -f '{{.Mountpoint}}/runs' data mail)`
-	live.must("docker ps -q --filter label=orch.cluster --filter label=orch.slot=0 --format '{{.ID}} {{.Names}}' | " +
+	live.must("docker ps --filter label=orch.cluster --format '{{.ID}} {{.Names}}' | " +
 		"grep -v orch-tick | cut -d' ' -f1 >/run/live && cp /run/agent /run/live-agent")
 	before := live.types(ctx, state).stdout
 
@@ -128,9 +128,14 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")
 	r := &machine{Second: live.Second, t: t, name: "rehearsal", env: append(slices.Clone(live.env), "ORCH_API=127.0.0.1:7170")}
 	r.agent(ctx, strings.TrimSpace(start)+" --allow host-mounts")
-	t.Cleanup(r.off)
+	live.must("mv /run/agent /run/rehearsal && mv /run/live-agent /run/agent")
+	t.Cleanup(func() {
+		if r.cmd != nil {
+			r.types(context.Background(), "kill -KILL $(cat /run/rehearsal)")
+		}
+	})
 	r.prints(ctx, "orch nodes -q", 1, "")
-	r.prints(ctx, "orch jobs", 6, " stopped ")
+	r.prints(ctx, "orch jobs", 6, "  stopped")
 	r.must("orch restart web")
 	r.prints(ctx, "orch logs --raw web", 1, "hunter2")
 	r.refuses(ctx, t, "orch volume create data", "no data are touched", "/var/lib/orch")
@@ -140,10 +145,8 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	}
 	r.must("orch rm --volumes db mail files && orch leave --force")
 	r.ends(engineTime)
-	live.must("cp /run/live-agent /run/agent")
 
 	if after := live.types(ctx, state).stdout; after != before {
 		t.Errorf("the live cluster had\n%sand has after the rehearsal\n%s", before, after)
 	}
-	live.prints(ctx, "orch nodes", 0, "rehearsal")
 }

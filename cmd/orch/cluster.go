@@ -160,7 +160,7 @@ An old machine joins only after its old containers have stopped.`,
 			if err != nil {
 				return fmt.Errorf("cannot restore %s: %w", args[0], err)
 			}
-			start := "systemctl enable --now orch, or orch start"
+			start := "systemctl enable --now orch (or orch start)"
 			if f.dataDir != cli.DefaultDataDir(env) {
 				start = "orch start --data-dir " + f.dataDir
 			}

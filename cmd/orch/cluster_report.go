@@ -45,7 +45,7 @@ func describeVolume(v backup.Data) string {
 
 // printRestore says what the new cluster has, and what is left to do. Start is the command that starts its agent.
 func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start string) {
-	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s of %s: %s, all stopped, and %s.\n", cluster, b.Cluster(),
+	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
 	printSection(w, "Jobs that were bound to an old machine:", cli.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What
@@ -58,8 +58,8 @@ func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Repor
 		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch volume ls lists them")
 	}
 	next = append(next, "orch restart JOB starts a job, and orch ps says if it waits for data")
-	if r.Notifications {
-		next = append(next, "notifications are off until you switch them on")
+	for _, name := range r.Receivers {
+		next = append(next, "orch notify on "+name+" switches these notifications on again")
 	}
 	printSection(w, "Next:", next)
 }

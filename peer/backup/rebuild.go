@@ -91,6 +91,8 @@ func (r *rebuild) read(old gossip.Record) error {
 		return r.readJob(old)
 	case has(record.SecretPrefix):
 		return r.addSecret(old)
+	case has(record.ReceiverPrefix):
+		return r.addReceiver(old)
 	case has(record.TokenPrefix):
 		return r.readToken(old)
 	case has(record.VolumePrefix):
@@ -116,7 +118,7 @@ func (r *rebuild) read(old gossip.Record) error {
 			r.nodes[m.ID] = m.Name
 		}
 		return nil
-	case has(record.RunsPrefix): // they are about containers of the former cluster
+	case has(record.RunsPrefix), has(record.DeliveryPrefix), has("d/"): // they are about events in the former cluster
 		return nil
 	case old.Key == record.OriginKey:
 		o, err := record.DecodeOrigin(old)
@@ -175,6 +177,22 @@ func (r *rebuild) addSecret(old gossip.Record) error {
 	versions[""] = next.Version()
 	r.versions[s.Name], r.report.Secrets = versions, append(r.report.Secrets, s.Name)
 	r.add(next.Record(r.Now))
+	return nil
+}
+
+// addReceiver adds a receiver of notifications that is switched off, with its URL sealed anew.
+func (r *rebuild) addReceiver(old gossip.Record) error {
+	to, err := record.DecodeReceiver(old)
+	if err != nil {
+		return err
+	}
+	url, ok := r.unseal(record.ReceiverSeal(to.Name), to.SealedURL())
+	if !ok {
+		return errors.New("no key of the cluster opens its URL")
+	}
+	to.URL, to.Off, to.Stamp = r.Seal(record.ReceiverSeal(to.Name), url).Sealed, true, r.stamp()
+	r.report.Receivers = append(r.report.Receivers, to.Name)
+	r.add(to.Record(r.Now))
 	return nil
 }
 

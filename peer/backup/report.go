@@ -18,9 +18,9 @@ type Report struct {
 
 	// Tokens has the API tokens. They are not restored, since each names the certificate of the former cluster, and some may have been
 	// removed after the backup.
-	Tokens        []api.Token
-	Notifications bool     // the backup has settings for notifications, and these are switched off
-	LeftOut       []string // a sentence for each record that cannot be restored
+	Tokens    []api.Token
+	Receivers []string // of notifications; all are switched off
+	LeftOut   []string // a sentence for each record that cannot be restored
 }
 
 // Data is something on a machine of the former cluster.

@@ -18,7 +18,7 @@ import (
 
 // Take returns a backup of the cluster of the data directory at path, in which an agent may be running. It changes nothing there. It
 // fails if the table may lack what the cluster has. Synced is when the node last compared its table with another member's, or zero if
-// it is the only one.
+// it is the only one or that is not known.
 func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, synced time.Time, err error) {
 	dir := &identity.Dir{Path: path}
 	before, err := tokensOf(dir)
@@ -42,9 +42,9 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 		return nil, synced, err
 	}
 	switch members := countMembers(recs); {
-	case members == 0, members > 1 && meta.LastSync == 0:
+	case members == 0:
 		return nil, synced, errors.New("this node has not synced its table yet: wait until orch nodes calls it ready, or use another node")
-	case members > 1:
+	case members > 1 && meta.LastSync > 0: // an agent stores that only now and then
 		synced = time.UnixMilli(meta.LastSync)
 	}
 	for _, token := range before {
@@ -52,7 +52,7 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 			after = append(after, token)
 		}
 	}
-	b = &Backup{Time: now.UTC(), Release: release, Tokens: after, Records: recs}
+	b = &Backup{Time: now.UTC().Truncate(time.Second), Release: release, Tokens: after, Records: recs}
 	if slices.ContainsFunc(b.keys(), func(key identity.Secret) bool { return key.ClusterID() != b.Cluster() }) {
 		return nil, synced, errors.New("this node has changed its cluster meanwhile: try again")
 	}
@@ -68,7 +68,7 @@ func tokensOf(dir *identity.Dir) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !member {
+	if !member { // a node that joins stores the secret only once it has synced
 		return nil, fmt.Errorf("there is no cluster in %s, or its node has not joined yet; --data-dir names another directory", dir.Path)
 	}
 	others, err := dir.EarlierSecrets()

@@ -11,7 +11,7 @@ const (
 		"and orch update %[3]s -v NAME:%s mounts it"
 	StartsAfresh Code = "orch move %s %s --without-data starts it with what that node has, or empty"
 	NotTakenYet  Code = "of the cluster before the restore: orch volume create %s --node NODE takes the one that lies there"
-	TakenEmpty   Code = "%s had no data in a volume of that name, so it is empty. Put them there before you start a job that mounts it"
+	TakenEmpty   Code = "it is empty, since %s had no data under that name: fill it before you start a job that mounts it"
 	TakenReplica Code = "%s has only a copy of it: orch volume history %s lists its moments, and orch move TASK %[1]s starts with it"
 	WouldBeEmpty Code = "it has no data in a volume of that name, and %s would start empty. Name the node that has the data; " +
 		"or run orch stop %[1]s first, to get an empty volume that you can fill"
