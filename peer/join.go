@@ -32,6 +32,9 @@ func (p *Peer) Join(ctx context.Context, addrs []string) error {
 	if err := p.state.Membership.CheckReachable(ctx, id); err != nil {
 		return err
 	}
+	if err := p.loop.CheckJoin(ctx); err != nil {
+		return err
+	}
 	p.endProbation()
 	return nil
 }

@@ -35,6 +35,15 @@ func checksumsOf(volume string) string {
 	return "cd $(docker volume inspect -f '{{.Mountpoint}}' " + volume + ")/.. && find . -type f ! -name orch-follows | sort | xargs cksum"
 }
 
+// sharingFile has two services with one volume, which orch deploy creates before it starts them.
+const sharingFile = `
+services:
+  one: {image: "tiny:1", pull_policy: never, command: [sleep], volumes: ["both:/data"]}
+  two: {image: "tiny:1", pull_policy: never, command: [sleep], volumes: ["both:/data"]}
+volumes:
+  both:
+`
+
 // TestDockerRestore restores a backup beside the live cluster, on one of its machines. Then that cluster is lost, and a new one goes
 // on with what lies on the old machines.
 func TestDockerRestore(t *testing.T) {
@@ -51,10 +60,11 @@ func TestDockerRestore(t *testing.T) {
 		"orch run -d --pull never --stop-timeout 1s --name mail -v mail:/data --copies 1 --copy-every 10s tiny:1" + counts + " && " +
 		run + "files -v /var/lib/files:/data tiny:1" + counts + " && " + run + "cache unnamed:1" + counts + " && " +
 		run + "tick --schedule '* * * * *' tiny:1 out tick")
-	a.prints(ctx, "orch ps | grep -v ^tick", 5, " running ")
+	a.must("mkdir /var/lib/shop && cd /var/lib/shop && cat >compose.yaml <<'END'" + sharingFile + "END\norch deploy -d")
+	a.prints(ctx, "orch ps | grep -v ^tick", 7, " running ")
 	a.shows(ctx, "orch volume ls", `(?s)data +b .*copy, \d+s old.*mail +b .*copy, \d+s old`)
 	saved := a.types(ctx, "cd /var/lib && "+manualCommands(t, "backup.md", "Back up the cluster"))
-	says(t, "the backup", saved.stderr, "6 jobs, 1 secret", "volume data, on a, with a copy on b", "directory /var/lib/files of files.0",
+	says(t, "the backup", saved.stderr, "8 jobs, 1 secret", "volume data, on a, with a copy on b", "directory /var/lib/files of files.0",
 		"unnamed volume at /data of cache.0", "image tiny:1")
 
 	rehearse(ctx, t, a)
@@ -80,13 +90,13 @@ func TestDockerRestore(t *testing.T) {
 	b.must(stop[:strings.Index(stop, ")")+1])
 	b.agent(ctx, join, token)
 
-	a.must("orch restart -d db files cache")
+	a.must("orch restart -d db files cache && cd /var/lib/shop && orch deploy -d")
 	a.shows(ctx, "orch ps --no-trunc", `orch volume create data --node NODE takes .* orch move db.0 NODE --without-data`)
 	a.refuses(ctx, t, "orch move db.0", "orch volume create data")
 	a.refuses(ctx, t, "orch move db.0 b", "orch volume create data")
 	a.refuses(ctx, t, "orch move files.0", "orch move files.0 NODE")
 	a.refuses(ctx, t, "orch move cache.0 a", "unnamed volumes")
-	a.prints(ctx, "orch ps", 3, " pending ")
+	a.prints(ctx, "orch ps", 5, " pending ")
 
 	// A copy is listed with its history, and the volume itself is taken.
 	says(t, "taking a copy", a.types(ctx, "orch volume create data --node b").stderr, "b has only a copy")
@@ -96,20 +106,21 @@ func TestDockerRestore(t *testing.T) {
 	a.must(`name=$(docker volume ls -q --filter label=orch.job=cache) && orch volume create $name --node a &&
 		orch update -d cache -v $name:/data`)
 	for _, job := range []string{"db", "files", "cache"} {
-		a.shows(ctx, "orch logs --raw "+job+".0", `(?m)^2$`) // its second run with these data
+		a.shows(ctx, "orch logs --raw "+job+".0", `run 2`) // its second run with these data
 	}
 
 	// The volume of mail is lost, and it starts empty. Its old copy does not follow.
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
 	a.must("orch move mail.0 a --without-data")
-	a.shows(ctx, "orch logs --raw mail.0", `(?m)^1$`)
+	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
 	a.must("orch exec mail.0 /tiny count /data/runs")
 	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks`)
 	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}
 	a.shows(ctx, "orch volume ls", `data +b .*copy, \d+s old\n`)
+	a.prints(ctx, "orch ps -p shop", 2, " pending ")
 	a.prints(ctx, "orch jobs", 2, "  stopped") // web and tick
 }
 
@@ -124,7 +135,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 
 	restore, start, _ := strings.Cut(manualCommands(t, "backup.md", "Rehearse"), "\n")
 	made := live.types(ctx, "cd /var/lib && "+restore)
-	says(t, "the restore", made.stdout, "6 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
+	says(t, "the restore", made.stdout, "8 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
 		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")
 	r := &machine{Second: live.Second, t: t, name: "rehearsal", env: append(slices.Clone(live.env), "ORCH_API=127.0.0.1:7170")}
 	r.agent(ctx, strings.TrimSpace(start)+" --allow host-mounts")
@@ -135,7 +146,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 		}
 	})
 	r.prints(ctx, "orch nodes -q", 1, "")
-	r.prints(ctx, "orch jobs", 6, "  stopped")
+	r.prints(ctx, "orch jobs", 8, "  stopped")
 	r.must("orch restart web")
 	r.prints(ctx, "orch logs --raw web", 1, "hunter2")
 	r.refuses(ctx, t, "orch volume create data", "no data are touched", "/var/lib/orch")

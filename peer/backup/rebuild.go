@@ -118,8 +118,8 @@ func (r *rebuild) read(old gossip.Record) error {
 			r.nodes[m.ID] = m.Name
 		}
 		return nil
-	case has(record.RunsPrefix), has(record.DeliveryPrefix), has("d/"): // they are about events in the former cluster
-		return nil
+	case has(record.RunsPrefix), has(record.DeliveryPrefix), has(record.DismissalPrefix):
+		return nil // they are about events in the former cluster
 	case old.Key == record.OriginKey:
 		o, err := record.DecodeOrigin(old)
 		if err == nil {

@@ -49,27 +49,34 @@ func (m *Manager) MayTake(name string, has Contents) error {
 	return nil
 }
 
-// Take returns the records that make got, a volume of this node's engine, the primary of an awaited volume. If the engine has only a
-// replica, they list that, and the tasks go on waiting: to promote it would end its history.
-func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) ([]*record.Volume, error) {
-	former := record.PrimaryOf(m.index.Volumes[name])
-	if !former.Awaited() {
-		return nil, api.Errorf(api.VolumeDiffers, "volume %s was taken meanwhile", name)
+// Take returns the next record to store, so that got, a volume of this node's engine, takes the place of an awaited one, or nil when
+// that is done. The awaited record goes last, so that no node ever sees the volume without a record, and starts its task empty.
+//
+// If the engine has only a replica, the record lists that, and the tasks go on waiting: to promote it would end its history.
+func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) (*record.Volume, error) {
+	key := record.VolumeKey{Name: name, Engine: m.engine}
+	former, primary := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine}), record.PrimaryOf(m.index.Volumes[name])
+	own := m.index.Volume(key)
+	switch taken := own != nil && !own.Removed && !own.Replica; {
+	case taken && former.Awaited():
+		return m.writer.Deleted(former), nil
+	case taken, has == OnlyReplica && m.index.HasReplica(name, m.engine):
+		return nil, nil
+	case !primary.Awaited():
+		return nil, api.Errorf(api.VolumeDiffers, "another node has taken volume %s meanwhile", name)
 	}
 	if err := m.MayTake(name, has); err != nil {
 		return nil, err
 	}
-	key := record.VolumeKey{Name: name, Engine: m.engine}
-	own := &record.Volume{
+	own = &record.Volume{
 		Node: m.self, NodeName: m.name, Priority: former.Priority + 1, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
 		Driver: cmp.Or(got.Driver, "local"), Options: got.Options, TakenEmpty: has == NoData,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if has == OnlyReplica {
 		own.Replica, own.Priority = true, record.GivenUp
-		return []*record.Volume{own}, nil
 	}
-	return []*record.Volume{own, m.writer.Deleted(former)}, nil
+	return own, nil
 }
 
 // TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node

@@ -56,11 +56,30 @@ func (l *Loop) checkFormer(ctx context.Context) error {
 	return nil
 }
 
-// storeMembership makes the data directory belong to the cluster. A machine does not become a member of a restored cluster while the
-// former one runs there. The node of the restore is one already, so that a rehearsal needs no second machine.
+// CheckJoin returns an error if this node is no member yet, and must not become one: the cluster was restored, and the former one still
+// runs on this machine. It waits for the table, which says so. If ctx ends first it returns nil, and the node checks before it acts.
+func (l *Loop) CheckJoin(ctx context.Context) error {
+	for state.DriverWith[runtime.SharedDriver](l.state) != nil && !l.state.Table.EverSynced() && !l.isMember() {
+		if !pause(ctx, 10*time.Millisecond) {
+			return nil
+		}
+	}
+	if l.isMember() { // as the node of the restore is from the beginning, so that a rehearsal needs no second machine
+		return nil
+	}
+	return l.checkFormer(ctx)
+}
+
+func (l *Loop) isMember() bool {
+	_, member, _ := l.cfg.Dir.Secret()
+	return member
+}
+
+// storeMembership makes the data directory belong to the cluster, unless [Loop.CheckJoin] would fail.
 func (l *Loop) storeMembership(ctx context.Context) error {
-	if _, member, _ := l.cfg.Dir.Secret(); !member {
+	if l.isRestored() && !l.isMember() {
 		if err := l.checkFormer(ctx); err != nil {
+			l.warnOfFormer.Do(func() { l.log.WithError(err).Warn("this node does not join yet") })
 			return err
 		}
 	}
@@ -123,16 +142,15 @@ func (l *Loop) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.Vol
 	if err == nil && v.Directory() != "" {
 		has, err = l.contentsOf(ctx, d, v)
 	}
-	if err != nil {
-		return err
+	for more := true; more && err == nil; {
+		_, err = l.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			next, err := c.Volumes().Take(v.Source, got, has, now)
+			if more = next != nil; !more {
+				return nil, err
+			}
+			return record.EncodeVolumes([]*record.Volume{next}, now)
+		})
 	}
-	_, err = l.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		next, err := c.Volumes().Take(v.Source, got, has, now)
-		if err != nil {
-			return nil, err
-		}
-		return record.EncodeVolumes(next, now)
-	})
 	return err
 }
 

@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -24,6 +25,9 @@ func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node) (
 		}
 	}
 	all, err := rq.Volume(ctx, name)
+	if taken != nil && !taken.Replica { // the removal of the awaited record may still be on its way
+		all = slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return v.Engine == record.FormerEngine })
+	}
 	for i := range all {
 		switch {
 		case taken == nil || all[i].Engine != key.Engine:
