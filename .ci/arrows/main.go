@@ -94,6 +94,7 @@ var arrows = map[string][]string{
 		"peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
 		"peer/internal/notifier",
 	},
+	"peer/backup": {"api", "gossip", "gossip/replica", "gossip/wire", "peer/core/record", "peer/identity", "runtime/atomicfile"},
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/change", "peer/core/effect",
 		"peer/core/flow", "peer/core/index", "peer/core/plan", "peer/core/planted", "peer/core/reason", "peer/core/reconcile",

@@ -16,6 +16,7 @@
 //	n/NAME                   [Receiver]    a webhook that is told of alerts, whose URL is sealed
 //	nd/NAME/WRITER           [Delivery]    what one sender has told a receiver
 //	d/KIND/NAME              [Dismissal]   a user has seen the alert about a past event of a job or volume
+//	origin                   [Origin]      the backup from which the cluster was restored
 //
 // # Stamps
 //

@@ -75,6 +75,9 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	case h.DataOf != record.SlotKey{}:
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
+	if why := w.WhyAwaits(j, k); why != nil {
+		return why
+	}
 	how, advice := reason.New(reason.StartsWithout, k), w.AdviseReplica(k)
 	if without := w.AdviseEmpty(j, k); advice != nil && without != nil {
 		advice = reason.New(reason.OneAndOther, advice, without)
@@ -237,7 +240,7 @@ func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 		return nil
 	case successor(w, w.NameOf(id)) != "":
 		return reason.New(reason.HeldToEarlier, w.NameOf(id))
-	case n.Left || w.Index != nil && w.Index.Forgotten[id]:
+	case n.Left || !n.Member:
 		return reason.New(reason.HeldToLeft)
 	}
 	return nil

@@ -74,6 +74,8 @@ type Loop struct {
 	published     map[string]string       // the tags that were gossiped last
 	publishAt     time.Time               // small changes of the tags wait until then
 	savesReplaced bool                    // earlier versions of jobs are being written to disk
+
+	warnOfFormer sync.Once // see storeMembership
 }
 
 // New returns a loop that does nothing yet.
