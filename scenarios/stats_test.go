@@ -100,7 +100,8 @@ func TestStatsAndMetrics(t *testing.T) {
 		t.Errorf("/metrics has series by job_name, or fails with %v: want it as it was", err)
 	}
 	for name, want := range map[string]string{"nosuch": "no job", "idle.7": "job idle has no task 7"} {
-		if out, err := l.Orch(ctx, "stats", "--api", from.APIAddr(), name); err != nil || out.Code == 0 || !strings.Contains(out.Stderr, want) {
+		out, err := l.Orch(ctx, "stats", "--api", from.APIAddr(), name)
+		if err != nil || out.Code == 0 || !strings.Contains(out.Stderr, want) {
 			t.Errorf("orch stats %s: got %+v, %v, want an error with %q", name, out, err, want)
 		}
 	}
@@ -132,6 +133,7 @@ func TestDockerStats(t *testing.T) {
 	})
 	awaitStats(ctx, t, l, owner, "reader", func(s api.TaskStats) bool { return s.Network != nil && s.Network.Received > 1<<20 })
 	awaitSeries(ctx, t, from, owner.Name, `orch_task_network_sent_bytes_total{.*task="busy.0"}`, 1<<20)
+	awaitSeries(ctx, t, from, owner.Name, `orch_disk_size_bytes{disk="/.*"}`, 1)
 	says(t, "the table", typist(ctx, t, l, from)(0, "stats", "--no-stream").Stdout, "busy.0", "reader.0", "MiB / 128MiB")
 }
 

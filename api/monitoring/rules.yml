@@ -52,7 +52,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The {{ $labels.disk }} disk of node {{ $labels.node }} will be full within a day
+          summary: The disk with {{ $labels.disk }} on node {{ $labels.node }} will be full within a day
           description: docker system df, on that machine, shows what takes the room.
 
       - alert: OrchTaskNearMemoryLimit

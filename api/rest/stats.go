@@ -4,13 +4,15 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 )
 
-var getStats = jsonRoute((*Server).stats, route{id: "getStats", method: "GET", path: "/v1/stats", query: []string{"name", "project", "node"},
-	fails: []api.Code{api.JobNotFound, api.TaskNotFound, api.Invalid, api.NodeNotFound, api.AmbiguousName, api.NewerRelease, api.NotSupported},
+var getStats = jsonRoute((*Server).stats, route{id: "getStats", method: "GET", path: "/v1/stats",
+	query: []string{"name", "project", "node"},
+	fails: slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
 	about: "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0"})
 
 func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error) {

@@ -12,8 +12,9 @@ func oneStats() api.Stats {
 	return api.Stats{
 		Tasks: []api.TaskStats{{
 			Task: "web.0", Attempt: "web.0@1", Job: "web", Node: nodeA, NodeName: "n1", ContainerID: "4f1c2a9be07d",
-			CPUPercent: 12.5, CPUSeconds: 81.2, Memory: 48 << 20, MemoryLimit: 256 << 20, Reserved: api.Resources{CPUs: 250, Memory: 64 << 20},
-			Network: &api.NetIO{Received: 18200, Sent: 940300}, Disk: &api.BlockIO{Read: 4096}, PIDs: 5,
+			CPUPercent: 12.5, CPUSeconds: 81.2, Memory: 48 << 20, MemoryLimit: 256 << 20,
+			Reserved: api.Resources{CPUs: 250, Memory: 64 << 20},
+			Network:  &api.NetIO{Received: 18200, Sent: 940300}, Disk: &api.BlockIO{Read: 4096}, PIDs: 5,
 		}},
 		Missing: []api.MissingStats{{Node: nodeB, NodeName: "n2", Reason: "node n2 is away"}},
 	}
@@ -21,7 +22,8 @@ func oneStats() api.Stats {
 
 func exampleTarget() object {
 	return object{"targets": []string{"10.0.0.5:7070"}, "labels": object{
-		"__metrics_path__": "/v1/metrics/nodes/" + string(nodeB), "instance": "n2", "node": "n2", "orch_cluster": "5d41c0a7", "via": "10.0.0.5:7070",
+		"__metrics_path__": "/v1/metrics/nodes/" + string(nodeB), "instance": "n2", "node": "n2",
+		"orch_cluster": "5d41c0a7", "via": "10.0.0.5:7070",
 	}}
 }
 

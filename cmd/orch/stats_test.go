@@ -15,10 +15,12 @@ func (f *fake) Stats(_ context.Context, which api.StatsFilter) (api.Stats, error
 	return api.Stats{
 		Tasks: []api.TaskStats{{
 			Task: "web.0", Attempt: "web.0@2", Job: "web", NodeName: "n1", ContainerID: strings.Repeat("4f", 32), CPUSeconds: 81.2,
-			CPUPercent: 120.5 + float64(len(f.calls)), Memory: 48 << 20, MemoryLimit: 256 << 20, Reserved: api.Resources{CPUs: 250, Memory: 64 << 20},
-			Network: &api.NetIO{Received: 18200, Sent: 940300000}, Disk: &api.BlockIO{Read: 4096}, PIDs: 5,
+			CPUPercent: 120.5 + float64(len(f.calls)), Memory: 48 << 20, MemoryLimit: 256 << 20,
+			Reserved: api.Resources{CPUs: 250, Memory: 64 << 20},
+			Network:  &api.NetIO{Received: 18200, Sent: 940300000}, Disk: &api.BlockIO{Read: 4096}, PIDs: 5,
 		}, {
-			Task: "work.0", Attempt: "work.0@1", Job: "work", NodeName: "n2", ContainerID: "work.7.0.1", Memory: 1 << 20, MemoryLimit: 8 << 30, PIDs: 1,
+			Task: "work.0", Attempt: "work.0@1", Job: "work", NodeName: "n2", ContainerID: "work.7.0.1",
+			Memory: 1 << 20, MemoryLimit: 8 << 30, PIDs: 1,
 		}},
 		Missing: []api.MissingStats{{NodeName: "n3", Reason: "node n3 is away"}},
 	}, f.err

@@ -43,10 +43,12 @@ func TestNode(t *testing.T) {
 	}
 	n := metrics.Node{
 		Now: now, Measured: true,
-		Tasks:  []api.TaskStats{web, web}, // as of two incarnations of the job
-		Jobs:   []metrics.JobOnNode{{Name: "web", Project: "shop", Failures: 1, Restarts: 2}},
-		Copies: []api.VolumeCopy{{Name: "db", Shows: new(now.Add(-time.Minute))}, {Name: "early", Shows: new(now.Add(time.Hour))}, {Name: "new"}},
-		Disks:  map[string]disk.Room{"data": {Size: 100, Free: 10}, "engine": {}},
+		Tasks: []api.TaskStats{web, web}, // as of two incarnations of the job
+		Jobs:  []metrics.JobOnNode{{Name: "web", Project: "shop", Failures: 1, Restarts: 2}},
+		Copies: []api.VolumeCopy{
+			{Name: "db", Shows: new(now.Add(-time.Minute))}, {Name: "early", Shows: new(now.Add(time.Hour))}, {Name: "new"},
+		},
+		Disks: map[string]disk.Room{"data": {Size: 100, Free: 10}, "/hidden": {}},
 	}
 	const task = `{attempt="web.0@2",job_name="web",project="shop",task="web.0"}`
 	families, _ := metrics.Families()

@@ -14,7 +14,7 @@ type Node struct {
 	Measured bool                 // Tasks has all running tasks
 	Jobs     []JobOnNode          // those that have or had tasks on the node
 	Copies   []api.VolumeCopy     // the replicas of volumes that the node has
-	Disks    map[string]disk.Room // by what they hold: "data" or "engine"
+	Disks    map[string]disk.Room // by "data" for the data directory, or by a directory of the engine
 }
 
 // JobOnNode counts what has happened to the tasks of a job on one node.
@@ -39,13 +39,14 @@ var (
 	taskRead    = family(&nodeFamilies, "orch_task_disk_read_bytes_total", taskLabels, "Bytes that a task has read from block devices.")
 	taskWritten = family(&nodeFamilies, "orch_task_disk_written_bytes_total", taskLabels, "Bytes that a task has written to block devices.")
 	measured    = family(&nodeFamilies, "orch_tasks_measured", "", "1 if this node could measure all its running tasks.")
-	jobFailures = family(&nodeFamilies, "orch_job_failures_total", "project job_name", "Attempts at tasks of a job that failed on this node.")
+	jobFailures = family(&nodeFamilies, "orch_job_failures_total", "project job_name",
+		"Attempts at tasks of a job that failed on this node.")
 	jobRestarts = family(&nodeFamilies, "orch_job_restarts_total", "project job_name",
 		"Times that this node started a task of a job again in place, as after a crash.")
 	copyAge = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
 		"Age of the data in this node's copy of a volume; missing while the copy is not whole.")
 	diskSize = family(&nodeFamilies, "orch_disk_size_bytes", "disk",
-		"Size of the file system with the data directory (data), or with the images of Docker (engine).")
+		"Size of the file system with the data directory (data), or with a directory of Docker (its path). They can be the same.")
 	diskFree = family(&nodeFamilies, "orch_disk_free_bytes", "disk", "Free space of that file system, without what is reserved for root.")
 )
 

@@ -8,10 +8,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/metrics"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
@@ -47,11 +50,11 @@ func (rq *Requests) NodeMetrics(ctx context.Context, node string) (text []byte, 
 // ClusterMetrics returns the metrics of the whole cluster as this node sees it, in the text format of Prometheus. It fails with
 // NotReady while the node does not know the cluster, since no alerts would mean that all is well.
 func (rq *Requests) ClusterMetrics(ctx context.Context) ([]byte, error) {
-	alerts, err := rq.Alerts(ctx)
+	list, err := rq.Alerts(ctx)
 	if err != nil {
 		return nil, err
 	}
-	w, c := rq.state.View(), metrics.Cluster{Alerts: alerts, Nodes: map[string]bool{}}
+	w, c := rq.state.View(), metrics.Cluster{Alerts: list, Nodes: map[string]bool{}}
 	for id, n := range w.Nodes {
 		if name := w.NameOf(id); !n.Left {
 			c.Nodes[name] = c.Nodes[name] || n.Alive
@@ -110,8 +113,14 @@ func (rq *Requests) jobsHere(w *world.World) (out []metrics.JobOnNode) {
 	return out
 }
 
-// disks returns the room on the disks of this node, by what they hold.
+// disks returns the room on the disk with the data directory, and on those that a driver fills. It is zero where it cannot be asked.
 func (rq *Requests) disks() map[string]disk.Room {
-	data, _ := disk.RoomAt(rq.cfg.Dir.Path) // zero if it cannot be asked, and then there is no series
-	return map[string]disk.Room{"data": data}
+	rooms := map[string]disk.Room{}
+	rooms[alerts.DataDisk], _ = disk.RoomAt(rq.cfg.Dir.Path)
+	if d := state.DriverWith[runtime.DiskDriver](rq.state); d != nil {
+		for _, dir := range d.Dirs() {
+			rooms[dir], _ = disk.RoomAt(dir)
+		}
+	}
+	return rooms
 }

@@ -203,7 +203,8 @@ func showStats(w *world.World, sample stats.Sample) (out []api.TaskStats) {
 		out = append(out, api.TaskStats{
 			Task: id.Slot(), Attempt: id.String(), Job: l.Job, Project: project, Node: w.Self, NodeName: w.NodeName,
 			ContainerID: t.Container.ID, CPUPercent: math.Round(100*t.CPUPercent) / 100, CPUSeconds: t.CPU.Seconds(),
-			Memory: t.Memory, MemoryLimit: t.MemoryLimit, Reserved: l.Resources, Network: clone(t.Network), Disk: clone(t.Disk), PIDs: t.PIDs,
+			Memory: t.Memory, MemoryLimit: t.MemoryLimit, Reserved: l.Resources,
+			Network: clone(t.Network), Disk: clone(t.Disk), PIDs: t.PIDs,
 		})
 	}
 	return out

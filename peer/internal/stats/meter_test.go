@@ -21,7 +21,8 @@ type machine struct {
 
 func (m *machine) measure(context.Context) ([]stats.Task, error) {
 	m.measured++
-	return []stats.Task{{Container: runtime.Container{ID: "c", StartedAt: m.started}, Stats: runtime.Stats{At: time.Now(), CPU: m.cpu()}}}, nil
+	c := runtime.Container{ID: "c", StartedAt: m.started}
+	return []stats.Task{{Container: c, Stats: runtime.Stats{At: time.Now(), CPU: m.cpu()}}}, nil
 }
 
 // use has the container use so many cores from now on.

@@ -72,19 +72,19 @@ tests:
   - name: one disk fills up, and one is low and steady
     interval: 1m
     input_series:
-      - {series: 'orch_disk_free_bytes{orch_cluster="c",node="n1",disk="engine",via="a"}', values: '3000-5x120'}
-      - {series: 'orch_disk_free_bytes{orch_cluster="c",node="n1",disk="engine",via="b"}', values: '3000-5x120'}
-      - {series: 'orch_disk_size_bytes{orch_cluster="c",node="n1",disk="engine",via="a"}', values: '10000x120'}
-      - {series: 'orch_disk_size_bytes{orch_cluster="c",node="n1",disk="engine",via="b"}', values: '10000x120'}
+      - {series: 'orch_disk_free_bytes{orch_cluster="c",node="n1",disk="/var/lib/docker",via="a"}', values: '3000-5x120'}
+      - {series: 'orch_disk_free_bytes{orch_cluster="c",node="n1",disk="/var/lib/docker",via="b"}', values: '3000-5x120'}
+      - {series: 'orch_disk_size_bytes{orch_cluster="c",node="n1",disk="/var/lib/docker",via="a"}', values: '10000x120'}
+      - {series: 'orch_disk_size_bytes{orch_cluster="c",node="n1",disk="/var/lib/docker",via="b"}', values: '10000x120'}
       - {series: 'orch_disk_free_bytes{orch_cluster="c",node="n1",disk="data",via="a"}', values: '3000x120'}
       - {series: 'orch_disk_size_bytes{orch_cluster="c",node="n1",disk="data",via="a"}', values: '10000x120'}
     alert_rule_test:
       - eval_time: 70m
         alertname: OrchDiskFillsUp
         exp_alerts:
-          - exp_labels: {severity: warning, orch_cluster: c, node: n1, disk: engine}
+          - exp_labels: {severity: warning, orch_cluster: c, node: n1, disk: /var/lib/docker}
             exp_annotations:
-              summary: The engine disk of node n1 will be full within a day
+              summary: The disk with /var/lib/docker on node n1 will be full within a day
               description: docker system df, on that machine, shows what takes the room.
 
   - name: one task stays near its limit
