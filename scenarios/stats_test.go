@@ -147,7 +147,7 @@ func TestStatsBesideAnOlderNode(t *testing.T) {
 	out := typist(ctx, t, l, newer)(0, "stats")
 	says(t, "the table", out.Stdout, "idle.")
 	says(t, "the warning", out.Stderr, "node n2 runs an older orch")
-	says(t, "the error", typist(ctx, t, l, older)(1, "stats").Stderr, "the node that answers runs an older orch")
+	says(t, "the error", typist(ctx, t, l, older)(2, "stats").Stderr, "the node that answers runs an older orch")
 	if text, err := scrape(ctx, newer, "n2"); api.CodeOf(err) != api.NotSupported {
 		t.Errorf("the target of the older node: got %.80q, %v, want %s", text, err, api.NotSupported)
 	}
