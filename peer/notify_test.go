@@ -24,7 +24,7 @@ const hookURL = "https://hook.example/hunter2"
 type hook struct {
 	mu      sync.Mutex // guards what follows
 	blocked []*node    // these do not reach it
-	heard   []string   // such as "n1: +node_away n0 -task_unserved"
+	heard   []string   // such as "n1: +node n0 -job web"
 }
 
 // A hookLink is the way from one node to a hook.
@@ -56,6 +56,12 @@ func (h *hook) block(nodes ...*node) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.blocked = nodes
+}
+
+func (h *hook) all() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.heard)
 }
 
 // hears fails the test unless the hook hears exactly that, since the last call and within d.
@@ -126,6 +132,32 @@ func TestClusterNotifications(t *testing.T) {
 		h.hears(t, 3*time.Minute, fmt.Sprintf("%s: -node %s", third.name, first.name))
 		if all, err := first.agent.Receivers(t.Context()); err != nil || all[0].Error != "" || all[0].Sender != third.name {
 			t.Errorf("got %+v, %v, want a receiver that %s reaches", all, err, third.name)
+		}
+	})
+}
+
+// A node with forty tasks, for which the others have no room, is cut off from them and from the receiver. That is one message, and when
+// the partition has healed, the receiver knows that all is over.
+func TestClusterNotificationsInPartition(t *testing.T) {
+	inCluster(t, 3, api.Resources{CPUs: 40000, Memory: 64 << 30}, func(t *testing.T, c *cluster) {
+		h, ranked := c.addHook()
+		c.run(2*time.Minute, service("web", 60), service("api", 30), service("db", 30))
+		h.hears(t, 3*time.Minute)
+		h.block(ranked[0])
+		c.split(ranked[:1])
+		time.Sleep(5 * time.Minute)
+		if got := h.all(); len(got) != 1 || !strings.Contains(got[0], "+node "+ranked[0].name) {
+			t.Fatalf("the receiver has heard %q, want one message that %s is away", got, ranked[0].name)
+		}
+		h.block()
+		c.heal()
+		time.Sleep(5 * time.Minute)
+		all := strings.Join(h.all(), "; ")
+		t.Log(all)
+		for _, about := range []string{"node n0", "node n1", "node n2", "job web", "job api", "job db"} {
+			if strings.LastIndex(all, "+"+about) > strings.LastIndex(all, "-"+about) {
+				t.Errorf("the receiver has heard %q, want that the alert about %s is over", all, about)
+			}
 		}
 	})
 }

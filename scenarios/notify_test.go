@@ -124,8 +124,8 @@ func awaitReceiver(ctx context.Context, t *testing.T, n *lab.Node, name string, 
 	return r
 }
 
-// TestNotifications has a receiver hear nothing of a good update and a rolling restart, and then of the death of the node that sends, and of
-// its return. The profile fast says an alert after 20 s.
+// TestNotifications has a receiver hear nothing of a good update and a rolling restart, and then of the death of the node that sends,
+// and of its return. The profile fast says an alert after 20 s.
 func TestNotifications(t *testing.T) {
 	idle := parallelLong(t)
 	h := newLoopbackHook(t)

@@ -32,7 +32,8 @@ var (
 	turnReceiverOff = nameRoute(switching(false), route{id: "turnReceiverOff", method: "POST",
 		path: "/v1/receivers/{name}/off", fails: receiverWriteErrors, about: "send a receiver nothing, and keep it"})
 	testReceiver = nameRoute(notifying(api.Notifier.TestReceiver), route{id: "testReceiver", method: "POST",
-		path: "/v1/receivers/{name}/test", fails: receiverErrors, about: "send a receiver a test message; the answer says whether it took it"})
+		path: "/v1/receivers/{name}/test", fails: receiverErrors,
+		about: "send a receiver a test message; the answer says whether it took it"})
 )
 
 // asNotifier returns s as an api.Notifier, or a NotSupported error.

@@ -43,7 +43,8 @@ func FuzzDecodeReceiver(f *testing.F) {
 func TestReceiverWritesMeet(t *testing.T) {
 	first := record.Writer("a").First(7)
 	off := coretest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Off: true, Stamp: record.Writer("z").Next(first)})
-	gone := coretest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Removed: true, Stamp: record.Writer("a").Removal(first)})
+	removal := record.Writer("a").Removal(first)
+	gone := coretest.Encode(t, (*record.Receiver).Record, &record.Receiver{Name: "r", Removed: true, Stamp: removal})
 	for _, order := range [][2]gossip.Record{{off, gone}, {gone, off}} {
 		x := newIndex(testkit.Quiet())
 		apply(x, order[0])

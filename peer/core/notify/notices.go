@@ -101,11 +101,10 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 		a.Message = reason.Cut(a.Message, maxSentence)
 		i, known := at[a.ID]
 		if !known {
-			n := record.Notice{Alert: a, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now} // at its largest
 			if used >= room {
 				return false
 			}
-			used += size(n)
+			used += size(record.Notice{Alert: a, SeenBy: w.Self, Open: true, Told: true, Unsure: true, Times: 1, SaidAt: w.Now})
 			i, notices = len(notices), append(notices, record.Notice{})
 		}
 		n := &notices[i]

@@ -297,3 +297,19 @@ func TestRoute(t *testing.T) {
 		t.Errorf("after n0 has reached the receiver the route is %s, want %s", got, want)
 	}
 }
+
+// BenchmarkPoll measures one poll of the sender, which it makes every 10 s, while that many alerts last.
+func BenchmarkPoll(b *testing.B) {
+	for _, alerts := range []int{0, 5000} {
+		b.Run(fmt.Sprint(alerts), func(b *testing.B) {
+			c := newCluster(b, 1, api.ReceiverJSON)
+			for i := range alerts {
+				c.alerts = append(c.alerts, api.Alert{ID: fmt.Sprint("job", i), Job: "job", Message: strings.Repeat("x", 100)})
+			}
+			c.pass(3 * minute)
+			for b.Loop() {
+				c.pass(times.Poll)
+			}
+		})
+	}
+}

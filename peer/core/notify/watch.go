@@ -118,18 +118,14 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if s := v.seen[n.Alert.ID]; s != nil {
 		missing = v.looked.Sub(s.last)
 	}
-	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert.Kind) {
+	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
 		missing = min(missing, v.looked.Sub(at))
 	}
 	return missing
 }
 
-// needsItsNode reports whether the end of an alert of that kind can only be told while its node is up.
-func needsItsNode(kind api.AlertKind) bool {
-	switch kind {
-	case api.AlertNodeAway, api.AlertNodeCutOff, api.AlertEngineDown, api.AlertDiskLow, api.AlertClockOff, api.AlertNodeTwin,
-		api.AlertPortClosed, api.AlertCopyDamaged:
-		return true
-	}
-	return false
+// needsItsNode reports whether the end of a can only be told while its node is up. Other alerts about jobs and data also end when
+// another node takes the place of theirs.
+func needsItsNode(a api.Alert) bool {
+	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || a.Kind == api.AlertCopyDamaged
 }

@@ -11,6 +11,7 @@ import (
 
 // Limits of one alert in a text, in bytes. Together they fit into the shortest text that a service takes.
 const (
+	maxAbout    = 100
 	maxSentence = 400
 	maxCommand  = 400
 )
@@ -75,13 +76,14 @@ func (m Message) text(limit int) string {
 func describe(item notify.Item) string {
 	sentence, flaps := oneLine(item.Alert.Message, maxSentence), item.Again || item.Times > 1
 	since := item.Alert.Since.UTC().Format("Jan 2 15:04 MST")
+	over := fmt.Sprintf("OVER for %s. It was: %s", oneLine(item.Alert.About, maxAbout), sentence)
 	switch {
 	case item.Over && item.Times == 0:
-		return "OVER: " + sentence + "\n"
+		return over + "\n"
 	case item.Over && flaps:
-		return fmt.Sprintf("OVER: %s (comes and goes, last began %s)\n", sentence, since)
+		return fmt.Sprintf("%s (comes and goes, last began %s)\n", over, since)
 	case item.Over:
-		return fmt.Sprintf("OVER: %s (began %s, and ended before this could be sent)\n", sentence, since)
+		return fmt.Sprintf("%s (began %s, and ended before this could be sent)\n", over, since)
 	}
 	command, label := item.Alert.Command, "ALERT"
 	if command == "" || len(command) > maxCommand { // a part of a command may do something else

@@ -38,7 +38,8 @@ func sent(t *testing.T, format api.ReceiverFormat, items ...notify.Item) (req *h
 		req, body = r, string(b)
 		return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, err
 	}))
-	testkit.Must(t, c.Send(t.Context(), "https://me:pw@hook.example/x?k=v", format, webhook.Message{Cluster: "c1", Node: "n1", Items: items}))
+	m := webhook.Message{Cluster: "c1", Node: "n1", Items: items}
+	testkit.Must(t, c.Send(t.Context(), "https://me:pw@hook.example/x?k=v", format, m))
 	return req, body
 }
 
@@ -53,10 +54,11 @@ func field(t *testing.T, body, name string) string {
 
 func TestFormats(t *testing.T) {
 	away := notify.Item{Alert: api.Alert{ID: "a", Message: "n2 is away", Command: "orch nodes", Since: noon}, Times: 1}
-	over := notify.Item{Alert: api.Alert{ID: "b", Message: "web crashes", Since: noon}, Over: true, Again: true}
+	over := notify.Item{Alert: api.Alert{ID: "b", About: "job web", Message: "web crashes", Since: noon}, Over: true, Again: true}
 	const (
 		title = "orch: 1 alert, and 1 over"
-		text  = `ALERT: n2 is away (since Jan 2 12:00 UTC)\n  try: orch nodes\nOVER: web crashes\nFrom node n1 of cluster c1`
+		text  = `ALERT: n2 is away (since Jan 2 12:00 UTC)\n  try: orch nodes\n` +
+			`OVER for job web. It was: web crashes\nFrom node n1 of cluster c1`
 	)
 	for format, want := range map[api.ReceiverFormat]string{
 		api.ReceiverHeartbeat: "GET k=v ",
@@ -69,7 +71,7 @@ func TestFormats(t *testing.T) {
 			`","priority":8,"title":"` + title + `"}`,
 		api.ReceiverJSON: `POST k=v {"cluster":"c1","node":"n1","title":"` + title + `","message":"` + text + `","firing":[{"id":"a",` +
 			`"kind":"","about":"","since":"2026-01-02T12:00:00Z","message":"n2 is away","command":"orch nodes"}],"resolved":[{"id":"b",` +
-			`"kind":"","about":"","since":"2026-01-02T12:00:00Z","message":"web crashes","command":""}],"test":false}`,
+			`"kind":"","about":"job web","since":"2026-01-02T12:00:00Z","message":"web crashes","command":""}],"test":false}`,
 	} {
 		req, body := sent(t, format, away, over)
 		if got := req.Method + " " + req.URL.RawQuery + " " + body; got != want {
