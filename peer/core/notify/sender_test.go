@@ -146,6 +146,12 @@ func TestMessages(t *testing.T) {
 			c.pass(5 * minute)
 			c.nodes[2].side = 0
 		}, "2m0s n0 +a; 3m50s n2 -a; 1h2m0s n0 +a"},
+		{"one side has said that it is over, and has forgotten it", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.nodes[2].side, c.nodes[2].blind = 1, true
+			c.lasts(77*minute, "a", "b")
+			c.nodes[2].side = 0
+		}, "2m0s n0 +a; 3m50s n2 -a; 5m0s n0 +b; 1h20m0s n0 +a +b"},
 		{"a clock was a day ahead", func(c *cluster) {
 			c.nodes[0].clock = 24 * hour
 			c.lasts(5*minute, "a")
