@@ -116,7 +116,16 @@ func (d *Driver) Lease(ctx context.Context, containers []string, until time.Time
 	if until.IsZero() {
 		return d.fence.Release(containers)
 	}
-	all, err := d.fenceContainers(ctx, containers, true) // they may be frozen for a snapshot just now
+	known, others := d.fence.Known(containers) // an engine that hangs must not end the containers that it runs
+	if len(known) > 0 {
+		if err := d.fence.Lease(known, until); err != nil {
+			return err
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+	all, err := d.fenceContainers(ctx, others, true) // they may be frozen for a snapshot just now
 	if err != nil || len(all) == 0 {
 		return err
 	}

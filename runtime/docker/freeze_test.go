@@ -130,3 +130,21 @@ func TestFirstLease(t *testing.T) {
 		testkit.Await(t, run+" ends with its first lease", func() bool { return !r.inspect(t, c.ID).State.Running })
 	}
 }
+
+// TestLeaseWithoutTheEngine changes the lease of a container while its engine does not answer.
+func TestLeaseWithoutTheEngine(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	cfg := docker.Config{Cluster: r.cluster, Node: node, Key: key, FenceDir: filepath.Join(t.TempDir(), "leases")}
+	c := r.start(t, r.spec("db", "sleep"))
+	d := newDriver(t, cfg)
+	cfg.Host = "unix://" + filepath.Join(t.TempDir(), "docker.sock")
+	cutOff := newDriver(t, cfg)
+	if err := cutOff.Lease(t.Context(), []string{c.ID}, time.Now().Add(time.Hour)); err == nil {
+		t.Error("got a first lease without the engine, want an error: nothing could enforce it")
+	}
+	testkit.Must(t, d.Lease(t.Context(), []string{c.ID}, time.Now().Add(time.Hour)))
+	testkit.Must(t, cutOff.Lease(t.Context(), []string{c.ID}, time.Now().Add(2*time.Hour)))
+	testkit.Must(t, cutOff.Lease(t.Context(), []string{c.ID}, time.Now()))
+	testkit.Await(t, "the container ends with its last lease", func() bool { return !r.inspect(t, c.ID).State.Running })
+}

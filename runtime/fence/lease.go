@@ -44,6 +44,21 @@ func (w *Fence) Lease(all []Container, until time.Time) error {
 	return err
 }
 
+// Known returns, of the containers with these IDs, those whose leases say how to kill them without their engine, and the IDs of the
+// others. A caller can extend the leases of the first while the engine does not answer.
+func (w *Fence) Known(ids []string) (known []Container, others []string) {
+	_, boot, err := sinceBoot()
+	for _, id := range ids {
+		l, ok := readLease(filepath.Join(w.folder, id))
+		if ok && err == nil && l.Boot == boot && l.Folder == w.folder && l.Container.V1+l.Container.V2 != "" {
+			known = append(known, l.Container)
+		} else {
+			others = append(others, id)
+		}
+	}
+	return known, others
+}
+
 func (w *Fence) writeLeases(all []Container, until time.Time) error {
 	if err := os.MkdirAll(w.folder, 0o700); err != nil {
 		return err
