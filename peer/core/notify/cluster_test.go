@@ -49,9 +49,10 @@ type node struct {
 }
 
 type message struct {
-	at    time.Duration // since start
-	from  int           // the rank of the node
-	items []notify.Item
+	at     time.Duration // since start
+	from   int           // the rank of the node
+	items  []notify.Item
+	others int
 }
 
 // String returns a text such as "2m10s n0 +a -b ~c", in which a has begun, b is over, and c has come and gone.
@@ -126,7 +127,7 @@ func (c *cluster) world(n *node) *world.World {
 func (c *cluster) set(ids ...string) {
 	c.alerts = nil
 	for _, id := range ids {
-		c.alerts = append(c.alerts, api.Alert{ID: id, Kind: api.AlertTaskUnserved, Job: id})
+		c.alerts = append(c.alerts, api.Alert{ID: id, Kind: api.AlertTaskUnserved, About: id, Job: id})
 	}
 }
 
@@ -164,7 +165,7 @@ func (c *cluster) poll(rank int, n *node) {
 		c.calls++
 		result := notify.Result{Node: fmt.Sprint("n", rank), Error: "it is down"}
 		if !c.down {
-			result.Error, c.heard = "", append(c.heard, message{c.now.Sub(start), rank, send.Items})
+			result.Error, c.heard = "", append(c.heard, message{c.now.Sub(start), rank, send.Items, send.Others})
 			if n.doomed {
 				n.doomed = false
 				n.kill()

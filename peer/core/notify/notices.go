@@ -129,9 +129,9 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 // end closes the notices of the alerts that are over, and with them those that have been missing for nearly as long.
 func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 	var ending []int
-	longest := time.Duration(0)
+	longest, unsaid := time.Duration(0), v.young(openIDs(notices))
 	for i, n := range notices {
-		if !n.Open || overflows && n.Alert.ID == tooMany.ID {
+		if !n.Open || unsaid[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
 			continue
 		}
 		if missing := v.missingFor(w, n); missing >= v.times.Clear-v.times.Gather {

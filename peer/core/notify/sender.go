@@ -39,6 +39,7 @@ type attempt struct {
 type Send struct {
 	Receiver *record.Receiver
 	Items    []Item // nil for a heartbeat
+	Others   int    // how many alerts go on besides those of Items
 	Failures int    // how many calls before it have failed in a row
 	began    time.Time
 }
@@ -78,6 +79,7 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 			continue
 		}
 		var items []Item
+		others := 0
 		if r.Format != api.ReceiverHeartbeat {
 			all := s.deliveries(w, r)
 			d := merge(all)
@@ -86,20 +88,23 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 				s.write(w, r, all, d)
 				items = s.times.due(d.Notices, w.Now)
 			}
-			if opens = append(opens, openIDs(d.Notices)); len(items) == 0 {
+			open := openIDs(d.Notices)
+			if opens = append(opens, open); len(items) == 0 {
 				continue
+			}
+			others = len(open)
+			for _, item := range items {
+				if !item.Over {
+					others--
+				}
 			}
 		}
 		if a := s.attempt(r); acts && !a.busy && !w.Now.Before(a.next) {
 			a.busy = true
-			sends = append(sends, Send{Receiver: r, Items: s.current(items), Failures: a.failures, began: w.Now})
+			sends = append(sends, Send{Receiver: r, Items: s.current(items), Others: others, Failures: a.failures, began: w.Now})
 		}
 	}
-	for _, seen := range s.watch.listed {
-		if !slices.ContainsFunc(opens, func(open map[string]bool) bool { return !open[seen.alert.ID] }) {
-			seen.lasted = time.Time{}
-		}
-	}
+	s.watch.noteOpen(opens)
 	return sends
 }
 

@@ -61,6 +61,11 @@ func TestMessages(t *testing.T) {
 			c.lasts(110*second, "a", "b")
 			c.set("a")
 		}, "2m20s n0 +a"},
+		{"a fault changes its kind", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.lasts(20 * second)
+			c.alerts = []api.Alert{{ID: "b", About: "a"}}
+		}, "2m0s n0 +a; 5m20s n0 +b -a"},
 		{"it flaps, and stays", func(c *cluster) {
 			for range 5 {
 				c.lasts(3*minute, "a")
@@ -139,7 +144,7 @@ func TestMessages(t *testing.T) {
 			c.lasts(5*minute, "a")
 			c.nodes[0].side = 0
 			c.set()
-		}, "2m0s n1 +a; 5m0s n0 -a"},
+		}, "2m0s n1 +a; 6m0s n0 -a"},
 		{"one side has said that it is over", func(c *cluster) {
 			c.lasts(3*minute, "a")
 			c.nodes[2].side, c.nodes[2].blind = 1, true
@@ -201,6 +206,21 @@ func TestTwoSendersThatShareTheTable(t *testing.T) {
 			t.Fatalf("the second sender says %+v, want nothing", sends[0].Items)
 		}
 		c.now = c.now.Add(times.Poll)
+	}
+}
+
+// An all-clear for some alerts counts those that go on.
+func TestOthersGoOn(t *testing.T) {
+	c := newCluster(t, 1, api.ReceiverJSON)
+	c.lasts(3*minute, "a", "b", "c")
+	c.lasts(3*minute, "b", "c")
+	c.lasts(3 * minute)
+	var got []int
+	for _, m := range c.heard {
+		got = append(got, m.others)
+	}
+	if want := []int{0, 2, 0}; !slices.Equal(got, want) {
+		t.Errorf("the messages %s count %v other alerts, want %v", c.transcript(), got, want)
 	}
 }
 

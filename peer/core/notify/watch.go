@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -18,6 +20,7 @@ type watch struct {
 	seen   map[string]*sighting // by the id of the alert; also of those that have ended lately
 	listed []*sighting          // those of seen, in the order of the list of alerts, and then those that have ended
 	awayAt map[string]time.Time // by name: when a member was last away or starting
+	openAt map[string]time.Time // by the id of the alert: since when this node has known of an open notice
 }
 
 // A sighting is what a node has seen of one alert.
@@ -68,6 +71,22 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	}
 }
 
+// noteOpen takes in the ids of the open notices of each receiver.
+func (v *watch) noteOpen(opens []map[string]bool) {
+	openAt := map[string]time.Time{}
+	for _, open := range opens {
+		for id := range open {
+			openAt[id] = cmp.Or(v.openAt[id], v.looked)
+		}
+	}
+	v.openAt = openAt
+	for _, s := range v.listed {
+		if !slices.ContainsFunc(opens, func(open map[string]bool) bool { return !open[s.alert.ID] }) {
+			s.lasted = time.Time{}
+		}
+	}
+}
+
 // readiness returns how fit the node is to send. After a long gap between two looks it starts anew.
 func (v *watch) readiness(now time.Time) Readiness {
 	switch {
@@ -109,14 +128,27 @@ func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 	return alerts
 }
 
+// young returns the About of each alert that is too young to be said, and not open.
+func (v *watch) young(open map[string]bool) map[string]bool {
+	about := map[string]bool{}
+	for _, s := range v.listed {
+		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] {
+			about[s.alert.About] = true
+		}
+	}
+	return about
+}
+
 // missingFor returns for how long the alert of n has been missing although this node would have seen it.
 func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
 		return 0 // neither node can ask the other, so both send, and that one may still see the alert
 	}
-	missing := v.looked.Sub(v.began)
+	var missing time.Duration
 	if s := v.seen[n.Alert.ID]; s != nil {
 		missing = v.looked.Sub(s.last)
+	} else if at, ok := v.openAt[n.Alert.ID]; ok { // until then the other side of a partition may have seen it
+		missing = v.looked.Sub(at)
 	}
 	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
 		missing = min(missing, v.looked.Sub(at))

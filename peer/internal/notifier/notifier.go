@@ -152,7 +152,9 @@ func (n *Notifier) send(ctx context.Context, send notify.Send) {
 
 // call has nodes call a receiver, one after another, until it has taken the message from one.
 func (n *Notifier) call(ctx context.Context, w *world.World, send notify.Send) (result notify.Result) {
-	req := rpc.CallReceiverRequest{Receiver: send.Receiver.Name, Incarnation: send.Receiver.Stamp.Major, Items: send.Items}
+	req := rpc.CallReceiverRequest{
+		Receiver: send.Receiver.Name, Incarnation: send.Receiver.Stamp.Major, Items: send.Items, Others: send.Others,
+	}
 	callers := 0
 	for _, id := range notify.Route(w, send.Receiver, send.Failures) {
 		resp, err := rpc.CallReceiver.Allow(webhook.Timeout).Call(ctx, n.state.RPC, id, req)
@@ -183,7 +185,8 @@ func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (
 	url, err := n.state.ReceiverURL(r)
 	if err == nil {
 		cfg := &n.state.Config
-		err = n.client.Send(ctx, url, r.Format, webhook.Message{Cluster: cfg.Secret.ClusterID(), Node: cfg.Name, Items: req.Items})
+		m := webhook.Message{Cluster: cfg.Secret.ClusterID(), Node: cfg.Name, Items: req.Items, Others: req.Others}
+		err = n.client.Send(ctx, url, r.Format, m)
 	}
 	if err != nil {
 		resp.Failure, resp.TooMany = err.Error(), errors.Is(err, webhook.ErrTooMany)

@@ -19,7 +19,8 @@ type NotifiesResponse struct {
 type CallReceiverRequest struct {
 	Receiver    string        `json:"receiver"`
 	Incarnation uint64        `json:"life"`
-	Items       []notify.Item `json:"items,omitempty"` // none in a test or a heartbeat
+	Items       []notify.Item `json:"items,omitempty"`  // none in a test or a heartbeat
+	Others      int           `json:"others,omitempty"` // see [notify.Send]
 }
 
 // CallReceiverResponse is the response to CallReceiver.

@@ -31,6 +31,7 @@ type jsonBody struct {
 	Message  string      `json:"message"`
 	Firing   []api.Alert `json:"firing"`
 	Resolved []api.Alert `json:"resolved"`
+	Others   int         `json:"others"`
 	Test     bool        `json:"test"`
 }
 
@@ -43,8 +44,10 @@ func newRequest(ctx context.Context, rawURL string, format api.ReceiverFormat, m
 		method, header = http.MethodGet, http.Header{}
 	case api.ReceiverNtfy:
 		body = []byte(m.text(maxText))
-		header = http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Title": {m.title()}, "X-Tags": {"white_check_mark"}}
-		if m.lasting() > 0 {
+		header = http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Title": {m.title()}}
+		if m.lasting()+m.Others == 0 {
+			header.Set("X-Tags", "white_check_mark")
+		} else if m.lasting() > 0 {
 			header.Set("X-Tags", "warning")
 			header.Set("X-Priority", "high")
 		}
@@ -90,7 +93,7 @@ func jsonValue(format api.ReceiverFormat, m Message) any {
 	case api.ReceiverJSON:
 		b := jsonBody{
 			Cluster: m.Cluster, Node: m.Node, Title: m.title(), Message: m.text(maxText),
-			Firing: []api.Alert{}, Resolved: []api.Alert{}, Test: len(m.Items) == 0,
+			Firing: []api.Alert{}, Resolved: []api.Alert{}, Others: m.Others, Test: len(m.Items) == 0,
 		}
 		for _, item := range m.Items {
 			if item.Over {

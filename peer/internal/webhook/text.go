@@ -21,6 +21,7 @@ type Message struct {
 	Cluster string // the id of the cluster
 	Node    string // the name of the node that sends
 	Items   []notify.Item
+	Others  int // how many alerts go on besides those of Items
 }
 
 // lasting returns how many alerts of m are not over.
@@ -44,6 +45,8 @@ func (m Message) title() string {
 	switch lasting, over := m.lasting(), len(m.Items)-m.lasting(); {
 	case len(m.Items) == 0:
 		return "orch: test"
+	case lasting == 0 && m.Others > 0:
+		return fmt.Sprintf("orch: %s over, %d left", alerts(over), m.Others)
 	case over == 0:
 		return "orch: " + alerts(lasting)
 	case lasting == 0:
@@ -58,6 +61,9 @@ func (m Message) text(limit int) string {
 	footer := fmt.Sprintf("From node %s of cluster %s", oneLine(m.Node, 64), oneLine(m.Cluster, 16))
 	if len(m.Items) == 0 {
 		return "This is a test. Alerts will arrive here.\n" + footer
+	}
+	if m.Others > 0 {
+		footer = fmt.Sprintf("Other alerts that go on: %d. See orch status\n%s", m.Others, footer)
 	}
 	const more = "and %d more: orch status\n"
 	var b strings.Builder

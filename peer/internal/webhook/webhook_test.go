@@ -71,7 +71,7 @@ func TestFormats(t *testing.T) {
 			`","priority":8,"title":"` + title + `"}`,
 		api.ReceiverJSON: `POST k=v {"cluster":"c1","node":"n1","title":"` + title + `","message":"` + text + `","firing":[{"id":"a",` +
 			`"kind":"","about":"","since":"2026-01-02T12:00:00Z","message":"n2 is away","command":"orch nodes"}],"resolved":[{"id":"b",` +
-			`"kind":"","about":"job web","since":"2026-01-02T12:00:00Z","message":"web crashes","command":""}],"test":false}`,
+			`"kind":"","about":"job web","since":"2026-01-02T12:00:00Z","message":"web crashes","command":""}],"others":0,"test":false}`,
 	} {
 		req, body := sent(t, format, away, over)
 		if got := req.Method + " " + req.URL.RawQuery + " " + body; got != want {
@@ -82,6 +82,22 @@ func TestFormats(t *testing.T) {
 		}
 		if got := req.Header.Get("X-Title"); format == api.ReceiverNtfy && got != title {
 			t.Errorf("the title for ntfy is %q, want %q", got, title)
+		}
+	}
+}
+
+func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
+	for others, want := range map[int]string{0: "orch: 1 alert over white_check_mark false", 10: "orch: 1 alert over, 10 left  true"} {
+		got := ""
+		c := webhook.NewClient("", transport(func(r *http.Request) (*http.Response, error) {
+			b, err := io.ReadAll(r.Body)
+			got = fmt.Sprintf("%s %s %t", r.Header.Get("X-Title"), r.Header.Get("X-Tags"), strings.Contains(string(b), "go on: 10."))
+			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
+		}))
+		m := webhook.Message{Items: []notify.Item{{Over: true}}, Others: others}
+		testkit.Must(t, c.Send(t.Context(), "https://hook.example/x", api.ReceiverNtfy, m))
+		if got != want {
+			t.Errorf("with %d other alerts got %q, want %q", others, got, want)
 		}
 	}
 }
