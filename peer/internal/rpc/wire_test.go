@@ -101,7 +101,7 @@ func samples() []sample {
 		of(rpc.Auctions, rpc.SlotRequest{Job: "web", Incarnation: 7, Slot: 1},
 			rpc.AuctionsResponse{Auctions: []rpc.AuctionRef{{ID: "a1", At: at, Node: "n"}}}),
 		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notify.Warm}),
-		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7,
+		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7, Others: 3,
 			Items: []notify.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true}}},
 			rpc.CallReceiverResponse{Failure: "no", TooMany: true}),
 		of(rpc.Logs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Tail: -1, Follow: true}}, line),
