@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // moveTimeout limits the request to move a task. A node may take five minutes to make a large replica the primary, and would abort
@@ -52,7 +53,10 @@ Do that if its node will not come back. If another node has old data, which the 
 there when it moved, the command says how old they are, and what to do.
 
 A task that waits for a disk starts with what the directory has now, if you move it to the
-node where it is.`,
+node where it is.
+
+After orch cluster restore, a task that waits for a volume starts without it only with
+--without-data. orch volume create takes the volume that lies on a node.`,
 		Example: `  orch move pg.0 vps2
   orch move pg.0                                    # its node is lost: start with a copy, if there is one
   orch move pg.0 vps3 --without-data                # start empty, although there is a copy
@@ -109,10 +113,10 @@ func volumesOf(ctx context.Context, c cli.Client, task string) (of []api.VolumeC
 }
 
 // warnOfNewVolumes warns of each volume that a moved task has started with empty, because its old node is lost and the new one had
-// no replica. Before has the volume records from before the move.
+// no replica. Before has the volume records from before the move. After a restore they do not tell whether a volume is new.
 func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Task, before []api.VolumeCopy) {
 	for _, old := range before {
-		if !old.Used || old.Shared || slices.ContainsFunc(before, func(v api.VolumeCopy) bool {
+		if !old.Used || old.Shared || old.Engine == record.FormerEngine || slices.ContainsFunc(before, func(v api.VolumeCopy) bool {
 			return v.Name == old.Name && v.Engine != old.Engine
 		}) {
 			continue
