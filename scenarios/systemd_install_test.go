@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -145,6 +146,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	})
 	steps.run("a member adds a machine after a break", func(t *testing.T) {
 		f.first.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/ && orch systemd | ssh third 'cat >/etc/systemd/system/orch.service'")
+		exitsWith(t, f.first, "orch install --env ORCH_LABEL==b root@third", 1, "the agent does not come up", `--label "=b"`)
 		exitsWith(t, f.first, "orch install --env ORCH_LABEL=zone=b root@third", 0, "the cluster has 3 nodes")
 		exitsWith(t, f.first, "orch nodes --format '{{.Name}}:{{.Labels.zone}}'", 0, "third:b")
 		f.awaitCopies(t)
@@ -152,6 +154,10 @@ func TestInstallAndUninstall(t *testing.T) {
 		if got, err := strconv.ParseInt(f.first.Must(t, oldest), 10, 64); err != nil || got > gone.Unix() {
 			t.Errorf("the oldest moment of the copy on third: got %d, %v, want one up to %d, when it has left", got, err, gone.Unix())
 		}
+	})
+	steps.run("an agent that never reports to this release's unit is taken back", func(t *testing.T) {
+		f.packFailing(t)
+		f.stays(t, taskProcesses, func() { f.takeBack(t, "hang", "", "the new agent was not ready in time") })
 	})
 	steps.run("the whole cluster goes, and its data stay", f.endCluster)
 }
@@ -243,17 +249,14 @@ func BenchmarkInstall(b *testing.B) {
 }
 
 // TestUpgradeOverSSH upgrades three servers from the third release, while a task writes to a volume with copies and a client asks a
-// service. No task stops, whatever the new program or the connection does.
+// service. No task stops, also if the new agent does not come up or the connection breaks.
 func TestUpgradeOverSSH(t *testing.T) {
 	parallelLong(t)
 	old := buildRelease(t, thirdRelease)
-	failing, err := build("failing", "./testdata/failing")
-	must(t, err)
 	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
 	f.installByHand(t, old)
 	f.packProgram(t, "old", old)
-	f.packProgram(t, "failing", failing)
-	f.laptop.Must(t, "scp /usr/local/bin/orch first:/opt/orch")
+	f.packFailing(t)
 	f.laptop.Must(t, "ssh first mkdir shop && scp shop/compose.yaml first:shop/ && ssh first 'cd shop && orch deploy'")
 	f.runDatabase(t)
 	f.first.Await(t, "ls /var/lib/orch/warden", "[0-9a-f]{64}") // the task has a lease
@@ -271,22 +274,24 @@ func TestUpgradeOverSSH(t *testing.T) {
 		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
 			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "the connection broke")
 		})
-		steps.run("an agent that dies when it is ready is taken back", func(t *testing.T) {
-			f.takeBack(t, "crash", "", "the new agent has ended", "crashing on purpose")
-			f.awaitCopies(t)
-		})
 		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
 		steps.run("the third release starts on what this one has stored", func(t *testing.T) {
 			f.awaitCopies(t)
 			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.1.0-dev")
-			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
-				"second runs orch 0.1.0-dev", "these members were not given, and keep their version: first, third")
+			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade root@first admin@second", 0,
+				"first runs orch 0.1.0-dev", "second runs orch 0.1.0-dev", "these members were not given, and keep their version: third")
 			f.awaitCopies(t)
 		})
 	})
 	if answers() == 0 {
 		t.Error("the service has answered no request during the upgrades")
 	}
+	// The others see this agent die, as in any crash, and may replace its tasks that have no data.
+	steps.run("an agent that dies when it is ready is taken back", func(t *testing.T) {
+		f.stays(t, taskProcesses+" | grep orch-db; true", func() {
+			f.takeBack(t, "crash", "", "the new agent has ended", "crashing on purpose")
+		})
+	})
 	steps.run("a program of a package is only restarted", f.restartPackaged)
 }
 
@@ -312,6 +317,17 @@ func (f *fleet) packProgram(t *testing.T, dir, program string) {
 	f.laptop.Copy(t, program, "/root/"+dir+"/orch")
 	f.laptop.Must(t, fmt.Sprintf(`cd %s && tar -c orch | gzip -1 >"orch_$(orch version --format '{{.Client.Version}}')_linux_%s.tar.gz"`,
 		dir, runtime.GOARCH))
+}
+
+var failingProgram = sync.OnceValues(func() (string, error) { return build("failing", "./testdata/failing") })
+
+// packFailing makes the directory failing for --from, whose program works on first.
+func (f *fleet) packFailing(t *testing.T) {
+	t.Helper()
+	program, err := failingProgram()
+	must(t, err)
+	f.packProgram(t, "failing", program)
+	f.laptop.Must(t, "scp /usr/local/bin/orch first:/opt/orch")
 }
 
 // keepAsking has the laptop ask the service on all servers in turn, until the result is called. That returns how many have answered.

@@ -79,7 +79,7 @@ start "$old" $up_limit && lasts && finish up
 
 failure=$outcome
 ln -f "$old" "$new" && mv -f "$new" "$orch" # the old file keeps its name too, and a link needs no room on the disk
-stop 0
+stop $(($(now) - began + 100)) # a second in which it can tell the other nodes to wait for it
 failed=$(clock)
 start "$old" $back_limit && finish "$failure" "$failed"
 finish down "$(clock)"
