@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ type statusCommand struct {
 func newStatusCommand(env *cli.Env) *cobra.Command {
 	s := &statusCommand{env: env, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv", "name"}}}
 	cmd := &cobra.Command{
-		Use:        "status [--dismiss [JOB...]]",
+		Use:        "status [--dismiss [JOB|VOLUME...]]",
 		SuggestFor: []string{"alerts", "health", "info"},
 		Short:      "Show the nodes, the jobs, and what needs attention",
 		Long: `Show the nodes, the jobs, and the alerts: what needs attention, since when, and the command
@@ -36,6 +37,7 @@ that helps. Formats other than the table have only the alerts.
 
 An alert ends when its cause does. One about a past event, such as an update that went back,
 ends with the next good update or run, or with --dismiss: for all jobs, or for those named.
+An alert about data that were set aside is dismissed only by the name of their volume, which stays.
 
 The exit code is 0 if nothing needs attention, and 6 if something does. Any other code means
 that the node could not tell.`,
@@ -44,7 +46,7 @@ that the node could not tell.`,
   orch status -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && !s.dismiss {
-				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes jobs only with --dismiss",
+				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes names only with --dismiss",
 					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}
 			}
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return s.run(ctx, c, args) })
@@ -93,10 +95,10 @@ func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
 	return alerts, err
 }
 
-// dismissAlerts dismisses those of alerts that are about past events: of the named jobs, or all if there are no names. An alert's id
-// is a name too. It returns the alerts that remain.
+// dismissAlerts dismisses those of alerts that are about past events: of the named jobs and volumes, or of all jobs if there are no
+// names. An alert's id is a name too. It returns the alerts that remain.
 func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
-	named := func(a api.Alert, name string) bool { return a.Dismissible && (a.Job == name || a.ID == name) }
+	named := func(a api.Alert, name string) bool { return a.Dismissible && (cmp.Or(a.Volume, a.Job) == name || a.ID == name) }
 	for _, name := range names {
 		if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return named(a, name) }) {
 			return nil, api.Errorf(api.Invalid, "%.200q has no alert about a past event", name).
@@ -105,12 +107,12 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts 
 	}
 	var ids []string
 	for _, a := range alerts {
-		if a.Dismissible && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
+		if a.Dismissible && a.Volume == "" && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
 			ids = append(ids, a.ID)
 		}
 	}
 	if len(ids) == 0 {
-		fmt.Fprintln(s.env.Stderr, "no alert is about a past event")
+		fmt.Fprintln(s.env.Stderr, "no alert is about a past update or run")
 		return alerts, nil
 	}
 	dismissed, err := c.(api.Alerter).DismissAlerts(ctx, api.Dismissal{IDs: ids})

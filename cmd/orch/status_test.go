@@ -71,6 +71,17 @@ func TestStatus(t *testing.T) {
 	a.run(t, "status -o json").want(t, exit.Done).wantOut(t, "[]\n")
 }
 
+func TestDataSetAsideAreDismissedOnlyByName(t *testing.T) {
+	a := troubled()
+	a.list[0] = api.Alert{ID: "data_set_aside/db.n1", Volume: "db.n1", Job: "web", Dismissible: true}
+	if got, want := a.run(t, "status").out, "orch status --dismiss db.n1 keeps"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
+	}
+	a.run(t, "status --dismiss web -o name").wantOut(t, "data_set_aside/db.n1\nrun_failed/calc\n")
+	a.run(t, "status --dismiss -o name").wantOut(t, "data_set_aside/db.n1\n")
+	a.run(t, "status --dismiss db.n1 -o name").want(t, exit.Done).wantOut(t, "")
+}
+
 func TestStatusFitsAScreen(t *testing.T) {
 	a := troubled()
 	for i := range 500 {

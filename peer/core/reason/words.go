@@ -264,7 +264,7 @@ const (
 	TooFewMembers Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
 	FailedOver    Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
 	LaterThere    Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"
-	LaterKept     Code = "started from a copy of %s; what %s has written later is in the volume %s"
+	LaterKept     Code = "started from a copy of %s; the other data that %s had, with later writes if there were any, are in the volume %s"
 )
 
 // Why a node does not promote its replicas yet, although the primary is away.

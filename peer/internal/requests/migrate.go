@@ -34,6 +34,11 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 	}
 	out.note = "stays on " + to.Name
 	if s.To != "" {
+		if _, silent := w.Node(s.From).LostDrivers["docker"]; silent { // nothing can stop the task there, or read its volumes
+			from := w.NameOf(s.From)
+			return out, api.Errorf(api.NotMovable, "Docker on %s does not answer, and the task may still write to its data there", from).
+				WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
+		}
 		var lost, mounts []string
 		there, _, err := rq.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.Volumes})
 		if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {

@@ -90,8 +90,11 @@ func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 		}
 		lines = append(lines, fmt.Sprintf("  and %d more (%s): orch status --all lists them", len(rest), strings.Join(kinds, ", ")))
 	}
-	if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Dismissible }) {
+	if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Volume == "" }) {
 		lines = append(lines, "orch status --dismiss ends the alerts about past updates and runs.")
+	}
+	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Volume != "" }); i >= 0 {
+		lines = append(lines, output.Clean("orch status --dismiss "+alerts[i].Volume+" keeps that volume, and ends its alert."))
 	}
 	return lines
 }
