@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/docker/docker/api/types/container"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
@@ -29,4 +31,32 @@ func TestDockerCopiesStopInSilence(t *testing.T) {
 	reader.follows(reader.sees("copy_old/data", "on n2 has not been updated since"), "copy, ", " old")
 	c.engines[primary.Name].Thaw()
 	reader.seesNone("volume data") // although nothing was written
+}
+
+// TestDockerAlertsOfOutsideChanges pauses one container with Docker, and deletes the volume of a job that is stopped.
+func TestDockerAlertsOfOutsideChanges(t *testing.T) {
+	parallel(t)
+	ctx, l := startDocker(t, 1, lab.Config{})
+	only := l.Nodes()[0]
+	reader := onCall{t, ctx, l, only}
+	db, volume := counter(t, l)
+	place(ctx, t, l, only, db, engineTime)
+	place(ctx, t, l, only, boxes(t, "web", 1), engineTime)
+	must(t, l.Engine().ContainerPause(ctx, taskAt(ctx, t, only, "web.0").ContainerID))
+	id := taskAt(ctx, t, only, "db.0").ContainerID
+	reader.types(0, "stop", "db")
+	if err := l.Engine().ContainerRemove(ctx, id, container.RemoveOptions{}); err != nil {
+		t.Logf("the node may have removed the container itself: %v", err)
+	}
+	must(t, l.Engine().VolumeRemove(ctx, volume, false))
+
+	reader.follows(reader.sees("task_unserved/web", "is paused"))
+	reader.seesNone("job web")
+	reader.follows(reader.sees("copy_missing/"+volume, "is gone from node n1", "has no copies"), "is gone from node n1")
+	reader.types(0, "restart", "-d", "db")
+	reader.follows(reader.sees("task_unserved/db", "has lost its volume"), "orch move db.0 n1")
+	reader.types(0, "move", "db.0", "n1")
+	reader.seesNone("volume " + volume)
+	reader.seesNone("job db")
+	nothingLeft(ctx, t, l, "db", "web")
 }

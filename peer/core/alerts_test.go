@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
@@ -189,6 +190,27 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.wants("when they pass")
 }
 
+func TestAlertOfATaskThatAnswersNobody(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(j *api.Job) {
+		j.Ports = []api.Port{{Published: 8080, Target: 80, Mode: "ingress"}, {Published: 8443, Target: 443, Mode: "ingress"}}
+	})
+	c.accept()
+	container := &runtime.Container{ID: "w", State: runtime.Running, StartedAt: c.now, Listens: []uint16{81}}
+	c.tell(action.Report{State: api.Running, Container: container})
+	c.wait(50 * time.Second)
+	c.wants("while it may still be starting")
+	c.wait(time.Minute)
+	c.says(c.wants("when it listens elsewhere", "task_unserved/app"), "does not listen on port 80, to which port 8080", "orch services")
+	container.Listens = []uint16{80}
+	c.tell(action.Report{State: api.Running, Container: container})
+	c.wants("when it listens on one of them")
+	c.tell(action.Report{State: api.Running, Container: container}.Because(reason.New(reason.Paused)))
+	c.wants("when it has just been paused")
+	c.wait(time.Minute)
+	c.says(c.wants("when it stays paused", "task_unserved/app"), "app.0 is paused on node n1", "orch restart app.0")
+}
+
 func TestAlertOfCrashes(t *testing.T) {
 	for _, each := range []time.Duration{2 * time.Second, 4 * time.Minute} {
 		t.Run(each.String(), func(t *testing.T) {
@@ -346,6 +368,11 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.away("n4")
 	c.pass(15 * time.Minute)
 	c.says(c.wants("when too few nodes are left", "copy_missing/data"), "has 1 of the 2 copies", list)
+	c.write(change.Stop("db", api.WriteOptions{}))
+	c.wait(2 * time.Minute)
+	c.wants("when the job is stopped", "copy_missing/data")
+	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n1"): {{Kind: api.AlertCopyMissing, Subject: "data"}}}
+	c.says(c.wants("when the volume is gone", "copy_missing/data"), "its copies have the only data", list)
 }
 
 // TestFailoverIsAnnounced looks from the node of a replica at a task whose primary has just died.

@@ -21,7 +21,7 @@ func aboutJobsAndData(in Input) []api.Alert {
 	}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {
-			out = append(out, aboutTasks(in.World, j)...)
+			out = append(out, aboutTasks(in, j)...)
 		}
 	}
 	return out

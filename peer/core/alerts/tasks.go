@@ -15,16 +15,17 @@ import (
 )
 
 const (
-	placeGrace = 15 * time.Second // how long a task may be without a node: an auction, also one for which a lower rank steps in
-	minCrashes = 3                // the crashes in a series from which on a task counts as crashing
-	minCalm    = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
+	placeGrace  = 15 * time.Second // how long a task may be without a node: an auction, also one for which a lower rank steps in
+	listenGrace = time.Minute      // how long a task without health checks may run before it listens
+	minCrashes  = 3                // the crashes in a series from which on a task counts as crashing
+	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
 // aboutTasks returns the alerts about the tasks that j wants now. Each task counts for one kind at most, and the alert of a kind
 // describes the first such task.
-func aboutTasks(w *world.World, j *record.Job) (out []api.Alert) {
+func aboutTasks(in Input, j *record.Job) (out []api.Alert) {
 	var counts []int
-	wanted := 0
+	w, wanted := in.World, 0
 	for i := range w.Wanted(j) {
 		wanted++
 		k := j.Slot(i)
@@ -34,7 +35,7 @@ func aboutTasks(w *world.World, j *record.Job) (out []api.Alert) {
 		}
 		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
 		if at < 0 {
-			out, counts = append(out, ofTask(w, j, k, kind, since)), append(counts, 1)
+			out, counts = append(out, ofTask(in, j, k, kind, since)), append(counts, 1)
 			continue
 		}
 		if counts[at]++; since.Before(out[at].Since) {
@@ -70,11 +71,43 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 		return api.AlertTaskCrashing, cmp.Or(a.Crashes.First, a.AcceptedAt)
 	case a.State == api.Running && a.Health == runtime.Unhealthy && w.Earlier(j, k) == nil:
 		return api.AlertTaskUnhealthy, w.Changed(k)
+	case a.State == api.Running && w.Earlier(j, k) == nil:
+		return troubleOfRunning(w, j, a)
 	}
 	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsInOrder(w, j, k) {
 		return api.AlertTaskUnserved, since
 	}
 	return "", since
+}
+
+// troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
+// snapshot takes, or if no ingress port leads to it.
+func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
+	switch changed := w.Changed(a.Key); {
+	case a.Paused() && hasLasted(w, changed, placeGrace+time.Duration(j.Spec.MaxPause)):
+		return api.AlertTaskUnserved, changed
+	case deadPort(j, a) != nil && hasLasted(w, a.StartedAt, listenGrace):
+		return api.AlertTaskUnserved, latest(changed, a.StartedAt.Add(listenGrace))
+	}
+	return "", since
+}
+
+// deadPort returns the first ingress port for TCP of j if the good attempt a listens on none of them, and otherwise nil. One open port is
+// enough, since many Compose files publish ports that only some configurations use.
+func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
+	if a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
+		return nil
+	}
+	for i, p := range j.Spec.Ports {
+		if !p.Ingress() || !record.IsTCP(p) {
+			continue
+		}
+		if slices.Contains(record.ParsePorts(a.Listens), record.TargetOf(p)) {
+			return nil
+		}
+		first = cmp.Or(first, &j.Spec.Ports[i])
+	}
+	return first
 }
 
 // isCrashing reports whether the task of the attempt a ends again and again.
@@ -125,23 +158,30 @@ func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
 }
 
 // ofTask returns the alert of that kind about slot k of j.
-func ofTask(w *world.World, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
+func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
+	w := in.World
 	a := w.Slots(k)
 	var message *reason.Reason
-	command := reason.RunExplain
+	command, exact := reason.RunExplain, "" // a format for the name of the job, or else a whole command
+	runs := a != nil && a.State == api.Running && w.Node(a.Owner()).Up()
 	switch {
 	case kind == api.AlertTaskCrashing && (a.Crashes.Ran || !a.StartedAt.IsZero()):
 		message, command = reason.New(reason.TaskCrashes, k), reason.RunLogs
 	case kind == api.AlertTaskCrashing:
 		message, command = reason.New(reason.TaskNeverStarts, k), reason.RunTasks
-	case kind == api.AlertTaskUnhealthy:
-		message = reason.New(reason.TaskUnhealthy, k)
+	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
+		message, exact = reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
+	case runs && a.Paused():
+		message, exact = reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
+	case runs && deadPort(j, a) != nil:
+		p := deadPort(j, a)
+		message, exact = reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published), reason.RunServices
 	case a != nil && a.IsOver(j):
 		message, command = reason.New(reason.TaskOver, k, k.Job), reason.RunLogs
 	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
 		message, command = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), reason.RunTasks
 	default:
-		message = reason.New(reason.TaskWaits, k, whyUnserved(w, j, k))
+		message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
 	}
 	if w.Earlier(j, k) != nil {
 		message = reason.New(reason.EarlierServes, message)
@@ -150,9 +190,7 @@ func ofTask(w *world.World, j *record.Job, k record.SlotKey, kind api.AlertKind,
 	if alert.Task = k.String(); a != nil && !a.State.Final() {
 		alert.Node = w.NameOf(a.Owner())
 	}
-	if kind == api.AlertTaskUnhealthy { // only the task itself has the output of the check
-		alert.Command = fmt.Sprintf(reason.RunInspect, k)
-	}
+	alert.Command = cmp.Or(exact, alert.Command)
 	return alert
 }
 
@@ -179,9 +217,10 @@ func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 }
 
 // whyUnserved says why slot k of j does not run. It goes by what all nodes know, and not by the auctions, which only the coordinator has.
-func whyUnserved(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
+	w := in.World
 	a, h := w.Slots(k), w.AbsentHolders(j, k)
-	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(w, j, k)); why != nil {
+	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(in, j, k)); why != nil {
 		return why
 	}
 	switch {
@@ -204,9 +243,10 @@ func whyUnserved(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 }
 
 // whyLost says that a volume of slot k of j is gone from the engine of its primary, or returns nil.
-func whyLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+func whyLost(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
+	w := in.World
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && primary.Lost {
+		if primary := w.PrimaryOf(name); primary != nil && isLost(in, primary) {
 			return reason.New(reason.DataLostOn, w.NameOf(w.NodeOfVolume(primary)), name)
 		}
 	}

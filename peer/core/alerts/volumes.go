@@ -28,11 +28,11 @@ type demand struct {
 	fault *record.Assignment // a live attempt in which the primary has noted what is wrong, or nil
 }
 
-// demands returns the demand for each volume of which a job that is not stopped wants replicas, by name.
+// demands returns the demand for each volume of which a job wants replicas, by name. Those of stopped jobs are kept current too.
 func demands(w *world.World) map[string]demand {
 	out := map[string]demand{}
 	for _, j := range w.Index.Jobs {
-		if j.Spec.Copies == 0 || !isActive(j) {
+		if j.Spec.Copies == 0 || j.Removed {
 			continue
 		}
 		for i := range j.Spec.Replicas {
@@ -102,8 +102,13 @@ func aboutCopies(in Input) (out []api.Alert) {
 				out = append(out, a)
 			}
 		}
+		primary := w.PrimaryOf(name)
+		if primary != nil && isLost(in, primary) {
+			out = append(out, ofLost(w, primary))
+			continue
+		}
 		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
-		if primary := w.PrimaryOf(name); d.job != nil && primary != nil && !primary.Unused && w.IsReachable(primary) {
+		if d.job != nil && primary != nil && !primary.Unused && w.IsReachable(primary) {
 			if a := cmp.Or(fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)); a != nil {
 				out = append(out, *a)
 			}

@@ -394,6 +394,8 @@ const (
 	TaskNeverStarts Code = "%s fails to start, again and again"
 	TaskUnhealthy   Code = "%s fails its health check"
 	TaskOver        Code = "%s has failed, and does not start again before orch restart %s or an update"
+	TaskPaused      Code = "%s is paused on node %s, and answers nobody"
+	TaskDeaf        Code = "%s runs, but does not listen on port %d, to which port %d of all nodes leads"
 	TaskWaits       Code = "%s does not run: %s"
 	TaskAway        Code = "%s is on node %s, which is away; %s"
 	EarlierServes   Code = "%s, while the earlier version goes on"
@@ -436,6 +438,8 @@ const (
 // What is wrong with the data of a volume. The first fact is the volume.
 const (
 	CopiesFew     Code = "volume %s has %d of the %d copies that %s asks for"
+	GoneButCopied Code = "volume %s is gone from node %s, so its copies have the only data that are left"
+	GoneForGood   Code = "volume %s is gone from node %s, as after docker volume prune or without its disk, and has no copies"
 	CopiesFault   Code = "volume %s is not copied as %s asks: %s"
 	CopyStale     Code = "the copy of volume %s on %s has not been updated since %s"
 	CopyNotWhole  Code = "the copy of volume %s on %s is not whole"
@@ -443,7 +447,7 @@ const (
 	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: look at them, then keep or remove it"
 )
 
-// The commands that alerts name. They are plain format strings with one verb, for a job, task or volume.
+// The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.
 const (
 	RunExplain  = "orch explain %s"
 	RunLogs     = "orch logs %s"
@@ -452,6 +456,8 @@ const (
 	RunHistory  = "orch history %s -o wide"
 	RunVolumes  = "orch volume ls --no-trunc -f job=%s"
 	RunOnNode   = "orch volume ls --no-trunc -f node=%s"
+	RunRestart  = "orch restart %s"
+	RunServices = "orch services"
 	RunVerify   = "orch volume verify %s"
 	RunPush     = "orch image push %s"
 	RunRedeploy = "orch deploy"

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// openSurvey makes the survey, for those of replicas and images that this node can have.
+// openSurvey makes the survey, for those of replicas, volumes and images that this node can have.
 func (l *Loop) openSurvey() {
 	cfg := survey.Config{View: l.state.View}
 	if l.replicator != nil {
@@ -25,6 +25,9 @@ func (l *Loop) openSurvey() {
 			}
 			return len(bad) > 0, err
 		}
+	}
+	if d := state.DriverWith[runtime.VolumeDriver](l.state); d != nil {
+		cfg.Lost = d.LostVolumes
 	}
 	if d := state.DriverWith[runtime.ImageDriver](l.state); d != nil && l.Images != nil {
 		cfg.Driver = d.Name()
