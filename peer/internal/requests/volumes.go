@@ -37,6 +37,7 @@ func (rq *Requests) volumes(ctx context.Context, name string) ([]api.VolumeCopy,
 	named, err := status.Volumes(rq.state.View(), name)
 	rq.addSnapshotTimes(ctx, named)
 	rq.checkDiverged(ctx, named)
+	rq.noteGone(ctx, named)
 	status.AdviseOnVolumes(rq.state.View(), named)
 	if name != "" {
 		rq.addSnapshots(ctx, name, named)
