@@ -89,7 +89,7 @@ func (c *Core) acceptedRecord(
 	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
-	if old != nil && old.State == api.Failed && old.Hash == j.Hash {
+	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
 	}
 	if !j.Spec.StopFirst() {

@@ -186,6 +186,13 @@ func TestNoAlertOfASlowStart(t *testing.T) {
 	c.wants("before the first check has passed")
 	c.runs(runtime.Unhealthy)
 	c.says(c.wants("when the checks fail", "task_unhealthy/app"), "app.0 fails its health check", "orch inspect app.0")
+	moved := *c.Slot(c.Job("app").Slot(0))
+	moved.Earlier = &record.Earlier{Epoch: 1, Node: nodeID("n2"), Hash: moved.Hash, StartedAt: c.now}
+	moved.Stamp.Major++
+	r, err := moved.Record(c.now)
+	testkit.Must(t, err)
+	c.take(r)
+	c.wants("while the attempt before goes on beside it", "task_unhealthy/app")
 	c.runs(runtime.Healthy)
 	c.wants("when they pass")
 }
@@ -239,7 +246,9 @@ func TestAlertOfCrashes(t *testing.T) {
 					c.wants(fmt.Sprint("after crash ", crash))
 				}
 			}
-			a := c.wants("after all crashes", "task_crashing/app")
+			c.accept()
+			c.runs("")
+			a := c.wants("after all crashes and a move", "task_crashing/app")
 			if c.says(a, "app.0 ends again and again", "orch logs app"); !a.Since.Equal(first) {
 				t.Errorf("it began at %s, want %s", a.Since, first)
 			}
@@ -368,11 +377,26 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.away("n4")
 	c.pass(15 * time.Minute)
 	c.says(c.wants("when too few nodes are left", "copy_missing/data"), "has 1 of the 2 copies", list)
+	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n3"): {{Kind: api.AlertCopyOld, Subject: "data", Detail: "yesterday"}}}
+	c.wants("when the last one is old too", "copy_missing/data", "copy_old/data")
+	c.reports = nil
 	c.write(change.Stop("db", api.WriteOptions{}))
 	c.wait(2 * time.Minute)
 	c.wants("when the job is stopped", "copy_missing/data")
 	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n1"): {{Kind: api.AlertCopyMissing, Subject: "data"}}}
 	c.says(c.wants("when the volume is gone", "copy_missing/data"), "its copies have the only data", list)
+}
+
+func TestAlertOfDataOnASilentEngine(t *testing.T) {
+	c := newWatched(t, 0)
+	for silent, want := range map[time.Duration]bool{10 * time.Second: false, 2 * time.Minute: true} {
+		w := c.World(c.now)
+		w.Nodes[w.Self].LostDrivers = map[string]time.Time{"fake": c.now.Add(-silent)}
+		all := alerts.List(alerts.Input{World: w})
+		if got := slices.ContainsFunc(all, func(a api.Alert) bool { return a.ID == "task_unserved/db" }); got != want {
+			t.Errorf("after %s, the alerts are %+v; want one about db: %t", silent, all, want)
+		}
+	}
 }
 
 // TestFailoverIsAnnounced looks from the node of a replica at a task whose primary has just died.

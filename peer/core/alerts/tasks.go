@@ -67,17 +67,33 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 	case a.IsOver(j):
 		return api.AlertTaskUnserved, a.FinishedAt
 	case !a.State.Final() && !w.Node(a.Owner()).Up(): // its record is out of date
+	case isUnseen(w, j, a):
+		return api.AlertTaskUnserved, w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
 	case isCrashing(w, j, a):
 		return api.AlertTaskCrashing, cmp.Or(a.Crashes.First, a.AcceptedAt)
-	case a.State == api.Running && a.Health == runtime.Unhealthy && w.Earlier(j, k) == nil:
+	case a.State == api.Running && a.Health == runtime.Unhealthy && !earlierVersionServes(w, j, k):
 		return api.AlertTaskUnhealthy, w.Changed(k)
-	case a.State == api.Running && w.Earlier(j, k) == nil:
+	case a.State == api.Running && !earlierVersionServes(w, j, k):
 		return troubleOfRunning(w, j, a)
 	}
 	if since, ok := unservedSince(w, j, k); ok && hasLasted(w, since, placeGrace) && !waitsInOrder(w, j, k) {
 		return api.AlertTaskUnserved, since
 	}
 	return "", since
+}
+
+// earlierVersionServes reports whether an instance of another version of j serves slot k, as during an update. One of the same version,
+// as after a move, is no better than the latest attempt.
+func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool {
+	e := w.Earlier(j, k)
+	return e != nil && e.Hash != j.Hash
+}
+
+// isUnseen reports whether the attempt a is tied by its data to a live node whose engine has not answered for long. Other tasks have
+// started elsewhere by then.
+func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
+	return !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil &&
+		!j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
 }
 
 // troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
@@ -125,7 +141,8 @@ func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 		return false
 	}
 	calm := min(max(2*c.Last.Sub(c.First), minCalm), record.SteadyAfter)
-	return a.State != api.Running && a.StartedAt.Before(c.Last) || !hasLasted(w, c.Last, calm)
+	down := a.State != api.Running && a.StartedAt.Before(c.Last) && (a.Failures > 0 || a.Restarts > 0) // not merely moved
+	return down || !hasLasted(w, c.Last, calm)
 }
 
 // unservedSince returns since when nothing has served the wanted slot k of j. It returns false if something does, or if a live node is
@@ -171,6 +188,8 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 		message, command = reason.New(reason.TaskNeverStarts, k), reason.RunTasks
 	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
 		message, exact = reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
+	case a != nil && isUnseen(w, j, a):
+		message, command = reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner())), reason.RunTasks
 	case runs && a.Paused():
 		message, exact = reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
 	case runs && deadPort(j, a) != nil:
@@ -183,7 +202,7 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	default:
 		message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
 	}
-	if w.Earlier(j, k) != nil {
+	if earlierVersionServes(w, j, k) {
 		message = reason.New(reason.EarlierServes, message)
 	}
 	alert := ofJob(kind, j, since, message, command)

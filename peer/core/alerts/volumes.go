@@ -109,8 +109,11 @@ func aboutCopies(in Input) (out []api.Alert) {
 		}
 		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
 		if d.job != nil && primary != nil && !primary.Unused && w.IsReachable(primary) {
-			if a := cmp.Or(fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)); a != nil {
-				out = append(out, *a)
+			first := len(out) // too few copies must not hide that the others are old, so each kind has its alert
+			for _, a := range []*api.Alert{fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
+				if a != nil && !slices.ContainsFunc(out[first:], func(b api.Alert) bool { return b.Kind == a.Kind }) {
+					out = append(out, *a)
+				}
 			}
 		}
 	}

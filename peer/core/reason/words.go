@@ -191,6 +191,7 @@ const (
 	FewReplicas  Code = "has %d of %d copies of its data: %s"
 	NoReplicaYet Code = "has no whole copy of its data on %s yet: %s"
 	StaleReplica Code = "has only an old copy of its data on %s, of %s: %s"
+	NotUpdated   Code = "cannot update the copies of its data: %s"
 	NotDemoted   Code = "the volume of %s becomes a copy once its disk is there, " +
 		"and no container uses it (docker ps --filter volume=%s)"
 	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
@@ -394,6 +395,7 @@ const (
 	TaskNeverStarts Code = "%s fails to start, again and again"
 	TaskUnhealthy   Code = "%s fails its health check"
 	TaskOver        Code = "%s has failed, and does not start again before orch restart %s or an update"
+	TaskUnseen      Code = "%s may not run: the engine of node %s does not answer, and no other node starts it, since its data are there"
 	TaskPaused      Code = "%s is paused on node %s, and answers nobody"
 	TaskDeaf        Code = "%s runs, but does not listen on port %d, to which port %d of all nodes leads"
 	TaskWaits       Code = "%s does not run: %s"

@@ -48,7 +48,9 @@ func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 	stays := m.whyGroupStays(t.VolumeGroup, f.Now)
 	if stays == nil { // before any replica is dropped: it may have the only data that are left
 		found, err := f.inspectPrimary(t.VolumeGroup)
-		if err != nil {
+		if engines, _ := m.replicaEngines(m.host.World(f.Now), t); err != nil && len(engines) > 0 {
+			return reason.New(reason.NotUpdated, err)
+		} else if err != nil {
 			return reason.New(reason.FewReplicas, 0, t.count, err)
 		}
 		if why := m.whyLost(t.VolumeGroup, found, f.Now); why != nil {
