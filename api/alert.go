@@ -62,7 +62,7 @@ type Alert struct {
 
 // Dismissal selects the alerts to dismiss.
 type Dismissal struct {
-	IDs []string `json:"ids,omitempty"` // none selects all that are dismissible
+	IDs []string `json:"ids,omitempty"` // none selects all about past updates and runs, and none about data
 }
 
 // An Alerter is a Service that knows what needs attention.

@@ -10,7 +10,7 @@ import (
 var dismissAlerts = jsonRoute((*Server).dismiss, route{id: "dismissAlerts", method: "POST", path: "/v1/alerts/dismiss",
 	in: api.Dismissal{}, optional: true,
 	fails: []api.Code{api.Invalid, api.NotReady, api.NotSupported, api.Stale, api.TableFull},
-	about: `end alerts about past events, and list them: {"ids":["rolled_back/web"]}, or all of them without ids`})
+	about: `end alerts about past events, and list them: {"ids":["rolled_back/web"]}, or without ids all that are about jobs`})
 
 var _ api.Alerter = (*Client)(nil)
 

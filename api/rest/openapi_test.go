@@ -115,7 +115,7 @@ var examples = map[string]any{
 	"Event":               oneEvent(),
 	"NamedService":        oneService(),
 	"MissingImage":        oneMissingImage(),
-	"Dismissal":           api.Dismissal{IDs: []string{"rolled_back/web"}},
+	"DismissalSpec":       object{"ids": []string{"rolled_back/web"}},
 	"Alert":               oneAlert(),
 	"Verification":        verified()[1],
 	"VolumeCopy":          oneVolume(),

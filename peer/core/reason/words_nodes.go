@@ -31,7 +31,7 @@ const (
 // What is wrong with a disk. The first fact is the node, and the last how much room there is.
 const (
 	DataDiskFull  Code = "the disk of node %s is full, so it takes no new tasks: %s"
-	DataDiskLow   Code = "the disk of node %s is nearly full: %s"
+	DataDiskLow   Code = "the disk of node %s is nearly full: %s; docker system df and du there show what takes the room"
 	EngineDiskLow Code = "Docker's disk on node %s (%s) is nearly full: %s; docker system df there shows what takes the room"
 	BytesLeft     Code = "%s of %s are free"
 	FewInodes     Code = "it runs out of inodes"

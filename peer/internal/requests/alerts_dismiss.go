@@ -51,7 +51,8 @@ func (rq *Requests) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.A
 	return out, nil
 }
 
-// selectEvents returns the past events whose alerts have these ids or, without ids, all that who may dismiss. They are sorted by id.
+// selectEvents returns the past events whose alerts have these ids or, without ids, all about jobs that who may dismiss. They are
+// sorted by id.
 func selectEvents(w *world.World, who api.Token, ids []string) ([]alerts.Event, error) {
 	permit := func(e alerts.Event) error {
 		switch {
@@ -74,7 +75,7 @@ func selectEvents(w *world.World, who api.Token, ids []string) ([]alerts.Event, 
 		}
 	}
 	events = slices.DeleteFunc(events, func(e alerts.Event) bool {
-		return permit(e) != nil || len(ids) > 0 && !slices.Contains(ids, e.Alert.ID)
+		return permit(e) != nil || len(ids) == 0 && e.Key.OfVolume() || len(ids) > 0 && !slices.Contains(ids, e.Alert.ID)
 	})
 	slices.SortFunc(events, func(a, b alerts.Event) int { return cmp.Compare(a.Alert.ID, b.Alert.ID) })
 	return events, nil
