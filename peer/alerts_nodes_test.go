@@ -127,7 +127,8 @@ func TestClusterAlertOfLowDiskLasts(t *testing.T) {
 		c.keeps(15*time.Second, "a tenth is free", listOnly(c.nodes))
 		free(96)
 		c.within(10*time.Second, "all name the disk", listOnly(c.nodes,
-			"disk_low node n2: the disk of node n2 is nearly full: 96MiB of 1000MiB are free [orch volume ls -f node=n2]"))
+			"disk_low node n2: the disk of node n2 is nearly full: 96MiB of 1000MiB are free; docker system df and du there show what takes the room "+
+				"[orch volume ls -f node=n2]"))
 		was := low.attention()
 		lasts := sameAlerts(rest, was)
 

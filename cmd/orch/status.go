@@ -98,7 +98,9 @@ func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
 // dismissAlerts dismisses those of alerts that are about past events: of the named jobs and volumes, or of all jobs if there are no
 // names. An alert's id is a name too. It returns the alerts that remain.
 func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
-	named := func(a api.Alert, name string) bool { return a.Dismissible && (cmp.Or(a.Volume, a.Job) == name || a.ID == name) }
+	named := func(a api.Alert, name string) bool {
+		return a.Dismissible && (cmp.Or(a.Volume, a.Job) == name || a.ID == name)
+	}
 	for _, name := range names {
 		if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return named(a, name) }) {
 			return nil, api.Errorf(api.Invalid, "%.200q has no alert about a past event", name).
