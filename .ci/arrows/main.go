@@ -134,7 +134,7 @@ var arrows = map[string][]string{
 		"peer/core/record", "peer/internal/rights", "runtime",
 	},
 	"peer/identity": {
-		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core/record", "runtime/atomicfile",
+		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core/record", "peer/volume/mounts", "runtime/atomicfile",
 	},
 	"peer/internal/alerting": {
 		"api", "peer/core", "peer/core/alerts", "peer/core/reason", "peer/core/record", "peer/core/world", "peer/internal/rpc",

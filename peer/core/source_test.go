@@ -44,7 +44,7 @@ func nameIn(pkg string, e ast.Node) string {
 }
 
 // TestWords reads the source of the core. Each reason needs a fact for each verb in the words of its code, and only
-// reason/words.go names commands.
+// the files reason/words*.go name commands.
 func TestWords(t *testing.T) {
 	command := regexp.MustCompile(`\borch (node |secret |volume )?(create|cordon|drain|jobs|ls|move|recover|restart|rm|rollback|stop|update)\b`)
 	words, calls := map[string]int{}, map[string][]int{}
@@ -60,7 +60,7 @@ func TestWords(t *testing.T) {
 				calls[code] = append(calls[code], len(n.Args)-1)
 			}
 		case *ast.BasicLit:
-			if path != "reason/words.go" && n.Kind == token.STRING && n.Value[0] == '"' && command.MatchString(n.Value) {
+			if !strings.HasPrefix(path, "reason/words") && n.Kind == token.STRING && n.Value[0] == '"' && command.MatchString(n.Value) {
 				t.Errorf("%s names a command: %s", path, n.Value)
 			}
 		}

@@ -161,25 +161,6 @@ func (d *Dir) SetSecret(s Secret) error {
 	return nil
 }
 
-// Forget takes the node out of its cluster, and overwrites the cluster's files on the disk. Only the node's key
-// and the notes about pulled images stay. The logs of tasks are removed without being overwritten, since they may
-// be long.
-func (d *Dir) Forget() error {
-	if err := os.RemoveAll(d.File("tasks")); err != nil {
-		return fmt.Errorf("forget the cluster: %w", err)
-	}
-	names := []string{
-		"secret", earlierSecretsFile, nextSecretFile, Table, formerTable, QuarantineDir,
-		Peers, settingsFile, Containers, Events, Mounts, Replaced, Services, TableLost, cloneFile, hardwareFile,
-	}
-	for _, name := range append(names, d.DamagedTables()...) {
-		if err := atomicfile.Wipe(d.File(name)); err != nil {
-			return fmt.Errorf("forget the cluster: %w", err)
-		}
-	}
-	return nil
-}
-
 // Blank reports whether no agent has run here since the directory was made, or since Forget.
 func (d *Dir) Blank() bool {
 	return !slices.ContainsFunc([]string{Table, Peers, TableLost}, d.has)

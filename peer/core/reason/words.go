@@ -2,7 +2,7 @@ package reason
 
 import "github.com/exitae337/orchestergo/api"
 
-// This file has the sentences that users read. No other file of the core names commands.
+// This file and words_*.go have the sentences that users read. No other file of the core names commands.
 
 // FirstPlacement is why a slot is placed that no node has ever had.
 const FirstPlacement Code = "first placement"
