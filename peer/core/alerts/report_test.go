@@ -25,7 +25,7 @@ func TestHeard(t *testing.T) {
 	var h alerts.Heard
 	for _, step := range []struct {
 		what string
-		at   time.Duration
+		at   int // seconds
 		boot string
 		seq  uint64
 		has  []alerts.Condition
@@ -40,7 +40,7 @@ func TestHeard(t *testing.T) {
 		{"the other has ended", 40, "b", 2, nil, "81 12:00:05 "},
 		{"all have ended", 45, "b", 3, nil, ""},
 	} {
-		now, got := noon.Add(step.at*time.Second), ""
+		now, got := noon.Add(time.Duration(step.at)*time.Second), ""
 		h = h.With(alerts.NewReport(step.boot, step.seq, step.has, theirs), now)
 		for _, c := range h.Conditions(now) {
 			got += c.Subject + " " + c.Since.Format(time.TimeOnly) + " "

@@ -13,11 +13,11 @@ import (
 // data are name a node and an engine that do not exist instead. So the tasks wait as for any node that is away, also on nodes of earlier
 // releases, until a user says where the data are now.
 
-// The node and the engine of the data that a restored cluster waits for.
-const (
-	FormerNode   api.NodeID = "former"
-	FormerEngine            = "formercluster"
-)
+// FormerNode is the node of the data that a restored cluster waits for.
+const FormerNode api.NodeID = "former"
+
+// FormerEngine is the engine of these data.
+const FormerEngine = "formercluster"
 
 // Awaited reports whether v stands for a volume of the former cluster that no node has taken yet. The record may be nil.
 func (v *Volume) Awaited() bool { return v != nil && !v.Removed && v.Key.Engine == FormerEngine }

@@ -172,7 +172,7 @@ func (c *command) findSeed(ctx context.Context, address string) (*machine.Machin
 		seed = named[0]
 	} else if _, err := os.Stat(machine.DataDir + "/secret"); err != nil &&
 		exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
-		return c.machines[0], nil
+		return c.machines[0], nil //nolint:nilerr // the errors say that this machine is no node
 	}
 	if err := seed.Inspect(ctx); err != nil {
 		return nil, err

@@ -151,10 +151,10 @@ func (m *Machine) Inspect(ctx context.Context) error {
 	_ = Retry(ctx, answerPatience, func() error { // the facts have its error
 		var out []byte
 		if out, failed = m.runAsUser(ctx, `echo "ssh $SSH_CONNECTION"; `+asRoot(factsScript), nil); failed != nil {
-			return nil
+			return nil //nolint:nilerr // it ends the retries, and is returned below
 		}
 		if m.Facts, failed = parseFacts(m.Name, string(out), time.Now()); failed != nil || m.PID == 0 {
-			return nil
+			return nil //nolint:nilerr // as above
 		}
 		return m.AskAgent(ctx)
 	})
