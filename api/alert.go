@@ -22,6 +22,7 @@ const (
 	AlertTableLost    AlertKind = "table_lost"     // the table of a node was damaged or lost, and no member has given it back
 	AlertTableFull    AlertKind = "table_full"     // the table of a node has refused records
 	AlertJobsSetAside AlertKind = "jobs_set_aside" // a node came back after a long absence with jobs that the others do not know
+	AlertReceiverDown AlertKind = "receiver_down"  // no node can call a receiver of notifications
 )
 
 // Kinds of alerts about jobs.
@@ -29,6 +30,7 @@ const (
 	AlertTaskUnserved  AlertKind = "task_unserved"  // a task that should run does not
 	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check
 	AlertTaskCrashing  AlertKind = "task_crashing"  // a task ends again and again
+	AlertUpdateStuck   AlertKind = "update_stuck"   // an update neither goes on nor back
 	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and went back
 	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed
 	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run did not take place
@@ -41,6 +43,7 @@ const (
 	AlertCopyDamaged  AlertKind = "copy_damaged"   // a copy of a volume differs from its checksums
 	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job asks for
 	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else wait for a decision
+	AlertDataFound    AlertKind = "data_found"     // a node has data of an earlier cluster under the name of a volume
 )
 
 // An Alert is something that needs a person's attention.

@@ -23,6 +23,7 @@ func (a *Auction) advance(now time.Time) []Effect {
 		}
 		a.biddingClosed = now
 	}
+	a.barByFound()
 	effects := a.award(now)
 	if len(a.unsettled) == 0 {
 		calls := a.askMore(now)

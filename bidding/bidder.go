@@ -41,6 +41,7 @@ type Bidder struct {
 	MaxPerNode   int            // how many tasks of the job the node may have; 0 is no limit
 	OldInstances map[int]uint64 // by slot: the epoch of the instance that the node runs already
 	Taken        map[int]uint64 // as in [Bid]
+	Found        []Found        // as in [Bid]
 	Ledger       Ledger
 }
 
@@ -62,6 +63,7 @@ func MakeBid(call Call, b Bidder) Bid {
 		HasImage:  b.HasImage || call.Job.Image == "",
 		StopFirst: []int{},
 		Taken:     b.Taken,
+		Found:     b.Found,
 	}
 	if bid.Refusal = CheckWire(call.Wire); bid.Refusal != nil {
 		return bid

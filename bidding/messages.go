@@ -34,6 +34,8 @@ type Bid struct {
 	// Taken lists slots that another node has, with their epochs. The auctioneer may not
 	// know of them yet. It is filled only for jobs whose tasks must not run twice.
 	Taken map[int]uint64 `json:"taken,omitempty"`
+	// Found lists the volumes of the slots that an earlier cluster has left on the node. A node that refuses lists them too.
+	Found []Found `json:"found,omitempty"`
 }
 
 // Award gives slots to a node. Its records are entries of the replicated table. The

@@ -92,6 +92,7 @@ func TestDockerRestore(t *testing.T) {
 
 	a.must("orch restart -d db files cache && cd /var/lib/shop && orch deploy -d")
 	a.shows(ctx, "orch ps --no-trunc", `orch volume create data --node NODE takes .* orch move db.0 NODE --without-data`)
+	a.shows(ctx, "orch status --all || true", `(?s)node a has data in a volume data .*orch volume create data --node a`)
 	a.refuses(ctx, t, "orch move db.0", "orch volume create data")
 	a.refuses(ctx, t, "orch move db.0 b", "orch volume create data")
 	a.refuses(ctx, t, "orch move files.0", "orch move files.0 NODE")
@@ -112,6 +113,8 @@ func TestDockerRestore(t *testing.T) {
 	// The volume of mail is lost, and it starts empty. Its old copy does not follow.
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
+	a.must("orch stop mail && orch volume create mail --node a && orch restart -d mail")
+	a.shows(ctx, "orch ps --no-trunc mail", `is empty: fill it.* orch move mail.0 a --without-data starts empty`)
 	a.must("orch move mail.0 a --without-data")
 	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
 	a.must("orch exec mail.0 /tiny count /data/runs")

@@ -249,7 +249,7 @@ func TestLeaveIsForOneMachine(t *testing.T) {
 	f.nodes[0].Self = true
 	f.volumes = []api.VolumeCopy{{Name: "pgdata", Node: f.nodes[0].ID}, {Name: "other", Node: "elsewhere"}}
 	got := inTime(t, f, setup{env: env, args: []string{"leave"}})
-	got.want(t, exit.Done, "on this machine stay the volumes pgdata: ")
+	got.want(t, exit.Done, "on this machine stay the volumes pgdata, with their data")
 	if !slices.Equal(f.endpoints, []string{"n1:7070"}) {
 		t.Errorf("leave asked %q, want n1 alone", f.endpoints)
 	}

@@ -12,7 +12,9 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 	"github.com/exitae337/orchestergo/peer/backup"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -74,13 +76,14 @@ func newBackupCommand(env *cli.Env) *cobra.Command {
 		Short: "Save the jobs, secrets and key of the cluster in one file",
 		Long: `Save the jobs, the secrets and the key of the cluster in one file that only you can read.
 
-Run it as root on any node, whether its agent runs or not. It reads the file back, and names
-what is not in it: volumes, directories, and images without a registry. An earlier FILE is
-replaced only then, and only if it is a backup of this cluster. - is standard output.
+Run it as root on any node, whether its agent runs or not, or anywhere with ORCH_API=ssh://HOST.
+It reads the file back, and names what is not in it: volumes, directories, and images without
+a registry. An earlier FILE is replaced only then, and only if it is a backup of this cluster.
+- is standard output.
 
 Whoever has the file can read all secrets and join the cluster, unless it is encrypted.`,
 		Example: `  orch cluster backup /root/cluster.orch
-  ssh root@first orch cluster backup --passphrase-file - - < passphrase > cluster.orch`,
+  ORCH_API=ssh://root@first orch cluster backup --passphrase-file passphrase cluster.orch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && env.IsTerminal(env.Stdout) {
 				return exit.Usagef("a backup has the key of the cluster, and is not shown on a terminal: name a file")
@@ -89,7 +92,7 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 			if err != nil {
 				return err
 			}
-			b, synced, err := backup.Take(cmd.Context(), f.dataDir, buildVersion().Version, env.Now())
+			b, synced, err := f.take(cmd, env)
 			if err == nil {
 				b, err = saveBackup(env, args[0], b, passphrase)
 			}
@@ -108,6 +111,25 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 			return nil
 		},
 	}, "encrypt the backup")
+}
+
+// take returns a backup of the node whose data directory the flags name, and when that last synced. If --api or ORCH_API names a machine
+// for ssh, it is that of the node there, and the time is zero.
+func (f *backupFlags) take(cmd *cobra.Command, env *cli.Env) (b *backup.Backup, synced time.Time, err error) {
+	address, _ := cmd.Flags().GetString("api")
+	address, _, _ = strings.Cut(cmp.Or(address, env.Getenv("ORCH_API")), ",")
+	if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
+		return backup.Take(cmd.Context(), f.dataDir, buildVersion().Version, env.Now())
+	}
+	machines, err := machine.Parse([]string{strings.TrimSpace(address)}, machine.NewLog(env.Stderr))
+	if err != nil {
+		return nil, synced, err
+	}
+	content, err := machines[0].Backup(cmd.Context())
+	if err == nil {
+		b, err = backup.Decode(bytes.NewReader(content), "")
+	}
+	return b, synced, err
 }
 
 // saveBackup writes b to the file at path, or to standard output for "-", and returns what it has read back.
@@ -160,9 +182,12 @@ An old machine joins only after its old containers have stopped.`,
 			if err != nil {
 				return fmt.Errorf("cannot restore %s: %w", args[0], err)
 			}
-			start := "systemctl enable --now orch (or orch start)"
-			if f.dataDir != cli.DefaultDataDir(env) {
-				start = "orch start --data-dir " + f.dataDir
+			start := []string{"systemctl enable --now orch (or orch start) starts the agent"}
+			if f.dataDir != cli.DefaultDataDir(env) { // the usual ports may be those of the live cluster
+				start = []string{
+					"orch start --data-dir " + f.dataDir + " --name rehearsal --ports 7170 --api 127.0.0.1:7170 starts the agent",
+					"export ORCH_API=127.0.0.1:7170 in another shell, so that commands reach this cluster and no other",
+				}
 			}
 			printRestore(env.Stdout, cluster, b, report, start)
 			printLeftOut(env.Stderr, "is not restored, and stays in the file", report)

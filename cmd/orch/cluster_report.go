@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -43,8 +44,8 @@ func describeVolume(v backup.Data) string {
 	return text
 }
 
-// printRestore says what the new cluster has, and what is left to do. Start is the command that starts its agent.
-func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start string) {
+// printRestore says what the new cluster has, and what is left to do. Start has the steps that start its agent.
+func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
 	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
 	printSection(w, "Jobs that were bound to an old machine:", cli.Texts(r.Bound, func(b backup.Binding) string {
@@ -53,9 +54,9 @@ func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Repor
 	printSection(w, "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
 	printSection(w, "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
 	printSection(w, "API tokens work only with the old cluster. To make them again:", cli.Texts(r.Tokens, tokenCommand))
-	next := []string{start + " starts the agent"}
+	next := slices.Clone(start)
 	if len(r.Volumes) > 0 {
-		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch volume ls lists them")
+		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch status says where they lie")
 	}
 	next = append(next, "orch restart JOB starts a job, and orch ps says if it waits for data")
 	for _, name := range r.Receivers {

@@ -51,7 +51,7 @@ If ORCH_API has several addresses, only the first is asked.`,
 				if err := cli.NewWaiter(env, c, timeout).UntilLeft(ctx, node, force); err != nil || len(stay) == 0 {
 					return err
 				}
-				fmt.Fprintf(env.Stderr, "on this machine stay the volumes %s: docker volume rm deletes them\n", strings.Join(stay, ", "))
+				fmt.Fprintf(env.Stderr, "on this machine stay the volumes %s, with their data\n", strings.Join(stay, ", "))
 				return nil
 			})
 		},

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -44,11 +45,15 @@ const (
 	ageMagic = "age-encryption.org/" // begins an encrypted one
 	format   = 1
 
-	maxSize = 1 << 30 // of a file, in bytes
+	maxSize     = 1 << 30  // of a file, in bytes
+	maxGreeting = 64 << 10 // bytes before the backup
 
 	// maxWork is the most that a file may ask of scrypt, as the logarithm of 1 KiB of memory. The program age uses 18.
 	maxWork = 20
 )
+
+// beginning matches the first line of a backup.
+var beginning = regexp.MustCompile(magic + `\d+\r?\n|` + regexp.QuoteMeta(ageMagic) + `v1\r?\n`)
 
 // work is the cost of scrypt for a new file. It takes 128 MiB, which a small machine still has beside its tasks.
 var work = 17
@@ -90,9 +95,10 @@ func Encode(b *Backup, passphrase string) ([]byte, error) {
 func sumLine(text []byte) string { return fmt.Sprintf("sha256 %x\n", sha256.Sum256(text)) }
 
 // Decode reads a file that [Encode] has made, and checks that it is whole. A file that is not encrypted needs no passphrase, and
-// ignores one.
+// ignores one. Decode skips text before the backup, such as the greeting of a shell that has run the command for ssh.
 func Decode(r io.Reader, passphrase string) (*Backup, error) {
-	in := bufio.NewReader(r)
+	in := bufio.NewReaderSize(r, maxGreeting)
+	skipGreeting(in)
 	head, err := in.Peek(len(ageMagic))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
@@ -116,6 +122,14 @@ func Decode(r io.Reader, passphrase string) (*Backup, error) {
 		return nil, fmt.Errorf("%w: %.200s", ErrDamaged, err.Error())
 	}
 	return decodePlain(bufio.NewReader(opened))
+}
+
+// skipGreeting discards what comes before the first magic word in the buffer of in. An error shows again at the next read.
+func skipGreeting(in *bufio.Reader) {
+	head, _ := in.Peek(maxGreeting)
+	if at := beginning.FindIndex(head); at != nil {
+		_, _ = in.Discard(at[0])
+	}
 }
 
 func decodePlain(in *bufio.Reader) (*Backup, error) {

@@ -52,6 +52,8 @@ func TestDecode(t *testing.T) {
 	plain, sealed := string(encoded(t, example(t), "")), string(encoded(t, example(t), "open sesame"))
 	for _, c := range []struct{ name, content, passphrase, want string }{
 		{"CRLF", strings.ReplaceAll(plain, "\n", "\r\n"), "", "<nil>"},
+		{"a greeting before it", "Welcome!\nRun orch-backup daily.\n" + plain, "", "<nil>"},
+		{"a greeting before an encrypted one", "\x1b[0m" + sealed, "open sesame", "<nil>"},
 		{"no passphrase", sealed, "", "--passphrase-file"},
 		{"wrong passphrase", sealed, "open barley", "the passphrase is wrong"},
 		{"later format", strings.Replace(plain, "1", "2", 1), "", "format 2, and this release of orch reads 1"},

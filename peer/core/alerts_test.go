@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -136,7 +137,7 @@ func (c *watched) wait(d time.Duration) { c.now = c.now.Add(d) }
 
 // dismiss dismisses all past events, and returns the records.
 func (c *watched) dismiss() (recs []gossip.Record) {
-	for _, e := range alerts.Events(c.World(c.now)) {
+	for _, e := range alerts.Events(alerts.Input{World: c.World(c.now), Reports: c.reports}) {
 		r, err := c.Editor().Dismiss(e.Key, e.At, c.now)
 		if err != nil {
 			c.t.Fatal(err)
@@ -385,6 +386,82 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.wants("when the job is stopped", "copy_missing/data")
 	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n1"): {{Kind: api.AlertCopyMissing, Subject: "data"}}}
 	c.says(c.wants("when the volume is gone", "copy_missing/data"), "its copies have the only data", list)
+}
+
+func TestAlertOfFoundData(t *testing.T) {
+	c := newWatched(t, 0)
+	finds := func(node string, incarnation int64, replica bool) {
+		c.reports = map[api.NodeID][]alerts.Condition{nodeID(node): {alerts.DataFound("data", incarnation, replica)}}
+	}
+	id := func(node string) string { return "data_found/data/" + nodeID(node).Short() }
+	finds("n1", 7, false)
+	c.wants("when the report is of the node whose volume tasks use")
+	finds("n2", 7, false)
+	c.says(c.wants("when another node has data", id("n2")), "orch move db.0 n2 --without-data", "orch status --dismiss data")
+	c.dismiss()
+	c.pass(time.Minute)
+	c.wants("when that is dismissed")
+	finds("n2", 8, false)
+	c.wants("when it has another volume of that name", id("n2"))
+	finds("n3", 7, true)
+	c.says(c.wants("when a third node has a copy", id("n3")), "n3 has a copy of a volume data", "orch status --dismiss data")
+}
+
+func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(*api.Job) {})
+	c.accept()
+	c.runs("")
+	c.wait(time.Hour)
+	c.wants("before the update")
+	spec := c.Job("app").Spec
+	spec.Resources.Memory = 1 << 40
+	c.write(change.Replace(spec, api.WriteOptions{}))
+	c.wait(9 * time.Minute)
+	c.wants("while a node may fetch its image")
+	c.wait(2 * time.Minute)
+	c.says(c.wants("later", "update_stuck/app"), "app.0 still runs an earlier version", "orch explain app")
+	spec.Update.Paused = true
+	c.write(change.Replace(spec, api.WriteOptions{}))
+	c.wait(time.Hour)
+	c.wants("when a user has paused it")
+}
+
+func TestAlertOutlastsARestartOfItsNode(t *testing.T) {
+	c := newWatched(t, 0)
+	c.add(func(*api.Job) {})
+	c.accept()
+	c.runs(runtime.Unhealthy)
+	w := c.World(c.now)
+	w.Nodes[w.Self].Alive, w.Nodes[w.Self].AbsentSince, w.Nodes[w.Self].UnknownUntil = false, c.now, c.now.Add(time.Minute)
+	if all := alerts.List(alerts.Input{World: w}); !slices.ContainsFunc(all, func(a api.Alert) bool { return a.ID == "task_unhealthy/app" }) {
+		t.Errorf("the alerts are %+v, want that app is unhealthy", all)
+	}
+}
+
+func TestAlertOfAFailingReceiver(t *testing.T) {
+	c := newWatched(t, 0)
+	added, err := c.Editor().AddReceiver(record.Receiver{Name: "ntfy", Format: api.ReceiverJSON, Host: "ntfy.test", URL: []byte("x")}, c.now)
+	testkit.Must(t, err)
+	d := record.Delivery{FailingSince: c.now, Error: "refused", Key: record.DeliveryKey{Receiver: "ntfy", Writer: core.NewWriter(nodeID("n2"), "b1")}}
+	d.Stamp = d.Key.Writer.First(added.Stamp.Major)
+	failing, err := d.Record(c.now)
+	testkit.Must(t, err)
+	c.take(*added, failing)
+	down := func() bool {
+		return slices.ContainsFunc(alerts.List(alerts.Input{World: c.World(c.now)}), func(a api.Alert) bool { return a.ID == "receiver_down/ntfy" })
+	}
+	if c.wait(4 * time.Minute); down() {
+		t.Error("there is an alert while its service may restart")
+	}
+	if c.wait(2 * time.Minute); !down() {
+		t.Error("there is no alert after six minutes")
+	}
+	off, err := c.Editor().EditReceiver("ntfy", func(r *record.Receiver) { r.Off = true }, c.now)
+	testkit.Must(t, err)
+	if c.take(*off); down() {
+		t.Error("there is an alert although the receiver is off")
+	}
 }
 
 func TestAlertOfDataOnASilentEngine(t *testing.T) {

@@ -27,6 +27,9 @@ type LocalFacts struct {
 	Image   bool   // the engine has the job's image
 	Volumes int    // how many of the volumes that [Core.NewVolumes] lists the engine has
 	Lacks   string // a volume whose replica one of the slots reads, and which is not complete here; or ""
+
+	Found    []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
+	Unfilled string          // a volume of [volumes.Manager.ToBeFilled] that is still empty, or ""
 }
 
 // Bid returns this node's answer to a call for bids from the auctioneer from.
@@ -37,7 +40,14 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 	}
 	c.noteCall(from, call, now)
 	b := c.bidder(c.view(now), call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here))
+	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here), c.notFilled(call, here.Unfilled))
+	for _, f := range here.Found {
+		f.Engine = cmp.Or(c.engine, string(c.cfg.ID))
+		b.Found = append(b.Found, f)
+	}
+	if c.faults.Bug.HidesFoundVolumes() {
+		b.Found = nil
+	}
 	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
 }
@@ -235,8 +245,22 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 	return nil
 }
 
-// replicaPause is the pause before a node whose replica is not complete is asked again to run a task that reads it.
-const replicaPause = 5 * time.Second
+// dataPause is the pause before a node is asked again whose replica is not complete, or whose volume is not filled.
+const dataPause = 5 * time.Second
+
+// notFilled returns the refusal of a call whose task had data in the named volume before a restore, while that is empty here. It returns
+// nil if name is "".
+func (c *Core) notFilled(call bidding.Call, name string) *api.Refusal {
+	if name == "" {
+		return nil
+	}
+	at := slices.IndexFunc(call.Slots, func(i int) bool { return slices.Contains(call.Job.BindingVolumes(i), name) })
+	k := record.SlotKey{Job: call.Job.Name, Slot: call.Slots[max(at, 0)]}
+	return &api.Refusal{
+		Code: bidding.CodeDataLost, Retry: bidding.RetryAfter, After: api.Duration(dataPause),
+		Reason: reason.New(reason.StillEmpty, name, k, c.cfg.Name).String(),
+	}
+}
 
 // notWhole returns the refusal of a task that reads the replica of the named volume, which is not complete here yet. It returns nil if
 // name is "".
@@ -245,7 +269,7 @@ func notWhole(name string) *api.Refusal {
 		return nil
 	}
 	return &api.Refusal{
-		Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(replicaPause),
+		Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(dataPause),
 		Reason: reason.New(reason.ReplicaNotWhole, name).String(),
 	}
 }

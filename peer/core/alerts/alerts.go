@@ -32,6 +32,7 @@ type Input struct {
 func List(in Input) []api.Alert {
 	away := awayNodes(in.World)
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
+	all = append(all, aboutReceivers(in.World)...)
 	all = append(all, slices.DeleteFunc(aboutJobsAndData(in), func(a api.Alert) bool { return away.covers(in.World, a) })...)
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
@@ -56,9 +57,9 @@ func List(in Input) []api.Alert {
 // section returns the place of a kind in the list: first nodes, then data, then jobs.
 func section(kind api.AlertKind) int {
 	switch kind {
-	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside:
+	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound:
 		return 1
-	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertRolledBack,
+	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing:
 		return 2
 	}

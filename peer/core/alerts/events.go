@@ -23,12 +23,10 @@ type Event struct {
 }
 
 // Events lists the past events that nobody has dismissed, in any order.
-func Events(w *world.World) (out []Event) {
+func Events(in Input) []Event {
+	w, out := in.World, foundData(in)
 	add := func(a api.Alert, name string, at time.Time) {
-		k := record.DismissalKey{Kind: a.Kind, Name: name}
-		if a.Dismissible = true; !w.Index.IsDismissed(k, at.UnixMilli()) {
-			out = append(out, Event{a, k, at.UnixMilli()})
-		}
+		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
 	}
 	for name, j := range w.Index.Jobs {
 		if !isActive(j) {
@@ -54,7 +52,10 @@ func Events(w *world.World) (out []Event) {
 			add(a, name, a.Since)
 		}
 	}
-	return out
+	for i := range out {
+		out[i].Alert.Dismissible = true
+	}
+	return slices.DeleteFunc(out, func(e Event) bool { return w.Index.IsDismissed(e.Key, e.At) })
 }
 
 // isRun reports whether a failure of a task of j is a past event, and not a state: j has a schedule, or runs at most once.

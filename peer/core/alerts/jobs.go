@@ -16,12 +16,16 @@ import (
 // aboutJobsAndData returns the alerts about jobs and data that nobody has dismissed, in any order.
 func aboutJobsAndData(in Input) []api.Alert {
 	out := slices.Concat(aboutCopies(in), aboutImages(in))
-	for _, e := range Events(in.World) {
+	for _, e := range Events(in) {
 		out = append(out, e.Alert)
 	}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {
-			out = append(out, aboutTasks(in, j)...)
+			ofTasks := aboutTasks(in, j)
+			if len(ofTasks) == 0 { // else they say why
+				ofTasks = aboutUpdate(in.World, j)
+			}
+			out = append(out, ofTasks...)
 		}
 	}
 	return out

@@ -66,7 +66,7 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 		return "", since
 	case a.IsOver(j):
 		return api.AlertTaskUnserved, a.FinishedAt
-	case !a.State.Final() && !w.Node(a.Owner()).Up(): // its record is out of date
+	case !a.State.Final() && isGone(w, a): // its record is out of date; while its node restarts, the last word holds
 	case isUnseen(w, j, a):
 		return api.AlertTaskUnserved, w.Node(a.Owner()).LostDrivers[j.Spec.Driver]
 	case isCrashing(w, j, a):
@@ -80,6 +80,11 @@ func troubleOf(w *world.World, j *record.Job, k record.SlotKey) (kind api.AlertK
 		return api.AlertTaskUnserved, since
 	}
 	return "", since
+}
+
+// isGone reports whether the owner of a is away, and nobody expects it back in a moment.
+func isGone(w *world.World, a *record.Assignment) bool {
+	return w.Node(a.Owner()).PresenceAt(w.Now, 0) == world.Gone
 }
 
 // earlierVersionServes reports whether an instance of another version of j serves slot k, as during an update. One of the same version,
@@ -180,7 +185,7 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	a := w.Slots(k)
 	var message *reason.Reason
 	command, exact := reason.RunExplain, "" // a format for the name of the job, or else a whole command
-	runs := a != nil && a.State == api.Running && w.Node(a.Owner()).Up()
+	runs := a != nil && a.State == api.Running && !isGone(w, a)
 	switch {
 	case kind == api.AlertTaskCrashing && (a.Crashes.Ran || !a.StartedAt.IsZero()):
 		message, command = reason.New(reason.TaskCrashes, k), reason.RunLogs
@@ -200,7 +205,9 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
 		message, command = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), reason.RunTasks
 	default:
-		message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
+		if message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k)); w.Awaited(j, k) != nil {
+			command = reason.RunTasks
+		}
 	}
 	if earlierVersionServes(w, j, k) {
 		message = reason.New(reason.EarlierServes, message)
@@ -243,6 +250,8 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return why
 	}
 	switch {
+	case w.Awaited(j, k) != nil:
+		return reason.New(reason.DataAwaited)
 	case a != nil && a.AwaitsDisk():
 		return reason.New(reason.AwaitsMount, w.NameOf(a.Owner()))
 	case a != nil && a.AwaitsQuorum():

@@ -223,6 +223,11 @@ func (s *Sender) tidy(w *world.World) {
 // none, and must not change them. If that fails, they are returned again.
 func (s *Sender) Unstored() []*record.Delivery { return sorted(s.written) }
 
+// FailingSince returns since when all calls of r have failed, or the zero time if the last one has not.
+func FailingSince(w *world.World, r *record.Receiver) time.Time {
+	return merge(onlyOf(r, sorted(w.Index.Deliveries))).FailingSince
+}
+
 // Show returns the receiver r as users see it.
 func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
 	d := merge(onlyOf(r, sorted(w.Index.Deliveries)))

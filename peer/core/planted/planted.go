@@ -29,6 +29,7 @@ const (
 	OpensFailoverEarly
 	DropsQuorumOnMove
 	SkipsOldLease
+	HidesFoundVolumes
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -93,3 +94,6 @@ func (b Bug) DropsQuorumOnMove() bool { return b == DropsQuorumOnMove }
 
 // SkipsOldLease reports whether the node starts a task that a user has moved to a replica while the lease of the old primary may last.
 func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
+
+// HidesFoundVolumes reports whether the node's bids leave out the volumes that an earlier cluster has left on it.
+func (b Bug) HidesFoundVolumes() bool { return b == HidesFoundVolumes }

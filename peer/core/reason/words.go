@@ -403,6 +403,7 @@ const (
 	EarlierServes   Code = "%s, while the earlier version goes on"
 	OthersToo       Code = "%s (%d tasks in all)"
 	JobNowhere      Code = "%s does not run: no node may run it"
+	UpdateStands    Code = "the update of %s makes no progress: %s still runs an earlier version"
 )
 
 // Why a task does not run, or what becomes of it.
@@ -451,16 +452,19 @@ const (
 
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.
 const (
-	RunExplain  = "orch explain %s"
-	RunLogs     = "orch logs %s"
-	RunTasks    = "orch ps --all --no-trunc %s"
-	RunInspect  = "orch inspect %s"
-	RunHistory  = "orch history %s -o wide"
-	RunVolumes  = "orch volume ls --no-trunc -f job=%s"
-	RunOnNode   = "orch volume ls --no-trunc -f node=%s"
-	RunRestart  = "orch restart %s"
-	RunServices = "orch services"
-	RunVerify   = "orch volume verify %s"
-	RunPush     = "orch image push %s"
-	RunRedeploy = "orch deploy"
+	RunExplain    = "orch explain %s"
+	RunLogs       = "orch logs %s"
+	RunTasks      = "orch ps --all --no-trunc %s"
+	RunInspect    = "orch inspect %s"
+	RunHistory    = "orch history %s -o wide"
+	RunVolumes    = "orch volume ls --no-trunc -f job=%s"
+	RunOnNode     = "orch volume ls --no-trunc -f node=%s"
+	RunRestart    = "orch restart %s"
+	RunServices   = "orch services"
+	RunVerify     = "orch volume verify %s"
+	RunPush       = "orch image push %s"
+	RunRedeploy   = "orch deploy"
+	RunDismiss    = "orch status --dismiss %s"
+	RunTake       = "orch volume create %s --node %s"
+	RunNotifyTest = "orch notify test %s"
 )

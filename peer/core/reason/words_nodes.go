@@ -56,3 +56,6 @@ const (
 	ForgetNode    = "orch node rm "
 	SetClock      = "timedatectl set-ntp true"
 )
+
+// ReceiverFails is the alert about a receiver of notifications. The facts are its name and its host.
+const ReceiverFails Code = "no call of receiver %s, at %s, gets through"

@@ -13,6 +13,8 @@ const (
 	NotTakenYet  Code = "of the cluster before the restore: orch volume create %s --node NODE takes the one that lies there"
 	TakenEmpty   Code = "it is empty, since %s had no data under that name: fill it before you start a job that mounts it"
 	TakenReplica Code = "%s has only a copy of it: orch volume history %s lists its moments, and orch move TASK %[1]s starts with it"
+	StillEmpty   Code = "its volume %s had data before the restore, and is empty: fill it, or go where they are with " +
+		"orch move %s NODE --without-data; orch move %[2]s %s --without-data starts empty"
 	WouldBeEmpty Code = "it has no data in a volume of that name, and %s would start empty. Name the node that has the data; " +
 		"or run orch stop %[1]s first, to get an empty volume that you can fill"
 )
@@ -25,5 +27,15 @@ const (
 		"If that cluster is given up, stop that agent, and then its containers"
 	FormerHasData Code = "no data are touched on %s, since %s"
 
-	FormerInTheWay Code = "it has data in a volume %s from before the restore; once you do not need them, docker volume rm %[1]s there makes way"
+	FormerInTheWay Code = "it has data in a volume %s from before the restore; orch move --without-data starts with them. " +
+		"If you do not need them, docker volume rm %[1]s there makes way"
+)
+
+// Alerts about data that an earlier cluster has left on a node.
+const (
+	FoundData    Code = "node %s has data in a volume %s of an earlier cluster"
+	FoundReplica Code = "node %s has a copy of a volume %s of an earlier cluster"
+	FoundAwaited Code = "%s, and no node has taken that volume since the restore"
+	FoundUnused  Code = "%s, while tasks use the one on %s; to go on with the earlier data instead, run orch move %s %s --without-data"
+	DataAwaited  Code = "it waits for the data that it had before the restore"
 )

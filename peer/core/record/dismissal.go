@@ -14,26 +14,34 @@ const DismissalPrefix = "d/"
 
 // DismissalKey names the alerts of one kind about one job or, if OfVolume says so, about one volume.
 type DismissalKey struct {
-	Kind api.AlertKind
-	Name string
+	Kind   api.AlertKind
+	Name   string
+	Engine string // that has the volume, for the kind data_found; else ""
 }
 
 // OfVolume reports whether k.Name is that of a volume, and not of a job.
-func (k DismissalKey) OfVolume() bool { return k.Kind == api.AlertDataSetAside }
+func (k DismissalKey) OfVolume() bool {
+	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound
+}
 
 // Record returns the key of the dismissal in the table.
-func (k DismissalKey) Record() string { return DismissalPrefix + string(k.Kind) + "/" + k.Name }
+func (k DismissalKey) Record() string {
+	return strings.TrimSuffix(DismissalPrefix+string(k.Kind)+"/"+k.Name+"/"+k.Engine, "/")
+}
 
 // ParseDismissalKey parses what DismissalKey.Record returns. It refuses kinds of later releases, whose subjects may be anything.
 func ParseDismissalKey(key string) (DismissalKey, error) {
 	rest, ok := strings.CutPrefix(key, DismissalPrefix)
 	kind, name, _ := strings.Cut(rest, "/")
-	k := DismissalKey{api.AlertKind(kind), name}
+	k := DismissalKey{Kind: api.AlertKind(kind), Name: name}
 	switch k.Kind {
 	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed:
 		ok = ok && api.ValidJobName(name)
 	case api.AlertDataSetAside:
 		ok = ok && api.ValidVolumeName(name)
+	case api.AlertDataFound:
+		k.Name, k.Engine, _ = strings.Cut(name, "/")
+		ok = ok && api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
 	default:
 		ok = false
 	}

@@ -56,6 +56,8 @@ type Volume struct {
 	Unused bool `json:"unused,omitempty"`
 	// TakenEmpty says that the volume had no data when it took the place of an awaited one, see [Volume.Awaited].
 	TakenEmpty bool `json:"taken_empty,omitempty"`
+	// FillFor has the jobs that mounted the volume then. They do not start while it is empty. A job made later may fill it.
+	FillFor []string `json:"fill_for,omitempty"`
 	// LeftAt is when the tasks were moved away from this volume. It is zero if they use it, or never did.
 	LeftAt time.Time `json:"until,omitzero"`
 	// Incarnation is the number that the engine has stored with the volume, which tells it from others of that name. It is 0 if

@@ -155,6 +155,13 @@ func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
 	return names
 }
 
+// Unrecorded is like [Manager.NewVolumes], but leaves out the volumes that this cluster has removed from this node's engine.
+func (m *Manager) Unrecorded(call bidding.Call) []string {
+	return slices.DeleteFunc(m.NewVolumes(call), func(name string) bool {
+		return m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}) != nil
+	})
+}
+
 // makeVolumes makes the volumes that needed lists, and stores their records before it returns. It calls needed again after each wait,
 // since the table changes meanwhile. If another node has made one of the volumes first, it withdraws its own and fails.
 func (f *volumeFlow) makeVolumes(driver string, job *record.Job, k record.SlotKey, needed func() ([]ToMake, error)) error {
@@ -284,6 +291,9 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 	})
 	if !ran && !a.State.Final() {
 		return
+	}
+	if ran {
+		m.noteFilled(a, now)
 	}
 	pin, volumes := m.unusedData(a)
 	if pin != nil {

@@ -212,7 +212,7 @@ func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, n
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	next.Priority, next.MayBeEmpty = chosen, true
+	next.Priority, next.MayBeEmpty, next.TakenEmpty, next.FillFor = chosen, true, false, nil
 	next.Replica, next.Shared, next.Unused, next.Damaged, next.Diverged, next.Lost = false, false, false, false, false, false
 	next.SnapshotTime, next.LeftAt = time.Time{}, time.Time{}
 	next.MigrateTo, next.AcceptDamaged, next.AwaitsDemotion = "", false, false

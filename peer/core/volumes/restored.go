@@ -2,9 +2,11 @@ package volumes
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -73,10 +75,38 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 		Driver: cmp.Or(got.Driver, "local"), Options: got.Options, TakenEmpty: has == NoData,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
-	if has == OnlyReplica {
+	switch has {
+	case NoData:
+		own.FillFor = m.index.JobsMounting(name)
+	case OnlyReplica:
 		own.Replica, own.Priority = true, record.GivenUp
 	}
 	return own, nil
+}
+
+// ToBeFilled lists the volumes of this node that were taken empty, and must have data before the slots in a call for bids start.
+func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
+	for _, i := range call.Slots {
+		for _, name := range call.Job.BindingVolumes(i) {
+			if v := m.OwnRecord(name); v != nil && !v.Removed && slices.Contains(v.FillFor, call.Job.Name) && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// noteFilled records that the volumes with which the attempt a has run need not be filled any more. Their tasks may empty them.
+func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
+	j := m.index.Jobs[a.Key.Job]
+	if j == nil || len(j.Spec.Volumes) == 0 {
+		return
+	}
+	for _, name := range m.ToBeFilled(bidding.Call{Job: *j.SpecFor(a), Slots: []int{a.Key.Slot}}) {
+		next := *m.OwnRecord(name)
+		next.TakenEmpty, next.FillFor, next.Stamp = false, nil, m.writer.Next(next.Stamp)
+		m.host.Put(next.Record, now)
+	}
 }
 
 // TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node

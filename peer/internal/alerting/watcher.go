@@ -114,16 +114,23 @@ func (wa *Watcher) Outdate() {
 	wa.made = time.Time{}
 }
 
+// Input returns what this node knows now, without an earlier list.
+func (wa *Watcher) Input() alerts.Input {
+	w := wa.state.View()
+	return alerts.Input{World: w, Reports: wa.reports.all(w.Now)}
+}
+
 // current returns a copy of the list, which it makes anew unless the last one is younger than keep.
 func (wa *Watcher) current(keep time.Duration) ([]api.Alert, error) {
 	wa.mu.Lock()
 	defer wa.mu.Unlock()
 	if wa.made.IsZero() || time.Since(wa.made) >= keep {
-		w := wa.state.View()
-		if err := alerts.Ready(w); err != nil {
+		in := wa.Input()
+		if err := alerts.Ready(in.World); err != nil {
 			return nil, err
 		}
-		wa.list, wa.made = alerts.List(alerts.Input{World: w, Reports: wa.reports.all(w.Now), Before: wa.list}), w.Now
+		in.Before = wa.list
+		wa.list, wa.made = alerts.List(in), in.World.Now
 	}
 	return slices.Clone(wa.list), nil
 }

@@ -168,7 +168,7 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 	lacks := func(image string) bool { return !d.HasImage(image) }
 	here := core.LocalFacts{
 		Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: l.hasVolumes(ctx, d, call),
-		Lacks: l.missingReplica(ctx, call),
+		Lacks: l.missingReplica(ctx, call), Found: l.foundVolumes(ctx, call), Unfilled: l.unfilledVolume(ctx, call),
 	}
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()

@@ -27,7 +27,7 @@ func (l *Loop) openSurvey() {
 		}
 	}
 	if d := state.DriverWith[runtime.VolumeDriver](l.state); d != nil {
-		cfg.Lost = d.LostVolumes
+		cfg.Lost, cfg.Find = d.LostVolumes, l.find
 	}
 	if d := state.DriverWith[runtime.ImageDriver](l.state); d != nil && l.Images != nil {
 		cfg.Driver = d.Name()

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 var _ api.Alerter = (*Requests)(nil) // the server of the API looks for it
@@ -21,7 +20,7 @@ func (rq *Requests) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.A
 		return nil, err
 	}
 	// The events are chosen once: if another node dismisses one of them at the same time, it is gone at the second try.
-	events, err := selectEvents(rq.state.View(), api.CallerOf(ctx), d.IDs)
+	events, err := selectEvents(rq.watcher.Input(), api.CallerOf(ctx), d.IDs)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +52,7 @@ func (rq *Requests) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.A
 
 // selectEvents returns the past events whose alerts have these ids or, without ids, all about jobs that who may dismiss. They are
 // sorted by id.
-func selectEvents(w *world.World, who api.Token, ids []string) ([]alerts.Event, error) {
+func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event, error) {
 	permit := func(e alerts.Event) error {
 		switch {
 		case who.Role == api.AdminRole:
@@ -61,9 +60,9 @@ func selectEvents(w *world.World, who api.Token, ids []string) ([]alerts.Event, 
 		case e.Key.OfVolume():
 			return who.Refuse("the dismissal of alerts about data")
 		}
-		return who.MayHave(w.Job(e.Key.Name).Spec)
+		return who.MayHave(in.World.Job(e.Key.Name).Spec)
 	}
-	events := alerts.Events(w)
+	events := alerts.Events(in)
 	for _, id := range ids {
 		i := slices.IndexFunc(events, func(e alerts.Event) bool { return e.Alert.ID == id })
 		if i < 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -31,14 +32,15 @@ func TestWhoDismissesWhat(t *testing.T) {
 		ids, want []string
 		code      api.Code
 	}{
-		{who: admin, want: []string{aside, blog, shop}},
+		{who: admin, want: []string{blog, shop}},
+		{who: admin, ids: []string{aside}, want: []string{aside}},
 		{who: admin, ids: []string{blog, blog}, want: []string{blog}},
 		{who: admin, ids: []string{blog, "task_unserved/blog-web"}, code: api.Invalid},
 		{who: deploy, want: []string{shop}},
 		{who: deploy, ids: []string{shop, blog}, code: api.Forbidden},
 		{who: deploy, ids: []string{aside}, code: api.Forbidden},
 	} {
-		events, err := selectEvents(w, c.who, c.ids)
+		events, err := selectEvents(alerts.Input{World: w}, c.who, c.ids)
 		var got []string
 		for _, e := range events {
 			got = append(got, e.Alert.ID)

@@ -1,6 +1,6 @@
 // Package survey looks in the background for faults of data and images that no record shows: replicas on this node that are old or
-// damaged, volumes that are gone from its engine, and images that exist nowhere. Package alerts says what to look at and what a finding
-// means. This package has the timers, which keep the looks cheap, and the latest findings.
+// damaged, volumes that are gone from its engine or were left there by an earlier cluster, and images that exist nowhere. Package alerts
+// says what to look at and what a finding means. This package has the timers, which keep the looks cheap, and the latest findings.
 package survey
 
 import (
@@ -30,6 +30,8 @@ type Config struct {
 
 	// Lost returns those of the volumes that this node's engine does not have. It is nil if the node has no volumes.
 	Lost func(ctx context.Context, volumes []string) ([]string, error)
+	// Find returns what an earlier cluster has left on this node's engine under a name. It is nil if the node has no volumes.
+	Find func(ctx context.Context, volume string) (Found, error)
 
 	// Driver is the name of the driver that has images, or "" if the node has none.
 	Driver string
@@ -41,9 +43,9 @@ type Config struct {
 type Survey struct {
 	cfg Config
 
-	mu                        sync.Mutex // guards what follows
-	replicas, volumes, images []alerts.Condition
-	suspects                  map[string]bool // the volumes whose replicas the next look checks for damage
+	mu                               sync.Mutex // guards what follows
+	replicas, volumes, found, images []alerts.Condition
+	suspects                         map[string]bool // the volumes whose replicas the next look checks for damage
 }
 
 // New returns a Survey that finds nothing until Run is called.
@@ -62,6 +64,12 @@ func (s *Survey) Run(ctx context.Context) {
 		known := &primaries{}
 		loops.Go(func() {
 			s.repeat(ctx, &s.volumes, func(w *world.World) []alerts.Condition { return s.lookForVolumes(ctx, w, known) })
+		})
+	}
+	if s.cfg.Find != nil {
+		known := map[string]Found{}
+		loops.Go(func() {
+			s.repeat(ctx, &s.found, func(w *world.World) []alerts.Condition { return s.lookForFound(ctx, w, known) })
 		})
 	}
 	if s.cfg.Driver != "" {
@@ -97,5 +105,5 @@ func (s *Survey) repeat(ctx context.Context, found *[]alerts.Condition, look fun
 func (s *Survey) Conditions() []alerts.Condition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Concat(s.replicas, s.volumes, s.images)
+	return slices.Concat(s.replicas, s.volumes, s.found, s.images)
 }

@@ -112,3 +112,18 @@ func (l leftover) String() string {
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s %s %s", l.Kind, l.Name, l.Where))
 }
+
+// remark says of a volume whether it has the last data, which nothing tells once the cluster is gone. Listed is what the cluster had on
+// the machine before it left. Unless the cluster ends, tasks may have taken their data along since.
+func (l leftover) remark(listed []api.VolumeCopy, ends bool) string {
+	i := slices.IndexFunc(listed, func(v api.VolumeCopy) bool { return v.Name == l.Name })
+	switch {
+	case l.Kind != "volume" || i < 0:
+		return ""
+	case !listed[i].Used:
+		return " (not the one that tasks last used)"
+	case ends:
+		return " (the one that tasks last used)"
+	}
+	return ""
+}

@@ -66,3 +66,22 @@ func TestEndingOf(t *testing.T) {
 		}
 	}
 }
+
+func TestRemark(t *testing.T) {
+	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"}}
+	for _, tt := range []struct {
+		kind, name string
+		ends       bool
+		want       string
+	}{
+		{"volume", "db", true, " (the one that tasks last used)"},
+		{"volume", "db", false, ""},
+		{"volume", "moved", true, " (not the one that tasks last used)"},
+		{"volume", "unknown", true, ""},
+		{"copy", "moved", true, ""},
+	} {
+		if got := (leftover{Kind: tt.kind, Name: tt.name}).remark(listed, tt.ends); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}

@@ -33,7 +33,7 @@ type command struct {
 	log     *machine.Log
 	yes     bool
 	timeout time.Duration
-	listed  map[*machine.Machine][]string // the volumes that the cluster has on each machine, also those that orch has not made
+	listed  map[*machine.Machine][]api.VolumeCopy // the volumes that the cluster has on each machine, also those that orch has not made
 }
 
 // NewCommand returns the command orch uninstall.
@@ -91,7 +91,7 @@ func (c *command) check(ctx context.Context, machines []*machine.Machine) (*endi
 	if problems := check(machine.FactsOf(machines)); len(problems) > 0 {
 		return nil, problems
 	}
-	c.listed = map[*machine.Machine][]string{}
+	c.listed = map[*machine.Machine][]api.VolumeCopy{}
 	for _, m := range machines {
 		if m.Cluster == "" {
 			continue
@@ -100,7 +100,7 @@ func (c *command) check(ctx context.Context, machines []*machine.Machine) (*endi
 		_ = m.Ask(ctx, machine.Question{Command: "volume ls", Answer: &volumes}) // early releases have none, and all volumes stay anyway
 		for _, v := range volumes {
 			if v.Node == m.Agent.Self.ID && api.ValidVolumeName(v.Name) {
-				c.listed[m] = append(c.listed[m], v.Name)
+				c.listed[m] = append(c.listed[m], v)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (c *command) uninstall(ctx context.Context, machines []*machine.Machine, en
 				return err
 			}
 		}
-		if err := c.remove(ctx, m); err != nil {
+		if err := c.remove(ctx, m, ends); err != nil {
 			return err
 		}
 	}
@@ -192,8 +192,8 @@ func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) er
 	return nil
 }
 
-// remove takes orch off m, which is no member any more, and prints what stays.
-func (c *command) remove(ctx context.Context, m *machine.Machine) error {
+// remove takes orch off m, which is no member any more, and prints what stays. Ends says that the cluster has ended.
+func (c *command) remove(ctx context.Context, m *machine.Machine, ends bool) error {
 	var docker, program, unit string
 	if drivers := m.Settings["ORCH_DRIVERS"]; m.Docker != nil && (drivers == "" || strings.Contains(drivers, "docker")) {
 		docker = cmp.Or(m.Settings["DOCKER_HOST"], "unix:///var/run/docker.sock")
@@ -205,7 +205,7 @@ func (c *command) remove(ctx context.Context, m *machine.Machine) error {
 		unit = m.Unit
 	}
 	variables := machine.Assign("dir", m.DataDir, "unit", unit, "program", program, "package", m.Package, "docker", docker,
-		"listed", strings.Join(c.listed[m], " "))
+		"listed", strings.Join(cli.Texts(c.listed[m], func(v api.VolumeCopy) string { return v.Name }), " "))
 	out, err := m.Run(ctx, variables+removeScript, nil)
 	if err != nil {
 		return m.Fail(fmt.Errorf("cannot remove orch: %w", err), "mend that, and run orch uninstall again")
@@ -216,7 +216,7 @@ func (c *command) remove(ctx context.Context, m *machine.Machine) error {
 		text = m.Name + ": orch is not installed\n"
 	}
 	for _, l := range left {
-		text += "  kept: " + output.Clean(l.String()) + "\n"
+		text += "  kept: " + output.Clean(l.String()+l.remark(c.listed[m], ends)) + "\n"
 	}
 	_, err = fmt.Fprint(c.env.Stdout, text)
 	if slices.ContainsFunc(left, func(l leftover) bool { return l.Kind == "copy" }) {

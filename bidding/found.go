@@ -1,0 +1,91 @@
+package bidding
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A Found is a named volume with data that an earlier cluster has left on a bidder's engine, and of which the table has no record.
+//
+// A move leaves old data behind, so several engines can have such a volume, and only a person knows which is the right one. A slot that
+// needs it goes to the one engine that has its data. If there are several, or only replicas, it waits.
+type Found struct {
+	Volume  string `json:"volume"`
+	Engine  string `json:"engine"`
+	Replica bool   `json:"copy,omitempty"` // the engine has only a replica, whose history would end if a task started with it
+}
+
+// foundRetry is the pause before a slot that waits for a person's choice is offered again.
+const foundRetry = 5 * time.Second
+
+// The reasons for which a found volume keeps a slot from a node. The fact is its name.
+const (
+	foundAmongOthers = "has data in a volume %s of an earlier cluster, and is not the only one with data of the task: " +
+		"orch volume create %[1]s --node NODE says which to use"
+	foundReplica = "has only a copy of volume %s of an earlier cluster: " +
+		"orch volume create %[1]s --node NODE there starts with it, and ends its history"
+	foundElsewhere = "lacks volume %s, which another node has from an earlier cluster: " +
+		"orch volume create %[1]s --node NODE there starts without those data"
+)
+
+// barByFound bars each open slot that needs a found volume from the nodes that are not known to have the right data.
+func (a *Auction) barByFound() {
+	finders := slices.DeleteFunc(slices.Clone(a.order), func(b *bidder) bool { return len(b.bid.Found) == 0 })
+	if len(finders) == 0 {
+		return
+	}
+	for _, slot := range a.open {
+		s, names := a.slots[slot], a.lot.Call.Job.BindingVolumes(slot)
+		var found []Found
+		for _, b := range finders {
+			found = append(found, b.foundOf(names)...)
+		}
+		if len(found) == 0 {
+			continue
+		}
+		engine := onlyEngine(found)
+		for _, b := range slices.Concat(finders, a.order) { // users read the first reasons
+			if why := b.refuseByFound(names, found[0].Volume, engine); why != nil && !slices.Contains(s.Barred, b.ID) {
+				s.Barred = append(s.Barred, b.ID)
+				s.refuse(b.ID, why)
+			}
+		}
+	}
+}
+
+// foundOf returns those of the named volumes that b has found.
+func (b *bidder) foundOf(names []string) []Found {
+	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
+}
+
+// onlyEngine returns the engine that has the data of all volumes in found, or "" if another one has data too, or none has.
+func onlyEngine(found []Found) (engine string) {
+	for _, f := range found {
+		if !f.Replica {
+			engine = f.Engine
+		}
+	}
+	for _, f := range found {
+		if !slices.Contains(found, Found{Volume: f.Volume, Engine: engine}) || !f.Replica && f.Engine != engine {
+			return ""
+		}
+	}
+	return engine
+}
+
+// refuseByFound returns why b must not get a slot with the named volumes, or nil. Some bidder has found the volume first, and engine is
+// the result of onlyEngine.
+func (b *bidder) refuseByFound(names []string, first, engine string) *api.Refusal {
+	own := b.foundOf(names)
+	switch at := slices.IndexFunc(own, func(f Found) bool { return f.Replica }); {
+	case len(own) == 0:
+		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, first)
+	case own[0].Engine == engine:
+		return nil
+	case at >= 0:
+		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[at].Volume)
+	}
+	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, own[0].Volume)
+}

@@ -1,0 +1,54 @@
+package bidding_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+)
+
+func TestFoundVolumes(t *testing.T) {
+	data := func(volume, engine string) bidding.Found { return bidding.Found{Volume: volume, Engine: engine} }
+	replica := func(volume, engine string) bidding.Found {
+		return bidding.Found{Volume: volume, Engine: engine, Replica: true}
+	}
+	for _, tt := range []struct {
+		name   string
+		x, y   []bidding.Found // z has found nothing, and bids most; then y, then x
+		full   bool            // x has no room
+		winner api.NodeID
+		why    string
+	}{
+		{name: "nothing is found", winner: "z"},
+		{name: "a volume that the slot does not need", x: []bidding.Found{data("other", "ex")}, winner: "z"},
+		{name: "one engine has data", x: []bidding.Found{data("db", "ex")}, winner: "x"},
+		{name: "two nodes share it", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("db", "ex")}, winner: "y"},
+		{name: "data and a replica", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{replica("db", "ey")}, winner: "x"},
+		{name: "two engines have data", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("db", "ey")},
+			why: "X, Y: has data in a volume db of an earlier cluster"},
+		{name: "each has one of the volumes", x: []bidding.Found{data("db", "ex")}, y: []bidding.Found{data("logs", "ey")},
+			why: "Y: has data in a volume logs of an earlier cluster"},
+		{name: "only a replica", y: []bidding.Found{replica("db", "ey")}, why: "Y: has only a copy of volume db"},
+		{name: "one volume is only a replica", x: []bidding.Found{data("db", "ex"), replica("logs", "ex")},
+			why: "X: has only a copy of volume logs"},
+		{name: "the node with the data is full", x: []bidding.Found{data("db", "ex")}, full: true, why: "X: full; Y, Z: lacks volume db"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			l := lot(false, 1, "x", "y", "z")
+			l.Call.Job.Volumes = []api.Volume{api.NamedVolume("db", ""), api.NamedVolume("logs", "")}
+			x, y := bidOf(.1), bidOf(.5)
+			if x.Found, y.Found = tt.x, tt.y; tt.full {
+				x.Scores, x.Refusal = nil, &api.Refusal{Code: bidding.CodeNoRoom, Reason: "full"}
+			}
+			a, effects := begin(t, l, map[api.NodeID]bidding.Bid{"x": x, "y": y, "z": bidOf(.9)})
+			if tt.winner != "" {
+				only(t, effects, tt.winner, 5)
+				return
+			}
+			if r := a.Result(); len(effects) > 0 || len(r.Unplaced) != 1 || !strings.Contains(r.Unplaced[0].Why, tt.why) {
+				t.Errorf("got %+v and %+v, want no award, since %s", effects, r.Unplaced, tt.why)
+			}
+		})
+	}
+}

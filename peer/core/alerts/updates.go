@@ -1,0 +1,44 @@
+package alerts
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// updateGrace is how long an update may replace no task. A node may fetch a large image before it accepts one.
+const updateGrace = 10 * time.Minute
+
+// aboutUpdate returns the alert that the update of j stands still, as when no node has room for the new version, or nothing. An update
+// that a user has paused, or whose latest task is still starting, does not.
+func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
+	if j.Lifecycle().Batch || j.Spec.Update.Paused || !hasLasted(w, j.UpdatedAt, updateGrace) {
+		return nil
+	}
+	var old *record.Assignment
+	progress := j.UpdatedAt
+	for i := range w.Wanted(j) {
+		switch a := w.Slots(j.Slot(i)); {
+		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
+		case a.Hash == j.Hash && !a.Good():
+			return nil
+		case a.Hash == j.Hash:
+			progress = latest(progress, a.StartedAt)
+		case old == nil:
+			old = a
+		}
+	}
+	grace := updateGrace
+	if monitor := j.Spec.Update.Monitor; monitor != nil {
+		grace += time.Duration(*monitor)
+	}
+	if old == nil || !hasLasted(w, progress, grace) {
+		return nil
+	}
+	a := ofJob(api.AlertUpdateStuck, j, progress, reason.New(reason.UpdateStands, j.Spec.Name, old.Key), reason.RunExplain)
+	a.Task = old.Key.String()
+	return []api.Alert{a}
+}

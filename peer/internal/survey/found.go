@@ -1,0 +1,48 @@
+package survey
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// findsPerRound is for how many volumes the engine is asked in one round at most.
+const findsPerRound = 100
+
+// A Found is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
+type Found struct {
+	Incarnation int64 // never 0, since orch has made the volume
+	Replica     bool  // the volume is empty, and has a complete replica beside it
+}
+
+// lookForFound returns a condition for each volume of other engines in which this one has data too. Known has the answers so far, by
+// name. The engine is asked again only for what it had, since nobody else makes such volumes while the agent runs.
+func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[string]Found) (out []alerts.Condition) {
+	names := alerts.VolumesElsewhere(w)
+	maps.DeleteFunc(known, func(name string, _ Found) bool {
+		_, still := slices.BinarySearch(names, name)
+		return !still
+	})
+	ctx, cancel := context.WithDeadline(ctx, time.Now().Add(engineWait))
+	defer cancel()
+	fresh := 0
+	for _, name := range names {
+		f, asked := known[name]
+		if !asked {
+			fresh++
+		}
+		if f != (Found{}) || !asked && fresh <= findsPerRound {
+			if now, err := s.cfg.Find(ctx, name); err == nil {
+				f, known[name] = now, now
+			}
+		}
+		if f != (Found{}) {
+			out = append(out, alerts.DataFound(name, f.Incarnation, f.Replica))
+		}
+	}
+	return out
+}

@@ -1,0 +1,39 @@
+package scenarios_test
+
+import "testing"
+
+// TestDockerDataOfAnEarlierCluster makes a new cluster of two machines, on which an earlier one has left old data, the last data, and a
+// copy. Tasks start only with data that are known to be the last ones.
+func TestDockerDataOfAnEarlierCluster(t *testing.T) {
+	parallel(t)
+	ctx := deadline(t, 6*patience)
+	a, b := twoMachines(ctx, t)
+	const run = "orch run -d --pull never --stop-timeout 1s --name "
+	const moved = run + "moved -v moved:/data tiny:1 count /data/runs sleep"
+	const copied = run + "copied -v copied:/data --copies 1 --copy-every 10s tiny:1 count /data/runs sleep"
+	a.must("orch volume create moved --node a && orch volume create copied --node b && " + moved + " && " + copied)
+	a.shows(ctx, "orch logs --raw moved.0", `run 1`)
+	a.must("orch move moved.0 b")
+	a.shows(ctx, "orch logs --raw moved.0", `run 2`)
+	a.shows(ctx, "orch volume ls", `copied +a .*copy, \d+s old`)
+	a.must("orch stop moved copied")
+	for _, m := range []*machine{a, b} {
+		m.off()
+		m.must("docker ps -aq --filter label=orch.cluster | xargs -r docker rm -f && mv /var/lib/orch /var/lib/orch.old")
+	}
+
+	a.agent(ctx, "orch start")
+	b.agent(ctx, "orch join 203.0.113.7 --token-file -", a.types(ctx, "orch token").stdout)
+	a.must(moved + " && " + copied)
+	a.shows(ctx, "orch logs --raw copied.0", `run 2`)
+	a.shows(ctx, "orch volume ls", `copied +a .*copy, \d+s old\n`)
+	a.shows(ctx, "orch ps --no-trunc moved", `pending .*has data in a volume moved of an earlier cluster.* orch volume create moved --node NODE`)
+
+	// The user names the wrong node, is told of the other data, and goes on with those.
+	a.must("orch volume create moved --node a")
+	a.shows(ctx, "orch logs --raw moved.0", `run 2`)
+	a.shows(ctx, "orch status || true", `node b has data in a volume moved of an earlier cluster`)
+	a.must("orch move moved.0 b --without-data")
+	a.shows(ctx, "orch logs --raw moved.0", `run 3`)
+	a.shows(ctx, "orch status", `Nothing needs attention`)
+}

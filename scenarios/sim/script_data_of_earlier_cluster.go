@@ -1,0 +1,34 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+)
+
+// This script begins with two hosts on which an earlier cluster has left a volume: one with the last data, and one with older ones. The
+// task must wait until a user has deleted those, and then find the others.
+var _ = register(Script{
+	Name: "data-of-earlier-cluster",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
+		order := rng.Perm(p.Nodes)
+		p.add(at, order[0], "leavedata", 0)
+		p.add(at+time.Second, order[1], "leavedata", 0)
+		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "submit", "vault", 1)
+		p.add(at+20*time.Second, order[0], "deletedata", 0)
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"leavedata": func(s *Sim, h *host, _ Step) {
+			s.madeVolumes++
+			h.engine.volumes["vault"], s.contents["vault"] = volume{incarnation: 1, data: s.madeVolumes}, s.madeVolumes
+		},
+		"deletedata": func(_ *Sim, h *host, _ Step) { delete(h.engine.volumes, "vault") },
+	},
+	bugs: []Bug{
+		plant("any-found-volume", "a task waits if several engines have its volume from an earlier cluster",
+			core.Faults{Bug: planted.HidesFoundVolumes}),
+	},
+})
