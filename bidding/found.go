@@ -10,21 +10,31 @@ import (
 // A Found is a named volume with data that an earlier cluster has left on a bidder's engine, and of which the table has no record.
 //
 // A move leaves old data behind, so several engines can have such a volume, and only a person knows which is the right one. A slot that
-// needs it goes to the one engine that has its data. If there are several, or only replicas, it waits.
+// needs it goes to the engine with its data only if no other one has data or a replica. Otherwise it waits.
 type Found struct {
 	Volume  string `json:"volume"`
 	Engine  string `json:"engine"`
 	Replica bool   `json:"copy,omitempty"` // the engine has only a replica, whose history would end if a task started with it
+	// Changed is when the data last changed, or zero if that is not known.
+	Changed time.Time `json:"changed,omitzero"`
+}
+
+// Age returns a clause that says when the data last changed, or "".
+func (f Found) Age() string {
+	if f.Changed.IsZero() {
+		return ""
+	}
+	return " (as of " + f.Changed.UTC().Format(time.RFC3339) + ")"
 }
 
 // foundRetry is the pause before a slot that waits for a person's choice is offered again.
 const foundRetry = 5 * time.Second
 
-// The reasons for which a found volume keeps a slot from a node. The fact is its name.
+// The reasons for which a found volume keeps a slot from a node. The facts are its name and, but for the last, its age.
 const (
-	foundAmongOthers = "has data in a volume %s of an earlier cluster, and is not the only one with data of the task: " +
+	foundAmongOthers = "has data in a volume %s of an earlier cluster%s, and is not the only one: " +
 		"orch volume create %[1]s --node NODE says which to use"
-	foundReplica = "has only a copy of volume %s of an earlier cluster: " +
+	foundReplica = "has only a copy of volume %s of an earlier cluster%s: " +
 		"orch volume create %[1]s --node NODE there starts with it, and ends its history"
 	foundElsewhere = "lacks volume %s, which another node has from an earlier cluster: " +
 		"orch volume create %[1]s --node NODE there starts without those data"
@@ -60,19 +70,12 @@ func (b *bidder) foundOf(names []string) []Found {
 	return slices.DeleteFunc(slices.Clone(b.bid.Found), func(f Found) bool { return !slices.Contains(names, f.Volume) })
 }
 
-// onlyEngine returns the engine that has the data of all volumes in found, or "" if another one has data too, or none has.
-func onlyEngine(found []Found) (engine string) {
-	for _, f := range found {
-		if !f.Replica {
-			engine = f.Engine
-		}
+// onlyEngine returns the engine of all in found, or "" if there are several, or one of them is a replica.
+func onlyEngine(found []Found) string {
+	if slices.ContainsFunc(found, func(f Found) bool { return f.Replica || f.Engine != found[0].Engine }) {
+		return ""
 	}
-	for _, f := range found {
-		if !slices.Contains(found, Found{Volume: f.Volume, Engine: engine}) || !f.Replica && f.Engine != engine {
-			return ""
-		}
-	}
-	return engine
+	return found[0].Engine
 }
 
 // refuseByFound returns why b must not get a slot with the named volumes, or nil. Some bidder has found the volume first, and engine is
@@ -85,7 +88,7 @@ func (b *bidder) refuseByFound(names []string, first, engine string) *api.Refusa
 	case own[0].Engine == engine:
 		return nil
 	case at >= 0:
-		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[at].Volume)
+		return refuseFor(foundRetry, CodeDataFound, foundReplica, own[at].Volume, own[at].Age())
 	}
-	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, own[0].Volume)
+	return refuseFor(foundRetry, CodeDataFound, foundAmongOthers, own[0].Volume, own[0].Age())
 }

@@ -31,7 +31,7 @@ const (
 	CodePreparing     = "preparing"    // an old instance must stop first, and the image for the new one is being fetched
 	CodeDataElsewhere = "elsewhere"    // another node has the data of the slot
 	CodeDataLost      = "data_lost"    // the node should have the data of the slot, and does not
-	CodeDataFound     = "data_found"   // by the auctioneer: an earlier cluster has left data of the slot, and the node may lack the right ones
+	CodeDataFound     = "data_found"   // an earlier cluster has left data of the slot, and a person has to decide about them
 	CodeFrozen        = "frozen"       // a node that is out of reach may run it, and the job forbids a replacement
 	CodeMayHaveRun    = "spent"        // the task runs at most once, and may have run
 	CodeTooFewDisks   = "disks"        // by the auctioneer: too few nodes can store a note of an award that must not be repeated

@@ -25,6 +25,10 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	a.agent(ctx, "orch start")
 	b.agent(ctx, "orch join 203.0.113.7 --token-file -", a.types(ctx, "orch token").stdout)
 	a.must(moved + " && " + copied)
+	a.shows(ctx, "orch ps --no-trunc copied", `a: has only a copy of volume copied of an earlier cluster \(as of `)
+	b.must("docker run -d --name forgotten -v copied:/data tiny:1 sleep")
+	a.refuses(ctx, t, "orch volume create copied --node b", "docker stop forgotten")
+	b.must("docker rm -f forgotten && orch volume create copied --node b")
 	a.shows(ctx, "orch logs --raw copied.0", `run 2`)
 	a.shows(ctx, "orch volume ls", `copied +a .*copy, \d+s old\n`)
 	a.shows(ctx, "orch ps --no-trunc moved", `pending .*has data in a volume moved of an earlier cluster.* orch volume create moved --node NODE`)
@@ -32,8 +36,15 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	// The user names the wrong node, is told of the other data, and goes on with those.
 	a.must("orch volume create moved --node a")
 	a.shows(ctx, "orch logs --raw moved.0", `run 2`)
-	a.shows(ctx, "orch status || true", `node b has data in a volume moved of an earlier cluster`)
-	a.must("orch move moved.0 b --without-data")
+	a.shows(ctx, "orch status || true", `(?s)node b has data in a volume moved of an earlier cluster.*orch move\s+moved.0\s+b\s`)
+
+	// A task that shares the volume goes along, with its other one.
+	a.must(run + "beside -v moved:/shared -v own:/data tiny:1 count /data/runs sleep")
+	a.shows(ctx, "orch logs --raw beside.0", `run 1`)
+	a.refuses(ctx, t, "orch move moved.0 b --without-data", "beside.0", "own")
+	a.must("orch move moved.0 b")
+	a.shows(ctx, "orch ps beside", `running .* b `)
+	a.shows(ctx, "orch logs --raw beside.0", `run 2`)
 	a.shows(ctx, "orch logs --raw moved.0", `run 3`)
 	a.shows(ctx, "orch status", `Nothing needs attention`)
 }

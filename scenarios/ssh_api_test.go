@@ -44,8 +44,9 @@ func TestAPIOverSSH(t *testing.T) {
 	laptop.Write(t, "/root/data/compose.yaml", `services: {db: {image: "tiny:1", command: [sleep], volumes: ["./data:/data"]}}`)
 	fails("cd data && "+root+"deploy", 2, "is another machine")
 
-	first.Must(t, "sed -i '1i echo Welcome' /root/.bashrc")
+	first.Must(t, "echo 'echo Welcome' > /root/.bashrc")
 	laptop.Must(t, root+"cluster backup here.orch && ssh root@first orch cluster backup - > piped.orch")
+	fails(root+"cluster restore here.orch", 2, "on the machine")
 	for _, file := range []string{"here", "piped"} {
 		says(t, "the restore", laptop.Must(t, "orch cluster restore --data-dir /root/"+file+" "+file+".orch"), "1 job, all stopped")
 	}

@@ -223,7 +223,7 @@ func (f *fleet) awaitCopies(t *testing.T) {
 
 func (f *fleet) endCluster(t *testing.T) {
 	out := exitsWith(t, f.laptop, "orch uninstall --yes "+allServers, 0, "first, second, third are the last members",
-		"root@first: orch is removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data\n")
+		"root@first: orch is removed\n  kept: volume data, in /var/lib/docker/volumes/data/_data (the one that tasks last used)\n")
 	const kept = "kept: copy of volume data with its history, in /var/lib/docker/volumes/data/orch-copy\n"
 	if got := strings.Count(out, kept); got != 2 {
 		t.Errorf("got %d lines %q, want 2", got, kept)

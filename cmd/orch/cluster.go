@@ -113,15 +113,23 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 	}, "encrypt the backup")
 }
 
-// take returns a backup of the node whose data directory the flags name, and when that last synced. If --api or ORCH_API names a machine
-// for ssh, it is that of the node there, and the time is zero.
-func (f *backupFlags) take(cmd *cobra.Command, env *cli.Env) (b *backup.Backup, synced time.Time, err error) {
+// overSSH returns the first address in --api or ORCH_API if that is a machine for ssh and no data directory is given, or else "".
+func (f *backupFlags) overSSH(cmd *cobra.Command, env *cli.Env) string {
 	address, _ := cmd.Flags().GetString("api")
 	address, _, _ = strings.Cut(cmp.Or(address, env.Getenv("ORCH_API")), ",")
 	if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
+		return ""
+	}
+	return strings.TrimSpace(address)
+}
+
+// take returns a backup of the node that the flags name, and when that last synced. Over ssh, the time is zero.
+func (f *backupFlags) take(cmd *cobra.Command, env *cli.Env) (b *backup.Backup, synced time.Time, err error) {
+	address := f.overSSH(cmd, env)
+	if address == "" {
 		return backup.Take(cmd.Context(), f.dataDir, buildVersion().Version, env.Now())
 	}
-	machines, err := machine.Parse([]string{strings.TrimSpace(address)}, machine.NewLog(env.Stderr))
+	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Stderr))
 	if err != nil {
 		return nil, synced, err
 	}
@@ -161,7 +169,11 @@ volume that lies there, or for orch move TASK NODE --without-data. - is standard
 
 An old machine joins only after its old containers have stopped.`,
 		Example: `  orch cluster restore cluster.orch && systemctl enable --now orch`,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if address := f.overSSH(cmd, env); address != "" {
+				return &exit.UsageError{Text: "a restore works on the machine that runs the command, and not on " + output.Clean(address),
+					Hint: "run it there, as in ssh HOST orch cluster restore - < FILE; or name a directory of this machine with --data-dir"}
+			}
 			if args[0] == "-" && f.passphraseFile == "-" {
 				return exit.Usagef("only one of the backup and its passphrase can come on standard input")
 			}

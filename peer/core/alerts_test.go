@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/notify"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -391,13 +392,14 @@ func TestAlertsOfCopies(t *testing.T) {
 func TestAlertOfFoundData(t *testing.T) {
 	c := newWatched(t, 0)
 	finds := func(node string, incarnation int64, replica bool) {
-		c.reports = map[api.NodeID][]alerts.Condition{nodeID(node): {alerts.DataFound("data", incarnation, replica)}}
+		c.reports = map[api.NodeID][]alerts.Condition{nodeID(node): {alerts.DataFound("data", incarnation, replica, time.Unix(1e9, 0))}}
 	}
 	id := func(node string) string { return "data_found/data/" + nodeID(node).Short() }
 	finds("n1", 7, false)
 	c.wants("when the report is of the node whose volume tasks use")
 	finds("n2", 7, false)
-	c.says(c.wants("when another node has data", id("n2")), "orch move db.0 n2 --without-data", "orch status --dismiss data")
+	c.says(c.wants("when another node has data", id("n2")), "(as of 2001-09-09T01:46:40Z), while tasks use the one on n1",
+		"orch status --dismiss data")
 	c.dismiss()
 	c.pass(time.Minute)
 	c.wants("when that is dismissed")
@@ -405,6 +407,15 @@ func TestAlertOfFoundData(t *testing.T) {
 	c.wants("when it has another volume of that name", id("n2"))
 	finds("n3", 7, true)
 	c.says(c.wants("when a third node has a copy", id("n3")), "n3 has a copy of a volume data", "orch status --dismiss data")
+}
+
+func TestAlertOfDataInTheWayOfAReplica(t *testing.T) {
+	c := newWatched(t, 2)
+	c.pass(time.Minute)
+	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n2"): {alerts.DataFound("data", 7, true, time.Time{})}}
+	c.wants("when a node has found the replica that the table lists")
+	c.reports = map[api.NodeID][]alerts.Condition{nodeID("n2"): {alerts.DataFound("data", 7, false, time.Time{})}}
+	c.says(c.wants("when it has data there", "data_found/data/"+nodeID("n2").Short()), "db.0 n2 --without-data", "orch status --dismiss data")
 }
 
 func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
@@ -436,6 +447,33 @@ func TestAlertOutlastsARestartOfItsNode(t *testing.T) {
 	w.Nodes[w.Self].Alive, w.Nodes[w.Self].AbsentSince, w.Nodes[w.Self].UnknownUntil = false, c.now, c.now.Add(time.Minute)
 	if all := alerts.List(alerts.Input{World: w}); !slices.ContainsFunc(all, func(a api.Alert) bool { return a.ID == "task_unhealthy/app" }) {
 		t.Errorf("the alerts are %+v, want that app is unhealthy", all)
+	}
+}
+
+func TestNoAllClearBeforeACheckHasPassed(t *testing.T) {
+	c := newWatched(t, 0)
+	added, err := c.Editor().AddReceiver(record.Receiver{Name: "json", Format: api.ReceiverJSON, URL: []byte("x")}, c.now)
+	testkit.Must(t, err)
+	c.take(*added)
+	c.add(func(*api.Job) {})
+	c.accept()
+	s := notify.NewSender(notify.DefaultTimes(1), core.NewWriter(nodeID("n1"), "b1"))
+	says := func(health runtime.Health) (over []bool) {
+		c.runs(health)
+		for range 30 {
+			c.wait(10 * time.Second)
+			w := c.World(c.now)
+			s.Look(w, slices.DeleteFunc(alerts.List(alerts.Input{World: w}), func(a api.Alert) bool { return a.Job != "app" }))
+			for _, send := range s.Step(w, true) {
+				over = append(over, send.Items[0].Over)
+				s.Done(w, send, notify.Result{Node: "n1"})
+			}
+		}
+		return over
+	}
+	got := [][]bool{says(runtime.Unhealthy), says(runtime.HealthStarting), says(runtime.Healthy)}
+	if want := "[[false] [] [true]]"; fmt.Sprint(got) != want {
+		t.Errorf("the messages while it is unhealthy, starting and healthy are all-clears: %v, want %s", got, want)
 	}
 }
 

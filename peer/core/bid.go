@@ -29,6 +29,7 @@ type LocalFacts struct {
 	Lacks   string // a volume whose replica one of the slots reads, and which is not complete here; or ""
 
 	Found    []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
+	InUse    *reason.Reason  // why no task may start with Found yet, or nil
 	Unfilled string          // a volume of [volumes.Manager.ToBeFilled] that is still empty, or ""
 }
 
@@ -41,6 +42,9 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 	c.noteCall(from, call, now)
 	b := c.bidder(c.view(now), call.Job, call.Incarnation, call.TemplateHash, call.Slots)
 	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here), c.notFilled(call, here.Unfilled))
+	if here.InUse != nil {
+		b.Misfit = &api.Refusal{Code: bidding.CodeDataFound, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: here.InUse.String()}
+	}
 	for _, f := range here.Found {
 		f.Engine = cmp.Or(c.engine, string(c.cfg.ID))
 		b.Found = append(b.Found, f)

@@ -12,7 +12,7 @@
 //   - An alert is said when it has lasted for Hold without a break. It waits for those that began up to Gather later.
 //   - It is over when it has been missing for Clear. The node must have watched for Hold, since one that has just started may not
 //     know of it yet. It is not over while the node that would report it is away, nor while another alert about the same thing
-//     is too young to be said: the fault may only have changed its kind.
+//     is too young to be said: the fault may only have changed its kind. An unhealthy task has to pass a check.
 //   - The beginning of an alert is said once in Quiet. If it has begun again meanwhile, that is said when Quiet has passed.
 //   - If two senders have spoken, as in a partition, and their last words differ, the present state is said again.
 package notify

@@ -144,6 +144,9 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
 		return 0 // neither node can ask the other, so both send, and that one may still see the alert
 	}
+	if isUnproven(w, n.Alert) {
+		return 0
+	}
 	var missing time.Duration
 	if s := v.seen[n.Alert.ID]; s != nil {
 		missing = v.looked.Sub(s.last)
@@ -154,6 +157,20 @@ func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 		missing = min(missing, v.looked.Sub(at))
 	}
 	return missing
+}
+
+// isUnproven reports whether a is about a task that was unhealthy, is still wanted, and has not passed a check since it started again.
+func isUnproven(w *world.World, a api.Alert) bool {
+	id, err := api.ParseTaskID(a.Task)
+	if a.Kind != api.AlertTaskUnhealthy || err != nil {
+		return false
+	}
+	j := w.Job(id.Job)
+	if j == nil || j.Removed || !w.Wants(j, id.Index) {
+		return false
+	}
+	attempt := w.Slots(j.Slot(id.Index))
+	return attempt != nil && !attempt.IsOver(j) && (attempt.State != api.Running || attempt.WhyUnhealthy() != nil)
 }
 
 // needsItsNode reports whether the end of a can only be told while its node is up. Other alerts about jobs and data also end when

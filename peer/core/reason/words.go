@@ -222,6 +222,7 @@ const (
 
 	MountsNotReplicated Code = "no copy has what is mounted at %s, so no other node takes over by itself"
 	MountsStay          Code = "what is mounted at %s would stay behind: orch move %s %s moves the rest"
+	DirsStayBehind      Code = "does not take %s along: it starts with what %s has there, or empty"
 	StaysBehind         Code = "does not take the data of its volume %s along, which stay on %s"
 	MountsLeftOut       Code = "leaves out what is mounted at %s, which stays on %s"
 
@@ -373,6 +374,7 @@ const (
 		"remove the jobs that use it (orch rm) and then the volume with its data (orch volume rm %s)"
 	TryVolumes      = "orch volume ls lists them"
 	TryCordon       = "orch node cordon keeps new tasks from a node, and orch node drain has its tasks move"
+	TryMoveTogether = "orch move %s %s moves both, with the volumes that are missing there; or run orch stop %s first, and move each"
 	TryMoveWithData = "orch move %s NODE takes its volumes along"
 	TryCopyData     = "copy the data to another node first, while the job is stopped; then orch move %s NODE"
 	TrySecrets      = "orch secret ls lists them"
@@ -403,7 +405,7 @@ const (
 	EarlierServes   Code = "%s, while the earlier version goes on"
 	OthersToo       Code = "%s (%d tasks in all)"
 	JobNowhere      Code = "%s does not run: no node may run it"
-	UpdateStands    Code = "the update of %s makes no progress: %s still runs an earlier version"
+	UpdateStands    Code = "the update of %s makes no progress: %s still runs an earlier version; orch rollback %[1]s calls it off"
 )
 
 // Why a task does not run, or what becomes of it.
@@ -447,7 +449,8 @@ const (
 	CopyStale     Code = "the copy of volume %s on %s has not been updated since %s"
 	CopyNotWhole  Code = "the copy of volume %s on %s is not whole"
 	CopyHasDamage Code = "the copy of volume %s on %s has files that are missing or differ from their checksums"
-	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: look at them, then keep or remove it"
+	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: a task can mount it to look; " +
+		"orch status --dismiss %[1]s keeps it, and orch volume rm %[1]s deletes it"
 )
 
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.

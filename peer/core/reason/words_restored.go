@@ -33,9 +33,10 @@ const (
 
 // Alerts about data that an earlier cluster has left on a node.
 const (
-	FoundData    Code = "node %s has data in a volume %s of an earlier cluster"
-	FoundReplica Code = "node %s has a copy of a volume %s of an earlier cluster"
+	FoundData    Code = "node %s has data in a volume %s of an earlier cluster%s"
+	FoundReplica Code = "node %s has a copy of a volume %s of an earlier cluster%s"
 	FoundAwaited Code = "%s, and no node has taken that volume since the restore"
-	FoundUnused  Code = "%s, while tasks use the one on %s; to go on with the earlier data instead, run orch move %s %s --without-data"
+	FoundUnused  Code = "%s, while tasks use the one on %s; to go on with those instead, run orch move %s %s"
+	FoundInUse   Code = "container %s still runs with the data that an earlier cluster has left in volume %s: run docker stop %[1]s on %[3]s"
 	DataAwaited  Code = "it waits for the data that it had before the restore"
 )

@@ -42,6 +42,9 @@ func VolumesLeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string
 			all = append(all, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
 		}
 	}
+	if pin := w.Pin(j, k); pin != nil && pin.Node != node && len(pin.Holds(&j.Spec)) > 0 {
+		all = append(all, reason.New(reason.DirsStayBehind, reason.List(pin.Holds(&j.Spec)), w.NameOf(node)).String())
+	}
 	return reason.Join(all...)
 }
 

@@ -29,6 +29,9 @@ type Promoted struct {
 	SnapshotTimes map[string]time.Time // by volume: the snapshot time of its data
 	Then          api.NodeID           // the node to which the volumes then migrate, or ""
 
+	// Group says that the node has all volumes of the slot's group, as after they were copied by hand, so that all its tasks move.
+	Group bool
+
 	// Written, unless it is nil, gets the priority that MoveToReplica gives each new primary. A caller that repeats the write passes
 	// the same map, so that this does not count as a second move, which would let the task start with an empty volume.
 	Written map[string]int
@@ -105,8 +108,10 @@ func (m *Manager) moveVolumes(
 ) ([]gossip.Record, error) {
 	var next []*record.Volume
 	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
-	if g := w.GroupOf(k); len(promoted.SnapshotTimes) > 0 { // the replicas are of one snapshot, so the whole group moves
+	if g := w.GroupOf(k); len(promoted.SnapshotTimes) > 0 || promoted.Group { // replicas are of one snapshot, so the whole group moves
 		names = slices.Concat(g.Volumes, g.Unmade)
+	} else if err := wouldSplit(w, k, g, names, to); err != nil {
+		return nil, err
 	}
 	for _, name := range names {
 		primary, records := w.PrimaryFor(j, k, name), w.Volumes(name)
@@ -130,6 +135,28 @@ func (m *Manager) moveVolumes(
 		}
 	}
 	return record.EncodeVolumes(next, now)
+}
+
+// wouldSplit returns an error if the named volumes of slot k moved to a node while a task of their group goes on writing to them where it
+// is, since it has other volumes there.
+func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []string, to api.Node) error {
+	engine := w.Node(to.ID).Engine()
+	for _, other := range g.Slots {
+		a, j := w.Slots(other), w.Index.Jobs[other.Job]
+		if other == k || j == nil || to.ID == "" || a == nil || a.State.Final() || !w.Node(a.Owner()).Up() || w.Node(a.Owner()).Engine() == engine {
+			continue
+		}
+		own := j.Spec.BindingVolumes(other.Slot)
+		shared := slices.IndexFunc(own, func(name string) bool { return slices.Contains(names, name) })
+		stays := slices.IndexFunc(own, func(name string) bool {
+			return !slices.Contains(names, name) && w.PrimaryOf(name) != nil && w.PrimaryOf(name).Key.Engine != engine
+		})
+		if shared >= 0 && stays >= 0 {
+			return api.Errorf(api.NotMovable, "%s would go on writing to volume %s on %s, since it also has volume %s there",
+				other, own[shared], w.NameOf(a.Owner()), own[stays]).WithHint(reason.TryMoveTogether, k, to.Name, other.Job)
+		}
+	}
+	return nil
 }
 
 // notMigrated stands in for the incarnation of a new primary that has not got the old primary's data.

@@ -123,6 +123,10 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
+		if !v.Replica && len(by) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
+			return nil, api.Errorf(api.VolumeInUse, "a task on %s still has volume %s", w.NameOf(w.NodeOfVolume(v)), name).
+				WithHint("orch ps shows it")
+		}
 		gone := m.writer.Remove(v)
 		gone.Unused = v.Unused || len(by) > 0
 		out = append(out, gone)

@@ -168,8 +168,9 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 	lacks := func(image string) bool { return !d.HasImage(image) }
 	here := core.LocalFacts{
 		Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: l.hasVolumes(ctx, d, call),
-		Lacks: l.missingReplica(ctx, call), Found: l.foundVolumes(ctx, call), Unfilled: l.unfilledVolume(ctx, call),
+		Lacks: l.missingReplica(ctx, call), Unfilled: l.unfilledVolume(ctx, call),
 	}
+	here.Found, here.InUse = l.foundVolumes(ctx, call)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}

@@ -1,19 +1,25 @@
 package loop
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io/fs"
+	"path/filepath"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// find returns what an earlier cluster has left on this node under the name of a volume, of which the engine has no record. Volumes that
+// find returns what an earlier cluster has left on this node under the name of a volume that should have no data here. Volumes that
 // orch has not made are not its business, and neither are those of a cluster that is rehearsed beside.
 func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err error) {
 	d := state.DriverWith[runtime.FilesDriver](l.state)
@@ -34,20 +40,72 @@ func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err er
 	if err != nil || has == volumes.NoData {
 		return none, err
 	}
-	return survey.Found{Incarnation: files.Made, Replica: has == volumes.OnlyReplica}, nil
+	f := survey.Found{Incarnation: files.Made, Replica: has == volumes.OnlyReplica}
+	if len(files.Writers) > 0 {
+		f.Writer = files.Writers[0]
+	}
+	if !f.Replica {
+		f.Changed = lastChange(files.Dir)
+	} else if f.Changed, err = l.replicator.SnapshotTime(ctx, []string{name}); err != nil {
+		return none, err
+	}
+	return f, nil
 }
 
-// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine.
-func (l *Loop) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found) {
-	if len(call.Job.Volumes) == 0 {
+// mayAdopt returns an error if a running container may write to what an earlier cluster has left under the name of a volume. The tasks of
+// this cluster would be a second writer.
+func (l *Loop) mayAdopt(ctx context.Context, name string) error {
+	own := state.Get(l.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(name) })
+	if own != nil {
 		return nil
 	}
-	for _, name := range state.Get(l.state, func(c *core.Core) []string { return c.Volumes().Unrecorded(call) }) {
-		if f, _ := l.find(ctx, name); f != (survey.Found{}) { // the survey asks again, and alerts
-			out = append(out, bidding.Found{Volume: name, Replica: f.Replica})
+	if f, _ := l.find(ctx, name); f.Writer != "" { // an engine that does not answer fails the next step too
+		return reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name).Err()
+	}
+	return nil
+}
+
+// maxLooked is at how many names lastChange looks. A bid waits for it.
+const maxLooked = 20_000
+
+// lastChange returns when a file below dir was last written, or the zero time if there are too many, or one cannot be looked at.
+func lastChange(dir string) (last time.Time) {
+	looked := 0
+	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		if looked++; err != nil || looked > maxLooked {
+			return cmp.Or(err, errors.ErrUnsupported)
+		}
+		info, err := e.Info()
+		if err == nil && !e.IsDir() && info.ModTime().After(last) {
+			last = info.ModTime()
+		}
+		return err
+	})
+	if err != nil {
+		return time.Time{}
+	}
+	return last
+}
+
+// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine. InUse
+// says why no task may start with them yet, or is nil.
+func (l *Loop) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, inUse *reason.Reason) {
+	if len(call.Job.Volumes) == 0 {
+		return nil, nil
+	}
+	var names []string
+	var tableLost bool
+	l.state.Read(func(c *core.Core) { names, tableLost = c.Volumes().Unrecorded(call), c.TableLoss() != nil })
+	for _, name := range names {
+		f, _ := l.find(ctx, name)                            // after an error, the survey asks again
+		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
+			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
+		}
+		if f.Writer != "" {
+			inUse = reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name)
 		}
 	}
-	return out
+	return out, inUse
 }
 
 // unfilledVolume returns the name of a volume that was taken empty after a restore and still is, although a slot of the call had data in

@@ -77,6 +77,9 @@ func (l *Loop) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReques
 	if req.Volume == nil || state.DriverWith[runtime.VolumeDriver](l.state) == nil {
 		return none, api.Errorf(api.Invalid, "no driver of node %s has named volumes", l.cfg.Name)
 	}
+	if err := l.mayAdopt(ctx, req.Volume.Source); err != nil {
+		return none, api.Errorf(api.VolumeInUse, "%v", err)
+	}
 	var run func(context.Context)
 	l.update(func(c *core.Core) {
 		if v, awaited := c.Volumes().Awaited(*req.Volume); awaited {

@@ -94,7 +94,7 @@ func (m *move) run(ctx context.Context) error {
 		return err
 	case replicas == nil || s.byHand:
 		m.note = cmp.Or(m.note, volumes.VolumesLeftBehind(w, m.slot, m.to.ID))
-		return m.record(ctx, m.to, volumes.Promoted{})
+		return m.record(ctx, m.to, volumes.Promoted{Group: s.byHand})
 	case volumes.OnEngineOf(w, m.to.ID, replicas.Primary):
 		return m.stay(ctx, replicas)
 	}

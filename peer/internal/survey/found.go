@@ -15,19 +15,27 @@ const findsPerRound = 100
 
 // A Found is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
 type Found struct {
-	Incarnation int64 // never 0, since orch has made the volume
-	Replica     bool  // the volume is empty, and has a complete replica beside it
+	Incarnation int64     // never 0, since orch has made the volume
+	Replica     bool      // the volume is empty, and has a complete replica beside it
+	Changed     time.Time // when the data last changed; zero if that is not known
+	Writer      string    // the name of a running container that may write to them, or ""
+}
+
+// finding is the last answer of the engine about one name.
+type finding struct {
+	Found
+	askAt time.Time
 }
 
 // lookForFound returns a condition for each volume of other engines in which this one has data too. Known has the answers so far, by
 // name. The engine is asked again only for what it had, since nobody else makes such volumes while the agent runs.
-func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[string]Found) (out []alerts.Condition) {
+func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[string]finding) (out []alerts.Condition) {
 	names := alerts.VolumesElsewhere(w)
-	maps.DeleteFunc(known, func(name string, _ Found) bool {
+	maps.DeleteFunc(known, func(name string, _ finding) bool {
 		_, still := slices.BinarySearch(names, name)
 		return !still
 	})
-	ctx, cancel := context.WithDeadline(ctx, time.Now().Add(engineWait))
+	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 	fresh := 0
 	for _, name := range names {
@@ -35,13 +43,14 @@ func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[str
 		if !asked {
 			fresh++
 		}
-		if f != (Found{}) || !asked && fresh <= findsPerRound {
+		if f.Incarnation != 0 && !time.Now().Before(f.askAt) || !asked && fresh <= findsPerRound {
 			if now, err := s.cfg.Find(ctx, name); err == nil {
-				f, known[name] = now, now
+				f = finding{now, time.Now().Add(askEvery)}
+				known[name] = f
 			}
 		}
-		if f != (Found{}) {
-			out = append(out, alerts.DataFound(name, f.Incarnation, f.Replica))
+		if f.Incarnation != 0 {
+			out = append(out, alerts.DataFound(name, f.Incarnation, f.Replica, f.Changed))
 		}
 	}
 	return out

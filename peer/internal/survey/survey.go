@@ -67,7 +67,7 @@ func (s *Survey) Run(ctx context.Context) {
 		})
 	}
 	if s.cfg.Find != nil {
-		known := map[string]Found{}
+		known := map[string]finding{}
 		loops.Go(func() {
 			s.repeat(ctx, &s.found, func(w *world.World) []alerts.Condition { return s.lookForFound(ctx, w, known) })
 		})

@@ -22,7 +22,8 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 	isKnown := func(v api.Volume) bool {
 		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && k.Used })
 	}
-	there := map[string]bool{} // a volume that orch has made is listed with its label, and so matches no name
+	there := map[string]bool{}   // a volume that orch has made is listed with its label, and so matches no name
+	earlier := map[string]bool{} // those that an earlier cluster has left. Other nodes may have newer data, so the auction decides
 	if ask && slices.ContainsFunc(d.plan.Services, func(s compose.Service) bool {
 		return slices.ContainsFunc(s.Job.Volumes, api.Volume.Named)
 	}) {
@@ -33,11 +34,14 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 		}
 		for line := range strings.SplitSeq(listed, "\n") {
 			there[strings.TrimSpace(line)] = true
+			if name, label, _ := strings.Cut(strings.TrimSpace(line), " "); label != "" {
+				earlier[name] = true
+			}
 		}
 	}
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
-		s.Adopts = slices.DeleteFunc(s.Adopts, isKnown)
+		s.Adopts = slices.DeleteFunc(s.Adopts, func(v api.Volume) bool { return isKnown(v) || earlier[v.Source] })
 		for _, v := range s.Job.Volumes {
 			if v.Named() && !v.Anywhere() && s.Job.Type != api.GlobalJob && v.Directory() == "" && !isKnown(v) && there[v.Source] {
 				s.Adopts = append(s.Adopts, v)

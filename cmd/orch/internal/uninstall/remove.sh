@@ -25,8 +25,12 @@ if [ -n "$docker" ]; then
 	export DOCKER_HOST="$docker"
 	docker version >/dev/null || fail "Docker does not answer, so the volumes cannot be listed: start it"
 	for id in $(docker ps --all --quiet --filter "label=orch.network.folder=$dir/gateway"); do docker rm --force "$id" >/dev/null; done
+	running=$(docker ps --format ' {{.Names}} ' --filter "label=orch.lock=$dir/lock")
 	for name in $(docker ps --all --format '{{.Names}}' --filter "label=orch.lock=$dir/lock"); do
-		keep container "$name" "(docker rm -f removes it)"
+		case $running in
+		*" $name "*) keep container "$name" "(it still runs, and may write to its volumes: docker stop ends it)" ;;
+		*) keep container "$name" "(docker rm removes it)" ;;
+		esac
 	done
 	for name in $(docker network ls --format '{{.Name}}' --filter "label=orch.network.folder=$dir/gateway"); do
 		docker network rm "$name" >/dev/null 2>&1 || keep network "$name" "(containers use it)"
