@@ -43,7 +43,7 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	a.shows(ctx, "orch logs --raw beside.0", `run 1`)
 	a.refuses(ctx, t, "orch move moved.0 b --without-data", "beside.0", "own")
 	a.must("orch move moved.0 b")
-	a.shows(ctx, "orch ps beside", `running .* b `)
+	a.shows(ctx, "orch ps beside", `beside.0 +b +running`)
 	a.shows(ctx, "orch logs --raw beside.0", `run 2`)
 	a.shows(ctx, "orch logs --raw moved.0", `run 3`)
 	a.shows(ctx, "orch status", `Nothing needs attention`)

@@ -72,7 +72,7 @@ func TestDockerRestore(t *testing.T) {
 	a.off()
 	b.off()
 	a.must("docker ps -q --filter label=orch.cluster | xargs -r docker stop && mv /var/lib/orch /var/lib/orch.old")
-	b.must("docker run -d --name left --label orch.task=web.9 --label orch.cluster=" +
+	b.must("docker run -d --name left --label orch.task=api.9 --label orch.cluster=" +
 		strings.TrimSpace(a.types(ctx, "docker ps -a --filter label=orch.job=db --format '{{.Label \"orch.cluster\"}}' | head -1").stdout) +
 		" tiny:1 sleep && mv /var/lib/orch /var/lib/orch.old")
 	mailCopy := b.types(ctx, checksumsOf("mail")).stdout
@@ -85,7 +85,7 @@ func TestDockerRestore(t *testing.T) {
 	if code := b.ends(engineTime); code == 0 {
 		t.Fatal("a machine has joined while its old containers run")
 	}
-	says(t, "the join", b.log.String(), "web.9", "docker stop")
+	says(t, "the join", b.log.String(), "api.9", "docker stop")
 	_, stop, _ := strings.Cut(b.log.String(), "stop them: ")
 	b.must(stop[:strings.Index(stop, ")")+1])
 	b.agent(ctx, join, token)
