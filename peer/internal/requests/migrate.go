@@ -19,7 +19,7 @@ import (
 // migration is the result of asking the primary of a task's volumes to migrate them.
 type migration struct {
 	sent   bool   // the migration was begun, or called off; the task follows its volumes by itself
-	byHand bool   // the target has all these volumes already, as after a person has copied them
+	byHand bool   // the target has all volumes of the group already, as after a person has copied them
 	note   string // what the user should know about the data
 }
 
@@ -40,11 +40,12 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 				WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
 		}
 		var lost, mounts []string
-		there, _, err := rq.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.Volumes})
+		there, _, err := rq.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
 		if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
 			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
 		}
-		if err == nil && len(there) < len(s.Volumes) {
+		missing := slices.DeleteFunc(slices.Clone(s.All), func(name string) bool { return slices.Contains(there, name) })
+		if err == nil && len(missing) > 0 {
 			lost, mounts, err = rq.checkVolumes(ctx, s.From, rpc.CheckVolumesRequest{Volumes: s.All, Send: true})
 		}
 		switch {
@@ -70,14 +71,16 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 		case replicated && w.AwaitsDisk(k, s.From):
 			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
-			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
+			if out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"; len(missing) > 0 {
+				out.note = reason.Join(out.note, "copies "+strings.Join(missing, ", ")+" there")
+			}
 		default:
 			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), rq.notVerified(ctx, s))
 		}
 		if s.Damaged {
 			out.note = reason.Join(out.note, replicaIsDamaged)
 		}
-		if out.byHand = len(there) == len(s.Volumes); out.byHand {
+		if out.byHand = len(missing) == 0; out.byHand {
 			return out, nil
 		}
 	}
