@@ -46,6 +46,12 @@ const (
 	AlertDataFound    AlertKind = "data_found"     // a node has data of an earlier cluster under the name of a volume
 )
 
+// Kinds of alerts about domains.
+const (
+	AlertCertificateMissing AlertKind = "certificate_missing" // a domain of a running job has no valid certificate
+	AlertCertificateLate    AlertKind = "certificate_late"    // a certificate is not renewed in time
+)
+
 // An Alert is something that needs a person's attention.
 type Alert struct {
 	ID      string    `json:"id"` // the same on every node, for as long as the alert lasts

@@ -59,6 +59,8 @@ const (
 	NotFound        Code = "not_found"        // there is no such path
 	Internal        Code = "internal"         // something went wrong in orch
 
+	DomainNotFound   Code = "domain_not_found"   // no job has a domain of that name
+	DomainTaken      Code = "domain_taken"       // the name belongs to another project
 	ReceiverNotFound Code = "receiver_not_found" // there is no receiver of notifications of that name
 )
 

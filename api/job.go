@@ -102,6 +102,8 @@ type Job struct {
 	Copies    int      `json:"copies,omitempty"`
 	CopyEvery Duration `json:"copy_every,omitempty"` // how often the copies are brought up to date; 0 is 1m
 	MaxPause  Duration `json:"max_pause,omitempty"`  // how long the tasks may be paused for each copy; 0 is 1s
+	// Domains are the names under which every node serves the job by HTTPS. Changing them replaces no task.
+	Domains []Domain `json:"domains,omitempty"`
 
 	ID          string      `json:"id,omitempty"`         // unique for ever, also if another job gets the same name later
 	Generation  uint64      `json:"generation,omitempty"` // the number of this version, for display; compare the ETag instead

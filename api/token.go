@@ -36,7 +36,9 @@ type Token struct {
 	Projects []string `json:"projects,omitempty"` // for the role deploy: the projects whose jobs it changes
 	// Allow is for the role deploy. It says what the jobs that are deployed with the token can use of their nodes, in the
 	// words of orch start --allow. The nodes have to allow it too.
-	Allow     []string   `json:"allow,omitempty"`
+	Allow []string `json:"allow,omitempty"`
+	// Domains is for the role deploy: the names that it can give its jobs as domains. "*.example.org" stands for all below example.org.
+	Domains   []string   `json:"domains,omitempty"`
 	CreatedAt time.Time  `json:"created_at"`
 	ExpiresAt *time.Time `json:"expires_at,omitempty"` // null if it never expires
 	Expired   bool       `json:"expired"`              // it does not work any more
@@ -48,6 +50,7 @@ type TokenRequest struct {
 	Role     Role     `json:"role"` // "read", "deploy" or "admin"
 	Projects []string `json:"projects,omitempty"`
 	Allow    []string `json:"allow,omitempty"`
+	Domains  []string `json:"domains,omitempty"`
 	Expires  Duration `json:"expires,omitempty"` // how long the token works; without it, until it is removed
 }
 
@@ -95,6 +98,15 @@ func (r TokenRequest) Validate() error {
 	}
 	for _, what := range r.Allow {
 		checkChoice(&bad, "allow", what, append(Allowances(), AllowProcess)...)
+	}
+	if len(r.Domains) > 0 && r.Role != DeployRole {
+		bad.add("domains", "is only for the role deploy")
+	}
+	bad.atMost("domains", len(r.Domains), 256)
+	for _, name := range r.Domains {
+		if !ValidDomainName(name) {
+			bad.add("domains", "%.80q is not a name in lower case, such as shop.example.org or *.example.org", name)
+		}
 	}
 	if r.Expires < 0 {
 		bad.add("expires", "is in the past")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/internal/certifier"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
 	"github.com/exitae337/orchestergo/peer/internal/notifier"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
@@ -27,8 +28,9 @@ type Peer struct {
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
 
-	state *state.State
-	loop  *loop.Loop
+	state     *state.State
+	loop      *loop.Loop
+	certifier *certifier.Certifier
 }
 
 var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
@@ -39,8 +41,15 @@ func New(cfg Config) (*Peer, error) {
 	if err != nil {
 		return nil, err
 	}
+	certificates, err := certifier.New(s)
+	if err != nil {
+		return nil, err
+	}
 	rq := requests.New(s)
-	return &Peer{Requests: rq, Notifier: notifier.New(s, rq.Alerts), ID: s.ID, Boot: s.Boot, state: s, loop: loop.New(s)}, nil
+	return &Peer{
+		Requests: rq, Notifier: notifier.New(s, rq.Alerts), ID: s.ID, Boot: s.Boot,
+		state: s, loop: loop.New(s, certificates), certifier: certificates,
+	}, nil
 }
 
 // Open opens the table and binds the ports. Run closes them; if Open fails, it closes them itself.
@@ -72,6 +81,7 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	}
 	p.loop.Open(tunnels)
 	p.Requests.UseSurvey(p.loop.Survey)
+	p.Requests.UseDomains(p.certifier, p.loop.Proxy)
 	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
 	p.ServeNotifications()
 	p.state.RPC.Serve()
@@ -90,7 +100,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
 	members := newLayer(ctx, p.state.Membership.Run)
 	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
-		p.Notify, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
+		p.Notify, p.certifier.Run, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():

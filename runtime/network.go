@@ -48,6 +48,13 @@ type Gateway interface {
 	// answers. The result is a *net.UDPConn. The task sees an address of the gateway. If it is known not to
 	// listen on the port, the error wraps ECONNREFUSED.
 	DialPacket(to netip.AddrPort) (net.Conn, error)
+	// Keep has the gateway hold a duplicate of a listener of the machine under a name. When no agent is connected, clients wait in it for
+	// ten seconds. Then the gateway closes it, so that they try another machine.
+	Keep(name string, l *net.TCPListener) error
+	// Inherit returns a listener that an earlier agent has had the gateway keep. The gateway goes on keeping it.
+	Inherit(name string) (net.Listener, error)
+	// Release closes the duplicate of the named listener or, for "", of those that this agent has neither kept nor inherited.
+	Release(name string) error
 	// Done returns a channel that is closed when the gateway has ended, or after Close. All results of Listen and ListenPacket are
 	// closed then. Connections are not closed, but those through a gateway that has ended are dead.
 	Done() <-chan struct{}

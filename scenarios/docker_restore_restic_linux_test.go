@@ -64,7 +64,6 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	file := a.types(ctx, "base64 /var/lib/cluster.orch").stdout
 	for _, m := range []*machine{a, b} {
 		m.off()
-		m.cmd = nil
 		m.Kill()
 	}
 

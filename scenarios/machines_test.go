@@ -191,6 +191,7 @@ func (m *machine) off() {
 	m.types(context.Background(), "kill -KILL $(cat /run/agent)") // it may have ended
 	select {
 	case <-m.done:
+		m.cmd = nil
 	case <-time.After(engineTime):
 		m.t.Errorf("the agent of %s does not end", m.name)
 	}

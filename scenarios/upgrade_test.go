@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -269,6 +270,12 @@ func upgradeFrom(t *testing.T, release string, format int) {
 	}
 	if format < api.FormatThree {
 		onlyUpgraded(ctx, t, lab, first)
+	}
+	site := api.NewJob()
+	site.Name, site.Image, site.Domains = "site", "site:1", []api.Domain{{Name: "site.lan"}}
+	if _, err := first.Service().Submit(ctx, site, api.WriteOptions{}); api.CodeOf(err) != api.NewerRelease ||
+		!regexp.MustCompile(`node n[23] runs an earlier release`).MatchString(err.Error()) {
+		t.Errorf("a job with a domain gets %v, want an error that names a node of the earlier release", err)
 	}
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })

@@ -89,10 +89,9 @@ var arrows = map[string][]string{
 	"gossip/tunnel":              {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
 	"gossip/wire":                {},
 	"peer": {
-		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record",
-		"peer/core/status", "peer/core/world", "peer/internal/loop", "peer/internal/mesh", "peer/internal/requests",
-		"peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
-		"peer/internal/notifier",
+		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record", "peer/core/status",
+		"peer/core/world", "peer/internal/certifier", "peer/internal/loop", "peer/internal/mesh", "peer/internal/notifier",
+		"peer/internal/requests", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/disk",
 	},
 	"peer/backup": {"api", "gossip", "gossip/replica", "gossip/wire", "peer/core/record", "peer/identity", "runtime/atomicfile"},
 	"peer/core": {
@@ -114,7 +113,8 @@ var arrows = map[string][]string{
 	"peer/core/internal/coretest": {
 		"api", "gossip", "peer/core/action", "peer/core/plan", "peer/core/record", "peer/core/world",
 	},
-	"peer/core/notify": {"api", "peer/core/reason", "peer/core/record", "peer/core/world"},
+	"peer/core/domains": {"api", "gossip", "peer/core/reason", "peer/core/record", "peer/core/world"},
+	"peer/core/notify":  {"api", "peer/core/reason", "peer/core/record", "peer/core/world"},
 	"peer/core/plan": {
 		"api", "bidding", "peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/world",
 	},
@@ -149,13 +149,14 @@ var arrows = map[string][]string{
 	"peer/internal/images": {"api", "gossip/p2p", "gossip/tunnel", "gossip/wire", "runtime", "runtime/disk"},
 	"peer/internal/loop": {
 		"api", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core",
-		"peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/reason",
-		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events",
-		"peer/internal/images", "peer/internal/mesh", "peer/internal/rpc", "peer/internal/state", "peer/volume/aside",
-		"peer/volume/erase", "peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate", "peer/volume/scrub",
-		"peer/volume/snapshot", "runtime", "runtime/atomicfile", "peer/internal/survey",
+		"peer/core/action", "peer/core/change", "peer/core/domains", "peer/core/effect", "peer/core/flow", "peer/core/index",
+		"peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity",
+		"peer/internal/certifier", "peer/internal/events", "peer/internal/httpproxy", "peer/internal/images", "peer/internal/mesh",
+		"peer/internal/rpc", "peer/internal/state", "peer/internal/survey", "peer/volume/aside", "peer/volume/erase",
+		"peer/volume/migrate", "peer/volume/paths", "peer/volume/replicate", "peer/volume/scrub", "peer/volume/snapshot", "runtime",
+		"runtime/atomicfile",
 	},
-	"peer/internal/metrics": {"api", "runtime/disk"},
+	"peer/internal/metrics": {"api", "peer/internal/httpproxy", "runtime/disk"},
 	"peer/internal/stats":   {"runtime"},
 	"peer/internal/mesh":    {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/notifier": {
@@ -163,15 +164,20 @@ var arrows = map[string][]string{
 		"peer/core/world", "peer/internal/rpc", "peer/internal/state", "peer/internal/webhook",
 	},
 	"peer/internal/requests": {
-		"peer/internal/survey",
 		"api", "api/attach", "bidding", "bidding/auctions", "gossip", "gossip/members", "gossip/p2p", "gossip/presence",
-		"gossip/replica", "gossip/tunnel", "gossip/wire", "peer/core", "peer/core/change", "peer/core/effect", "peer/core/reason", "peer/core/record",
-		"peer/core/status", "peer/core/volumes", "peer/core/world", "peer/identity", "peer/internal/events", "peer/internal/images",
-		"peer/internal/mesh", "peer/internal/rights", "peer/internal/rpc", "peer/internal/state", "runtime", "runtime/atomicfile",
-		"peer/core/alerts", "peer/internal/alerting",
-		"peer/internal/metrics", "peer/internal/stats", "runtime/disk",
+		"gossip/replica", "gossip/tunnel", "gossip/wire", "peer/core", "peer/core/alerts", "peer/core/change", "peer/core/domains",
+		"peer/core/effect", "peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world",
+		"peer/identity", "peer/internal/alerting", "peer/internal/certifier", "peer/internal/events", "peer/internal/httpproxy",
+		"peer/internal/images", "peer/internal/mesh", "peer/internal/metrics", "peer/internal/rights", "peer/internal/rpc",
+		"peer/internal/state", "peer/internal/stats", "peer/internal/survey", "runtime", "runtime/atomicfile", "runtime/disk",
 	},
-	"peer/internal/rights": {"api"},
+	"peer/internal/rights":    {"api"},
+	"peer/internal/authority": {},
+	"peer/internal/httpproxy": {"api", "gossip/fairlimit"},
+	"peer/internal/certifier": {
+		"api", "api/certs", "gossip", "gossip/presence", "peer/core", "peer/core/domains", "peer/core/reason", "peer/core/record",
+		"peer/core/world", "peer/identity", "peer/internal/authority", "peer/internal/state",
+	},
 	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
 		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
@@ -253,6 +259,7 @@ var arrows = map[string][]string{
 	"scenarios/internal/systemdtest":    {"api/testkit", "scenarios/lab"},
 	"scenarios/lab":                     {"api", "api/rest"},
 	"scenarios/lab/daemon":              {"scenarios/lab"},
+	"scenarios/internal/pebble":         {"api/certs"},
 	"scenarios/memnet":                  {"gossip/p2p"},
 	"scenarios/packages":                {},
 	"scenarios/sim": {
@@ -269,7 +276,7 @@ var arrows = map[string][]string{
 var pure = []string{
 	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
 	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
-	"peer/core/world", "peer/core/alerts", "peer/core/notify",
+	"peer/core/world", "peer/core/alerts", "peer/core/notify", "peer/core/domains",
 }
 
 // impure are the packages of the standard library that pure ones must not import.
@@ -285,7 +292,7 @@ var transport = []string{"github.com/docker/docker", "github.com/hashicorp/membe
 	"github.com/hashicorp/serf", "github.com/libp2p", "go.etcd.io/bbolt"}
 
 // commands are the packages that nobody imports, tests included.
-var commands = []string{"cmd/orch", "runtime/docker/tinyimage/tiny", "scenarios/bare", "scenarios/sim/run"}
+var commands = []string{"cmd/orch", "runtime/docker/tinyimage/tiny", "scenarios/bare", "scenarios/sim/run", "scenarios/internal/pebble"}
 
 // topLevel is all that lies at the root, beside dot files and what is built.
 var topLevel = []string{

@@ -30,7 +30,7 @@ const (
 )
 
 // maxNames is how many certificates an Issuer keeps. Each name that clients use for the node has one.
-const maxNames = 256
+const maxNames = 4096
 
 // ClusterProtocol is the protocol that orch's own client offers in the TLS handshake (ALPN). That client then gets a certificate of the
 // cluster, whose fingerprint it knows, even from a node whose operator has given it another certificate.
@@ -48,7 +48,17 @@ type Issuer struct {
 // NewIssuer returns the Issuer with the key that follows from seed, which has 32 secret bytes. Nodes with the same seed
 // and cluster make certificates with the same root.
 func NewIssuer(seed []byte, cluster string) (*Issuer, error) {
-	key, err := keyOf(seed)
+	return newIssuer(seed, "orch cluster "+cluster, nil)
+}
+
+// NewLimitedIssuer is like [NewIssuer] for a root that is valid only for the names in some domains, and for no address. Who trusts it
+// need not trust the nodes with other names.
+func NewLimitedIssuer(seed []byte, cluster string, domains []string) (*Issuer, error) {
+	return newIssuer(seed, "orch domains of cluster "+cluster, domains)
+}
+
+func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
+	key, err := KeyOf(seed)
 	if err != nil {
 		return nil, err
 	}
@@ -60,9 +70,16 @@ func NewIssuer(seed []byte, cluster string) (*Issuer, error) {
 	// number. Clients find the root by its name and key, so one with the serial number 1, of an earlier release, works too.
 	serial := sha256.Sum256(public)
 	root := &x509.Certificate{
-		SerialNumber: new(big.Int).SetBytes(serial[:16]), Subject: pkix.Name{CommonName: "orch cluster " + cluster},
+		SerialNumber: new(big.Int).SetBytes(serial[:16]), Subject: pkix.Name{CommonName: name},
 		NotBefore: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: time.Date(2120, 1, 1, 0, 0, 0, 0, time.UTC),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
+	}
+	if len(domains) > 0 {
+		root.PermittedDNSDomains, root.PermittedDNSDomainsCritical = domains, true
+		root.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		for _, all := range []net.IP{net.IPv4zero.To4(), net.IPv6zero} {
+			root.ExcludedIPRanges = append(root.ExcludedIPRanges, &net.IPNet{IP: all, Mask: net.CIDRMask(0, 8*len(all))})
+		}
 	}
 	der, err := x509.CreateCertificate(nil, root, root, key.Public(), key) // without randomness, all nodes make the same
 	if err != nil {
@@ -74,8 +91,8 @@ func NewIssuer(seed []byte, cluster string) (*Issuer, error) {
 	return &Issuer{key: key, root: root, made: map[string]*tls.Certificate{}}, nil
 }
 
-// keyOf returns the key for a seed. Almost every seed is a key itself; if not, its hash is tried.
-func keyOf(seed []byte) (key *ecdsa.PrivateKey, err error) {
+// KeyOf returns the key of P-256 for a seed of 32 secret bytes. Almost every seed is a key itself; if not, its hash is tried.
+func KeyOf(seed []byte) (key *ecdsa.PrivateKey, err error) {
 	for range 8 {
 		if key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), seed); err == nil {
 			return key, nil

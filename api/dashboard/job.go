@@ -18,6 +18,7 @@ type jobView struct {
 	Last     *lastLines // of its first failing task; nil if none fails
 	Uses     uses
 	Volumes  []volume
+	Domains  []domain
 }
 
 // newJobView returns what the story of a job tells about it.
@@ -63,6 +64,7 @@ func (p *Page) job(ctx context.Context, r request) (view, error) {
 		asking.Go(func() { j.Last = p.lastLines(ctx, story.Job, story.Tasks[i]) })
 	}
 	asking.Go(func() { j.Volumes = p.volumesOf(ctx, story.Job, r.alerts) })
+	asking.Go(func() { j.Domains = p.domainsOf(ctx, story.Job) })
 	j.Uses = p.uses(ctx, api.StatsFilter{Names: []string{name}})
 	asking.Wait()
 	for i := range j.Tasks {

@@ -40,7 +40,7 @@ var parameters = map[string]struct {
 		"for tasks: a task (web.3) or one attempt at it (web.3@2); for nodes: an id, a unique prefix of it, a short id or a unique name"},
 	"job": {object{"type": "string"}, "the name of a job"},
 	"name": {object{"type": "string"},
-		"the name of a job, a service, a volume, a secret, a token or a receiver; for logs and stats: the names of jobs and tasks, separated by commas"},
+		"the name of a job, a service, a volume, a secret, a token, a receiver or a domain; for logs and stats: the names of jobs and tasks, separated by commas"},
 	"node":  {object{"type": "string"}, "the id, short id or name of a node"},
 	"since": {object{"type": "string"}, "a duration before now (10m), a time in RFC 3339, or seconds since 1970"},
 	"state": {object{"type": "string", "enum": []string{"pending", "accepted", "pulling", "starting",
@@ -127,7 +127,13 @@ var examples = map[string]any{
 	"Receiver":            api.Receiver{Name: "ntfy", Format: api.ReceiverNtfy, Host: "ntfy.example", CreatedAt: noon, Sender: "n1"},
 	"ReceiverRequestSpec": object{"url": "https://ntfy.example/TOPIC", "format": "ntfy"},
 	"ReceiverTest":        api.ReceiverTest{Name: "ntfy", Sender: "n1"},
-	"Waited":              rest.WaitedFor(exampleJob()),
+	"DomainStatus": api.DomainStatus{
+		Name: "shop.example.org", State: api.DomainReady, Source: api.SourceAuthority, Issuer: "Let's Encrypt",
+		Routes: []api.DomainRoute{{Job: "web", Domain: api.Domain{Name: "shop.example.org", Port: 8080}}},
+	},
+	"DomainSettings":     api.DomainSettings{Authority: api.DefaultAuthority},
+	"DomainSettingsSpec": object{"trusted_proxies": []string{"192.0.2.0/24"}},
+	"Waited":             rest.WaitedFor(exampleJob()),
 
 	"Stats":         oneStats(),
 	"MetricsTarget": exampleTarget(),

@@ -70,6 +70,8 @@ var kinds = map[api.Code]struct {
 	api.NotFound:        {http.StatusNotFound, "no such path"},
 	api.Internal:        {http.StatusInternalServerError, "something went wrong in orch"},
 
+	api.DomainNotFound:   {http.StatusNotFound, "no such domain"},
+	api.DomainTaken:      {http.StatusConflict, "the domain is taken"},
 	api.ReceiverNotFound: {http.StatusNotFound, "no such receiver"},
 }
 

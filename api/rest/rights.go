@@ -37,6 +37,7 @@ var rights = map[string]struct{ read, deploy rule }{
 	"execInTask": {no, insideJob}, "attachTask": {no, insideJob}, "forwardPort": {no, insideJob},
 
 	"listServices": {yes, yes}, "getService": {yes, yes},
+	"listDomains": {yes, yes}, "getDomainSettings": {yes, yes}, "setDomainSettings": {no, no}, "renewDomain": {no, no},
 	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},
 	"verifyVolume": {no, ownVolume}, // it keeps disks busy, and names files
 	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},

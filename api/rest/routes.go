@@ -77,7 +77,7 @@ var (
 		query: []string{"type", "status", "label", "project", "limit", "after", "wait"},
 		about: "list jobs; filter with label=KEY or label=KEY=VALUE; with limit=N, the header Link has the next page"})
 	createJob = storeRoute(api.Service.Submit, route{id: "createJob", method: "POST", path: pathJobs, query: []string{"dry_run"},
-		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
 		about: `create a job: {"name":"web","image":"nginx","replicas":3}`})
 	getJob = jsonRoute((*Server).job, route{id: "getJob", method: "GET", path: pathJob, query: []string{"generation", "wait"},
 		fails: []api.Code{api.JobNotFound, api.NewerRelease}, about: "one job; with generation=N, an earlier version of it"})
@@ -85,7 +85,7 @@ var (
 		route{id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history", fails: jobErrors,
 			about: "the versions of a job that this node knows"})
 	putJob = storeRoute(api.Service.Put, route{id: "putJob", method: "PUT", path: pathJob, query: []string{"dry_run"},
-		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
 		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional"})
 	removeJob = nameWriteRoute(api.Service.Remove,
 		route{id: "removeJob", method: "DELETE", path: pathJob, query: []string{"force"}, fails: jobWriteErrors,
@@ -278,6 +278,7 @@ func routes() []route {
 
 		listSecrets.route, getSecret.route, setSecret.route, removeSecret.route,
 		listTokens.route, createToken.route, removeToken.route,
+		listDomains.route, renewDomain.route, getDomainSettings.route, setDomainSettings.route,
 		listReceivers.route, addReceiver.route, removeReceiver.route, turnReceiverOn.route, turnReceiverOff.route, testReceiver.route,
 		pushImage, loadImage.route, listMissingImages.route,
 

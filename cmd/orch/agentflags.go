@@ -62,6 +62,7 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
 		"what jobs may ask of this node beyond plain containers: "+strings.Join(api.Allowances(), ", ")+
 			" (each but "+api.AllowNetRaw+" is as good as root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
 	flags.StringVar(&f.publishOn, "publish-on", "", "`ADDRESS` of this machine on which containers publish ports, unless the job names another (default all); running containers keep theirs until orch restart JOB")
+	flags.BoolVar(&f.NoDomains, "no-domains", false, "serve no domains on this machine, and leave its ports 80 and 443 to other programs")
 	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "timing of gossip: lan, or fast for one machine and labs")
 	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that containers can use (default all that the Docker engine finds)")
 	flags.StringVar(&f.cpus, "cpus", "", "cores that tasks may use (default all)")

@@ -86,6 +86,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 		"for the role deploy: the `PROJECT` whose jobs it changes (repeatable); default has the jobs without one")
 	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+
 		strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
+	f.StringSliceVar(&r.Domains, "domain", nil, "for the role deploy: let its jobs have the domain `NAME`, or all below it as '*.example.org'")
 	f.StringVar(&expires, "expires", "", "how long the token works, such as 30d; without it, until somebody removes it")
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
 	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")
@@ -116,12 +117,8 @@ func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
 			{Head: "CREATED", Key: "created_at", Age: true, Cell: func(t api.Token) string { return output.Ago(env.Now(), t.CreatedAt) },
 				Value: func(t api.Token) string { return output.Timestamp(t.CreatedAt) }},
 			{Head: "EXPIRES", Key: "expires_at", Cell: func(t api.Token) string { return expiryText(env, t) },
-				Value: func(t api.Token) string {
-					if t.ExpiresAt == nil {
-						return ""
-					}
-					return output.Timestamp(*t.ExpiresAt)
-				}},
+				Value: func(t api.Token) string { return output.Timestamp(timeOrZero(t.ExpiresAt)) }},
+			{Head: "DOMAINS", Key: "domains", Wide: true, Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Domains, ","), "-") }},
 		},
 	}
 }

@@ -85,6 +85,9 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 				return output.One(w.Job)
 			}
 			jobview.WarnOfPorts(ctx, ch.env, c, w.Job)
+			if !ch.detach {
+				jobview.ShowDomains(ctx, ch.env, c, w.Job)
+			}
 			return changedJob(ctx, c, w.Job, ch.Format)
 		}
 		return cli.ChangeAll(ctx, ch.verb, names, out, write, finish)

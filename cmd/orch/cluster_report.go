@@ -74,6 +74,9 @@ func tokenCommand(t api.Token) string {
 	for _, allow := range t.Allow {
 		line += " --allow " + allow
 	}
+	for _, name := range t.Domains {
+		line += " --domain '" + name + "'"
+	}
 	return line
 }
 

@@ -112,3 +112,38 @@ func TestUpdateRemovesPorts(t *testing.T) {
 			"--port-rm 8080: write a port that the job has on the nodes")
 	}
 }
+
+func TestDeployPassesADomainOn(t *testing.T) {
+	const domain = "x-orch-domains: [shop.lan]"
+	shop(t, "services: {web: {image: x, "+domain+"}}")
+	f := obedientCluster("")
+	runDeploy(t, f).want(t, exit.Done)
+	holders := func() (names string) {
+		for _, j := range f.jobs {
+			if j.HasDomain("shop.lan") {
+				names += j.Name + " "
+			}
+		}
+		return names
+	}
+	put := f.put
+	f.put = func(job api.Job, o api.WriteOptions) api.Written {
+		w := put(job, o)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if holders() == "" {
+			t.Errorf("after a write of %s, no job has the domain", job.Name)
+		}
+		return w
+	}
+	testkit.Write(t, "compose.yaml", "services: {web: {image: x}, proxy: {image: x, depends_on: [web], "+domain+"}}")
+	runDeploy(t, f).want(t, exit.Done, "2 of 2 services changed")
+	if got, want := holders(), "shop-proxy "; got != want {
+		t.Errorf("%q have the domain, want %q", got, want)
+	}
+	testkit.Write(t, "compose.yaml", "services: {web: {image: x}, front: {image: x, "+domain+"}}")
+	runDeploy(t, f, "--prune").want(t, exit.Done, "shop-proxy removed")
+	if got, want := holders(), "shop-front "; got != want {
+		t.Errorf("%q have the domain, want %q", got, want)
+	}
+}

@@ -97,9 +97,9 @@ func newRoot(env *cli.Env) *cobra.Command {
 		newLoginCommand(env), newLogoutCommand(env))
 	group("look", "LOOK: what runs where, and why",
 		newStatusCommand(env),
-		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newInspectCommand(env),
-		newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env), newPortForwardCommand(env),
-		newEventsCommand(env), newStatsCommand(env), newCheckCommand(env), newNotifyCommand(env), newRecoverCommand(env))
+		newUICommand(env), newPsCommand(env), newProjectsCommand(env), newServicesCommand(env), newDomainCommand(env),
+		newInspectCommand(env), newExplainCommand(env), newHistoryCommand(env), newLogsCommand(env), newExecCommand(env),
+		newPortForwardCommand(env), newEventsCommand(env), newStatsCommand(env), newCheckCommand(env), newNotifyCommand(env), newRecoverCommand(env))
 	group("lab", "LAB: break a cluster on purpose",
 		labcmd.NewLabCommand(env), labcmd.NewScenarioCommand(env, buildVersion()), labcmd.NewSimulateCommand(env))
 	group("orch", "ORCH: this program", newVersionCommand(env))

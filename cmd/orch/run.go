@@ -136,6 +136,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 				return err
 			}
 			jobview.WarnOfAnonymousVolumes(ctx, r.env, c, "orch run -v NAME:%s keeps it where the data is", job)
+			jobview.ShowDomains(ctx, r.env, c, job)
 		}
 		jobview.WarnOfPorts(ctx, r.env, c, job)
 		l, err := changedJob(ctx, c, job, r.format.Format)

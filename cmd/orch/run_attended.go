@@ -39,7 +39,7 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	}
 	usual := api.NewJob()
 	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
-	job.Ports, job.Aliases, job.Hostname = usual.Ports, nil, "" // the service itself keeps them
+	job.Ports, job.Domains, job.Aliases, job.Hostname = usual.Ports, nil, nil, "" // the service itself keeps them
 	job.Schedule, job.TimeZone, job.Copies = "", "", 0
 	job.MaxPerNode, job.SpreadOver, job.Update, job.Resources = 0, "", usual.Update, api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
 	job.Env, job.Labels = maps.Clone(job.Env), maps.Clone(job.Labels)

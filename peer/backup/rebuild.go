@@ -93,6 +93,15 @@ func (r *rebuild) read(old gossip.Record) error {
 		return r.addSecret(old)
 	case has(record.ReceiverPrefix):
 		return r.addReceiver(old)
+	case has(record.CertificatePrefix):
+		return r.addCertificate(old)
+	case old.Key == record.DomainSettingsKey:
+		s, err := record.DecodeDomainSettings(old)
+		if err == nil {
+			s.Exposed, s.Stamp = "", r.stamp() // the new cluster must not revoke what the former one serves
+			r.add(s.Record(r.Now))
+		}
+		return err
 	case has(record.TokenPrefix):
 		return r.readToken(old)
 	case has(record.VolumePrefix):
@@ -118,7 +127,7 @@ func (r *rebuild) read(old gossip.Record) error {
 			r.nodes[m.ID] = m.Name
 		}
 		return nil
-	case has(record.RunsPrefix), has(record.DeliveryPrefix), has(record.DismissalPrefix):
+	case has(record.RunsPrefix), has(record.DeliveryPrefix), has(record.DismissalPrefix), has(record.OrderPrefix):
 		return nil // they are about events in the former cluster
 	case old.Key == record.OriginKey:
 		o, err := record.DecodeOrigin(old)
@@ -151,7 +160,7 @@ func (r *rebuild) readToken(old gossip.Record) error {
 		return err
 	}
 	name := strings.TrimPrefix(old.Key, record.TokenPrefix)
-	r.report.Tokens = append(r.report.Tokens, api.Token{Name: name, Role: t.Role, Projects: t.Projects, Allow: t.Allow})
+	r.report.Tokens = append(r.report.Tokens, api.Token{Name: name, Role: t.Role, Projects: t.Projects, Allow: t.Allow, Domains: t.Domains})
 	return nil
 }
 
@@ -193,6 +202,21 @@ func (r *rebuild) addReceiver(old gossip.Record) error {
 	to.URL, to.Off, to.Stamp = r.Seal(record.ReceiverSeal(to.Name), url).Sealed, true, r.stamp()
 	r.report.Receivers = append(r.report.Receivers, to.Name)
 	r.add(to.Record(r.Now))
+	return nil
+}
+
+// addCertificate adds the certificate of a domain, sealed anew.
+func (r *rebuild) addCertificate(old gossip.Record) error {
+	c, err := record.DecodeCertificate(old)
+	if err != nil {
+		return err
+	}
+	content, ok := r.unseal(record.CertificateSeal(c.Name), record.SealedValue{Sealed: c.Sealed})
+	if !ok {
+		return errors.New("no key of the cluster opens this certificate")
+	}
+	c.Sealed, c.Stamp.Writer = r.Seal(record.CertificateSeal(c.Name), content).Sealed, r.stamp().Writer
+	r.add(c.Record(r.Now))
 	return nil
 }
 

@@ -236,6 +236,12 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 	}
 	ingress := record.IngressOwners(c.index.SortedJobs())
 	for _, p := range own {
+		if j := c.index.DomainPortOwner(p.Published); j != nil && p.Protocol != "udp" && !c.cfg.NoDomains {
+			return &api.Refusal{
+				Code: bidding.CodePortTaken, Retry: bidding.RetryCapacity,
+				Reason: reason.New(reason.PortOfDomains, p.Published, j.Spec.Name).String(),
+			}
+		}
 		j := ingress[p.Published]
 		if j != nil && j.Spec.Name != spec.Name && slices.ContainsFunc(j.Spec.Ports, func(q api.Port) bool {
 			return q.Ingress() && q.Collides(p)

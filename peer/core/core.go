@@ -52,6 +52,7 @@ type Config struct {
 	Drivers   []string
 	Allow     []string   // which of [api.Allowances] this node grants to tasks
 	PublishOn netip.Addr // where ports without an address are published; the zero Addr is all addresses
+	NoDomains bool       // this node leaves ports 80 and 443 to other programs
 	OwnPorts  []int      // ports that jobs cannot have: this agent listens there, or commands look for one
 	Snap      bool       // Docker was installed from snap, where tasks cannot start; users get an alarm
 	MaxStarts int        // how many attempts the node starts at a time

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -103,7 +102,7 @@ func (c *Core) outdated(now time.Time) *reason.Reason {
 			continue
 		}
 		for id, n := range c.nodes(now) {
-			if id != c.cfg.ID && n.Coordinates() && n.CanRead(record.Format) {
+			if id != c.cfg.ID && n.Coordinates() && n.CanRead(api.FormatThree) {
 				return nil
 			}
 		}

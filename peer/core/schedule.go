@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
@@ -112,7 +113,7 @@ func (c *Core) forgetRuns(w *world.World) {
 		if c.index.AwaitsRuns(name, w.Now) {
 			continue
 		}
-		if ranks := world.Ranks(name, record.Format, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
+		if ranks := world.Ranks(name, api.FormatThree, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
 			gone = append(gone, r)
 		}
 	}

@@ -3,6 +3,7 @@ package identity
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/ecdsa"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/rand"
@@ -14,6 +15,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/certs"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -105,6 +107,16 @@ func (s Secret) APIToken() string { return "orch-api-1-" + hex.EncodeToString(s.
 // Issuer makes the certificates with which the HTTP API answers TLS.
 func (s Secret) Issuer() (*certs.Issuer, error) {
 	return certs.NewIssuer(s.derive("api certificate", 32), s.ClusterID())
+}
+
+// AccountKey returns the key of the cluster's account with an ACME authority.
+func (s Secret) AccountKey() (*ecdsa.PrivateKey, error) {
+	return certs.KeyOf(s.derive("acme account", 32))
+}
+
+// DomainIssuer makes the certificates of private names. It is not the one of the API, which could sign any name.
+func (s Secret) DomainIssuer() (*certs.Issuer, error) {
+	return certs.NewLimitedIssuer(s.derive("domain certificate", 32), s.ClusterID(), api.PrivateDomains())
 }
 
 // ClusterID returns the name of the cluster, which is not secret. It stays when the cluster gets another secret.

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -99,37 +97,27 @@ func (g *client) read(deadline time.Time) (response, error) {
 	if err := g.conn.SetReadDeadline(deadline); err != nil {
 		return response{}, err
 	}
-	text, rights := make([]byte, maxMessage), make([]byte, unix.CmsgSpace(4))
-	n, m, _, _, err := g.conn.ReadMsgUnix(text, rights)
+	text := make([]byte, maxMessage)
+	n, socket, err := readMessage(g.conn, text)
 	if err != nil {
 		return response{}, err
 	}
-	a := response{text: string(text[:n])}
-	if m == 0 {
-		return a, nil
-	}
-	messages, err := unix.ParseSocketControlMessage(rights[:m])
-	if err != nil {
-		return response{}, err
-	}
-	fds, err := unix.ParseUnixRights(&messages[0])
-	if err != nil {
-		return response{}, err
-	}
-	a.socket = os.NewFile(uintptr(fds[0]), "gateway") // it does not block, so it works with deadlines
-	return a, nil
+	return response{string(text[:n]), socket}, nil
 }
 
 // errEnded is the error of all requests to a gateway that has ended.
 var errEnded = errors.New("the gateway of the tasks' network has ended")
 
 // request sends a request to the gateway's program, and returns the socket that comes with the response, or nil.
-func (g *client) request(request string) (*os.File, error) {
+func (g *client) request(request string) (*os.File, error) { return g.send(request, nil) }
+
+// send is like request, and sends the sockets in the control message rights along.
+func (g *client) send(request string, rights []byte) (*os.File, error) {
 	g.requestMu.Lock()
 	defer g.requestMu.Unlock()
 	late := time.AfterFunc(responseTime, func() { g.conn.Close() }) // it hangs, and is of no use
 	defer late.Stop()
-	if _, err := g.conn.Write([]byte(request)); err != nil {
+	if _, _, err := g.conn.WriteMsgUnix([]byte(request), rights, nil); err != nil {
 		return nil, errEnded
 	}
 	select {

@@ -16,6 +16,9 @@
 //	close tcp 172.18.8.2:80    nobody listens there any more
 //	socket tcp                 a new socket, to connect with
 //	socket udp                 the same for datagrams
+//	keep node :443             hold the socket of the machine that comes with the request, until no agent has come for ten seconds
+//	inherit node :443          that socket
+//	release node :443          close it; without a name, all of earlier agents
 //
 // The response is "ok" with the socket, or an error.
 package gateway
@@ -29,7 +32,7 @@ import (
 
 // protocol is the first word of the greeting that the gateway's program sends. It changes if agents have to replace the gateways of
 // earlier releases.
-const protocol = "orch-gateway-1"
+const protocol = "orch-gateway-2"
 
 // maxMessage is the most bytes that a request or an answer may have.
 const maxMessage = 512

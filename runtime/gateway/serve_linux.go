@@ -116,11 +116,16 @@ func (s *server) serve(c *net.UnixConn) {
 		return
 	}
 	for request := make([]byte, maxMessage); ; {
-		n, err := c.Read(request)
-		if err != nil {
+		n, sent, err := readMessage(c, request)
+		if err != nil || n == 0 {
 			return
 		}
-		fd, err := s.do(agent, string(request[:n]))
+		var fd int
+		if verb, what, _ := strings.Cut(string(request[:n]), " "); sent != nil || strings.HasPrefix(what, keptPrefix) {
+			fd, err = s.doKept(agent, verb, what, sent)
+		} else {
+			fd, err = s.do(agent, string(request[:n]))
+		}
 		switch {
 		case err != nil:
 			_, err = c.Write([]byte(err.Error()))

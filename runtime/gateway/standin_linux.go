@@ -48,12 +48,14 @@ func (s *server) depart() {
 }
 
 // standIn begins to answer the DNS queries on the gateway's sockets in place of an agent, unless one is connected. standBack ends that.
+// It closes the sockets of the machine, whose clients would wait in vain.
 func (s *server) standIn() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.present > 0 {
 		return
 	}
+	s.closeKept(func(string, *socket) bool { return true })
 	for what, k := range s.sockets {
 		if !strings.HasPrefix(what, "udp ") || !strings.HasSuffix(what, fmt.Sprint(":", s.dnsPort)) {
 			// other datagrams wait for the next agent

@@ -132,3 +132,26 @@ networks: {lan: {driver: macvlan}}
 		t.Errorf("got findings about %q and the errors %v, want %q", got, plan.Refused(), want)
 	}
 }
+
+// TestDomains has options that YAML splits from their entries, an entry that it takes for a map, and labels for a proxy that is not there.
+func TestDomains(t *testing.T) {
+	plan := planOf(t, `services:
+  a: {image: x, x-orch-domains: [shop.example.org:8080, www.example.org,redirect=shop.example.org]}
+  b: {image: x, x-orch-domains: [wiki.example.org: 80], x-orch-domain: typo.lan, deploy: {x-orch-domains: [deep.lan]}}
+  c:
+    image: x
+    labels:
+      traefik.http.routers.c.rule: `+"(Host(`blog.example.org`) || Host(`example.org`)) && PathPrefix(`/blog`)"+`
+      traefik.http.services.c.loadbalancer.server.port: 2368
+`)
+	want := []api.Domain{{Name: "shop.example.org", Port: 8080}, {Name: "www.example.org", Redirect: "shop.example.org"}}
+	if got := plan.Services[0].Job.Domains; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	for _, want := range []string{"without a space after the colon", "[blog.example.org/blog:2368, example.org/blog:2368]",
+		"x-orch-domain: ignored: orch has no key", "deploy.x-orch-domains: ignored: it belongs directly below one of the services"} {
+		if !slices.ContainsFunc(plan.Findings, func(f compose.Finding) bool { return strings.Contains(f.String(), want) }) {
+			t.Errorf("got %v, want %q", plan.Findings, want)
+		}
+	}
+}

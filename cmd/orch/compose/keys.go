@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -144,6 +145,9 @@ var keys = []key{
 	honoured("services.tmpfs", "").sets(func(p part) { p.job.Tmpfs = append(p.job.Tmpfs, p.Tmpfs...) }),
 	honoured("services.x-orch-copies",
 		"on how many other machines copies of its volumes are kept, up to a minute old, in case its machine is lost. With this key, also if that is 0, the service can move with the directories that it mounts"),
+	honoured("services.x-orch-domains",
+		"names that every machine serves by HTTPS, with the port of the container, such as `[shop.example.org:8080]`. See [domains](domains.md)").
+		becomes("domains").sets(part.domains),
 	honoured("services.x-orch-on-partition",
 		"`freeze`: while the machine of a task is out of reach, no other one starts the task. For a database on a volume of the network, since two on the same files destroy them").
 		becomes("on_partition").sets(part.onPartition),
@@ -393,14 +397,24 @@ var keys = []key{
 }
 
 // lookUp returns the row of keys whose path is kind, and whether there is one. An extension (x-…) without a row is needless, as
-// Compose has it.
+// Compose has it. One that looks like ours gets a warning, unless it may only hold an anchor at the top of the file.
 func lookUp(kind string) (key, bool) {
 	for _, k := range keys {
 		if k.path == kind {
 			return k, true
 		}
 	}
-	if strings.HasPrefix(kind[strings.LastIndexByte(kind, '.')+1:], "x-") {
+	name := kind[strings.LastIndexByte(kind, '.')+1:]
+	if at := slices.IndexFunc(keys, func(k key) bool { return strings.HasSuffix(k.path, "."+name) }); strings.HasPrefix(name, "x-orch-") {
+		if at >= 0 {
+			parent, _, _ := strings.Cut(keys[at].path, ".")
+			return ignored(kind, "it belongs directly below one of the "+parent), true
+		}
+		if name != kind {
+			return ignored(kind, "orch has no key of this name"), true
+		}
+	}
+	if strings.HasPrefix(name, "x-") {
 		return needless(kind, ""), true
 	}
 	return key{}, false

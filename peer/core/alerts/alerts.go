@@ -23,6 +23,8 @@ type Input struct {
 	// Reports has the latest conditions of each node, this one included. Those of a node that does not answer stay as they were. A
 	// node that has never reported, as one of an earlier release, has no entry.
 	Reports map[api.NodeID][]Condition
+	// Domains has the sites of the cluster, each with only what is wrong with its certificate as the reason.
+	Domains []api.DomainStatus
 	// Before is the previous result of List, or nil.
 	Before []api.Alert
 }
@@ -32,7 +34,7 @@ type Input struct {
 func List(in Input) []api.Alert {
 	away := awayNodes(in.World)
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
-	all = append(all, aboutReceivers(in.World)...)
+	all = append(all, slices.Concat(aboutReceivers(in.World), aboutDomains(in))...)
 	all = append(all, slices.DeleteFunc(aboutJobsAndData(in), func(a api.Alert) bool { return away.covers(in.World, a) })...)
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
@@ -60,7 +62,7 @@ func section(kind api.AlertKind) int {
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
-		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing:
+		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate:
 		return 2
 	}
 	return 0

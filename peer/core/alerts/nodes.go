@@ -133,6 +133,9 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			a = nodeAlert(w, n, c.Kind, port)
 			a.Job, a.Project = job, j.Spec.Project()
 			message, a.Command = reason.New(reason.PortNotOpen, a.Node, job, c.Detail), reason.ShowService+job
+			if number, _ := strconv.Atoi(port); j.HasDomainPort(number) {
+				a.Command = reason.RunDomains
+			}
 		case api.AlertTableFull:
 			message, a.Command = reason.New(reason.TableRefuses, a.Node), reason.ShowJobs
 		case api.AlertJobsSetAside:

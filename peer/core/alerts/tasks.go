@@ -102,12 +102,12 @@ func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
 }
 
 // troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
-// snapshot takes, or if no ingress port leads to it.
+// snapshot takes, or if no ingress port leads to it, or a domain does not.
 func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
 	switch changed := w.Changed(a.Key); {
 	case a.Paused() && hasLasted(w, changed, placeGrace+time.Duration(j.Spec.MaxPause)):
 		return api.AlertTaskUnserved, changed
-	case deadPort(j, a) != nil && hasLasted(w, a.StartedAt, listenGrace):
+	case (deadPort(j, a) != nil || deadDomain(j, a) != nil) && hasLasted(w, a.StartedAt, listenGrace):
 		return api.AlertTaskUnserved, latest(changed, a.StartedAt.Add(listenGrace))
 	}
 	return "", since
@@ -200,6 +200,9 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	case runs && deadPort(j, a) != nil:
 		p := deadPort(j, a)
 		message, exact = reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published), reason.RunServices
+	case runs && deadDomain(j, a) != nil:
+		d := deadDomain(j, a)
+		message, exact = reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
 	case a != nil && a.IsOver(j):
 		message, command = reason.New(reason.TaskOver, k, k.Job), reason.RunLogs
 	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):

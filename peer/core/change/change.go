@@ -108,6 +108,9 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := e.takesPort(old, next); err != nil {
 		return nil, err
 	}
+	if err := e.takesDomain(old, next, now); err != nil {
+		return nil, err
+	}
 	if err := e.settleTimer(next, now); err != nil {
 		return nil, err
 	}
@@ -117,7 +120,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		last := *old.Previous
 		if spec := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both versions
 			last.Replicas, last.Constraints = spec.Replicas, spec.Constraints
-			last.SpreadOver, last.MaxPerNode = spec.SpreadOver, spec.MaxPerNode
+			last.SpreadOver, last.MaxPerNode, last.Domains = spec.SpreadOver, spec.MaxPerNode, spec.Domains
 		}
 		next.Previous = &last
 	}

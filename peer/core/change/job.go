@@ -37,7 +37,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		if err := e.resolveVersions(ch, &spec, &old.Spec); err != nil {
 			return nil, err
 		}
-		if !o.Knows(record.Format) { // fields that an older client does not know were kept, and may not fit the rest
+		if !o.Knows(max(api.FormatThree, spec.Format())) { // fields that an older client does not know were kept, and may not fit the rest
 			if err := spec.Validate(); err != nil {
 				return nil, err
 			}

@@ -27,7 +27,7 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 		return nil, api.Errorf(api.TableFull, "there are %d tokens already (at most %d)", count, api.MaxTokens).
 			WithHint(reason.TryFewTokens)
 	}
-	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow}
+	t := &record.Token{Name: r.Name, Hash: hex.EncodeToString(hash[:]), Role: r.Role, Projects: r.Projects, Allow: r.Allow, Domains: r.Domains}
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
 	}

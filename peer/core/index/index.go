@@ -44,6 +44,12 @@ type Index struct {
 	Receivers map[string]*record.Receiver
 	// Deliveries has what each sender has told each receiver, also removed records.
 	Deliveries map[record.DeliveryKey]*record.Delivery
+	// Certificates has the certificates from the authority by name, also removed ones.
+	Certificates map[string]*record.Certificate
+	// Orders has the tries to get certificates by name, also removed ones.
+	Orders map[string]*record.Order
+	// DomainSettings has the settings of all domains. It is zero if there is no record of them.
+	DomainSettings record.DomainSettings
 	// Runs has the earlier runs of batch jobs by job name, also removed records.
 	Runs map[string]*record.Runs
 	// Dismissals has the records that end alerts about past events, also removed ones.
@@ -97,6 +103,8 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Tokens:        map[string]*record.Token{},
 		Receivers:     map[string]*record.Receiver{},
 		Deliveries:    map[record.DeliveryKey]*record.Delivery{},
+		Certificates:  map[string]*record.Certificate{},
+		Orders:        map[string]*record.Order{},
 		Runs:          map[string]*record.Runs{},
 		Dismissals:    map[record.DismissalKey]*record.Dismissal{},
 		Members:       map[api.NodeID]*record.Member{},
@@ -161,6 +169,8 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		changed, err = x.applyReceiver(r)
 	case strings.HasPrefix(r.Key, record.DeliveryPrefix):
 		changed, err = x.applyDelivery(r)
+	case isAboutDomains(r.Key):
+		changed, err = x.applyDomain(r)
 	case strings.HasPrefix(r.Key, record.RunsPrefix):
 		changed, err = x.applyRuns(r)
 	case strings.HasPrefix(r.Key, record.DismissalPrefix):
@@ -210,6 +220,8 @@ func (x *Index) Drop(key string) {
 		delete(Own(x.Owned, &x.Tokens), strings.TrimPrefix(key, record.TokenPrefix))
 	case strings.HasPrefix(key, record.ReceiverPrefix), strings.HasPrefix(key, record.DeliveryPrefix):
 		x.dropNotification(key)
+	case isAboutDomains(key):
+		x.dropDomain(key)
 	case strings.HasPrefix(key, record.RunsPrefix):
 		delete(Own(x.Owned, &x.Runs), strings.TrimPrefix(key, record.RunsPrefix))
 	case strings.HasPrefix(key, record.DismissalPrefix):

@@ -35,7 +35,7 @@ func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 // JobsWithSecret lists the names of the jobs that use the named secret, sorted.
 func (x *Index) JobsWithSecret(name string) (out []string) {
 	for _, j := range x.SortedJobs() {
-		if j.Spec.UsesSecret(name) {
+		if j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) {
 			out = append(out, j.Spec.Name)
 		}
 	}

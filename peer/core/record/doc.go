@@ -15,6 +15,9 @@
 //	e/NAME                   [Runs]        how the earlier runs of a batch job have ended
 //	n/NAME                   [Receiver]    a webhook that is told of alerts, whose URL is sealed
 //	nd/NAME/WRITER           [Delivery]    what one sender has told a receiver
+//	c/NAME                   [Certificate] the certificate of a domain, whose key is sealed
+//	o/NAME                   [Order]       the tries to get the next one
+//	domains                  [DomainSettings]
 //	d/KIND/NAME              [Dismissal]   a user has seen the alert about a past event of a job or volume
 //	origin                   [Origin]      the backup from which the cluster was restored
 //

@@ -111,3 +111,13 @@ func IngressOwners(jobs []*Job) map[int]*Job {
 	}
 	return out
 }
+
+// HasDomainPort reports whether all nodes open that port now for a domain of j.
+func (j *Job) HasDomainPort(port int) bool {
+	return len(j.Spec.Domains) > 0 && j.ShouldRun() && slices.Contains(j.Spec.DomainPorts(), port)
+}
+
+// CompareAges orders jobs by their creation, the oldest first, and then by name.
+func CompareAges(a, b *Job) int {
+	return cmp.Or(cmp.Compare(a.Incarnation(), b.Incarnation()), CompareJobs(a, b))
+}

@@ -17,6 +17,7 @@ type Token struct {
 	Role      api.Role  `json:"role"`
 	Projects  []string  `json:"projects,omitempty"`
 	Allow     []string  `json:"allow,omitempty"`
+	Domains   []string  `json:"domains,omitempty"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 
 	Name    string       `json:"-"`

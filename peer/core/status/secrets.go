@@ -51,7 +51,7 @@ func Tokens(w *world.World) []api.Token {
 // Token returns the API token t as users see it at the time now.
 func Token(t *record.Token, now time.Time) api.Token {
 	return api.Token{
-		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow),
+		Name: t.Name, Role: t.Role, Projects: slices.Clone(t.Projects), Allow: slices.Clone(t.Allow), Domains: slices.Clone(t.Domains),
 		CreatedAt: time.UnixMilli(int64(t.Stamp.Major)).UTC(), ExpiresAt: record.TimeOrNil(t.ExpiresAt), Expired: t.Expired(now),
 	}
 }

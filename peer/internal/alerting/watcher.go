@@ -37,6 +37,7 @@ type Source func(context.Context, *world.World) []alerts.Condition
 type Watcher struct {
 	state    *state.State
 	machine  machine
+	domains  func(*world.World) []api.DomainStatus
 	reports  *reports
 	informed chan struct{} // closed when the node has looked at its machine, and has heard the others or waited for them in vain
 
@@ -45,9 +46,9 @@ type Watcher struct {
 	made time.Time // when list was made; zero if it must not be used again
 }
 
-// New returns the Watcher of the node with that state.
-func New(s *state.State, more Source) *Watcher {
-	return &Watcher{state: s, machine: machine{state: s, more: more}, reports: newReports(s), informed: make(chan struct{})}
+// New returns the Watcher of the node with that state. Domains returns alerts.Input.Domains.
+func New(s *state.State, more Source, domains func(*world.World) []api.DomainStatus) *Watcher {
+	return &Watcher{state: s, machine: machine{state: s, more: more}, domains: domains, reports: newReports(s), informed: make(chan struct{})}
 }
 
 // Run looks at this machine and exchanges reports, until ctx ends. It returns nil.
@@ -117,7 +118,7 @@ func (wa *Watcher) Outdate() {
 // Input returns what this node knows now, without an earlier list.
 func (wa *Watcher) Input() alerts.Input {
 	w := wa.state.View()
-	return alerts.Input{World: w, Reports: wa.reports.all(w.Now)}
+	return alerts.Input{World: w, Reports: wa.reports.all(w.Now), Domains: wa.domains(w)}
 }
 
 // current returns a copy of the list, which it makes anew unless the last one is younger than keep.

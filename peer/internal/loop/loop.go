@@ -18,6 +18,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/internal/certifier"
+	"github.com/exitae337/orchestergo/peer/internal/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -34,15 +36,17 @@ const restartGrace = 60 * time.Second
 // Loop executes what the core decides. Use New, Open and Run, in this order.
 type Loop struct {
 	Auctioneer *auctions.Auctioneer
-	Mesh       *mesh.Mesh     // DNS and proxy, through which tasks of this node reach services
-	Images     *images.Images // transfers images from and to other nodes; nil without a driver that has images
-	Survey     *survey.Survey // finds faults of replicas and images that no record shows
-	Left       chan struct{}  // gets a value when this node is leaving, and no task or volume keeps it any more
+	Mesh       *mesh.Mesh       // DNS and proxy, through which tasks of this node reach services
+	Proxy      *httpproxy.Proxy // serves the domains
+	Images     *images.Images   // transfers images from and to other nodes; nil without a driver that has images
+	Survey     *survey.Survey   // finds faults of replicas and images that no record shows
+	Left       chan struct{}    // gets a value when this node is leaving, and no task or volume keeps it any more
 
 	state *state.State
 	cfg   *state.Config      // that of state
 	log   logrus.FieldLogger // that of state
 
+	certifier  *certifier.Certifier  // has the certificates of the domains
 	migrator   *migrate.Migrator     // moves named volumes from and to other nodes; nil without a driver that shows their files
 	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes; nil if migrator is
 	scrubber   *scrub.Scrubber       // verifies the replicas on this node; nil if replicator is
@@ -79,9 +83,9 @@ type Loop struct {
 }
 
 // New returns a loop that does nothing yet.
-func New(s *state.State) *Loop {
+func New(s *state.State, certificates *certifier.Certifier) *Loop {
 	l := &Loop{
-		state: s, cfg: &s.Config, log: s.Log,
+		state: s, cfg: &s.Config, log: s.Log, certifier: certificates,
 		Left: make(chan struct{}, 1), relist: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
 		startSlots: make(chan struct{}, state.MaxStarts()), listing: make(chan struct{}, 1),
 	}
@@ -107,6 +111,7 @@ func (l *Loop) Open(tunnels *tunnel.Tunnel) {
 		l.openScrub()
 	}
 	l.openSurvey()
+	l.openProxy()
 	l.openMesh()
 	l.openAuctions()
 	l.registerHandlers()

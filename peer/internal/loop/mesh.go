@@ -43,6 +43,7 @@ func (l *Loop) openMesh() {
 	cfg := mesh.Config{
 		Node: l.state.ID, File: l.cfg.Dir.File(identity.Services), PublishOn: l.cfg.PublishOn, Dial: l.dialTask, DialSession: l.dialSession,
 		Join: func(ctx context.Context, a, b mesh.Conn) (int64, int64) { return tunnel.Join(ctx, a, b) }, Log: l.log,
+		Domains: func(c net.Conn, port int) { l.Proxy.Serve(c, port == api.HTTPSPort) },
 	}
 	if d := state.DriverWith[runtime.NetworkDriver](l.state); d != nil {
 		cfg.OpenGateway, cfg.Resolvers = d.OpenNetwork, d.Resolvers
@@ -57,7 +58,13 @@ func (l *Loop) runMesh(ctx context.Context) error {
 	}
 	var following sync.WaitGroup
 	following.Go(func() { l.followServices(ctx) })
-	l.Mesh.Run(ctx)
+	running, stop := context.WithCancel(context.WithoutCancel(ctx)) // the last requests need the mesh
+	following.Go(func() {
+		defer stop()
+		<-ctx.Done()
+		l.drainProxy(ctx)
+	})
+	l.Mesh.Run(running)
 	following.Wait()
 	return nil
 }
@@ -77,7 +84,9 @@ func (l *Loop) followServices(ctx context.Context) {
 			}
 			l.setMeshTasks(c)
 		})
-		l.Mesh.Set(status.Services(w), slices.Collect(maps.Keys(projects)))
+		services := status.Services(w)
+		l.Mesh.SetDomainPorts(l.setDomains(w, services))
+		l.Mesh.Set(services, slices.Collect(maps.Keys(projects)))
 		if pause(ctx, serviceWait+serviceShare*time.Since(began)+l.crowdPause()) {
 			l.state.Revisions.Next(ctx, "", seen)
 		}

@@ -100,5 +100,5 @@ func still(t *testing.T, stuck func()) (*loop.Loop, *state.State) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return loop.New(s), s
+	return loop.New(s, nil), s
 }

@@ -37,6 +37,10 @@ func newGateway(prefix, resolver string) *gateway {
 func (g *gateway) Addresses() netip.Prefix { return g.prefix }
 func (g *gateway) Done() <-chan struct{}   { return g.done }
 
+func (g *gateway) Keep(string, *net.TCPListener) error  { return nil }
+func (g *gateway) Inherit(string) (net.Listener, error) { return nil, net.ErrClosed }
+func (g *gateway) Release(string) error                 { return nil }
+
 // note remembers a socket.
 func (g *gateway) note(network string, at netip.AddrPort, real net.Addr, c io.Closer) error {
 	g.mu.Lock()

@@ -19,6 +19,10 @@ type gateway struct {
 	runtime.Gateway
 	ctx  context.Context // ends with the gateway
 	stop context.CancelFunc
+
+	// Mesh.mu guards these.
+	kept  map[endpoint]bool // the ingress ports of which it has a duplicate
+	swept bool              // it has closed those of earlier agents that are not needed
 }
 
 // runs reports whether there is a gateway that has not ended.
@@ -81,7 +85,7 @@ func (m *Mesh) openGateway(ctx context.Context) (*gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &gateway{Gateway: opened}
+	g := &gateway{Gateway: opened, kept: map[endpoint]bool{}}
 	g.ctx, g.stop = context.WithCancel(m.ctx)
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,6 +14,9 @@ import (
 // the connections that wait there. What cannot be opened is tried again at the next call. The caller holds mu.
 func (m *Mesh) listen(p *plan) {
 	m.closeEndpoints(func(at endpoint) bool { _, wanted := p.endpoints[at]; return !wanted })
+	if g := m.gateway.Load(); g != nil && g.swept { // first, since a port may be opened again on another address
+		m.syncKept()
+	}
 	for _, c := range m.opened {
 		if s, ok := c.(*udpProxy); ok {
 			s.dropUnready(p)
@@ -25,18 +28,19 @@ func (m *Mesh) listen(p *plan) {
 		}
 	}
 	for at := range p.endpoints {
-		if m.opened[at] != nil || !at.onNode() && !m.gateway.Load().runs() {
+		if m.opened[at] != nil || !at.onNode() && !m.gateway.Load().runs() || at.kind == ingressPort && m.stopping {
 			continue
 		}
 		c, err := m.open(at)
 		if err == nil {
 			m.opened[at] = c
 			delete(m.listenErrors, at)
-		} else if fault := explain(at, err); m.listenErrors[at] != fault {
+		} else if fault := explain(at, err); m.listenErrors[at] != fault && !m.mayInherit(err) {
 			m.listenErrors[at] = fault
 			m.cfg.Log.WithField("service", p.nameOf(p.endpoints[at])).Warn(fault + "; trying again every few seconds")
 		}
 	}
+	m.syncKept()
 	m.publishListenErrors(p)
 }
 
@@ -55,7 +59,11 @@ func (m *Mesh) open(p endpoint) (io.Closer, error) {
 		}
 		return l, err
 	}
-	l, err := listenOnNode(p.at)
+	listen := m.openIngress
+	if p.kind == localPort {
+		listen = func(p endpoint) (net.Listener, error) { return listenOnNode(p.at) }
+	}
+	l, err := listen(p)
 	if err == nil {
 		m.serve(m.ctx, p, l)
 	}

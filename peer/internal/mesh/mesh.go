@@ -57,7 +57,9 @@ type Config struct {
 	// Join copies between a and b until both directions have ended, and closes both. It returns how
 	// many bytes went to b and to a. When ctx ends, it resets both.
 	Join func(ctx context.Context, a, b Conn) (toB, toA int64)
-	Log  logrus.FieldLogger
+	// Domains takes over a connection to a port that [Mesh.SetDomainPorts] has named. It is needed only with that.
+	Domains func(c net.Conn, port int)
+	Log     logrus.FieldLogger
 }
 
 // Mesh is the DNS server and proxy through which the tasks of this node reach the services of the cluster. Its
@@ -81,11 +83,15 @@ type Mesh struct {
 	unsaved     atomic.Bool                        // the address book has changed since it was stored; see flush
 	unopened    atomic.Pointer[listenErrorsByName] // what the last call of listen could not open; never nil
 
-	forwardTimeout time.Duration // for how long a query waits for servers outside the cluster
+	domainPorts    atomic.Pointer[map[int]string] // the last ones from SetDomainPorts; never nil
+	inheritedAt    atomic.Pointer[time.Time]      // when a socket was last inherited from the gateway, or nil
+	openedAt       time.Time                      // when Open was called
+	forwardTimeout time.Duration                  // for how long a query waits for servers outside the cluster
 
 	mu           sync.Mutex // guards the fields below
 	book         *addressBook
 	gatewayErr   error // why there is no gateway
+	stopping     bool  // StopAccepting was called
 	unassigned   int   // owners without an address
 	opened       map[endpoint]io.Closer
 	ready        map[servicePort]time.Time // when each port last had a ready task, see withRecentPorts
@@ -111,6 +117,8 @@ func Open(cfg Config) *Mesh {
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.SetTasks(nil)
+	m.SetDomainPorts(nil)
+	m.openedAt = time.Now()
 	m.unopened.Store(&listenErrorsByName{})
 	m.plan.Store(newPlan(nil, m.book, cfg.PublishOn, time.Time{}))
 	m.gatewayErr = errors.New("the gateway of this node's tasks is not running yet")
@@ -221,6 +229,10 @@ func (m *Mesh) Set(services []api.NamedService, projects []string) {
 	}
 }
 
+// SetDomainPorts says which ports of the node are for domains, each with a job in whose name a failure to open it is told. It takes
+// effect with the next call of Set. The caller must not change ports afterwards.
+func (m *Mesh) SetDomainPorts(ports map[int]string) { m.domainPorts.Store(&ports) }
+
 // Prepare makes the names of all services known to the tasks of a project, and returns the address of
 // their DNS server. It waits for the gateway and for the first call of Set as long as ctx allows. If
 // this node has no network for tasks, the error wraps runtime.ErrNoNetwork.
@@ -309,6 +321,7 @@ func (m *Mesh) apply() {
 		m.unsaved.Store(true)
 	}
 	p := newPlan(withRecentPorts(t.services, m.ready, now), m.book, m.cfg.PublishOn, now)
+	p.addDomainPorts(*m.domainPorts.Load(), m.cfg.PublishOn)
 	m.plan.Store(p)
 	m.traffic.forget(p.jobs, now)
 	m.listen(p)

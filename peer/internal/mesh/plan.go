@@ -43,6 +43,7 @@ type target struct {
 	need        nameKey // a service as programs on the node name it
 	port        int     // of the service; 0 is the lowest that it has
 	proxyHeader bool    // whether the service wants the PROXY protocol there
+	domains     bool    // the port is for the domains, and job is one that has some
 }
 
 // A plan is an immutable snapshot of the mesh's routing: the names that it resolves, their addresses, and the
@@ -89,6 +90,16 @@ func newPlan(services []api.NamedService, b *addressBook, publishOn netip.Addr, 
 		}
 	}
 	return p
+}
+
+// addDomainPorts adds the ports for domains, unless they are ingress ports.
+func (p *plan) addDomainPorts(ports map[int]string, publishOn netip.Addr) {
+	for port, job := range ports {
+		at := ingressAt(api.Port{Published: port}, publishOn)
+		if _, taken := p.endpoints[at]; !taken {
+			p.endpoints[at] = target{job: job, domains: true}
+		}
+	}
 }
 
 // hostsOf returns the services whose tasks have a host name with a dot, with that as their only name.

@@ -20,12 +20,15 @@ func ingressAt(port api.Port, publishOn netip.Addr) endpoint {
 }
 
 // listenOnNode opens a TCP port of the node itself, on all its addresses if at has none.
-func listenOnNode(at netip.AddrPort) (net.Listener, error) {
+func listenOnNode(at netip.AddrPort) (net.Listener, error) { return net.Listen("tcp", hostPort(at)) }
+
+// hostPort returns at as package net reads it, also if it has no address.
+func hostPort(at netip.AddrPort) string {
 	host := ""
 	if at.Addr().IsValid() {
 		host = at.Addr().String()
 	}
-	return net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(int(at.Port()))))
+	return net.JoinHostPort(host, strconv.Itoa(int(at.Port())))
 }
 
 // Closed returns those of the ingress ports that this node cannot open, each with the reason and what to do about it. It
@@ -34,7 +37,7 @@ func listenOnNode(at netip.AddrPort) (net.Listener, error) {
 func (m *Mesh) Closed(ports []api.Port) map[int]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.table.Load() == nil || m.ctx.Err() != nil {
+	if m.table.Load() == nil || m.ctx.Err() != nil || m.stopping {
 		return nil
 	}
 	m.apply()
@@ -53,6 +56,7 @@ func (m *Mesh) Closed(ports []api.Port) map[int]string {
 		switch {
 		case err == nil:
 			_ = l.Close() // nobody has used it
+		case m.mayInherit(err):
 		case errors.Is(err, syscall.EADDRINUSE):
 			out[port.Published] = fmt.Sprintf("another program or a container has it, perhaps a job with -p. On that machine, ss -ltnp 'sport = %d' or docker ps shows which. "+
 				"Stop that, and the port opens by itself; or give the service another port", port.Published)

@@ -39,6 +39,10 @@ func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 		reset(client)
 		return
 	}
+	if t.domains {
+		m.cfg.Domains(client, int(p.at.Port()))
+		return
+	}
 	name := plan.nameOf(t)
 	user := m.userOf(clientOf(client), p, t)
 	ctx, end := m.connections.Begin(ctx, user)
@@ -130,7 +134,7 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "none listens on a port"))
 	}
 	tasks := orderTasks(s.Tasks, port, m.cfg.Node, rand.Shuffle)
-	again = len(tasks) == 0 && slices.Contains(s.Ports, port) // one was ready a moment ago
+	again = len(tasks) == 0 && (slices.Contains(s.Ports, port) || m.isLearning()) // one was ready a moment ago, or may be
 	for _, task := range tasks {
 		if ctx.Err() != nil {
 			break

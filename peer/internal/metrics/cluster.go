@@ -4,9 +4,10 @@ import "github.com/exitae337/orchestergo/api"
 
 // Cluster is what all nodes know alike, as one of them sees it.
 type Cluster struct {
-	Alerts []api.Alert
-	Nodes  map[string]bool // by name: whether a member of that name is alive
-	Jobs   []Job
+	Alerts  []api.Alert
+	Nodes   map[string]bool // by name: whether a member of that name is alive
+	Jobs    []Job
+	Domains []api.DomainStatus
 }
 
 // Job counts the tasks of a job in the whole cluster.
@@ -24,6 +25,8 @@ var (
 	nodeUp     = family(&clusterFamilies, "orch_node_up", "node", "1 if a member is alive, else 0.")
 	jobWanted  = family(&clusterFamilies, "orch_job_tasks_wanted", "project job_name", "Tasks that a job should have.")
 	jobRunning = family(&clusterFamilies, "orch_job_tasks_running", "project job_name", "Tasks of a job that run.")
+	expiry     = family(&clusterFamilies, "orch_domain_certificate_expiry_timestamp_seconds", "project domain",
+		"When the certificate of a domain that is served expires; missing for private names, which are signed anew as needed.")
 )
 
 // Series returns the series of c.
@@ -39,6 +42,11 @@ func (c Cluster) Series() *Set {
 	for _, j := range c.Jobs {
 		s.add(jobWanted, float64(j.Wanted), j.Project, j.Name)
 		s.add(jobRunning, float64(j.Running), j.Project, j.Name)
+	}
+	for _, d := range c.Domains {
+		if d.ExpiresAt != nil && d.State != api.DomainIdle {
+			s.add(expiry, float64(d.ExpiresAt.Unix()), d.Project, d.Name)
+		}
 	}
 	return s
 }

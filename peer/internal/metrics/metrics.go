@@ -34,6 +34,14 @@ func family(list *[]Family, name, labels, help string) Family {
 	return f
 }
 
+// histogram is like family for a histogram, whose Type is untyped.
+func histogram(list *[]Family, name, labels, help string) Family {
+	family(list, name, labels, help)
+	f := &(*list)[len(*list)-1]
+	f.Type = prometheus.UntypedValue
+	return *f
+}
+
 // A Set is the series of one scrape. It is a prometheus.Collector.
 type Set struct {
 	series []prometheus.Metric

@@ -96,7 +96,9 @@ func TestFamiliesAreDocumented(t *testing.T) {
 	table := func(families []metrics.Family) string {
 		rows := "| name | type | labels | meaning |\n|---|---|---|---|\n"
 		for _, f := range families {
-			kind := map[prometheus.ValueType]string{prometheus.CounterValue: "counter", prometheus.GaugeValue: "gauge"}[f.Type]
+			kind := map[prometheus.ValueType]string{
+				prometheus.CounterValue: "counter", prometheus.GaugeValue: "gauge", prometheus.UntypedValue: "histogram",
+			}[f.Type]
 			rows += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.Name, kind, strings.Join(f.Labels, ", "), f.Help)
 		}
 		return rows

@@ -1,9 +1,13 @@
 package metrics
 
 import (
+	"strconv"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/httpproxy"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
@@ -11,10 +15,11 @@ import (
 type Node struct {
 	Now      time.Time
 	Tasks    []api.TaskStats
-	Measured bool                 // Tasks has all running tasks
-	Jobs     []JobOnNode          // those that have or had tasks on the node
-	Copies   []api.VolumeCopy     // the replicas of volumes that the node has
-	Disks    map[string]disk.Room // by "data" for the data directory, or by a directory of the engine
+	Measured bool                          // Tasks has all running tasks
+	Jobs     []JobOnNode                   // those that have or had tasks on the node
+	Copies   []api.VolumeCopy              // the replicas of volumes that the node has
+	Disks    map[string]disk.Room          // by "data" for the data directory, or by a directory of the engine
+	Requests map[string]httpproxy.Requests // for domains, by job
 }
 
 // JobOnNode counts what has happened to the tasks of a job on one node.
@@ -43,7 +48,10 @@ var (
 		"Attempts at tasks of a job that failed on this node.")
 	jobRestarts = family(&nodeFamilies, "orch_job_restarts_total", "project job_name",
 		"Times that this node started a task of a job again in place, as after a crash.")
-	copyAge = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
+	requests = family(&nodeFamilies, "orch_domain_requests_total", "job_name status",
+		"Requests for the domains of a job that came to this node, by the class of their status, such as 5xx.")
+	requestTimes = histogram(&nodeFamilies, "orch_domain_request_duration_seconds", "job_name", "Time until their answers began.")
+	copyAge      = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
 		"Age of the data in this node's copy of a volume; missing while the copy is not whole.")
 	diskSize = family(&nodeFamilies, "orch_disk_size_bytes", "disk",
 		"Size of the file system with the data directory (data), or with a directory of Docker (its path). They can be the same.")
@@ -74,6 +82,18 @@ func (n Node) Series() *Set {
 	for _, j := range n.Jobs {
 		s.add(jobFailures, float64(j.Failures), j.Project, j.Name)
 		s.add(jobRestarts, float64(j.Restarts), j.Project, j.Name)
+	}
+	for job, r := range n.Requests {
+		var count uint64
+		for i, some := range r.ByClass {
+			s.add(requests, float64(some), job, strconv.Itoa(i+1)+"xx")
+			count += some
+		}
+		within := map[float64]uint64{}
+		for i, bound := range httpproxy.Buckets {
+			within[bound] = r.Within[i]
+		}
+		s.series = append(s.series, prometheus.MustNewConstHistogram(requestTimes.desc, count, r.Seconds, within, job))
 	}
 	for _, c := range n.Copies {
 		if c.Shows != nil {

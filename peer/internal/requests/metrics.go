@@ -55,6 +55,7 @@ func (rq *Requests) ClusterMetrics(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	w, c := rq.state.View(), metrics.Cluster{Alerts: list, Nodes: map[string]bool{}}
+	c.Domains = rq.certificates(w)
 	for id, n := range w.Nodes {
 		if name := w.NameOf(id); !n.Left {
 			c.Nodes[name] = c.Nodes[name] || n.Alive
@@ -82,7 +83,7 @@ func (rq *Requests) serveMetrics(
 	w := rq.state.View()
 	n := metrics.Node{
 		Now: time.Now(), Tasks: showStats(w, sample), Measured: sample.Fault == nil,
-		Jobs: rq.jobsHere(w), Copies: copies.Volumes, Disks: rq.disks(),
+		Jobs: rq.jobsHere(w), Copies: copies.Volumes, Disks: rq.disks(), Requests: rq.proxy.Stats(),
 	}
 	var more []prometheus.Gatherer
 	if g := rq.exported.Load(); g != nil {

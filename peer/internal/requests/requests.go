@@ -15,6 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/internal/alerting"
+	"github.com/exitae337/orchestergo/peer/internal/certifier"
+	"github.com/exitae337/orchestergo/peer/internal/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -31,13 +33,15 @@ type Requests struct {
 
 	auctioneer   *auctions.Auctioneer
 	mesh         *mesh.Mesh
-	images       *images.Images    // nil if this node transfers no images
-	survey       *survey.Survey    // finds faults of replicas and images; nil until UseSurvey
-	commands     *p2p.StreamLimit  // limits the commands that users run in tasks of this node
-	meter        meter             // measures what this machine uses
-	watcher      *alerting.Watcher // knows what needs attention
-	quarantineMu sync.Mutex        // held while the files of quarantined jobs are read and written
-	nextSecretMu sync.Mutex        // held while the next secret of the cluster is read or written
+	images       *images.Images       // nil if this node transfers no images
+	survey       *survey.Survey       // finds faults of replicas and images; nil until UseSurvey
+	certifier    *certifier.Certifier // has the certificates of the domains; nil until UseDomains
+	proxy        *httpproxy.Proxy     // serves them; nil until UseDomains
+	commands     *p2p.StreamLimit     // limits the commands that users run in tasks of this node
+	meter        meter                // measures what this machine uses
+	watcher      *alerting.Watcher    // knows what needs attention
+	quarantineMu sync.Mutex           // held while the files of quarantined jobs are read and written
+	nextSecretMu sync.Mutex           // held while the next secret of the cluster is read or written
 
 	tasks    *stats.Meter                        // measures what the tasks of this node use
 	exported atomic.Pointer[prometheus.Gatherer] // see ExportMetrics
@@ -46,7 +50,7 @@ type Requests struct {
 // New returns the api.Service of the node with that state.
 func New(s *state.State) *Requests {
 	rq := &Requests{state: s, cfg: &s.Config, log: s.Log, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
-	rq.watcher = alerting.New(s, rq.conditions)
+	rq.watcher = alerting.New(s, rq.conditions, rq.certificates)
 	return rq
 }
 

@@ -49,6 +49,9 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 	if err == nil {
 		err = rq.revoke(ctx, r.Revoke)
 	}
+	if err == nil && len(out.Out) > 0 {
+		err = rq.certifier.NoteExposure(ctx)
+	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 		defer cancel()

@@ -42,6 +42,9 @@ func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) er
 	if err := may(ctx, rq.state.View, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return err
 	}
+	if err := rq.certifier.CheckSecret(rq.state.View(), name, value); err != nil {
+		return err
+	}
 	refusal := may(ctx, rq.state.View, (*rights.Cluster).MaySetSecret, name)
 	_, err := rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		sealed := rq.cfg.Secret.Seal(name, value)

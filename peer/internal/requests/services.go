@@ -94,6 +94,9 @@ func (rq *Requests) closedPorts(ctx context.Context, services []api.NamedService
 
 // serveClosedPorts lists those of the ingress ports in the request that this node cannot open. It leaves out what is no port.
 func (rq *Requests) serveClosedPorts(_ context.Context, req rpc.PortsRequest) (resp rpc.PortsResponse, _ error) {
+	if req.Domains && rq.cfg.NoDomains {
+		return resp, nil
+	}
 	var ports []api.Port
 	for _, at := range req.Ports {
 		host, port, _ := net.SplitHostPort(at) // after an error, port is empty

@@ -26,6 +26,9 @@ var checked = map[string]func(*api.Job){
 	"ports.published": func(j *api.Job) { j.Ports = []api.Port{{Published: 7070, Target: 80}} },
 	"ports.mode":      func(j *api.Job) { j.Ports = []api.Port{{Published: 443, Target: 80, Mode: api.PortIngress}} },
 
+	"domains.name": func(j *api.Job) { j.Domains = []api.Domain{{Name: "ledger.example.org"}} },
+	"domains.cert": func(j *api.Job) { j.Domains = []api.Domain{{Name: "shop.example.org", Cert: "ledger_key"}} },
+
 	"volumes.type":      mount(api.Volume{Type: "bind", Source: "/etc"}),
 	"volumes.source":    volume("ledger_data"),
 	"volumes.read_only": volume("shop_scripts"),
@@ -48,7 +51,7 @@ var harmless = map[string]string{
 		max_parallel update pack constraints spread_over max_per_node schedule time_zone scratch copies
 		copy_every max_pause volumes.data volumes.external`,
 	"it is a detail of something that is checked": `devices.target devices.permissions ports.target
-		ports.protocol ports.host_ip ports.proxy_protocol needs`,
+		ports.protocol ports.host_ip ports.proxy_protocol needs domains.path domains.port domains.http domains.h2c domains.redirect`,
 	"GPUs need no allowance":                   `gpus.count gpus.driver gpus.capabilities gpus.options`,
 	"SECURITY.md says that orch does not look": `container_labels`,
 }

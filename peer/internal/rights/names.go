@@ -108,3 +108,21 @@ func (c *Cluster) mayPublish(who api.Token, was, next *api.Job) error {
 	}
 	return nil
 }
+
+// mayServe returns a Forbidden error unless the token who may use the names and certificates in the domains of next. Its projects may
+// go on with those that an admin has given them.
+func (c *Cluster) mayServe(who api.Token, next *api.Job) error {
+	for _, d := range next.Spec().Domains {
+		if !c.usedBy(who, func(j *api.Job) bool { return j.HasDomain(d.Name) }) {
+			if err := who.MayServe(d.Name); err != nil {
+				return err
+			}
+		}
+		if d.Cert != "" && !c.usedBy(who, func(j *api.Job) bool { return j.HasCertificate(d.Cert) }) {
+			if err := c.OwnsSecret(who, d.Cert); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

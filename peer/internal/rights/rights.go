@@ -70,7 +70,8 @@ func (c *Cluster) MayStore(who api.Token, next api.Job) error {
 			return refuse(err, "change job "+next.Name)
 		}
 	}
-	return cmp.Or(c.mayShare(who, &next), c.couldMake(who, &next), c.mayResolveAs(who, was, &next), c.mayPublish(who, was, &next))
+	return cmp.Or(c.mayShare(who, &next), c.couldMake(who, &next), c.mayResolveAs(who, was, &next), c.mayPublish(who, was, &next),
+		c.mayServe(who, &next))
 }
 
 // OnlyScales reports whether next differs from old in no more than the number of its tasks, and what orch itself notes in a job.

@@ -248,6 +248,8 @@ type UsageResponse struct {
 // PortsRequest has the ingress ports that [ClosedPorts] asks about.
 type PortsRequest struct {
 	Ports []string `json:"names,omitempty"` // as ":80" or "127.0.0.1:80"
+	// Domains says that the ports are for domains, so a node that serves none lists none.
+	Domains bool `json:"domains,omitempty"`
 }
 
 // PortsResponse has the ingress ports that a node cannot open, which [ClosedPorts] asks for.

@@ -30,6 +30,7 @@ type Config struct {
 	Drivers       []runtime.Driver
 	Allow         []string   // the [api.Allowances] that tasks may use on this node
 	PublishOn     netip.Addr // where ports without an address are published; the zero Addr is all addresses
+	NoDomains     bool       // this node serves no domains, and leaves ports 80 and 443 to other programs
 	Capacity      api.Resources
 	Labels        map[string]string
 	OS, Arch      string

@@ -47,7 +47,7 @@ func (s *State) Reseal(ctx context.Context) error {
 			})
 			err = errors.Join(err, failed)
 		}
-		if err = errors.Join(err, s.resealReceivers(ctx)); err == nil {
+		if err = errors.Join(err, s.resealReceivers(ctx), s.resealCertificates(ctx)); err == nil {
 			err = s.Config.Dir.ForgetEarlierSecrets()
 		}
 		if err == nil {

@@ -40,6 +40,7 @@ type Config struct {
 	Drivers    []string      // names of the task drivers, from the package's Drivers
 	Allow      []string      // what jobs may ask of this node, from api.Allowances
 	PublishOn  netip.Addr    // where containers publish ports; invalid is on all addresses
+	NoDomains  bool          // the node serves no domains
 	Capacity   api.Resources // what tasks may reserve; a zero field means all that the machine has
 	GPUs       *int          // number of GPUs for containers; nil is all that the engine finds
 	Labels     map[string]string

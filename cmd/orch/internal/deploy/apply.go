@@ -34,7 +34,7 @@ type rollout struct {
 const maxRedrawn = 20
 
 // apply writes the job of each service once the services that it depends on are ready, and waits for its tasks. Services that do not
-// depend on each other start at the same time. If all succeed and --prune is set, it then removes the orphans.
+// depend on each other start at the same time. If all succeed, domains pass on, and --prune removes the orphans.
 func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
 	orphans := d.orphans()
 	var names []string
@@ -69,12 +69,20 @@ func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) e
 			}
 		}
 	}
-	switch {
-	case len(errs) > 0:
+	if len(errs) > 0 {
+		for _, s := range d.plan.Services {
+			if kept := d.withDomainsKept(s.Job).Domains[len(s.Job.Domains):]; len(kept) > 0 {
+				d.say("%s keeps %s until a deployment succeeds", s.Job.Name, domainList(kept))
+			}
+		}
 		return errs
-	case changed == 0:
+	}
+	if err := d.releaseDomains(ctx, c, orphans); err != nil {
+		return err
+	}
+	if changed == 0 {
 		d.say("%s has not changed: it was like this already", d.plan.Project)
-	default:
+	} else {
 		d.say("%s: %s of %s changed", d.plan.Project, fmt.Sprint(changed), output.Count(len(all), "service"))
 	}
 	if len(orphans) > 0 && !d.prune {
@@ -187,11 +195,11 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	s.KeepReservation(d.jobs[s.Job.Name])
 	asked := d.env.Now()
-	w, err := d.ports.put(ctx, c, s.Job, d.options(s.Job))
+	w, err := d.ports.put(ctx, c, d.withDomainsKept(s.Job), d.options(s.Job))
 	if err != nil {
 		return nil, err
 	}
-	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name)
+	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name) || len(d.passedOn(s.Job.Name)) > 0
 	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
 	if j.Retried && w.Job.Type == api.BatchJob { // stopping it first keeps its complete tasks complete
 		if _, err = c.Stop(ctx, s.Job.Name, api.WriteOptions{}); err != nil {

@@ -129,6 +129,9 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 		}
 		jobs := d.plan.Jobs()
 		jobview.WarnOfPorts(ctx, d.env, c, jobs...)
+		if !d.detach {
+			jobview.ShowDomains(ctx, d.env, c, jobs...)
+		}
 		fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
 		jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
 		l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })

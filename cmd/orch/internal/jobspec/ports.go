@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // setPorts sets the ports. Those of -p and --ingress replace all that the job has. An empty value alone removes
@@ -161,4 +162,17 @@ func portNumber(s string) (int, error) {
 		return 0, fmt.Errorf("%q is not a port (1 to 65535)", s)
 	}
 	return n, nil
+}
+
+// setDomains replaces the domains of j. An empty word stands for none.
+func (*Flags) setDomains(j *api.Job, words []string) error {
+	j.Domains = nil
+	for _, word := range filled(words) {
+		d, err := api.ParseDomain(word)
+		if err != nil {
+			return exit.Usagef("--domain %s", err)
+		}
+		j.Domains = append(j.Domains, d)
+	}
+	return nil
 }

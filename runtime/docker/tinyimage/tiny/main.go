@@ -27,6 +27,7 @@
 //	who PORT     answer each TCP connection with the name of its task, until it is ended
 //	repeat PORT  answer each TCP connection with the first line that it sends, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
+//	site PORT    serve a web application, which names its task and client; /page opens a WebSocket
 //	lookup NAME  write the addresses that the name has to standard output
 //	ping HOST    send an echo request as programs without capabilities do, and write whether it is answered
 //	rawping HOST  the same with a raw socket, as busybox does
@@ -179,6 +180,8 @@ func do(step, word string) error {
 			}
 			w.WriteHeader(status)
 		}))
+	case "site":
+		return site(word)
 	case "lookup":
 		all, err := net.LookupHost(word)
 		fmt.Println(word, strings.Join(all, " "))

@@ -1,0 +1,43 @@
+package dashboard
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// A domain is one path of a name that leads to a job.
+type domain struct {
+	api.DomainStatus
+	Path string
+}
+
+// Link returns the address of d, or "" if its name is a wildcard.
+func (d domain) Link() string {
+	if strings.HasPrefix(d.Name, "*") {
+		return ""
+	}
+	return d.URL() + d.Path
+}
+
+// Bad reports whether the certificate of d needs a person.
+func (d domain) Bad() bool { return d.State == api.DomainUncertified || d.State == api.DomainExpiring }
+
+// domainsOf returns the domains of a job, or none if the node does not tell them in time.
+func (p *Page) domainsOf(ctx context.Context, job api.Job) (out []domain) {
+	server, ok := p.service.(api.DomainServer)
+	if !ok || len(job.Domains) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, extraWait)
+	defer cancel()
+	all, _ := server.Domains(ctx) // the view does without
+	for _, d := range job.Domains {
+		if at := slices.IndexFunc(all, func(s api.DomainStatus) bool { return s.Name == d.Name }); at >= 0 {
+			out = append(out, domain{all[at], d.Path})
+		}
+	}
+	return out
+}

@@ -1,0 +1,238 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The ports on which every node serves domains.
+const (
+	HTTPPort  = 80
+	HTTPSPort = 443
+)
+
+// MaxDomains is how many domains a job can have.
+const MaxDomains = 1000
+
+// A Domain has every node pass the HTTP requests for a name to the tasks of a job.
+type Domain struct {
+	Name string `json:"name"` // such as "shop.example.org"; "*.example.org" stands for any one label
+	// Path selects the requests for that path and those below it. Of the paths of a name, the longest wins. Tasks get the whole path.
+	Path string `json:"path,omitempty"`
+	Port int    `json:"port,omitempty"` // of the tasks; 0 is 80 if they listen there, or else their lowest port
+	// Cert names a secret with the chain and the key of a certificate, in PEM. Without it, orch gets a certificate.
+	Cert     string `json:"cert,omitempty"`
+	HTTP     bool   `json:"http,omitempty"`     // the name is served without TLS, on port 80 alone
+	H2C      bool   `json:"h2c,omitempty"`      // the tasks speak HTTP/2 without TLS, as for gRPC
+	Redirect string `json:"redirect,omitempty"` // a name to which clients are sent instead, with the same path and query
+}
+
+const domainForm = "NAME[/PATH][:PORT][,OPTION]"
+
+// ParseDomain parses NAME[/PATH][:PORT][,OPTION]..., whose options are cert=SECRET, http, h2c and redirect=NAME. The result is valid.
+func ParseDomain(s string) (Domain, error) {
+	d, err := parseDomain(strings.TrimSpace(s))
+	if err == nil {
+		err = d.check()
+	}
+	if err != nil {
+		return Domain{}, fmt.Errorf("%.120q: %w", s, err)
+	}
+	return d.spec(), nil
+}
+
+func parseDomain(s string) (d Domain, err error) {
+	if strings.Contains(s, "://") {
+		return d, errors.New("write the name without a scheme: HTTPS is the rule, and NAME,http has no TLS")
+	}
+	parts := strings.Split(s, ",")
+	rest := strings.TrimSpace(parts[0])
+	if at := strings.LastIndexByte(rest, ':'); at >= 0 {
+		port, err := strconv.ParseUint(rest[at+1:], 10, 16)
+		if err != nil || port == 0 {
+			return d, errors.New("the port of the tasks comes last, and is from 1 to 65535: write " + domainForm)
+		}
+		rest, d.Port = rest[:at], int(port)
+	}
+	if d.Name = rest; strings.Contains(rest, "/") {
+		d.Name, d.Path = rest[:strings.IndexByte(rest, '/')], rest[strings.IndexByte(rest, '/'):]
+	}
+	for _, option := range parts[1:] {
+		switch key, value, has := strings.Cut(strings.TrimSpace(option), "="); {
+		case key == "cert" && value != "":
+			d.Cert = value
+		case key == "redirect" && value != "":
+			d.Redirect = value
+		case key == "http" && !has:
+			d.HTTP = true
+		case key == "h2c" && !has:
+			d.H2C = true
+		default:
+			return d, fmt.Errorf("%.40q is none of the options cert=SECRET, http, h2c and redirect=NAME; give each name by itself", option)
+		}
+	}
+	return d, nil
+}
+
+// String returns d in the form that [ParseDomain] reads.
+func (d Domain) String() string {
+	s := d.Name + d.Path
+	if d.Port != 0 {
+		s += ":" + strconv.Itoa(d.Port)
+	}
+	for _, o := range []struct {
+		set  bool
+		text string
+	}{{d.Cert != "", "cert=" + d.Cert}, {d.HTTP, "http"}, {d.H2C, "h2c"}, {d.Redirect != "", "redirect=" + d.Redirect}} {
+		if o.set {
+			s += "," + o.text
+		}
+	}
+	return s
+}
+
+// spec returns d with its names as DNS compares them, and its path without a slash at the end.
+func (d Domain) spec() Domain {
+	canonical := func(name string) string { return strings.TrimSuffix(strings.ToLower(name), ".") }
+	d.Name, d.Redirect, d.Path = canonical(d.Name), canonical(d.Redirect), strings.TrimRight(d.Path, "/")
+	return d
+}
+
+// PrivateDomains returns the domains that exist only in private networks. The cluster itself signs certificates for names in them.
+func PrivateDomains() []string { return []string{"home.arpa", "internal", "lan", "localhost"} }
+
+// CertificateSource says where the certificate of a name comes from.
+type CertificateSource string
+
+// The sources of certificates.
+const (
+	SourceAuthority CertificateSource = "authority" // orch orders and renews it by ACME
+	SourceSecret    CertificateSource = "secret"    // it is in a secret
+	SourceCluster   CertificateSource = "cluster"   // the cluster signs it, since the name is private
+	SourceNone      CertificateSource = "none"      // the name is served without TLS
+)
+
+// Source returns where the certificate of d comes from.
+func (d Domain) Source() CertificateSource {
+	switch {
+	case d.HTTP:
+		return SourceNone
+	case d.Cert != "":
+		return SourceSecret
+	case slices.ContainsFunc(PrivateDomains(), func(end string) bool { return strings.HasSuffix("."+d.Name, "."+end) }):
+		return SourceCluster
+	}
+	return SourceAuthority
+}
+
+// check returns the first thing that is wrong with d.
+func (d Domain) check() error {
+	d = d.spec()
+	if err := checkDomainName(d.Name); err != nil {
+		return err
+	}
+	if err := checkDomainName(d.Redirect); d.Redirect != "" && (err != nil || d.Redirect[0] == '*' || d.Redirect == d.Name) {
+		return errors.New("redirect= needs another name, without a scheme, port or path")
+	}
+	badInPath := func(c rune) bool { return c <= ' ' || c == 0x7f || strings.ContainsRune(`*?#%,:\`, c) }
+	switch {
+	case d.Path != "" && (d.Path[0] != '/' || len(d.Path) > 256 || strings.ContainsFunc(d.Path, badInPath)):
+		return errors.New(`a path begins with /, has at most 256 bytes and none of *?#%,:\ or spaces; it includes all that is below it`)
+	case d.Port < 0 || d.Port > 65535:
+		return errors.New("the port is not from 1 to 65535")
+	case d.Cert != "" && !ValidSecretName(d.Cert):
+		return errors.New("cert= names a secret, and not a file: orch secret create NAME FILE makes one of the chain and the key")
+	case d.Cert != "" && d.HTTP:
+		return errors.New("a name with the option http has no certificate")
+	case d.Source() == SourceAuthority && d.Name[0] == '*':
+		return errors.New("orch cannot order a certificate for a wildcard: bring your own with cert=SECRET")
+	case d.Source() == SourceAuthority && (!strings.Contains(d.Name, ".") || strings.HasSuffix(d.Name, ".local")):
+		return errors.New("no authority gives a certificate for this name: let it end in .lan or .internal, or add ,http or ,cert=SECRET")
+	}
+	return nil
+}
+
+// checkDomainName returns an error unless name is a host name in lower case, which may begin with "*.".
+func checkDomainName(name string) error {
+	if _, err := netip.ParseAddr(name); err == nil {
+		return errors.New("an address is no domain: use a name, or an ingress port")
+	}
+	if strings.ContainsFunc(name, func(c rune) bool { return c > 0x7f }) {
+		return errors.New("write the name as DNS has it, in Punycode (xn--)")
+	}
+	for label := range strings.SplitSeq(strings.TrimPrefix(name, "*."), ".") {
+		bad := strings.ContainsFunc(label, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' })
+		if bad || label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' || len(name) > 253 {
+			return errors.New("a name has letters, digits and hyphens, with dots between them: write " + domainForm)
+		}
+	}
+	return nil
+}
+
+// ValidDomainName reports whether s is the name of a domain as the cluster stores it.
+func ValidDomainName(s string) bool { return checkDomainName(s) == nil }
+
+func (j Job) validateDomains(bad *fieldErrors) {
+	bad.atMost("domains", len(j.Domains), MaxDomains)
+	if len(j.Domains) > 0 && j.Type == BatchJob {
+		bad.add("domains", "a batch job takes no requests")
+	}
+	for _, port := range j.DomainPorts() {
+		if slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Published == port && p.Protocol != "udp" }) {
+			bad.add("domains", "need port %d of all nodes, which the job also publishes: leave that port out", port)
+		}
+	}
+	first, paths := map[string]Domain{}, map[string]Domain{}
+	for i, d := range j.Domains {
+		at, d := "domains/"+strconv.Itoa(i), d.spec()
+		first[d.Name] = cmp.Or(first[d.Name], d)
+		switch err, f := d.check(), first[d.Name]; {
+		case err != nil:
+			bad.add(at, "%s", err)
+		case paths[d.Name+d.Path].Name != "":
+			bad.add(at, "%s is given twice", d.Name+d.Path)
+		case f.HTTP != d.HTTP || f.Cert != d.Cert:
+			bad.add(at, "all paths of %s need the same options cert and http", d.Name)
+		case d.Redirect != "" && paths[d.Redirect+d.Path].Redirect == d.Name:
+			bad.add(at, "%s and %s redirect to each other", d.Name, d.Redirect)
+		}
+		paths[d.Name+d.Path] = d
+	}
+}
+
+// HasDomain reports whether j has a domain of that name, with any path.
+func (j Job) HasDomain(name string) bool {
+	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d.Name == name })
+}
+
+// HasCertificate reports whether a domain of j has its certificate from the named secret.
+func (j Job) HasCertificate(secret string) bool {
+	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d.Cert == secret })
+}
+
+// DomainPorts returns the ports that all nodes open for the domains of j, ascending.
+func (j Job) DomainPorts() []int {
+	switch {
+	case len(j.Domains) == 0:
+		return nil
+	case slices.ContainsFunc(j.Domains, func(d Domain) bool { return !d.HTTP }):
+		return []int{HTTPPort, HTTPSPort}
+	}
+	return []int{HTTPPort}
+}
+
+// MayServe returns a Forbidden error unless the holder of t may give jobs the domain of that name.
+func (t Token) MayServe(name string) error {
+	if t.Role == AdminRole || slices.ContainsFunc(t.Domains, func(pattern string) bool {
+		return pattern == name || strings.HasPrefix(pattern, "*.") && strings.HasSuffix(name, pattern[1:])
+	}) {
+		return nil
+	}
+	return Errorf(Forbidden, "token %s does not allow the domain %s", t.Name, name).
+		WithHint("unless another project has the name, an admin can give it to the job, or create a token with --domain '%s'", name)
+}

@@ -1,0 +1,89 @@
+package compose
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+const domainsKey = "x-orch-domains"
+
+// domains sets the domains of the job. In a list in brackets, YAML ends an entry at a comma, so an option joins the entry before it.
+func (p part) domains() {
+	var entries []string
+	for _, entry := range p.extension(domainsKey) {
+		if isDomainOption.MatchString(entry) && len(entries) > 0 {
+			entries[len(entries)-1] += "," + entry
+		} else {
+			entries = append(entries, entry)
+		}
+	}
+	for _, entry := range entries {
+		d, err := api.ParseDomain(entry)
+		switch {
+		case strings.HasPrefix(entry, "map["):
+			p.refuse(p.at(domainsKey), "write each domain as text, without a space after the colon: shop.example.org:8080")
+		case err != nil:
+			p.refuse(p.at(domainsKey), "%s", err)
+		default:
+			p.job.Domains = append(p.job.Domains, d)
+		}
+	}
+	if len(entries) == 0 {
+		p.suggestDomain()
+	}
+}
+
+var isDomainOption = regexp.MustCompile(`^(http|h2c|cert=.*|redirect=.*)$`)
+
+// These find a name and a path in a rule of Traefik.
+var (
+	traefikHost = regexp.MustCompile("Host\\(`([^`]+)`")
+	traefikPath = regexp.MustCompile("^[^&]*&&\\s*PathPrefix\\(`([^`]+)`")
+)
+
+// suggestDomain warns of labels for a reverse proxy that the file does not have, and names the key that does their work. They are not
+// obeyed, since the access rules beside them would be dropped.
+func (p part) suggestDomain() {
+	for _, s := range p.Services {
+		if slices.ContainsFunc(proxies, func(end string) bool { return strings.HasSuffix("/"+Repository(s.Image), end) }) {
+			return
+		}
+	}
+	var at, port string
+	var names, entries []string
+	for _, key := range sorted(p.Labels) {
+		switch value := p.Labels[key]; {
+		case strings.HasPrefix(key, "traefik.http.routers.") && traefikHost.MatchString(value):
+			at, names = cmp.Or(at, key), append(names, namesInRule(value)...)
+		case key == "caddy":
+			at, names = key, append(names, strings.Fields(strings.ReplaceAll(value, ",", " "))...)
+		case strings.HasPrefix(key, "traefik.http.services.") && strings.HasSuffix(key, ".server.port"):
+			port = ":" + value
+		}
+	}
+	for _, name := range names {
+		if d, err := api.ParseDomain(name + port); err == nil && !slices.Contains(entries, d.String()) {
+			entries = append(entries, d.String())
+		}
+	}
+	if len(entries) > 0 {
+		p.warn(p.at("labels", at), "only a proxy on the same machine reads this. With %s: [%s], every machine serves it by HTTPS, "+
+			"but without the logins and other rules in these labels", domainsKey, strings.Join(entries, ", "))
+	}
+}
+
+// namesInRule returns the names in a rule of Traefik, each with the path that follows it in the rule, if any.
+func namesInRule(rule string) (names []string) {
+	for _, host := range traefikHost.FindAllStringSubmatchIndex(rule, -1) {
+		name := rule[host[2]:host[3]]
+		if path := traefikPath.FindStringSubmatch(rule[host[1]:]); path != nil {
+			name += path[1]
+		}
+		names = append(names, name)
+	}
+	return names
+}

@@ -1,0 +1,88 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+// requestGrace is how long an orphan that has given up its domains has for its open requests, before it is removed.
+const requestGrace = 3 * time.Second
+
+// passedOn returns the domains that the named job has in the cluster, and that the file gives to other services only.
+func (d *command) passedOn(name string) (out []api.Domain) {
+	for _, has := range d.jobs[name].Domains {
+		var gets []string
+		for _, job := range d.plan.Jobs() {
+			if slices.ContainsFunc(job.Spec().Domains, func(o api.Domain) bool { return o.Name == has.Name && o.Path == has.Path }) {
+				gets = append(gets, job.Name)
+			}
+		}
+		if len(gets) > 0 && !slices.Contains(gets, name) {
+			out = append(out, has)
+		}
+	}
+	return out
+}
+
+// withDomainsKept returns job with the domains that it passes on, if it can have them beside its own. It serves them until all services
+// run, so that the name is never without a job, nor free for another project.
+func (d *command) withDomainsKept(job api.Job) api.Job {
+	kept, passed := job, d.passedOn(job.Name)
+	if kept.Domains = slices.Concat(job.Domains, passed); len(passed) == 0 || kept.Validate() != nil {
+		return job
+	}
+	return kept
+}
+
+// releaseDomains takes the domains that they pass on from the services of the file, and with --prune from the orphans.
+func (d *command) releaseDomains(ctx context.Context, c cli.Client, orphans []string) error {
+	for _, job := range d.plan.Jobs() {
+		if err := d.release(ctx, c, job.Name); err != nil {
+			return err
+		}
+	}
+	orphans = slices.DeleteFunc(slices.Clone(orphans), func(name string) bool { return !d.prune || len(d.passedOn(name)) == 0 })
+	for _, name := range orphans {
+		if err := d.release(ctx, c, name); err != nil {
+			return err
+		}
+	}
+	if len(orphans) > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(requestGrace):
+		}
+	}
+	return ctx.Err()
+}
+
+// release stores the named job without the domains that it passes on. That replaces none of its tasks.
+func (d *command) release(ctx context.Context, c cli.Client, name string) error {
+	passed := d.passedOn(name)
+	if len(passed) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	job, err := c.Job(ctx, name)
+	if err == nil {
+		spec := job.Spec()
+		spec.Domains = slices.DeleteFunc(slices.Clone(spec.Domains), func(has api.Domain) bool { return slices.Contains(passed, has) })
+		_, err = c.Put(ctx, spec, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot take %s from %s, so deploy again: %w", domainList(passed), name, err)
+	}
+	return nil
+}
+
+// domainList returns the names and paths of domains, for a message.
+func domainList(domains []api.Domain) string {
+	return strings.Join(cli.Texts(domains, func(d api.Domain) string { return d.Name + d.Path }), ", ")
+}

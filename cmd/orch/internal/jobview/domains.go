@@ -1,0 +1,85 @@
+package jobview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+const (
+	certificateWait = time.Minute
+	certificatePoll = 300 * time.Millisecond
+	fewDomains      = 10 // of more, only those that need attention are named
+)
+
+// ShowDomains says on stderr where the domains of the jobs are served, and what is wrong with them. It first waits up to a
+// minute for their certificates. If the request fails, it prints nothing.
+func ShowDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {
+	var names []string
+	for _, j := range jobs {
+		for _, d := range j.Spec().Domains {
+			names = append(names, d.Name)
+		}
+	}
+	if len(names) > 0 {
+		AwaitDomains(ctx, env, c, names)
+	}
+}
+
+// AwaitDomains is like [ShowDomains] for the named domains. It reports whether all have the certificate that was due.
+func AwaitDomains(ctx context.Context, env *cli.Env, c cli.Client, names []string) bool {
+	server, ok := c.(api.DomainServer)
+	if !ok {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, certificateWait)
+	defer cancel()
+	var last []api.DomainStatus
+	for said := false; ctx.Err() == nil; said = true {
+		all, err := server.Domains(ctx)
+		if err != nil {
+			break
+		}
+		last = slices.DeleteFunc(all, func(d api.DomainStatus) bool { return d.State == api.DomainIdle || !slices.Contains(names, d.Name) })
+		at := slices.IndexFunc(last, func(d api.DomainStatus) bool { return d.Order == api.OrderPending })
+		if at < 0 {
+			break
+		}
+		if !said {
+			fmt.Fprintf(env.Stderr, "waiting for the certificate of %s\n", output.Clean(last[at].Name))
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(certificatePoll):
+		}
+	}
+	return printDomains(env, last)
+}
+
+// printDomains prints a line for each domain, and reports whether there are some and no order has failed or is pending.
+func printDomains(env *cli.Env, all []api.DomainStatus) (good bool) {
+	good = len(all) > 0
+	for _, d := range all {
+		switch {
+		case d.State == api.DomainUncertified || d.State == api.DomainOrdering:
+			fmt.Fprintf(env.Stderr, "warning: %s has no valid certificate: %s\n", output.Clean(d.Name), output.Clean(d.Reason))
+		case d.Reason != "":
+			fmt.Fprintf(env.Stderr, "warning: %s: %s\n", output.Clean(d.URL()), output.Clean(d.Reason))
+		case len(all) > fewDomains:
+		case d.Source == api.SourceCluster:
+			fmt.Fprintf(env.Stderr, "serving %s; browsers need the certificate that orch domain root prints\n", output.Clean(d.URL()))
+		default:
+			fmt.Fprintf(env.Stderr, "serving %s\n", output.Clean(d.URL()))
+		}
+		good = good && d.Order == ""
+	}
+	if !good && len(all) > 0 {
+		fmt.Fprintln(env.Stderr, "orch goes on trying, and orch domain ls says how that goes")
+	}
+	return good
+}

@@ -1,0 +1,40 @@
+package alerts
+
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// aboutDomains returns an alert for each name whose certificate is missing or not renewed in time.
+func aboutDomains(in Input) (out []api.Alert) {
+	for _, d := range in.Domains {
+		a := api.Alert{About: "domain " + d.Name, Project: d.Project, Command: reason.RunDomains}
+		switch d.State {
+		case api.DomainUncertified:
+			a.Kind, a.Message = api.AlertCertificateMissing, reason.New(reason.DomainUncertified, d.Name, d.Reason).String()
+		case api.DomainExpiring:
+			a.Kind, a.Message = api.AlertCertificateLate, reason.New(reason.DomainExpiring, d.Name, d.Reason).String()
+		default:
+			continue
+		}
+		a.ID, a.Job = ID(a.Kind, d.Name), d.Routes[0].Job
+		out = append(out, a)
+	}
+	return out
+}
+
+// deadDomain returns the first domain of j for whose requests the good attempt a does not listen, or nil.
+func deadDomain(j *record.Job, a *record.Assignment) *api.Domain {
+	if len(j.Spec.Domains) == 0 || a.Hash != j.Hash || !a.Good() || j.Spec.NetworkOf() != "" {
+		return nil
+	}
+	task := api.ServiceTask{Ready: true, Ports: record.ParsePorts(a.Listens)}
+	for i, d := range j.Spec.Domains {
+		if d.Redirect == "" && domains.Target(d, task) == 0 {
+			return &j.Spec.Domains[i]
+		}
+	}
+	return nil
+}

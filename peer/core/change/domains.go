@@ -1,0 +1,94 @@
+package change
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+)
+
+// takesDomain returns an error if next, a job's version after old, gains a domain that it cannot have, or if domains and ingress ports
+// would need the same port. Both can still come about on the two sides of a partition. Then package domains decides. An automatic
+// rollback is never refused, since nobody could be told.
+func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
+	if next.Removed || next.Rollback != nil {
+		return nil
+	}
+	if old == nil || old.Removed {
+		old = &record.Job{Removed: true}
+	}
+	if err := e.takesDomainPort(old, next); err != nil || len(next.Spec.Domains) == 0 {
+		return err
+	}
+	sameProject := old.Spec.Project() == next.Spec.Project()
+	for _, d := range next.Spec.Domains {
+		if d.Cert != "" && !old.Spec.HasCertificate(d.Cert) && e.Index.Secret(d.Cert) == nil {
+			return status.SecretNotFound(d.Cert)
+		}
+		if sameProject && old.Spec.HasDomain(d.Name) {
+			continue
+		}
+		if owner := e.otherProjectWith(d.Name, next); owner != nil {
+			return api.Errorf(api.DomainTaken, "job %s cannot have the domain %s: it belongs to project %s, whose job %s has it",
+				next.Spec.Name, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name).
+				WithHint(reason.TryOtherDomain, owner.Spec.Name)
+		}
+	}
+	if len(old.Spec.Domains) > 0 {
+		return nil
+	}
+	return e.allServeDomains(next, now)
+}
+
+// otherProjectWith returns the oldest job of another project than that of j with a domain of that name, or nil.
+func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job) {
+	project := func(j *record.Job) string { return cmp.Or(j.Spec.Project(), api.DefaultProject) }
+	for _, other := range e.Index.Jobs {
+		if !other.Removed && other.Spec.HasDomain(name) && other.Spec.Name != j.Spec.Name && project(other) != project(j) &&
+			(owner == nil || record.CompareAges(other, owner) < 0) {
+			owner = other
+		}
+	}
+	return owner
+}
+
+// takesDomainPort returns a PortTaken error if next would have port 80 or 443 for its domains and another job as an ingress port, or the
+// other way round.
+func (e *Editor) takesDomainPort(old, next *record.Job) error {
+	ingress := func(j *record.Job, port int) bool { return j.ShouldRun() && j.Spec.HasIngress(port) }
+	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
+		gainsDomain, gainsIngress := next.HasDomainPort(port) && !old.HasDomainPort(port), ingress(next, port) && !ingress(old, port)
+		if !gainsDomain && !gainsIngress {
+			continue
+		}
+		for _, other := range e.Index.SortedJobs() {
+			switch name := other.Spec.Name; {
+			case name == next.Spec.Name:
+			case gainsDomain && ingress(other, port):
+				return api.Errorf(api.PortTaken, "job %s cannot have a domain: that needs port %d of all nodes, which belongs to %s",
+					next.Spec.Name, port, name).WithHint(reason.TryFreePort, name)
+			case gainsIngress && other.HasDomainPort(port):
+				return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: they serve the domains of %s there",
+					next.Spec.Name, port, name).WithHint(reason.TryDomainInstead)
+			}
+		}
+	}
+	return nil
+}
+
+// allServeDomains returns an error that names a member whose release knows no domains, and so could not be in their DNS records.
+func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
+	w := e.World(now)
+	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
+		if n := w.Nodes[id]; n.Member && !n.Left && (n.Alive || n.Version != "") && !n.CanRead(api.FormatFour) {
+			return api.Errorf(api.NewerRelease, "job %s cannot have a domain, since node %s runs an earlier release of orch",
+				j.Spec.Name, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,306 @@
+package domains
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// The pauses keep a name within the limits of Let's Encrypt, which allows five failures an hour and five certificates a week.
+const (
+	// TryTime is the longest that one try may take.
+	TryTime = 2 * time.Minute
+
+	firstPause   = 15 * time.Minute // after the first failure; it doubles with each
+	longestPause = 6 * time.Hour
+	triesPerHour = 4
+	stepIn       = 30 * time.Second // how long each rank waits for the one before
+	longestRest  = 24 * time.Hour   // how long a new certificate is not due, whatever a clock or the authority says
+	maxError     = 600              // bytes
+)
+
+// A Name is what decides about the certificate of one site that has it from the authority.
+type Name struct {
+	Site
+	World *world.World
+	// Account names the ACME account that follows from this node's secret of the cluster.
+	Account string
+	// Unreadable says that the present certificate cannot be opened, as when it was sealed with a secret that the cluster has forgotten.
+	Unreadable bool
+}
+
+// Certificate returns the present certificate, which may have expired, or nil.
+func (n Name) Certificate() *record.Certificate { return n.World.Index.Certificate(n.Name) }
+
+// Authority returns the URL of the directory from which certificates are ordered.
+func Authority(w *world.World) string {
+	return cmp.Or(w.Index.DomainSettings.Authority, api.DefaultAuthority)
+}
+
+// IsPublic reports whether the authority is known to be on the internet, and so reaches no private address.
+func IsPublic(w *world.World) bool { return strings.Contains(Authority(w), ".letsencrypt.org/") }
+
+// exposure names the latest time at which a member was put out, or is "". That counts only once the cluster has its next secret, or the
+// member could open the new certificates too.
+func (n Name) exposure() string {
+	if exposed := n.World.Index.DomainSettings.Exposed; exposed != n.Account {
+		return exposed
+	}
+	return ""
+}
+
+// Exposed reports whether a member that was put out has the key of the present certificate.
+func (n Name) Exposed() bool {
+	c := n.Certificate()
+	return c != nil && n.exposure() != "" && c.Exposure != n.exposure()
+}
+
+// goal returns the Goal of the orders that count now.
+func (n Name) goal() string {
+	var present uint64
+	if c := n.Certificate(); c != nil {
+		present = c.Stamp.Major
+	}
+	s := n.World.Index.DomainSettings
+	return fmt.Sprintf("%d %x", present, world.FNV1a(world.FNVOffset, Authority(n.World)+" "+s.AuthorityRoot+" "+n.exposure()))
+}
+
+// Order returns a copy of the tries for the next certificate. It has none if the record is about an earlier one.
+func (n Name) Order() record.Order {
+	if o := n.World.Index.Orders[n.Name]; o != nil && !o.Removed && o.Goal == n.goal() {
+		return *o
+	}
+	return record.Order{Name: n.Name, Goal: n.goal()}
+}
+
+// dueAt returns from when on the name needs another certificate. That is the zero time if it does at once.
+func (n Name) dueAt() time.Time {
+	c := n.Certificate()
+	if c == nil || c.Authority != Authority(n.World) || n.Exposed() || n.Unreadable || n.Order().Asked {
+		return time.Time{}
+	}
+	if rested := c.OrderedAt.Add(min(longestRest, c.Lifetime()/3)); rested.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
+		return rested
+	}
+	return c.RenewAt
+}
+
+// NextTry returns when the next try is due. That is the zero time if it is at once.
+func (n Name) NextTry() time.Time {
+	o := n.Order()
+	next := o.Next
+	if o.By != "" && !n.World.Node(o.By).Alive || next.Sub(n.World.Now) > longestPause+record.ClockLimit { // by a clock that was ahead
+		next = time.Time{}
+	}
+	return slices.MaxFunc([]time.Time{n.dueAt(), next, allowedAt(o, n.World.Now)}, time.Time.Compare)
+}
+
+// allowedAt returns from when on the limits of the authority allow another try.
+func allowedAt(o record.Order, now time.Time) time.Time {
+	if len(o.Recent) == triesPerHour && !o.Recent[0].After(now) && o.Recent[0].Add(time.Hour).After(o.Hold) {
+		return o.Recent[0].Add(time.Hour)
+	}
+	return o.Hold
+}
+
+// IsDue reports whether some node should order a certificate now.
+func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
+
+// Turn returns how many nodes come before this one for the next try, or -1 if it takes no turn. Each try passes the turn on, since a
+// failure may be that of the node.
+func (n Name) Turn() int {
+	ranks := world.Ranks(record.CertificatePrefix+n.Name, api.FormatFour, n.World.Nodes)
+	at := slices.Index(ranks, n.World.Self)
+	if at < 0 || !n.World.Clock.Usable() {
+		return -1
+	}
+	return (at + len(ranks) - n.Order().Tries%len(ranks)) % len(ranks)
+}
+
+// MayBegin reports whether this node should order now, given since when it has seen that an order is due.
+func (n Name) MayBegin(dueSince time.Time) bool {
+	turn := n.Turn()
+	return n.IsDue() && turn >= 0 && n.World.Now.Sub(dueSince) >= time.Duration(turn)*stepIn
+}
+
+// isUrgent reports whether the present certificate is in the last sixth of its lifetime.
+func (n Name) isUrgent() bool {
+	c := n.Certificate()
+	return c != nil && c.NotAfter.Sub(n.World.Now) < c.Lifetime()/6
+}
+
+// stamped returns o as the next version of the name's record.
+func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
+	o.Stamp = by.First(uint64(n.World.Now.UnixMilli()))
+	if old := n.World.Index.Orders[n.Name]; old != nil {
+		o.Stamp.Major = max(o.Stamp.Major, old.Stamp.Major+1)
+	}
+	return &o
+}
+
+// Begin returns the record that this node begins a try.
+func (n Name) Begin(by record.Writer) *record.Order {
+	o, now := n.Order(), n.World.Now.UTC()
+	o.Recent = append(slices.Clone(o.Recent[max(0, len(o.Recent)-triesPerHour+1):]), now)
+	o.Tries, o.By, o.Next = o.Tries+1, n.World.Self, now.Add(TryTime)
+	return n.stamped(o, by)
+}
+
+// Abandon returns the record that the try of this node has ended without a result, as when its agent stops, or nil if it has none.
+func (n Name) Abandon(by record.Writer) *record.Order {
+	o := n.Order()
+	if o.By != n.World.Self {
+		return nil
+	}
+	o.By, o.Next = "", time.Time{}
+	return n.stamped(o, by)
+}
+
+// A Failure is how a try has ended without a certificate.
+type Failure struct {
+	Error string
+	Fault string    // why the name does not lead to the cluster, or ""
+	Hold  time.Time // before which the authority wants no try; may be zero
+}
+
+// maxHold is the longest wait that an authority can ask for.
+const maxHold = 7 * 24 * time.Hour
+
+// Fail returns the record that the try of this node has failed, or nil if another certificate has come meanwhile.
+func (n Name) Fail(f Failure, by record.Writer) *record.Order {
+	o, now := n.Order(), n.World.Now.UTC()
+	if o.Tries == 0 {
+		return nil
+	}
+	o.By, o.Error, o.Fault = "", reason.Cut(f.Error, maxError), reason.Cut(f.Fault, maxError)
+	o.Next, o.Hold = now.Add(min(firstPause<<min(o.Tries-1, 8), longestPause)), f.Hold.UTC()
+	if o.Hold.Sub(now) > maxHold {
+		o.Hold = now.Add(maxHold)
+	}
+	return n.stamped(o, by)
+}
+
+// Waits reports whether a try has failed, and the next one is not due yet.
+func (n Name) Waits() bool {
+	o := n.Order()
+	return n.Runs && o.Error != "" && o.By == "" && !n.IsDue()
+}
+
+// Checked returns the record of what a check of the name has found while it waits, or nil if that is known. When the name begins to lead
+// to the cluster, the pause ends.
+func (n Name) Checked(fault string, by record.Writer) *record.Order {
+	o := n.Order()
+	if fault = reason.Cut(fault, maxError); !n.Waits() || fault == o.Fault {
+		return nil
+	}
+	if o.Fault = fault; fault == "" {
+		o.Next = time.Time{}
+	}
+	return n.stamped(o, by)
+}
+
+// isFresh reports whether Let's Encrypt has issued the present certificate so recently that another one each time would exceed its limit.
+func (n Name) isFresh() bool {
+	c, now := n.Certificate(), n.World.Now
+	return c != nil && c.Authority == api.DefaultAuthority && now.Before(n.dueAt()) && now.Sub(c.OrderedAt).Abs() < 48*time.Hour
+}
+
+// Renew returns the record that a user wants a new certificate now, or nil if a try is under way.
+func (n Name) Renew(by record.Writer) (*record.Order, error) {
+	o := n.Order()
+	switch at := allowedAt(o, n.World.Now); {
+	case n.Source != api.SourceAuthority:
+		return nil, api.Errorf(api.Invalid, "orch orders no certificate for %s, whose source is %s", n.Name, n.Source)
+	case !n.Runs:
+		return nil, api.Errorf(api.Invalid, "no certificate is ordered for %s, since %s", n.Name, reason.New(reason.DomainStopped))
+	case o.By != "" && !n.IsDue():
+		return nil, nil
+	case at.After(n.World.Now):
+		return nil, api.Errorf(api.Invalid, "the limits of the authority allow no order for %s before %s", n.Name, timestamp(at)).
+			WithHint("orch tries again by itself")
+	case n.isFresh():
+		return nil, api.Errorf(api.Invalid, "%s has a good certificate of %s, and Let's Encrypt issues only five a week for a name",
+			n.Name, timestamp(n.Certificate().OrderedAt)).WithHint("it can be replaced when it is two days old")
+	}
+	o.Asked, o.Next, o.Error, o.Fault = true, time.Time{}, "", ""
+	return n.stamped(o, by), nil
+}
+
+// Issued returns the record of the certificate c, which has Sealed, its times, Issuer and Authority. It is due after two thirds of its
+// lifetime, until the authority names another time.
+func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate {
+	c.Name, c.Exposure, c.OrderedAt = n.Name, n.exposure(), n.World.Now.UTC()
+	c.RenewAt, c.Stamp = c.NotBefore.Add(c.Lifetime()/3*2), by.First(uint64(max(c.NotBefore.UnixMilli(), 1)))
+	if old := n.World.Index.Certificates[n.Name]; old != nil {
+		c.Stamp.Major = max(c.Stamp.Major, old.Stamp.Major+1)
+	}
+	return &c
+}
+
+// Advised returns the record of the certificate c after the authority has suggested a window for its renewal, or nil if the time that it
+// has lies in that. At is a random time in the window.
+func Advised(c *record.Certificate, start, end, at time.Time, by record.Writer) *record.Certificate {
+	if last := c.NotAfter.Add(-c.Lifetime() / 6); at.After(last) {
+		at, start = last, last
+	}
+	if !c.RenewAt.Before(start) && !c.RenewAt.After(end) {
+		return nil
+	}
+	next := *c
+	next.RenewAt, next.Stamp = at.UTC(), by.Next(c.Stamp)
+	return &next
+}
+
+// Unused returns the tombstones of the records about names that no job has, once their certificates have expired. Only one node
+// returns any.
+func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record, err error) {
+	if ranks := world.Ranks(record.CertificatePrefix, api.FormatFour, w.Nodes); len(ranks) == 0 || ranks[0] != w.Self ||
+		w.Clock != world.ClockRight && len(ranks) > 1 || len(w.Index.Unreadable) > 0 {
+		return nil, nil
+	}
+	unused := func(name string) bool {
+		_, has := Find(sites, name)
+		c := w.Index.Certificate(name)
+		return !has && (c == nil || c.NotAfter.Before(w.Now))
+	}
+	add := func(r gossip.Record, failed error) { out, err = append(out, r), cmp.Or(err, failed) }
+	for name, c := range w.Index.Certificates {
+		if !c.Removed && unused(name) {
+			add((&record.Certificate{Name: name, Removed: true, Stamp: by.Removal(c.Stamp)}).Record(w.Now))
+		}
+	}
+	for name, o := range w.Index.Orders {
+		written := time.UnixMilli(int64(o.Stamp.Major)) // a job that is made anew must not get around the limits
+		if !o.Removed && unused(name) && w.Now.Sub(written) > longestPause && w.Now.After(o.Hold) {
+			add((&record.Order{Name: name, Removed: true, Stamp: by.Removal(o.Stamp)}).Record(w.Now))
+		}
+	}
+	return out, err
+}
+
+// Find returns the site of that name among sites, which are sorted.
+func Find(sites []Site, name string) (Site, bool) {
+	at, found := slices.BinarySearchFunc(sites, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
+	if !found {
+		return Site{}, false
+	}
+	return sites[at], true
+}
+
+// Settings returns the record of the settings after edit has changed a copy of them.
+func Settings(w *world.World, edit func(*record.DomainSettings), by record.Writer) *record.DomainSettings {
+	s := w.Index.DomainSettings
+	edit(&s)
+	s.ClusterRoot, s.Stamp = "", by.First(max(uint64(w.Now.UnixMilli()), s.Stamp.Major+1))
+	return &s
+}
+
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,156 @@
+// Package domains decides which job gets the requests for a name, and when which node orders its certificate. It does no I/O and reads
+// no clock.
+//
+// # Names
+//
+// A name belongs to the project of its oldest job, also while that is stopped. Of the jobs of that project, the oldest that runs gets a
+// path, and decides on TLS. So a name or path passes from one job to the next without a gap, in whichever order the two are written.
+//
+// # Certificates without a lock
+//
+// The key of the ACME account follows from the cluster's secret, so any node answers any challenge. The nodes take turns to order, by
+// rank, and store a [record.Order] before each try. In a partition both sides may order, and both certificates are good.
+package domains
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// A Site is one name with the jobs that serve it.
+type Site struct {
+	Name    string
+	Project string
+	Source  api.CertificateSource
+	Secret  string    // with the certificate, if that is the source
+	Routes  []Route   // by path
+	Runs    bool      // one of its jobs should run
+	Since   time.Time // when one of its jobs was last changed
+	// Notes say why other jobs with this name do not get what they ask for.
+	Notes []*reason.Reason
+}
+
+// A Route leads a path of a site to a job.
+type Route struct {
+	api.DomainRoute
+	Runs bool // the job should run
+}
+
+// Sites lists the sites of the cluster by name.
+func Sites(w *world.World) []Site {
+	var jobs []*record.Job
+	for _, j := range w.Index.Jobs {
+		if len(j.Spec.Domains) > 0 && !j.Removed {
+			jobs = append(jobs, j)
+		}
+	}
+	slices.SortFunc(jobs, record.CompareAges)
+	owners := map[string]*record.Job{}
+	for _, j := range jobs {
+		for _, d := range j.Spec.Domains {
+			owners[d.Name] = cmp.Or(owners[d.Name], j)
+		}
+	}
+	sites := map[string]*Site{}
+	for _, running := range []bool{true, false} {
+		for _, j := range jobs {
+			for _, d := range j.Spec.Domains {
+				if j.ShouldRun() != running {
+					break
+				}
+				if sites[d.Name] == nil {
+					sites[d.Name] = &Site{Name: d.Name, Project: owners[d.Name].Spec.Project()}
+				}
+				sites[d.Name].add(j, d, owners[d.Name])
+			}
+		}
+	}
+	out := make([]Site, 0, len(sites))
+	for _, name := range slices.Sorted(maps.Keys(sites)) {
+		slices.SortFunc(sites[name].Routes, func(a, b Route) int { return cmp.Compare(a.Domain.Path, b.Domain.Path) })
+		out = append(out, *sites[name])
+	}
+	return out
+}
+
+// add gives s the domain d of j, unless a job that was added before has its path. Owner is the oldest job with the name.
+func (s *Site) add(j *record.Job, d api.Domain, owner *record.Job) {
+	note := func(r *reason.Reason) {
+		if j.ShouldRun() {
+			s.Notes = append(s.Notes, r)
+		}
+	}
+	if cmp.Or(j.Spec.Project(), api.DefaultProject) != cmp.Or(s.Project, api.DefaultProject) {
+		note(reason.New(reason.RouteForeign, j.Spec.Name, owner.Spec.Name))
+		return
+	}
+	if at := slices.IndexFunc(s.Routes, func(r Route) bool { return r.Domain.Path == d.Path }); at >= 0 {
+		note(reason.New(reason.RouteShadowed, j.Spec.Name, d.Name+d.Path, s.Routes[at].Job))
+		return
+	}
+	if len(s.Routes) == 0 {
+		s.Source, s.Secret, s.Runs = d.Source(), d.Cert, j.ShouldRun()
+	} else if s.Source != d.Source() || s.Secret != d.Cert {
+		note(reason.New(reason.RouteOtherTLS, j.Spec.Name, s.Routes[0].Job))
+	}
+	if j.UpdatedAt.After(s.Since) {
+		s.Since = j.UpdatedAt
+	}
+	s.Routes = append(s.Routes, Route{api.DomainRoute{Job: j.Spec.Name, Domain: d}, j.ShouldRun()})
+}
+
+// Ports returns the ports that all nodes open for the sites, each with one of the jobs that need it.
+func Ports(sites []Site) map[int]string {
+	ports := map[int]string{}
+	for _, s := range sites {
+		for _, r := range s.Routes {
+			if !r.Runs {
+				continue
+			}
+			if ports[api.HTTPPort] = cmp.Or(ports[api.HTTPPort], r.Job); s.Source != api.SourceNone {
+				ports[api.HTTPSPort] = cmp.Or(ports[api.HTTPSPort], r.Job)
+			}
+		}
+	}
+	return ports
+}
+
+// Target returns the port on which the task t takes the requests of d, or 0 if it takes none.
+func Target(d api.Domain, t api.ServiceTask) int {
+	switch want := cmp.Or(d.Port, api.HTTPPort); {
+	case !t.Ready || len(t.Ports) == 0:
+		return 0
+	case slices.Contains(t.Ports, want):
+		return want
+	case d.Port == 0:
+		return slices.Min(t.Ports)
+	}
+	return 0
+}
+
+// Targets returns the domain by which requests of the route r find the port of each task: that of r, and during an update that has
+// changed the port also the one before, on which the old tasks listen.
+func Targets(w *world.World, r Route) []api.Domain {
+	out := []api.Domain{r.Domain}
+	j := w.Index.Jobs[r.Job]
+	if j.Previous == nil || j.Previous.Template == j.Hash {
+		return out
+	}
+	at := slices.IndexFunc(j.Previous.Domains, func(d api.Domain) bool { return d.Name == r.Domain.Name && d.Path == r.Domain.Path })
+	if at < 0 || j.Previous.Domains[at].Port == r.Domain.Port {
+		return out
+	}
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a != nil && (a.Hash != j.Hash || a.Earlier != nil && a.Earlier.Hash != j.Hash) {
+			return append(out, j.Previous.Domains[at])
+		}
+	}
+	return out
+}

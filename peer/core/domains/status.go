@@ -1,0 +1,114 @@
+package domains
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// ownWarning is how long before its end a certificate in a secret needs attention, unless a sixth of its lifetime is less.
+const ownWarning = 14 * 24 * time.Hour
+
+// Own is what a node has found in the secret with the certificate of a site.
+type Own struct {
+	NotBefore, NotAfter time.Time
+	Issuer              string
+	Fault               string // why it cannot be used for the site, or ""
+}
+
+// Status returns the site of n as users see it, with only what is wrong with its certificate as the reason. Own counts if a secret is
+// the source.
+func (n Name) Status(own Own) api.DomainStatus {
+	s := api.DomainStatus{Name: n.Name, Project: n.Project, Source: n.Source, State: api.DomainReady}
+	for _, r := range n.Routes {
+		s.Routes = append(s.Routes, r.DomainRoute)
+	}
+	switch n.Source {
+	case api.SourceAuthority:
+		n.describeOrdered(&s)
+	case api.SourceSecret:
+		n.describeOwn(&s, own)
+	}
+	if !n.Runs {
+		s.State, s.Order, s.OrderAt, s.Reason = api.DomainIdle, "", nil, reason.New(reason.DomainStopped).String()
+	}
+	return s
+}
+
+func (n Name) describeOwn(s *api.DomainStatus, own Own) {
+	s.Issuer, s.ExpiresAt = own.Issuer, record.TimeOrNil(own.NotAfter)
+	switch left := own.NotAfter.Sub(n.World.Now); {
+	case own.Fault != "":
+		s.State, s.Reason = api.DomainUncertified, reason.New(reason.OwnUnusable, n.Secret, own.Fault).String()
+	case left <= 0:
+		s.State, s.Reason = api.DomainUncertified, reason.New(reason.OwnEnded, n.Secret, timestamp(own.NotAfter)).String()
+	case left < min(ownWarning, own.NotAfter.Sub(own.NotBefore)/6):
+		s.State, s.Reason = api.DomainExpiring, reason.New(reason.OwnEnds, n.Secret, timestamp(own.NotAfter)).String()
+	}
+}
+
+func (n Name) describeOrdered(s *api.DomainStatus) {
+	c, o, now := n.Certificate(), n.Order(), n.World.Now
+	switch s.OrderAt = record.TimeOrNil(n.NextTry()); {
+	case n.IsDue() || o.By != "":
+		s.Order, s.OrderAt = api.OrderPending, nil
+	case o.Error != "":
+		s.Order = api.OrderFailed
+	}
+	if c != nil {
+		s.Issuer, s.ExpiresAt = c.Issuer, record.TimeOrNil(c.NotAfter)
+	}
+	why := n.whyNoNext(o)
+	switch valid := c != nil && now.Before(c.NotAfter) && !n.Unreadable; {
+	case !valid:
+		if s.State = api.DomainUncertified; o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
+			s.State = api.DomainOrdering
+		}
+		if s.Reason = why; c != nil && !n.Unreadable {
+			s.Reason = reason.Join(reason.New(reason.HasExpired, timestamp(c.NotAfter)).String(), why)
+		}
+	case now.Before(n.dueAt()):
+	case o.Error != "" && now.Sub(n.dueAt()) > c.Lifetime()/90, n.isUrgent() && now.Sub(n.Since).Abs() >= TryTime:
+		s.State, s.Reason = api.DomainExpiring, reason.Join(why, reason.New(reason.CertificateEnd, timestamp(c.NotAfter)).String())
+	case o.Error != "" || o.By != "" || o.Asked:
+		s.Reason = why
+	}
+}
+
+// whyNoNext says how the order o stands. What a person can mend comes first.
+func (n Name) whyNoNext(o record.Order) string {
+	switch {
+	case o.Error == "" && o.By == "":
+		return reason.New(reason.NotOrderedYet).String()
+	case o.Error == "":
+		return reason.New(reason.OrderUnderWay, n.World.NameOf(o.By)).String()
+	}
+	why := reason.Join(o.Fault, reason.New(reason.OrderFailed, o.Error).String())
+	if o.Hold.After(n.World.Now) {
+		return reason.Join(reason.New(reason.OrderLimited, timestamp(o.Hold)).String(), why)
+	}
+	return why
+}
+
+// WhyUnserved says what else than its certificate keeps requests for a site from their tasks, or returns "". Services has those of the
+// cluster by job.
+func WhyUnserved(s Site, services map[string]api.NamedService) string {
+	var all []string
+	for _, note := range s.Notes {
+		all = append(all, note.String())
+	}
+	for _, r := range s.Routes {
+		service := services[r.Job]
+		switch {
+		case !s.Runs || r.Domain.Redirect != "" || slices.ContainsFunc(service.Tasks, func(t api.ServiceTask) bool { return Target(r.Domain, t) != 0 }):
+		case len(service.Ports) > 0:
+			all = append(all, reason.New(reason.RouteDeaf, r.Job, r.Domain.Port, service.Ports).String())
+		default:
+			all = append(all, reason.New(reason.RouteUnready, r.Job, service.Reason).String())
+		}
+	}
+	return reason.Join(slices.Compact(all)...)
+}

@@ -1,0 +1,124 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// The keys of the records about domains. Nodes of earlier releases pass them on.
+const (
+	CertificatePrefix = "c/"
+	OrderPrefix       = "o/"
+	DomainSettingsKey = "domains"
+)
+
+// Certificate is the record of the certificate that an authority has issued for a name. It outlives the jobs of the name until it
+// expires, since authorities limit how often they issue one. It is never changed in place.
+type Certificate struct {
+	// Sealed has chain and key in PEM, and the key of the account that ordered them. It is sealed as the value of a secret with the name
+	// [CertificateSeal] is.
+	Sealed    []byte    `json:"sealed,omitempty"`
+	NotBefore time.Time `json:"not_before,omitzero"`
+	NotAfter  time.Time `json:"not_after,omitzero"`
+	Issuer    string    `json:"issuer,omitempty"`
+	Authority string    `json:"authority,omitempty"` // the URL of its directory
+	Exposure  string    `json:"exposure,omitempty"`  // the DomainSettings.Exposed after which it was ordered
+	OrderedAt time.Time `json:"ordered_at,omitzero"` // by the clock of the node that ordered it
+	RenewAt   time.Time `json:"renew_at,omitzero"`
+
+	Name    string       `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // Major is NotBefore in Unix ms, and above that of the certificate before. Lifetimes may shrink
+	Removed bool         `json:"-"`
+}
+
+// CertificateSeal returns the name under which the certificate of a domain is sealed. No secret can have that name.
+func CertificateSeal(name string) string { return "certificate@" + name }
+
+// Lifetime returns for how long c is valid in all.
+func (c *Certificate) Lifetime() time.Duration { return c.NotAfter.Sub(c.NotBefore) }
+
+// Record encodes the certificate for the table.
+func (c *Certificate) Record(now time.Time) (gossip.Record, error) {
+	return Encode(CertificatePrefix+c.Name, c, c.Stamp, c.Removed, now)
+}
+
+// DecodeCertificate decodes the record of a certificate.
+func DecodeCertificate(r gossip.Record) (*Certificate, error) {
+	c, name, err := decode[Certificate](r, domainAfter(CertificatePrefix))
+	if err == nil {
+		c.Name, c.Stamp, c.Removed = name, r.Stamp, r.Removed
+	}
+	return c, err
+}
+
+// Order is the record of the tries to get the next certificate of a name. A node stores it before each try, so that neither a restart
+// nor another node repeats that. It is never changed in place.
+type Order struct {
+	// Goal says which certificate is to be replaced, and by which authority. The record counts only while that is so.
+	Goal   string      `json:"goal,omitempty"`
+	Tries  int         `json:"tries,omitempty"`
+	Recent []time.Time `json:"recent,omitempty"` // when the latest tries began, oldest first
+	By     api.NodeID  `json:"by,omitempty"`     // the node whose try is under way, or ""
+	Next   time.Time   `json:"next,omitzero"`    // no try begins before, unless By has died
+	Hold   time.Time   `json:"hold,omitzero"`    // the authority wants no try before
+	Asked  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
+	Error  string      `json:"error,omitempty"`  // why the last try that has ended failed
+	Fault  string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
+
+	Name    string       `json:"-"`
+	Stamp   gossip.Stamp `json:"-"`
+	Removed bool         `json:"-"`
+}
+
+// Record encodes the order for the table.
+func (o *Order) Record(now time.Time) (gossip.Record, error) {
+	return Encode(OrderPrefix+o.Name, o, o.Stamp, o.Removed, now)
+}
+
+// DecodeOrder decodes the record of an order.
+func DecodeOrder(r gossip.Record) (*Order, error) {
+	o, name, err := decode[Order](r, domainAfter(OrderPrefix))
+	if err == nil {
+		o.Name, o.Stamp, o.Removed = name, r.Stamp, r.Removed
+	}
+	return o, err
+}
+
+// domainAfter returns a parser of keys that have the name of a domain after prefix.
+func domainAfter(prefix string) func(string) (string, error) {
+	return func(key string) (string, error) {
+		name, ok := strings.CutPrefix(key, prefix)
+		if !ok || !api.ValidDomainName(name) {
+			return "", fmt.Errorf("%.80q does not name a domain", key)
+		}
+		return name, nil
+	}
+}
+
+// DomainSettings is the record of the settings of all domains. It is never changed in place.
+type DomainSettings struct {
+	api.DomainSettings
+	// Exposed names the ACME account that the cluster had when a member was last put out, which may still have the keys of all
+	// certificates. Once the cluster has another secret, and so another account, they are replaced and revoked.
+	Exposed string `json:"exposed,omitempty"`
+
+	Stamp gossip.Stamp `json:"-"`
+}
+
+// Record encodes the settings for the table.
+func (s *DomainSettings) Record(now time.Time) (gossip.Record, error) {
+	return Encode(DomainSettingsKey, s, s.Stamp, false, now)
+}
+
+// DecodeDomainSettings decodes the record of the settings of all domains.
+func DecodeDomainSettings(r gossip.Record) (*DomainSettings, error) {
+	s, _, err := decode[DomainSettings](r, func(key string) (string, error) { return key, nil })
+	if err == nil {
+		s.Stamp = r.Stamp
+	}
+	return s, err
+}

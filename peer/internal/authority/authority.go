@@ -1,0 +1,292 @@
+// Package authority talks to a certificate authority by ACME (RFC 8555), with the challenge HTTP-01. It keeps no state: the answer to a
+// challenge follows from its token and the key of the account, so any node gives it.
+package authority
+
+import (
+	"context"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+)
+
+const (
+	requestTime = 30 * time.Second // for one request to the authority
+	maxResponse = 1 << 20          // bytes
+)
+
+// An Account is the cluster's account with any authority.
+type Account struct {
+	key        *ecdsa.PrivateKey
+	Thumbprint string // names the key, and is not secret
+}
+
+// NewAccount returns the account with that key.
+func NewAccount(key *ecdsa.PrivateKey) (Account, error) {
+	thumbprint, err := (&acme.Account{PrivateKey: key}).Thumbprint()
+	return Account{key, thumbprint}, err
+}
+
+const challengePath = "/.well-known/acme-challenge/"
+
+// Answer returns the answer to the challenge at a path, or false if that is none. The answer repeats the token, which is why that may
+// have only the characters of base64url.
+func (a Account) Answer(path string) (answer string, ok bool) {
+	token, ok := strings.CutPrefix(path, challengePath)
+	if !ok || len(token) < 22 || len(token) > 128 || strings.ContainsFunc(token, func(c rune) bool {
+		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_'
+	}) {
+		return "", false
+	}
+	return token + "." + a.Thumbprint, true
+}
+
+// A Bundle is a certificate with all that is needed to serve, replace and revoke it.
+type Bundle struct {
+	tls.Certificate
+	PEM []byte // chain and key, and the key of the account that has ordered them
+}
+
+// accountBlock is the type of the PEM block with the key of an account. Package tls skips it.
+const accountBlock = "ACME ACCOUNT"
+
+// ParseBundle parses chain and key in PEM, in any order.
+func ParseBundle(text []byte) (*Bundle, error) {
+	c, err := tls.X509KeyPair(text, text)
+	if err != nil {
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "tls: "))
+	}
+	return &Bundle{c, text}, nil
+}
+
+// account returns the key of the account that has ordered b, or nil.
+func (b *Bundle) account() *ecdsa.PrivateKey {
+	for block, rest := pem.Decode(b.PEM); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == accountBlock {
+			key, _ := x509.ParseECPrivateKey(block.Bytes) // it is nil after an error
+			return key
+		}
+	}
+	return nil
+}
+
+// A Client asks one authority. It is safe for concurrent use.
+type Client struct {
+	account   Account
+	acme      *acme.Client
+	transport *transport
+}
+
+// NewClient returns a client of the authority with that directory. Roots, if not empty, has the only certificates in PEM by which it
+// checks the server.
+func NewClient(a Account, directory, roots, version string) *Client {
+	base := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 5 * time.Second}
+	if roots != "" {
+		base.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+		base.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(roots))
+	}
+	t := &transport{base: base}
+	return &Client{a, &acme.Client{
+		Directory: directory, UserAgent: "orch/" + version, HTTPClient: &http.Client{Transport: t, Timeout: requestTime},
+	}, t}
+}
+
+// transport limits the size of responses, and notes when the authority asks for a pause, which package acme does not pass on.
+type transport struct {
+	base http.RoundTripper
+	hold atomic.Int64 // in Unix seconds
+}
+
+func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.base.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode == http.StatusServiceUnavailable {
+		if at := retryAfter(resp.Header.Get("Retry-After"), time.Now()); !at.IsZero() {
+			t.hold.Store(at.Unix())
+		}
+	}
+	resp.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.LimitReader(resp.Body, maxResponse), resp.Body}
+	return resp, nil
+}
+
+// retryAfter returns the time that the header Retry-After names, or the zero time.
+func retryAfter(header string, now time.Time) time.Time {
+	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil {
+		return now.Add(time.Duration(seconds) * time.Second)
+	}
+	at, _ := http.ParseTime(header) // it is zero after an error
+	return at
+}
+
+// Hold returns the time before which the authority has asked this client for no more requests, or the zero time.
+func (c *Client) Hold() time.Time {
+	if at := c.transport.hold.Load(); at != 0 {
+		return time.Unix(at, 0)
+	}
+	return time.Time{}
+}
+
+// Order gets a certificate for a name, with a new key, and agrees to the terms of the authority. Replaces is the certificate that it
+// renews, or nil: authorities exempt such an order from their limits.
+func (c *Client) Order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
+	b, err := c.order(ctx, name, replaces)
+	var problem acme.Problem
+	if errors.As(err, &problem) {
+		return nil, fmt.Errorf("the authority says: %s (%s)", problem.Detail, strings.TrimPrefix(problem.Type, acme.ProblemTypeNamespace))
+	}
+	return b, err
+}
+
+func (c *Client) order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
+	account, err := c.acme.NewAccount(ctx, acme.Account{PrivateKey: c.account.key, TermsOfServiceAgreed: true})
+	if err != nil {
+		return nil, fmt.Errorf("reach the authority: %w", err)
+	}
+	order, err := c.newOrder(ctx, account, name, replaces)
+	if err != nil {
+		return nil, err
+	}
+	for _, url := range order.Authorizations {
+		if err := c.authorize(ctx, account, url); err != nil {
+			return nil, err
+		}
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{name}}, key)
+	if err != nil {
+		return nil, err
+	}
+	if order, err = c.acme.FinalizeOrder(ctx, account, order, request); err != nil {
+		return nil, err
+	}
+	chains, err := c.acme.GetCertificateChain(ctx, account, order.Certificate)
+	if err != nil {
+		return nil, err
+	}
+	return c.bundle(name, chains[0].ChainPEM, key)
+}
+
+// newOrder begins an order. It names the certificate that it replaces only if this account has ordered that, and leaves it out again if
+// the authority does not know it or has replaced it already: the node with the replacement may have died before it could store it.
+func (c *Client) newOrder(ctx context.Context, account acme.Account, name string, replaces *Bundle) (acme.Order, error) {
+	fresh := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: name}}}
+	if replaces != nil && replaces.account() != nil && replaces.account().Equal(c.account.key) {
+		renewal := fresh
+		renewal.Replaces, _ = acme.ARIUniqueIdentifier(replaces.Leaf) // it is "" after an error
+		order, err := c.acme.NewOrder(ctx, account, renewal)
+		var problem acme.Problem
+		if !errors.As(err, &problem) || problem.Type == acme.ProblemTypeRateLimited {
+			return order, err
+		}
+	}
+	return c.acme.NewOrder(ctx, account, fresh)
+}
+
+// authorize has the authority check the challenge of the authorization at url, unless that is valid still.
+func (c *Client) authorize(ctx context.Context, account acme.Account, url string) error {
+	a, err := c.acme.GetAuthorization(ctx, account, url)
+	if err != nil || a.Status == acme.StatusValid {
+		return err
+	}
+	at := slices.IndexFunc(a.Challenges, func(c acme.Challenge) bool { return c.Type == acme.ChallengeTypeHTTP01 })
+	if at < 0 {
+		return errors.New("the authority does not offer the challenge HTTP-01")
+	}
+	if a.Challenges[at].Status == acme.StatusPending {
+		if _, err := c.acme.InitiateChallenge(ctx, account, a.Challenges[at]); err != nil {
+			return err
+		}
+	}
+	_, err = c.acme.PollAuthorization(ctx, account, a)
+	return err
+}
+
+// bundle returns the chain that the authority has sent, with its key, after checking that it is one for the name.
+func (c *Client) bundle(name string, chain []byte, key *ecdsa.PrivateKey) (*Bundle, error) {
+	text := append(slices.Clone(chain), '\n')
+	for _, k := range []struct {
+		block string
+		key   *ecdsa.PrivateKey
+	}{{"EC PRIVATE KEY", key}, {accountBlock, c.account.key}} {
+		der, err := x509.MarshalECPrivateKey(k.key)
+		if err != nil {
+			return nil, err
+		}
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: k.block, Bytes: der})...)
+	}
+	b, err := ParseBundle(text)
+	if err == nil {
+		err = b.Leaf.VerifyHostname(name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the authority has sent a certificate that cannot be used: %w", err)
+	}
+	return b, nil
+}
+
+// Advice is when the authority wants a certificate to be renewed (RFC 9773).
+type Advice struct {
+	Start, End time.Time
+	At         time.Time // a random time between them
+	AskAt      time.Time // when to ask again; may be zero
+}
+
+// Advice asks when b should be renewed. It fails if the authority does not say.
+func (c *Client) Advice(ctx context.Context, b *Bundle) (Advice, error) {
+	info, err := c.acme.GetRenewalInfo(ctx, b.Leaf)
+	a := Advice{Start: info.SuggestedWindow.Start, End: info.SuggestedWindow.End, At: info.SelectedTime}
+	if info.RetryAfter != nil {
+		a.AskAt = *info.RetryAfter
+	}
+	return a, err
+}
+
+// Revoke revokes a certificate whose key somebody else has. It also closes the account that has ordered it, unless that is this client's:
+// with its key, anybody could order more while its authorizations last.
+func (c *Client) Revoke(ctx context.Context, b *Bundle) error {
+	key, ok := b.PrivateKey.(crypto.Signer)
+	if !ok {
+		return errors.New("its key cannot sign")
+	}
+	err := unless(c.acme.RevokeCertificate(ctx, acme.Account{}, b.Leaf, key, acme.ReasonKeyCompromise), acme.ProblemTypeAlreadyRevoked)
+	if b.account() == nil || b.account().Equal(c.account.key) {
+		return err
+	}
+	account, failed := c.acme.GetAccount(ctx, acme.Account{PrivateKey: b.account()})
+	if failed == nil {
+		account.Status = acme.StatusDeactivated
+		_, failed = c.acme.UpdateAccount(ctx, account)
+	}
+	return errors.Join(err, unless(failed, acme.ProblemTypeUnauthorized)) // it was closed for another name
+}
+
+// unless returns err, or nil if it is a problem of that type.
+func unless(err error, kind string) error {
+	var problem acme.Problem
+	if errors.As(err, &problem) && problem.Type == kind {
+		return nil
+	}
+	return err
+}

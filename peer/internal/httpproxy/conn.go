@@ -1,0 +1,159 @@
+package httpproxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// A listener gives an http.Server the connections that somebody else has accepted.
+type listener struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+
+	mu    sync.Mutex
+	fresh map[net.Conn]time.Time // those that have not begun a request yet, and when they came
+}
+
+func newListener() *listener {
+	return &listener{conns: make(chan net.Conn), closed: make(chan struct{}), fresh: map[net.Conn]time.Time{}}
+}
+
+// hand passes c to Accept, or closes it if the listener is closed.
+func (l *listener) hand(c net.Conn) {
+	l.mu.Lock()
+	l.fresh[c] = time.Now()
+	l.mu.Unlock()
+	select {
+	case l.conns <- c:
+	case <-l.closed:
+		_ = c.Close()
+	}
+}
+
+// noteState is the ConnState of the server.
+func (l *listener) noteState(c net.Conn, state http.ConnState) {
+	if state != http.StateNew {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.fresh, c)
+	}
+}
+
+// firstRequestTime is how long a shutdown waits for the first request of a connection.
+const firstRequestTime = time.Second
+
+// awaitFirstRequests waits until the connections that have just come have begun a request. A server that shuts down would close them,
+// and clients do not repeat the first request of a connection.
+func (l *listener) awaitFirstRequests(ctx context.Context) {
+	for ctx.Err() == nil {
+		l.mu.Lock()
+		waits := false
+		for _, came := range l.fresh {
+			waits = waits || time.Since(came) < firstRequestTime
+		}
+		l.mu.Unlock()
+		if !waits {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.conns:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+func (l *listener) Addr() net.Addr { return &net.TCPAddr{} }
+
+// A clientConn is the connection of a client. It ends when the client takes nothing for stallTime.
+type clientConn struct {
+	net.Conn
+	end func() // gives back its place in the limit
+}
+
+// newClientConn returns a connection that is closed when ctx ends. It calls end once.
+func newClientConn(ctx context.Context, c net.Conn, end func()) *clientConn {
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	return &clientConn{c, sync.OnceFunc(func() { stop(); end() })}
+}
+
+func (c *clientConn) Write(p []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(stallTime)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *clientConn) Close() error {
+	c.end()
+	return c.Conn.Close()
+}
+
+func (c *clientConn) CloseWrite() error { return closeWrite(c.Conn) }
+
+// A body is that of a client's request. It stays open when a transport closes it, so that another task can get it after a failed dial.
+type body struct {
+	io.ReadCloser
+	control  *http.ResponseController
+	patient  bool        // the client may pause for any time, as in a stream of gRPC
+	begun    atomic.Bool // some of it may have been sent
+	finished atomic.Bool // the handler has returned
+
+	mu    sync.Mutex // guards ended, and is held while control is used
+	ended bool       // all was read, or the handler has returned
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	if b.finished.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	b.begun.Store(true)
+	if !b.patient {
+		b.setDeadline(time.Now().Add(stallTime), false)
+	}
+	n, err := b.ReadCloser.Read(p)
+	if err == nil || errors.Is(err, io.EOF) { // the task may take any time for what it has got
+		b.setDeadline(time.Time{}, err != nil)
+	} else {
+		b.setDeadline(time.Now(), true)
+	}
+	return n, err
+}
+
+func (b *body) Close() error { return nil }
+
+// finish bounds the time for which the server waits for the rest of the body, once the request is answered.
+func (b *body) finish() {
+	b.finished.Store(true)
+	b.setDeadline(time.Now().Add(headerTime), true)
+}
+
+// setDeadline sets the deadline for reading, unless an earlier call was the last.
+func (b *body) setDeadline(t time.Time, last bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.ended {
+		_ = b.control.SetReadDeadline(t) // it fails only if the client has gone
+	}
+	b.ended = b.ended || last
+}

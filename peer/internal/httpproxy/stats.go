@@ -1,0 +1,46 @@
+package httpproxy
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// Buckets are the upper bounds of Requests.Within, in seconds.
+var Buckets = [...]float64{.005, .025, .1, .5, 2.5, 10}
+
+// Requests counts those that this node has passed on for one job.
+type Requests struct {
+	ByClass [5]uint64            // by the first digit of the status, from 1 on
+	Within  [len(Buckets)]uint64 // how many answers have begun within each of Buckets
+	Seconds float64              // until the answers began, in all
+}
+
+type counter struct {
+	mu sync.Mutex
+	Requests
+}
+
+func (c *counter) add(status int, took time.Duration) {
+	first, _ := slices.BinarySearch(Buckets[:], took.Seconds())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ByClass[min(max(status/100, 1), 5)-1]++
+	c.Seconds += took.Seconds()
+	for i := first; i < len(Buckets); i++ {
+		c.Within[i]++
+	}
+}
+
+// Stats returns the requests for each job that has a domain.
+func (p *Proxy) Stats() map[string]Requests {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	out := make(map[string]Requests, len(p.counters))
+	for job, c := range p.counters {
+		c.mu.Lock()
+		out[job] = c.Requests
+		c.mu.Unlock()
+	}
+	return out
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/coder/websocket"
+)
+
+// page opens a WebSocket, and puts its answer into the title.
+const page = `<!doctype html><title>waiting</title><script>
+const socket = new WebSocket(location.origin.replace("http", "ws") + "/socket");
+socket.onopen = () => socket.send("hello");
+socket.onmessage = event => document.title = "got " + event.data;
+</script>`
+
+// site serves HTTP on a port as a web application does: on SIGTERM it answers the requests that it has, and ends.
+func site(port string) error {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		pause, _ := time.ParseDuration(r.FormValue("wait")) // without one, it answers at once
+		<-time.After(pause)
+		w.Header().Set("Content-Type", "text/plain")
+		fmt.Fprintln(w, os.Getenv("ORCH_TASK"), r.Header.Get("X-Real-Ip"), r.Header.Get("X-Forwarded-Proto"))
+	})
+	mux.HandleFunc("/page", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
+	mux.HandleFunc("/socket", func(w http.ResponseWriter, r *http.Request) {
+		c, err := websocket.Accept(w, r, nil)
+		for err == nil {
+			var text []byte
+			if _, text, err = c.Read(r.Context()); err == nil {
+				err = c.Write(r.Context(), websocket.MessageText, text)
+			}
+		}
+	})
+	server, failed := &http.Server{Addr: ":" + port, Handler: mux, ReadHeaderTimeout: time.Minute}, make(chan error, 1)
+	asked, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	go func() { failed <- server.ListenAndServe() }()
+	select {
+	case err := <-failed:
+		return err
+	case <-asked.Done():
+		return server.Shutdown(context.Background())
+	}
+}

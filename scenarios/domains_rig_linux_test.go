@@ -1,0 +1,202 @@
+package scenarios_test
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+)
+
+var pebbleBinary = sync.OnceValues(func() (string, error) { return build("pebble", "./internal/pebble") })
+
+// outsideAddress is that of the machine with the authority, the DNS server and the clients.
+const outsideAddress = "203.0.113.99"
+
+// An internet is three machines that form a cluster, and one outside with a certificate authority, a DNS server and clients.
+type internet struct {
+	t        *testing.T
+	machines []*machine
+	outside  *machine
+	dir      string // with the files of the authority
+	roots    *x509.CertPool
+}
+
+// newInternet returns an internet whose authority issues certificates with that lifetime.
+func newInternet(ctx context.Context, t *testing.T, lifetime time.Duration) *internet {
+	t.Helper()
+	pebble, err := pebbleBinary()
+	must(t, err)
+	network := newNetwork(t)
+	n := &internet{t: t, outside: network.machine("outside", outsideAddress+"/24"), dir: t.TempDir(), roots: x509.NewCertPool()}
+	n.outside.Stop() // it needs no engine
+	n.outside.begin(ctx, fmt.Sprint(pebble, " ", outsideAddress, " ", n.dir, " ", lifetime))
+	for i, name := range []string{"a", "b", "c"} {
+		m := network.machine(name, fmt.Sprintf("203.0.113.%d/24", i+1))
+		haveImage(t, m.Host(), "tiny:1")
+		m.must("echo nameserver " + outsideAddress + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
+		if n.machines = append(n.machines, m); i == 0 {
+			m.agent(ctx, "orch start")
+		} else {
+			m.agent(ctx, "orch join 203.0.113.1 --token-file -", n.machines[0].types(ctx, "orch token").stdout)
+		}
+	}
+	n.outside.shows(ctx, "cat "+n.dir+"/server.pem", "END CERTIFICATE")
+	n.roots.AppendCertsFromPEM([]byte(testkit.Read(t, filepath.Join(n.dir, "root.pem"))))
+	n.machines[0].must("orch domain config --authority https://" + outsideAddress + "/dir --authority-root " + n.dir + "/server.pem")
+	return n
+}
+
+// address returns that of the machine m.
+func (n *internet) address(m *machine) string { return fmt.Sprint("203.0.113.", m.name[0]-'a'+1) }
+
+// resolve has the DNS server give a name the addresses of these machines, and no other name any.
+func (n *internet) resolve(name string, to ...*machine) {
+	var hosts strings.Builder
+	for _, m := range to {
+		fmt.Fprintln(&hosts, n.address(m), name)
+	}
+	testkit.Write(n.t, filepath.Join(n.dir, "hosts.new"), hosts.String())
+	must(n.t, os.Rename(filepath.Join(n.dir, "hosts.new"), filepath.Join(n.dir, "hosts")))
+}
+
+// count returns how many orders or revocations the authority has taken.
+func (n *internet) count(what string) int {
+	log, _ := os.ReadFile(filepath.Join(n.dir, "log")) // it comes with the first
+	return strings.Count(string(log), what+"\n")
+}
+
+// dial connects from outside to a port of m.
+func (n *internet) dial(ctx context.Context, m *machine, port string) (c net.Conn, err error) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // for good, so that the thread ends in that namespace
+		var ns *os.File
+		if ns, err = os.Open("/proc/" + n.outside.PID() + "/ns/net"); err != nil {
+			return
+		}
+		defer ns.Close()
+		if err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err == nil {
+			c, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(n.address(m), port))
+		}
+	}()
+	<-done
+	return c, err
+}
+
+// client returns a client that finds all names at m, follows no redirect, and opens a connection for each request unless reuse is set.
+func (n *internet) client(m *machine, reuse bool) *http.Client {
+	transport := &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: n.roots, MinVersion: tls.VersionTLS12}, ForceAttemptHTTP2: true, DisableKeepAlives: !reuse,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(address)
+			return n.dial(ctx, m, port)
+		},
+	}
+	n.t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport, Timeout: engineTime,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+// browse returns the answer to a GET, and the serial number of the certificate, if any. Any other status than 200 is an error.
+func browse(ctx context.Context, c *http.Client, url string) (body, serial string, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return "", "", err
+	}
+	resp, err := c.Do(r)
+	if err != nil {
+		return "", "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if resp.TLS != nil {
+		serial = resp.TLS.PeerCertificates[0].SerialNumber.String()
+	}
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s%s", resp.Status, text, resp.Header.Get("Location"))
+	}
+	return string(text), serial, err
+}
+
+// awaitCertificate waits until the machines serve url with one valid certificate that is not old, and returns its serial number.
+func (n *internet) awaitCertificate(ctx context.Context, url, old string, machines ...*machine) (serial string) {
+	n.t.Helper()
+	eventually(ctx, n.t, "all have a new certificate for "+url, 2*engineTime, func(ctx context.Context) error {
+		for i, m := range machines {
+			_, got, err := browse(ctx, n.client(m, false), url)
+			if err != nil || got == old || i > 0 && got != serial {
+				return fmt.Errorf("%s has %q, and another machine %q: %w", m.name, got, serial, err)
+			}
+			serial = got
+		}
+		return nil
+	})
+	return serial
+}
+
+// under calls do while clients send requests for url to the machines in turn, and returns the errors of those that have failed.
+func (n *internet) under(ctx context.Context, perSecond int, reuse bool, url string, to []*machine, do func()) (failed []error) {
+	var clients []*http.Client
+	for _, m := range to {
+		clients = append(clients, n.client(m, reuse))
+	}
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	stop, sent := make(chan struct{}), 0
+	requests.Go(func() {
+		tick := time.NewTicker(time.Second / time.Duration(perSecond))
+		defer tick.Stop()
+		for ; ; sent++ {
+			at := sent % len(to)
+			requests.Go(func() {
+				if _, _, err := browse(ctx, clients[at], url); err != nil {
+					mu.Lock()
+					defer mu.Unlock()
+					failed = append(failed, fmt.Errorf("at %s: %w", to[at].name, err))
+				}
+			})
+			select {
+			case <-stop:
+				return
+			case <-tick.C:
+			}
+		}
+	})
+	func() {
+		defer requests.Wait() // also if do ends the test
+		defer close(stop)
+		do()
+	}()
+	n.t.Logf("%d of %d requests have failed", len(failed), sent+1)
+	return failed
+}
+
+// noneFails is under, and fails the test if a request does.
+func (n *internet) noneFails(ctx context.Context, when string, perSecond int, url string, to []*machine, do func()) {
+	n.t.Helper()
+	if failed := n.under(ctx, perSecond, perSecond > 50, url, to, do); len(failed) > 0 {
+		n.t.Errorf("%s: %d requests have failed, the first %v", when, len(failed), failed[0])
+	}
+}
+
+// restart stops the agent of m, and starts another.
+func (n *internet) restart(ctx context.Context, m *machine) {
+	m.must("kill -TERM $(cat /run/agent)")
+	m.ends(engineTime)
+	m.agent(ctx, "orch start")
+}
