@@ -29,7 +29,7 @@ type exchange struct {
 	route      *route
 	body       *body // nil if the request has none
 	began      time.Time
-	backend    *backend // for which it counts as open, or nil
+	backend    *backend   // for which it counts as open, or nil
 	failed     []*backend // those that have failed for it
 	counted    bool
 }

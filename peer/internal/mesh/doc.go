@@ -49,9 +49,9 @@
 //
 // UDP ports are those that the job names. Datagrams wait for the next task in the same way.
 //
-// Ingress ports, and those for domains, are opened on the node itself, and stay open while its agent restarts. Programs that run there without a container get a port on
-// its loopback for each service they need, which leads to the lowest port that the service has at that
-// moment. It can be had before the service exists.
+// Ingress ports, and those for domains, are opened on the node itself, and stay open while its agent restarts. Programs that run
+// there without a container get a port on its loopback for each service they need, which leads to the lowest port that the service has at
+// that moment. It can be had before the service exists.
 //
 // # Limits
 //
