@@ -101,7 +101,8 @@ var arrows = map[string][]string{
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/alerts": {
-		"api", "bidding", "peer/core/notify", "peer/core/reason", "peer/core/record", "peer/core/status", "peer/core/world", "runtime",
+		"api", "bidding", "peer/core/domains", "peer/core/notify", "peer/core/reason", "peer/core/record", "peer/core/status",
+		"peer/core/world", "runtime",
 	},
 	"peer/core/change": {
 		"api", "gossip", "peer/core/action", "peer/core/index", "peer/core/reason", "peer/core/record", "peer/core/status",
