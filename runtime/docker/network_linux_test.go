@@ -196,7 +196,7 @@ func TestGatewayEndsAtOnce(t *testing.T) {
 	go func() {
 		c, err := l.Accept()
 		if err == nil {
-			_, err = c.Write([]byte("orch-gateway-1 172.18.8.0/21"))
+			_, err = c.Write([]byte("orch-gateway-2 172.18.8.0/21"))
 		}
 		if err != nil {
 			t.Error(err)

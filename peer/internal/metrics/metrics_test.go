@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/internal/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/metrics"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
@@ -49,11 +50,28 @@ func TestNode(t *testing.T) {
 			{Name: "db", Shows: new(now.Add(-time.Minute))}, {Name: "early", Shows: new(now.Add(time.Hour))}, {Name: "new"},
 		},
 		Disks: map[string]disk.Room{"data": {Size: 100, Free: 10}, "/hidden": {}},
+		Requests: map[string]httpproxy.Requests{
+			"web": {ByClass: [5]uint64{0, 2, 0, 0, 1}, Within: [6]uint64{1, 1, 2, 2, 2, 2}, Seconds: 11},
+		},
 	}
 	const task = `{attempt="web.0@2",job_name="web",project="shop",task="web.0"}`
 	families, _ := metrics.Families()
 	wantSeries(t, n.Series(), families, fmt.Sprintf(`orch_disk_free_bytes{disk="data"} 10
 orch_disk_size_bytes{disk="data"} 100
+orch_domain_request_duration_seconds_bucket{job_name="web",le="0.005"} 1
+orch_domain_request_duration_seconds_bucket{job_name="web",le="0.025"} 1
+orch_domain_request_duration_seconds_bucket{job_name="web",le="0.1"} 2
+orch_domain_request_duration_seconds_bucket{job_name="web",le="0.5"} 2
+orch_domain_request_duration_seconds_bucket{job_name="web",le="2.5"} 2
+orch_domain_request_duration_seconds_bucket{job_name="web",le="10"} 2
+orch_domain_request_duration_seconds_bucket{job_name="web",le="+Inf"} 3
+orch_domain_request_duration_seconds_sum{job_name="web"} 11
+orch_domain_request_duration_seconds_count{job_name="web"} 3
+orch_domain_requests_total{job_name="web",status="1xx"} 0
+orch_domain_requests_total{job_name="web",status="2xx"} 2
+orch_domain_requests_total{job_name="web",status="3xx"} 0
+orch_domain_requests_total{job_name="web",status="4xx"} 0
+orch_domain_requests_total{job_name="web",status="5xx"} 1
 orch_job_failures_total{job_name="web",project="shop"} 1
 orch_job_restarts_total{job_name="web",project="shop"} 2
 orch_task_cpu_seconds_total%[1]s 1.5
@@ -76,10 +94,15 @@ func TestCluster(t *testing.T) {
 		Alerts: []api.Alert{away, away}, // two members can have one name
 		Nodes:  map[string]bool{"n1": true, "n2": false, "\xff": true},
 		Jobs:   []metrics.Job{{Name: "web", Wanted: 3, Running: 2}},
+		Domains: []api.DomainStatus{
+			{Name: "shop.example.org", ExpiresAt: new(time.Unix(1000, 0))}, {Name: "wiki.lan"},
+			{Name: "old.example.org", State: api.DomainIdle, ExpiresAt: new(time.Unix(1, 0))},
+		},
 	}
 	_, families := metrics.Families()
 	wantSeries(t, c.Series(), families, `orch_alert{about="node \"n2\"\n",job_name="",kind="node_away",node="n2",project="",volume=""} 1
 orch_alerts 2
+orch_domain_certificate_expiry_timestamp_seconds{domain="shop.example.org",project=""} 1000
 orch_job_tasks_running{job_name="web",project=""} 2
 orch_job_tasks_wanted{job_name="web",project=""} 3
 orch_node_up{node="n1"} 1
