@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
@@ -53,10 +52,9 @@ func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err er
 }
 
 // mayAdopt returns an error if a running container may write to what an earlier cluster has left under the name of a volume. The tasks of
-// this cluster would be a second writer.
+// this cluster would be a second writer. After the loss of its table, a node takes the volumes without a record for this cluster's.
 func (l *Loop) mayAdopt(ctx context.Context, name string) error {
-	own := state.Get(l.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(name) })
-	if own != nil {
+	if state.Get(l.state, func(c *core.Core) bool { return c.Volumes().OwnRecord(name) != nil || c.TableLoss() != nil }) {
 		return nil
 	}
 	if f, _ := l.find(ctx, name); f.Writer != "" { // an engine that does not answer fails the next step too
@@ -101,7 +99,7 @@ func (l *Loop) foundVolumes(ctx context.Context, call bidding.Call) (out []biddi
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
 			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
 		}
-		if f.Writer != "" {
+		if f.Writer != "" && !tableLost { // else it is a task of this cluster, which ends when its job is created again
 			inUse = reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name)
 		}
 	}
