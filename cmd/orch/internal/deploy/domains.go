@@ -30,8 +30,8 @@ func (d *command) passedOn(name string) (out []api.Domain) {
 	return out
 }
 
-// withDomainsKept returns job with the domains that it passes on, if it can have them beside its own. It serves them until all services
-// run, so that the name is never without a job, nor free for another project.
+// withDomainsKept returns job with the domains that the file moves from it to other services, unless that would make it invalid. The job
+// keeps them until all services run, so that no name is without a job, or free for another project.
 func (d *command) withDomainsKept(job api.Job) api.Job {
 	kept, passed := job, d.passedOn(job.Name)
 	if kept.Domains = slices.Concat(job.Domains, passed); len(passed) == 0 || kept.Validate() != nil {
@@ -40,7 +40,8 @@ func (d *command) withDomainsKept(job api.Job) api.Job {
 	return kept
 }
 
-// releaseDomains takes the domains that they pass on from the services of the file, and with --prune from the orphans.
+// releaseDomains removes each moved domain from the job that had it before. It changes orphans only with --prune, and then waits for
+// requestGrace.
 func (d *command) releaseDomains(ctx context.Context, c cli.Client, orphans []string) error {
 	for _, job := range d.plan.Jobs() {
 		if err := d.release(ctx, c, job.Name); err != nil {
