@@ -15,6 +15,8 @@ import (
 // TestClosed asks for a port that the node has itself, one that is free, and one that another program has.
 func TestClosed(t *testing.T) {
 	n := start(t, newFleet(t), filepath.Join(t.TempDir(), "addresses.json"), "")
+	n.Set(nil, []string{"shop"})
+	n.prepare("shop") // until the gateway is open, a port that is in use may be one that it has kept
 	other := testkit.Listen(t)
 	taken := other.Addr().(*net.TCPAddr).Port
 	ports := []api.Port{{Published: testkit.FreePort(t)}, {Published: taken}, {Published: testkit.FreePort(t)}}
