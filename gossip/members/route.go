@@ -1,0 +1,10 @@
+package members
+
+// A Route says how this node reaches one member. It belongs to the pair: a server is dialable for a machine at home, and that machine
+// is not for the server. The zero value is a member that is reached at its address, or of which nothing is known yet.
+//
+// While there is no connection with the member, the route is that of the last one.
+type Route struct {
+	Undialable bool   // the member does not answer at its address, so gossip goes over the libp2p connection with it
+	Via        string // ID of the member that relays that connection; "" if it is direct
+}
