@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Loss says what happens to the packets that a cut stops.
@@ -42,8 +43,12 @@ func Names(nodes []*Node) []string {
 }
 
 // Cut starts dropping or rejecting the packets that c describes, in addition to earlier cuts. The lab must have been made with
-// [Config.Network].
+// [Config.Network]. What nodes send through a relay passes, unless the relay is cut off from one of them.
 func (l *Lab) Cut(ctx context.Context, c *Cut) error {
+	if l.internet != nil && len(firewalls([]*Cut{c})) == 0 {
+		return fmt.Errorf("there is no link between %s and %s to cut: nodes in different homes meet through a relay",
+			strings.Join(Names(c.From), ","), strings.Join(Names(c.To), ","))
+	}
 	l.logf("cut %s", c)
 	return l.rewire(ctx, func(cuts []*Cut) []*Cut { return append(cuts, c) })
 }
@@ -62,47 +67,75 @@ func (l *Lab) Mend(ctx context.Context, cuts ...*Cut) error {
 	})
 }
 
-// rewire replaces the lab's list of cuts with the result of change, and updates the firewall of each node whose rules differ.
+// Slow adds the duration by to every round trip to a node, in place of any earlier delay; 0 removes the delay. The lab must have
+// been made with [Config.Network].
+func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
+	if !l.cfg.Network {
+		return errors.New("slow: the lab has no network of its own")
+	}
+	l.logf("slow %s by %s", n.Name, by)
+	if err := n.sw.slow(ctx, n.Name, by); err != nil {
+		return fmt.Errorf("slow %s: %w", n.Name, err)
+	}
+	return nil
+}
+
+// rewire replaces the lab's list of cuts with the result of change, and updates each firewall whose rules differ.
 func (l *Lab) rewire(ctx context.Context, change func([]*Cut) []*Cut) error {
-	if l.network == nil {
+	if !l.cfg.Network {
 		return errors.New("cut: the lab has no network of its own")
 	}
 	l.networkMu.Lock()
 	defer l.networkMu.Unlock()
 	l.cuts = change(l.cuts)
-	for _, n := range l.Nodes() {
-		rules := firewall(n, l.cuts)
-		if rules == n.rules {
-			continue
+	rules := firewalls(l.cuts)
+	load := func(name string, ns *namespace, head string, args ...string) error {
+		if rules[ns] == l.rules[ns] {
+			return nil
 		}
-		if err := n.ns.run(ctx, rules, "iptables-restore", "--wait"); err != nil {
-			return fmt.Errorf("the firewall of %s: %w", n.Name, err)
+		input := "*filter\n" + head + "\n" + rules[ns] + "COMMIT\n"
+		if err := ns.run(ctx, input, append([]string{"iptables-restore", "--wait"}, args...)...); err != nil {
+			return fmt.Errorf("the firewall of %s: %w", name, err)
 		}
-		n.rules = rules
+		l.rules[ns] = rules[ns]
+		return nil
 	}
-	return nil
+	var errs []error
+	for _, n := range l.Nodes() {
+		errs = append(errs, load(n.Name, n.ns, ":INPUT ACCEPT [0:0]"))
+	}
+	for _, r := range l.homes {
+		errs = append(errs, load(r.name, r.ns, ":cuts - [0:0]", "--noflush"))
+	}
+	return errors.Join(errs...)
 }
 
-// firewall returns the input for iptables-restore that keeps n from receiving the packets which cuts stop.
-func firewall(n *Node, cuts []*Cut) string {
-	var b strings.Builder
-	b.WriteString("*filter\n:INPUT ACCEPT [0:0]\n")
+// firewalls returns the rules, for iptables-restore, with which nodes and routers stop the packets that cuts describe.
+func firewalls(cuts []*Cut) map[*namespace]string {
+	rules := map[*namespace]string{}
+	stop := func(from, to *Node, loss Loss) {
+		if !Linked(from, to) {
+			return
+		}
+		ns, match := to.ns, "-A INPUT -s "+from.dialAddr()
+		if from.home != to.home && from.home != nil { // beyond the router, all nodes of a home have one address
+			ns, match = from.home.ns, "-A cuts -s "+from.host+" -d "+to.public
+		}
+		if loss == Refusal {
+			rules[ns] += match + " -p tcp -j REJECT --reject-with tcp-reset\n" + match + " -j REJECT\n"
+		} else {
+			rules[ns] += match + " -j DROP\n"
+		}
+	}
 	for _, c := range cuts {
-		var from []*Node
-		if slices.Contains(c.To, n) {
-			from = c.From
-		}
-		if c.BothWays && slices.Contains(c.From, n) {
-			from = append(slices.Clone(from), c.To...)
-		}
-		for _, f := range from {
-			if c.Loss == Refusal {
-				fmt.Fprintf(&b, "-A INPUT -s %s -p tcp -j REJECT --reject-with tcp-reset\n-A INPUT -s %s -j REJECT\n", f.host, f.host)
-			} else {
-				fmt.Fprintf(&b, "-A INPUT -s %s -j DROP\n", f.host)
+		for _, from := range c.From {
+			for _, to := range c.To {
+				stop(from, to, c.Loss)
+				if c.BothWays {
+					stop(to, from, c.Loss)
+				}
 			}
 		}
 	}
-	b.WriteString("COMMIT\n")
-	return b.String()
+	return rules
 }

@@ -4,7 +4,8 @@
 // tasks run as processes or as containers. [Lab.KillHost] kills an agent together with its
 // tasks, which to other nodes is the death of a host. On request each node has a network of
 // its own, whose links can be cut ([Lab.Cut]), or a disk of its own, which can fill up or
-// fail ([Lab.FillDisk], [Lab.FailDisk]).
+// fail ([Lab.FillDisk], [Lab.FailDisk]). With [Config.Places] the nodes are public servers and machines
+// behind NAT, on an [Internet] of the lab's own.
 //
 // A lab treats a node as a black box. [Lab.CheckJob] compares what the
 // API says with the process table and the docker engines. A lab signals only what it can tell

@@ -59,7 +59,7 @@ func (l *Lab) Resume(n *Node) error {
 // ready.
 func (l *Lab) Restart(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
-		if err := n.run(ctx, []string{"start"}); err != nil {
+		if err := n.Run(ctx, "start"); err != nil {
 			return err
 		}
 	}
@@ -82,7 +82,7 @@ func (l *Lab) Rejoin(ctx context.Context, n *Node) error {
 // Join starts the agent of a node that is not running with orch join, through peer, which may belong to another lab. It returns when
 // the node is ready.
 func (n *Node) Join(ctx context.Context, peer *Node, tokenFile string) error {
-	if err := n.run(ctx, []string{"join", peer.GossipAddr(), "--token-file", tokenFile}); err != nil {
+	if err := n.Run(ctx, "join", peer.GossipAddr(), "--token-file", tokenFile); err != nil {
 		return err
 	}
 	return n.AwaitReady(ctx)

@@ -32,6 +32,9 @@ type Config struct {
 	Disk      int64         // size in bytes of each node's own disk ([Lab.FillDisk]); 0 is none; needs Linux and root
 	Log       io.Writer     // gets a line for everything that is done to a node; nil discards them
 
+	// Places puts the nodes on an [Internet], n1 at the first place and so on; further nodes are at the last one. It implies
+	// Network. The agents then find their addresses themselves, as those of users do.
+	Places []Place
 	// BinaryOf returns the orch for the next start of a node, such as one of another release.
 	// Nil, or "", is Binary.
 	BinaryOf func(node string) string
@@ -50,10 +53,14 @@ type Lab struct {
 	dir string // without symbolic links, as the nodes name it
 
 	engines []*client.Client // clients of the Docker engines, the machine's own first; none for the process driver
-	network *Switch          // connects the nodes' network namespaces; nil without Config.Network
+	network *Switch          // connects the nodes' network namespaces; nil without Config.Network, and with Config.Places
 
-	networkMu sync.Mutex // guards cuts, and the rules and delay of each node
+	internet *Internet // nil without Config.Places
+	homes    map[Place]*Router
+
+	networkMu sync.Mutex // guards cuts and rules
 	cuts      []*Cut
+	rules     map[*namespace]string // the firewall rules of nodes and routers as last loaded
 
 	mu       sync.Mutex // guards what follows and writes to cfg.Log
 	nodes    []*Node
@@ -78,7 +85,8 @@ func NewLab(cfg Config) (*Lab, error) {
 	cfg.Resources = cmp.Or(cfg.Resources, api.Resources{CPUs: 4 * api.Core, Memory: 4 << 30})
 	cfg.FirstPort = cmp.Or(cfg.FirstPort, 10000+blockStep*rand.IntN(2000))
 	cfg.Log = cmp.Or(cfg.Log, io.Discard)
-	l := &Lab{cfg: cfg, nextPort: cfg.FirstPort}
+	cfg.Network = cfg.Network || len(cfg.Places) > 0
+	l := &Lab{cfg: cfg, nextPort: cfg.FirstPort, rules: map[*namespace]string{}}
 	if cfg.Driver == "docker" {
 		if l.engines, err = openEngines(cfg.Engines); err != nil {
 			return nil, fmt.Errorf("lab: %w", err)
@@ -87,10 +95,13 @@ func NewLab(cfg Config) (*Lab, error) {
 	if l.dir, err = labDir(cfg.Dir, cfg.Driver); err != nil {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
-	if cfg.Network {
-		if l.network, err = NewSwitch(); err != nil {
-			return nil, errors.Join(fmt.Errorf("lab: %w", err), os.RemoveAll(l.dir))
-		}
+	if len(cfg.Places) > 0 {
+		err = l.openInternet(context.Background())
+	} else if cfg.Network {
+		l.network, err = NewSwitch()
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("lab: %w", err), os.RemoveAll(l.dir))
 	}
 	return l, nil
 }
@@ -233,6 +244,9 @@ func (l *Lab) AddNode(ctx context.Context, offers api.Resources) (*Node, error) 
 	return n, n.AwaitReady(ctx)
 }
 
+// AddStopped adds a node and starts no agent, for a caller that does so with [Node.Run].
+func (l *Lab) AddStopped(ctx context.Context) (*Node, error) { return l.newNode(ctx, l.cfg.Resources) }
+
 // launch adds a node and returns when its API answers.
 func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	peer, token, err := l.joinTarget(ctx)
@@ -247,7 +261,7 @@ func (l *Lab) launch(ctx context.Context, offers api.Resources) (*Node, error) {
 	if peer != nil {
 		verb = []string{"join", peer.GossipAddr(), "--token-file", token}
 	}
-	if err := n.run(ctx, verb); err != nil {
+	if err := n.Run(ctx, verb...); err != nil {
 		return nil, err
 	}
 	return n, n.await(ctx, "the API of "+n.Name+" answers", func() error {
@@ -301,7 +315,7 @@ func (l *Lab) newNode(ctx context.Context, offers api.Resources) (*Node, error) 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	base, number := ownBase, len(l.nodes)+1
-	if l.network == nil {
+	if !l.cfg.Network {
 		from, claim, err := ClaimBlock(l.nextPort)
 		if err != nil {
 			return nil, err
@@ -313,7 +327,7 @@ func (l *Lab) newNode(ctx context.Context, offers api.Resources) (*Node, error) 
 	if err != nil {
 		return nil, err
 	}
-	if l.network != nil {
+	if l.cfg.Network {
 		err = n.plugIn(ctx, number)
 	}
 	if err == nil && l.cfg.Disk > 0 {
@@ -364,6 +378,9 @@ func (l *Lab) Close() error {
 	}
 	if l.network != nil {
 		errs = append(errs, l.network.Close())
+	}
+	if l.internet != nil {
+		errs = append(errs, l.internet.Close())
 	}
 	if err := os.RemoveAll(l.dir); err != nil {
 		errs = append(errs, fmt.Errorf("remove the lab: %w", err))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -26,14 +27,16 @@ type Node struct {
 	Base    int // port of the API; gossip has the next one, peers the one after
 	DataDir string
 	Offers  api.Resources
+	Place   Place // "" without Config.Places
 
 	lab    *Lab
 	dir    string // for all files of the node
-	host   string // its address for other nodes
+	host   string // the address of its interface
+	public string // the address of a server on the lab's internet; "" for other nodes
 	client *rest.Client
 	ns     *namespace // its network namespace; nil if it uses the machine's
-	rules  string     // its firewall rules as last loaded; guarded by lab.networkMu
-	delay  *delay     // delays its link; nil unless Slow was called; guarded by lab.networkMu
+	sw     *Switch    // has a port with its name, through which all its packets pass; nil if ns is
+	home   *Router    // nil unless it is in a home
 
 	mu    sync.Mutex // guards what follows
 	id    api.NodeID // "" until the node was ready once
@@ -67,14 +70,17 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 // ownBase is the API port of nodes that have their own network namespace, where no other node competes for ports.
 const ownBase = 7070
 
-// plugIn makes a network namespace for the node and connects it to the lab's switch.
+// plugIn makes a network namespace for the node and connects it to the lab's switch or internet.
 func (n *Node) plugIn(ctx context.Context, number int) error {
-	n.host = fmt.Sprintf("10.77.%d.%d", number/250, 1+number%250)
 	var err error
 	if n.ns, err = newNamespace("true"); err != nil {
 		return fmt.Errorf("make the network of %s: %w", n.Name, err)
 	}
-	return n.lab.network.Connect(ctx, n.ns.pid(), n.Name, "eth0", n.host+"/16")
+	if places := n.lab.cfg.Places; len(places) > 0 {
+		return n.plugInAt(ctx, places[min(number, len(places))-1])
+	}
+	n.host, n.sw = fmt.Sprintf("10.77.%d.%d", number/250, 1+number%250), n.lab.network
+	return n.sw.Connect(ctx, n.ns.pid(), n.Name, "eth0", n.host+"/16")
 }
 
 func (n *Node) unplug() error {
@@ -93,7 +99,10 @@ func (n *Node) APIAddr() string {
 }
 
 // GossipAddr is the address that other nodes join.
-func (n *Node) GossipAddr() string { return net.JoinHostPort(n.host, strconv.Itoa(n.Base+1)) }
+func (n *Node) GossipAddr() string { return net.JoinHostPort(n.dialAddr(), strconv.Itoa(n.Base+1)) }
+
+// dialAddr is the IP address at which the node is dialed by those who can.
+func (n *Node) dialAddr() string { return cmp.Or(n.public, n.host) }
 
 // LogFile is the file with the output of the node's agents.
 func (n *Node) LogFile() string { return filepath.Join(n.dir, "agent.log") }
@@ -157,9 +166,12 @@ func (a *agent) how() string {
 // flags returns the command-line flags with which the node's agent is started.
 func (n *Node) flags() []string {
 	own := []string{
-		"--name", n.Name, "--data-dir", n.DataDir, "--bind", n.host, "--advertise", n.host,
+		"--name", n.Name, "--data-dir", n.DataDir,
 		"--ports", strconv.Itoa(n.Base), "--api", n.APIAddr(), "--drivers", n.lab.cfg.Driver, "--profile", n.lab.cfg.Profile,
 		"--cpus", n.Offers.CPUs.String(), "--memory", strconv.FormatInt(int64(n.Offers.Memory), 10),
+	}
+	if n.Place == "" {
+		own = append(own, "--bind", n.host, "--advertise", n.host)
 	}
 	if more := n.lab.cfg.Flags; more != nil {
 		own = append(own, more(n.Name)...)
@@ -167,9 +179,34 @@ func (n *Node) flags() []string {
 	return own
 }
 
-// run starts an agent. It gets a session of its own, so that neither Ctrl-C nor the end of
-// this program ends it. Its output goes to the node's log.
-func (n *Node) run(ctx context.Context, verb []string) error {
+// Wait waits for the end of the agent that was started last, and returns its exit code.
+func (n *Node) Wait(ctx context.Context) (int, error) {
+	a := n.last()
+	if a == nil {
+		return 0, fmt.Errorf("%s was never started", n.Name)
+	}
+	select {
+	case <-ctx.Done():
+		return 0, fmt.Errorf("the agent of %s does not end: %w", n.Name, ctx.Err())
+	case <-a.done:
+	}
+	if exit := new(exec.ExitError); errors.As(a.err, &exit) {
+		return exit.ExitCode(), nil
+	}
+	return 0, a.err
+}
+
+// Command returns a command that runs a program in the node's network.
+func (n *Node) Command(ctx context.Context, args ...string) *exec.Cmd {
+	if n.ns == nil {
+		return exec.CommandContext(ctx, args[0], args[1:]...)
+	}
+	return inside(ctx, n.ns.pid(), args...)
+}
+
+// Run starts an agent with a command, such as "start", and the node's flags after it, and does not wait for it. The agent gets a
+// session of its own, so that neither Ctrl-C nor the end of this program ends it. Its output goes to the node's log.
+func (n *Node) Run(ctx context.Context, verb ...string) error {
 	if n.Running() {
 		return fmt.Errorf("start %s: it runs", n.Name)
 	}
@@ -183,10 +220,7 @@ func (n *Node) run(ctx context.Context, verb []string) error {
 		binary = cmp.Or(n.lab.cfg.BinaryOf(n.Name), binary)
 	}
 	args := append(append([]string{binary}, verb...), n.flags()...)
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...)
-	if n.ns != nil {
-		cmd = inside(context.WithoutCancel(ctx), n.ns.pid(), args...)
-	}
+	cmd := n.Command(context.WithoutCancel(ctx), args...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, n.env()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

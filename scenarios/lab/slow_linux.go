@@ -16,7 +16,7 @@ import (
 // includes the time to start a shell.
 func Connect(ctx context.Context, from, to *Node) (time.Duration, error) {
 	began := time.Now()
-	err := runIn(ctx, from.ns.pid(), "", "bash", "-c", fmt.Sprintf("exec 3<>/dev/tcp/%s/%d", to.host, to.Base+1))
+	err := runIn(ctx, from.ns.pid(), "", "bash", "-c", fmt.Sprintf("exec 3<>/dev/tcp/%s/%d", to.dialAddr(), to.Base+1))
 	return time.Since(began), err
 }
 
@@ -26,52 +26,46 @@ const maxFrame = 1 << 16
 // maxQueued is how many frames can wait on a slow link in each direction. Further ones are dropped, as on a real link.
 const maxQueued = 10000
 
-// A delay holds back what a node sends and receives. The node's link leads through two TAP devices, between
+// A delay holds back what passes a port of a switch. The port's link leads through two TAP devices, between
 // which this program copies frames. That works without the kernel's netem.
 type delay struct{ taps [2]*os.File }
 
-// Slow adds the duration by to every round trip to a node, in place of any earlier delay; 0 removes the delay. The lab must have
-// been made with [Config.Network].
-func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {
-	if l.network == nil {
-		return errors.New("slow: the lab has no network of its own")
-	}
-	l.logf("slow %s by %s", n.Name, by)
-	l.networkMu.Lock()
-	defer l.networkMu.Unlock()
-	if err := n.unslow(ctx); err != nil || by <= 0 {
+// slow adds the duration by to every round trip through a port, in place of any earlier delay; 0 removes the delay.
+func (s *Switch) slow(ctx context.Context, port string, by time.Duration) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.unslow(ctx, port); err != nil || by <= 0 {
 		return err
 	}
-	sw, near, far := l.network.ns, n.Name+"-near", n.Name+"-far"
+	outer, inner := port+"-out", port+"-in"
 	d := &delay{}
-	for i, name := range []string{near, far} {
-		tap, err := openTap(sw.pid(), name)
+	for i, name := range []string{outer, inner} {
+		tap, err := openTap(s.ns.pid(), name)
 		if err != nil {
-			return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
+			return errors.Join(err, d.close())
 		}
 		d.taps[i] = tap
 	}
-	line := fmt.Sprintf(`ip link add %[1]s-slow type bridge && ip link set %[1]s-slow up &&
-		ip link set %[2]s master %[1]s-slow up && ip link set %[3]s master switch up &&
-		ip link set %[1]s master %[1]s-slow`, n.Name, near, far)
-	if err := sw.run(ctx, "", "sh", "-c", line); err != nil {
-		return errors.Join(fmt.Errorf("slow %s: %w", n.Name, err), d.close())
+	script := fmt.Sprintf(`ip link add %[1]s-slow type bridge; ip link set %[1]s-slow up
+		ip link set %[2]s master %[1]s-slow up; ip link set %[3]s master switch up
+		ip link set %[1]s master %[1]s-slow`, port, outer, inner)
+	if err := s.ns.shell(ctx, script); err != nil {
+		return errors.Join(err, d.close())
 	}
 	go delayFrames(d.taps[0], d.taps[1], by/2)
 	go delayFrames(d.taps[1], d.taps[0], by-by/2)
-	n.delay = d
+	s.delays[port] = d
 	return nil
 }
 
-// unslow removes the delay from the node's link, if it has one. The caller holds lab.networkMu.
-func (n *Node) unslow(ctx context.Context) error {
-	if n.delay == nil {
+// unslow removes the delay from a port, if it has one. The caller holds s.mu.
+func (s *Switch) unslow(ctx context.Context, port string) error {
+	d := s.delays[port]
+	if d == nil {
 		return nil
 	}
-	err := n.lab.network.ns.run(ctx, "", "sh", "-c", fmt.Sprintf("ip link set %[1]s master switch && ip link del %[1]s-slow", n.Name))
-	err = errors.Join(err, n.delay.close())
-	n.delay = nil
-	return err
+	delete(s.delays, port)
+	return errors.Join(s.ns.shell(ctx, fmt.Sprintf("ip link set %[1]s master switch; ip link del %[1]s-slow", port)), d.close())
 }
 
 // close removes the TAP devices of the delay.

@@ -10,7 +10,9 @@ import (
 
 type delay struct{}
 
-// Slow fails: it needs Linux.
-func (l *Lab) Slow(context.Context, *Node, time.Duration) error {
-	return errors.New("slow: links can only be slowed down on Linux")
+func (*delay) close() error { return nil }
+
+// slow fails: it needs Linux.
+func (*Switch) slow(context.Context, string, time.Duration) error {
+	return errors.New("links can only be slowed down on Linux")
 }

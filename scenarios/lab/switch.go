@@ -3,17 +3,24 @@ package lab
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 )
 
 // A Switch connects network namespaces. It needs Linux and root, and does not touch this
 // machine's own network.
-type Switch struct{ ns *namespace }
+type Switch struct {
+	ns *namespace
+
+	mu     sync.Mutex        // guards delays
+	delays map[string]*delay // by port
+}
 
 // NewSwitch makes a switch without connections. It lasts until Close or the end of this
 // program.
@@ -22,7 +29,7 @@ func NewSwitch() (*Switch, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a switch: %w", err)
 	}
-	return &Switch{ns}, nil
+	return &Switch{ns: ns, delays: map[string]*delay{}}, nil
 }
 
 // Connect makes an interface called link, with an address such as 10.0.0.1/24, in the network
@@ -43,7 +50,16 @@ func (s *Switch) Connect(ctx context.Context, pid int, port, link, addr string) 
 }
 
 // Close removes the switch and all its connections.
-func (s *Switch) Close() error { return s.ns.close() }
+func (s *Switch) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var errs []error
+	for _, d := range s.delays {
+		errs = append(errs, d.close())
+	}
+	clear(s.delays)
+	return errors.Join(append(errs, s.ns.close())...)
+}
 
 // A namespace is a network namespace. It exists as long as a process is in it, so a holder process does nothing but stay there.
 type namespace struct {
@@ -81,6 +97,11 @@ func (s *namespace) pid() int { return s.holder.Process.Pid }
 // run runs a program in the namespace and waits for its end.
 func (s *namespace) run(ctx context.Context, stdin string, args ...string) error {
 	return runIn(ctx, s.pid(), stdin, args...)
+}
+
+// shell runs lines of shell in the namespace, up to the first that fails.
+func (s *namespace) shell(ctx context.Context, script string) error {
+	return s.run(ctx, "", "sh", "-ec", script)
 }
 
 func (s *namespace) close() error {

@@ -21,10 +21,11 @@ import (
 
 // Config is the configuration of a lab daemon.
 type Config struct {
-	Binary string // path of the orch binary that the nodes run
-	Dir    string // for the socket, and for all files of the lab
-	Driver string // for tasks: "process" or "docker"
-	Port   int    // where the search for free API ports begins
+	Binary string      // path of the orch binary that the nodes run
+	Dir    string      // for the socket, and for all files of the lab
+	Driver string      // for tasks: "process" or "docker"
+	Port   int         // where the search for free API ports begins
+	Places []lab.Place // puts the nodes on an internet with NAT; see [lab.Config]
 }
 
 // An Request is a request to the lab daemon. Do names the operation, and the other fields are its arguments.
@@ -39,10 +40,11 @@ type Request struct {
 
 // A Node is the state of one node of a lab, as the daemon reports it.
 type Node struct {
-	Name  string `json:"name"`
-	State string `json:"state"` // up, frozen, dead
-	API   string `json:"api"`
-	Fault string `json:"fault,omitempty"` // the cuts and delays of its link, in words
+	Name    string `json:"name"`
+	State   string `json:"state"` // up, frozen, dead
+	API     string `json:"api"`
+	Fault   string `json:"fault,omitempty"` // the cuts and delays of its link, in words
+	Address string `json:"address"`         // its IP address, and that of its router if it is behind NAT
 }
 
 // A response is the lab daemon's reply to a request: the state of all nodes, and the error if the request failed.
@@ -99,6 +101,8 @@ func Serve(ctx context.Context, cfg Config) error {
 func (s *server) open() (err error) {
 	cfg := lab.Config{Binary: s.cfg.Binary, Dir: filepath.Join(s.cfg.Dir, "nodes"), Driver: s.cfg.Driver, FirstPort: s.cfg.Port}
 	switch {
+	case len(s.cfg.Places) > 0:
+		cfg.Places = s.cfg.Places
 	case s.cfg.Driver == "docker":
 		s.noNetwork = errors.New("the nodes of a lab with containers share the network of this machine")
 	case os.Geteuid() != 0:
@@ -323,7 +327,10 @@ const healWait = time.Minute
 func (s *server) nodes() []Node {
 	out := []Node{}
 	for _, n := range s.lab.Nodes() {
-		node := Node{Name: n.Name, State: "up", API: n.APIAddr(), Fault: s.faults[n.Name]}
+		node := Node{Name: n.Name, State: "up", API: n.APIAddr(), Fault: s.faults[n.Name], Address: n.Addr()}
+		if public := n.PublicAddr(); public != "" && public != n.Addr() {
+			node.Address += " behind " + public
+		}
 		if d := s.proxies[n.Name]; d != nil {
 			node.API = d.Addr().String()
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 const (
 	labPort  = 7170 // the search for a free API port of the first node begins here
 	labNodes = 50   // the most nodes that a lab may have, so that it does not overload the machine
+	natNodes = 5    // the default with --nat: two servers, and homes of two nodes and of one
 )
 
 // NewLabCommand returns the command orch lab with its subcommands.
@@ -77,7 +79,7 @@ func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 }
 
 func newLabUpCommand(env *cli.Env) *cobra.Command {
-	count, driver := 3, "process"
+	count, driver, nat := 3, "process", false
 	cmd := &cobra.Command{
 		Use:   "up",
 		Short: "Start a cluster on this machine",
@@ -85,21 +87,35 @@ func newLabUpCommand(env *cli.Env) *cobra.Command {
 ask this cluster. The tasks are processes; with --driver docker they are containers.
 
 Root gets nodes with networks of their own, which can be cut and slowed down. Tasks are in the network
-of their node.`,
-		Example: `  eval "$(sudo orch lab up -n 5)"`,
-		Args:    cli.NoArguments,
+of their node.
+
+With --nat, two nodes are public servers, or one if there are fewer than four nodes. The others are in two
+homes behind NAT, and reach the other home through a relay. That needs root, and the tasks are processes.`,
+		Example: `  eval "$(sudo orch lab up -n 5)"
+  eval "$(sudo orch lab up --nat)"     # two servers, and three machines in two homes`,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if nat && !cmd.Flags().Changed("nodes") {
+				count = natNodes
+			}
 			if count < 1 || count > labNodes {
 				return exit.Usagef("-n %d is not a number of nodes from 1 to %d", count, labNodes)
 			}
 			if err := cli.CheckChoice("--driver", driver, "process", "docker"); err != nil {
 				return err
 			}
+			keep := []string{driver}
+			if nat {
+				if err := checkNAT(driver); err != nil {
+					return err
+				}
+				keep = append(keep, cli.Texts(lab.Places(count), func(p lab.Place) string { return string(p) })...)
+			}
 			dir, err := labDir()
 			if err != nil {
 				return err
 			}
-			if err := startDaemon(cmd.Context(), dir, driver); err != nil {
+			if err := startDaemon(cmd.Context(), dir, keep); err != nil {
 				return err
 			}
 			nodes, err := daemon.Call(cmd.Context(), dir, daemon.Request{Do: "add", Count: count})
@@ -116,13 +132,27 @@ of their node.`,
 	}
 	cmd.Flags().IntVarP(&count, "nodes", "n", count, "how many `NODES`")
 	cmd.Flags().StringVar(&driver, "driver", driver, "run tasks as `KIND`: process or docker")
+	cmd.Flags().BoolVar(&nat, "nat", false, "put nodes in two homes behind NAT, and the others on public addresses; 5 nodes by default")
 	cli.CompleteFlag(cmd, "driver", "process", "docker")
 	return cmd
 }
 
-// startDaemon starts the lab daemon in the background with dir as its directory, and returns when it accepts requests. It fails if a
-// lab is up already.
-func startDaemon(ctx context.Context, dir, driver string) error {
+// checkNAT returns a usage error if this user cannot have a lab with NAT and that driver.
+func checkNAT(driver string) error {
+	switch {
+	case driver == "docker":
+		return exit.Usagef("--nat does not go with --driver docker: the nodes of a lab with containers share the network of this machine")
+	case runtime.GOOS != "linux":
+		return exit.Usagef("--nat needs the network namespaces of Linux")
+	case os.Geteuid() != 0:
+		return &exit.UsageError{Text: "--nat needs root", Hint: "sudo orch lab up --nat"}
+	}
+	return nil
+}
+
+// startDaemon starts the lab daemon in the background with dir as its directory and args as the further arguments of orch lab keep.
+// It returns when the daemon accepts requests, and fails if a lab is up already.
+func startDaemon(ctx context.Context, dir string, args []string) error {
 	if _, err := daemon.Call(ctx, dir, daemon.Request{Do: "list"}); !errors.Is(err, daemon.ErrNoLab) {
 		return &exit.UsageError{Text: "a lab is up already", Hint: "orch lab ls shows it, and orch lab down ends it"}
 	}
@@ -137,7 +167,7 @@ func startDaemon(ctx context.Context, dir, driver string) error {
 		return err
 	}
 	defer log.Close() // the daemon has its own descriptor
-	cmd, err := daemon.Command(false, "lab", "keep", dir, driver)
+	cmd, err := daemon.Command(false, append([]string{"lab", "keep", dir}, args...)...)
 	if err != nil {
 		return err
 	}
@@ -184,16 +214,20 @@ func exists(path string) bool {
 // newLabDaemonCommand returns the hidden command orch lab keep, which runs the lab daemon. orch lab up starts it.
 func newLabDaemonCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    "keep DIR DRIVER",
+		Use:    "keep DIR DRIVER [PLACE...]",
 		Short:  "Keep a lab until it is ended",
 		Hidden: true,
-		Args:   cobra.ExactArgs(2),
+		Args:   cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			self, err := os.Executable()
 			if err != nil {
 				return err
 			}
-			return daemon.Serve(cmd.Context(), daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort})
+			cfg := daemon.Config{Binary: self, Dir: args[0], Driver: args[1], Port: labPort}
+			for _, p := range args[2:] {
+				cfg.Places = append(cfg.Places, lab.Place(p))
+			}
+			return daemon.Serve(cmd.Context(), cfg)
 		},
 	}
 }
@@ -224,6 +258,7 @@ var labPrinter = output.Printer[daemon.Node]{
 		{Head: "STATE", Key: "state", Cell: func(n daemon.Node) string { return n.State }},
 		{Head: "API", Key: "api", Cell: func(n daemon.Node) string { return n.API }},
 		{Head: "LINK", Key: "fault", Cell: func(n daemon.Node) string { return n.Fault }},
+		{Head: "ADDRESS", Key: "address", Cell: func(n daemon.Node) string { return n.Address }},
 	},
 }
 
