@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -19,7 +20,7 @@ type Router struct {
 
 	mu        sync.Mutex // guards what follows
 	addr      string     // the public one
-	hosts     int        // how many Connect has connected
+	taken     []string   // the private addresses of hosts
 	strangers []*namespace
 }
 
@@ -91,12 +92,15 @@ func (r *Router) Addr() string {
 	return r.addr
 }
 
-// Connect gives the network namespace of a process an interface eth0 behind the router, and returns its address. The first one ends
-// in .10, the next in .11. The name must be unique there, and has at most 10 letters.
+// Connect gives the network namespace of a process an interface eth0 behind the router, and returns its address: the first free
+// one from .10 on. The name must be unique there, and has at most 10 letters.
 func (r *Router) Connect(ctx context.Context, pid int, name string) (string, error) {
 	r.mu.Lock()
-	addr := r.subnet + "." + strconv.Itoa(firstHost+r.hosts)
-	r.hosts++
+	addr := ""
+	for i := firstHost; addr == "" || slices.Contains(r.taken, addr); i++ {
+		addr = r.subnet + "." + strconv.Itoa(i)
+	}
+	r.taken = append(r.taken, addr)
 	r.mu.Unlock()
 	return addr, r.connectAt(ctx, pid, name, addr)
 }
@@ -115,7 +119,7 @@ func (r *Router) AddStranger(ctx context.Context, addr string) error {
 		return fmt.Errorf("make a stranger: %w", err)
 	}
 	r.mu.Lock()
-	r.strangers = append(r.strangers, ns)
+	r.strangers, r.taken = append(r.strangers, ns), append(r.taken, addr)
 	name := "stranger" + strconv.Itoa(len(r.strangers))
 	r.mu.Unlock()
 	return r.connectAt(ctx, ns.pid(), name, addr)

@@ -48,7 +48,7 @@ func (s *Switch) slow(ctx context.Context, port string, by time.Duration) error 
 	}
 	script := fmt.Sprintf(`ip link add %[1]s-slow type bridge; ip link set %[1]s-slow up
 		ip link set %[2]s master %[1]s-slow up; ip link set %[3]s master switch up
-		ip link set %[1]s master %[1]s-slow`, port, outer, inner)
+		ip link set dev %[1]s master %[1]s-slow`, port, outer, inner)
 	if err := s.ns.shell(ctx, script); err != nil {
 		return errors.Join(err, d.close())
 	}
@@ -65,7 +65,7 @@ func (s *Switch) unslow(ctx context.Context, port string) error {
 		return nil
 	}
 	delete(s.delays, port)
-	return errors.Join(s.ns.shell(ctx, fmt.Sprintf("ip link set %[1]s master switch; ip link del %[1]s-slow", port)), d.close())
+	return errors.Join(s.ns.shell(ctx, fmt.Sprintf("ip link set dev %[1]s master switch; ip link del %[1]s-slow", port)), d.close())
 }
 
 // close removes the TAP devices of the delay.

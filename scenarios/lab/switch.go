@@ -36,9 +36,9 @@ func NewSwitch() (*Switch, error) {
 // namespace of a process, and connects it to the switch. The port is the name of the interface
 // at the switch's end: it must be unique there, and has at most 15 letters.
 func (s *Switch) Connect(ctx context.Context, pid int, port, link, addr string) error {
-	err := s.ns.run(ctx, "", "ip", "link", "add", port, "type", "veth", "peer", "name", link, "netns", strconv.Itoa(pid))
+	err := s.ns.run(ctx, "", "ip", "link", "add", "name", port, "type", "veth", "peer", "name", link, "netns", strconv.Itoa(pid))
 	if err == nil {
-		err = s.ns.run(ctx, "", "ip", "link", "set", port, "master", "switch", "up")
+		err = s.ns.run(ctx, "", "ip", "link", "set", "dev", port, "master", "switch", "up")
 	}
 	if err == nil {
 		err = runIn(ctx, pid, "", "sh", "-c", "ip link set lo up && ip addr add "+addr+" dev "+link+" && ip link set "+link+" up")
