@@ -120,6 +120,7 @@ func (j Joining) Within() time.Duration { return cmp.Or(time.Duration(j.Timeout)
 type Joined struct {
 	Already bool    `json:"already"` // the node was a member before
 	Cluster Cluster `json:"cluster"`
+	Note    string  `json:"note,omitempty"` // what the user should know, such as that the others cannot dial this node
 }
 
 // Container is one attempt at a task as the driver of its node reports it: a container or a

@@ -25,8 +25,8 @@ import (
 
 // openHost opens the node's libp2p host. It uses only TCP, which shows within milliseconds that a
 // process has died. Noise runs inside the cluster's private network, so nobody without the secret
-// gets as far as a handshake. It has none of libp2p's services for the open internet.
-func openHost(cfg Config) (host.Host, error) {
+// gets as far as a handshake. It has none of libp2p's services for the open internet: orch has its own relays.
+func openHost(cfg Config, circuits *p2p.Circuits, filter *p2p.Filter) (host.Host, error) {
 	listen := "" // everywhere
 	if ip := net.ParseIP(cfg.Bind); ip != nil && !ip.IsUnspecified() {
 		family := "ip4"
@@ -49,7 +49,7 @@ func openHost(cfg Config) (host.Host, error) {
 	}
 	h, err := p2p.Open(p2p.Config{
 		Listen: listen, Port: cfg.PeerPort, Key: cfg.Dir.Key, Network: cfg.Secret.NetworkKey(),
-		Limits: limits, Conns: conns, UserAgent: "orch/" + cfg.Version.Version,
+		Limits: limits, Conns: conns, Circuits: circuits, Filter: filter, UserAgent: "orch/" + cfg.Version.Version,
 	})
 	if err != nil && strings.Contains(err.Error(), "address already in use") {
 		return nil, fmt.Errorf("port %d/tcp is in use by another program: choose --peer-port", cfg.PeerPort)
@@ -117,8 +117,8 @@ type virtualHost interface {
 }
 
 // openTunnels opens the tunnel: the node's second libp2p host, which proxies the connections between tasks of two nodes.
-func (p *Peer) openTunnels() (_ *tunnel.Tunnel, err error) {
-	data := p2p.Config{UserAgent: "orch/" + p.state.Config.Version.Version}
+func (p *Peer) openTunnels(circuits *p2p.Circuits) (_ *tunnel.Tunnel, err error) {
+	data := p2p.Config{Circuits: circuits, UserAgent: "orch/" + p.state.Config.Version.Version}
 	if h, ok := p.state.Config.Host.(virtualHost); ok {
 		data.Transport = h.HostTransport
 	} else {

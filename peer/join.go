@@ -17,26 +17,39 @@ import (
 )
 
 // Join tries once to join the cluster through the gossip addresses of members, and asks one of them to check
-// that it can reach this node. Run must be running. The errors say what to do.
-func (p *Peer) Join(ctx context.Context, addrs []string) error {
-	if err := p.state.Membership.Join(ctx, addrs); err != nil {
-		return err
+// that it can reach this node. If it cannot, the join may still succeed, with a note for the user. Run must be running. The errors say
+// what to do.
+func (p *Peer) Join(ctx context.Context, addrs []string) (note string, err error) {
+	membership := p.state.Membership
+	if err := membership.Join(ctx, addrs); err != nil {
+		return "", err
 	}
-	if err := cmp.Or(p.state.CloneError(), p.state.TwinError()); err != nil {
-		return err
+	if err := cmp.Or(p.state.CloneError(), p.state.TwinError(), membership.CheckOldMembers(ctx)); err != nil {
+		return "", err
 	}
 	id, err := p.anyConnected(ctx)
 	if err != nil {
-		return fmt.Errorf("joined %v, but %w", addrs, err)
+		return "", fmt.Errorf("joined %v, but %w", addrs, err)
 	}
-	if err := p.state.Membership.CheckReachable(ctx, id); err != nil {
-		return err
+	if err := membership.CheckReachable(ctx, id); err != nil {
+		if note, err = membership.CheckBehindNAT(err); err != nil {
+			return "", err
+		}
 	}
 	if err := p.loop.CheckJoin(ctx); err != nil {
-		return err
+		return "", err
 	}
 	p.endProbation()
-	return nil
+	return note, nil
+}
+
+// AdmitBehindNAT lets this node become ready although [Peer.AwaitAdmission] has failed with err, if all members can use the connections that
+// it opens. It returns a note for the user then, and otherwise an error that says what to do.
+func (p *Peer) AdmitBehindNAT(err error) (note string, _ error) {
+	if note, err = p.state.Membership.CheckBehindNAT(err); err == nil {
+		p.endProbation()
+	}
+	return note, err
 }
 
 const (
@@ -52,11 +65,16 @@ const (
 func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error) {
 	tick := time.NewTicker(admissionEvery)
 	defer tick.Stop()
+	explain := time.NewTimer(2 * portPatience)
+	defer explain.Stop()
 	for tries, refusals := 0, 0; ; {
 		if helpers := p.helpers(); len(helpers) > 0 {
 			id := helpers[tries%len(helpers)]
 			tries++
-			member, err = p.state.Membership.AddrOf(id.String()), p.state.Membership.CheckReachable(ctx, id)
+			member = p.state.Membership.AddrOf(id.String())
+			if err = p.state.Membership.CheckOldMembers(ctx); err == nil {
+				err = p.state.Membership.CheckReachable(ctx, id)
+			}
 			switch {
 			case err == nil:
 				p.endProbation()
@@ -73,6 +91,11 @@ func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error
 		select {
 		case <-ctx.Done():
 			return netip.Addr{}, ctx.Err()
+		case <-explain.C:
+			if err := p.state.Membership.CheckPeerPorts(ctx); err != nil && ctx.Err() == nil {
+				p.state.Log.WithError(err).Warn("this node has found its cluster, but cannot join it yet")
+			}
+			explain.Reset(time.Minute)
 		case <-tick.C:
 		}
 	}
@@ -101,14 +124,16 @@ func (p *Peer) endProbation() {
 
 // DialledBack asks a live member to dial this node at its advertised address, and returns the
 // address of that member. The error wraps presence.ErrUnreachable only if the member says that it
-// cannot reach all ports.
-func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, err error) {
+// cannot reach all ports. Harmless says that the cluster can do without that.
+func (p *Peer) DialledBack(ctx context.Context) (member netip.Addr, harmless bool, err error) {
 	for _, id := range p.state.AlivePeers() {
 		if p.state.RPC.Connected(rpc.NodeID(id)) {
-			return p.state.Membership.AddrOf(id.String()), p.state.Membership.CheckReachable(ctx, id)
+			err = p.state.Membership.CheckReachable(ctx, id)
+			_, fatal := p.state.Membership.CheckBehindNAT(err)
+			return p.state.Membership.AddrOf(id.String()), fatal == nil, err
 		}
 	}
-	return netip.Addr{}, errors.New("no member is connected")
+	return netip.Addr{}, false, errors.New("no member is connected")
 }
 
 // Withdraw says in gossip that this node will not be back. It is for a join that has failed.

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/certifier"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
@@ -61,8 +62,11 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 		}
 	}()
 	h := p.state.Config.Host
+	var circuits *p2p.Circuits // nodes in virtual time have no relays, and no filter
+	var filter *p2p.Filter
 	if h == nil {
-		if h, err = openHost(p.state.Config); err != nil {
+		circuits, filter = p2p.NewCircuits(), p2p.NewFilter(p.state.Config.Advertise)
+		if h, err = openHost(p.state.Config, circuits, filter); err != nil {
 			return err
 		}
 		p.state.Config.PeerPort = listenPort(h)
@@ -70,14 +74,15 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 	if err = p.state.OpenTable(h); err != nil {
 		return err
 	}
-	if err = p.state.OpenGossip(ctx); err != nil {
+	if err = p.state.OpenGossip(ctx, circuits, filter); err != nil {
 		return err
 	}
 	var tunnels *tunnel.Tunnel // nodes in virtual time have none, unless their host says how
 	if _, virtual := p.state.Config.Host.(virtualHost); virtual || p.state.Config.Host == nil {
-		if tunnels, err = p.openTunnels(); err != nil {
+		if tunnels, err = p.openTunnels(circuits); err != nil {
 			return err
 		}
+		p.state.RPC.UseTunnel(tunnels, p.state.Membership.CrossesNAT)
 	}
 	p.loop.Open(tunnels)
 	p.Requests.UseSurvey(p.loop.Survey)

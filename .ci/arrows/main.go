@@ -84,10 +84,14 @@ var arrows = map[string][]string{
 	"gossip/members":             {"gossip/wire"},
 	"gossip/p2p":                 {"gossip/wire"},
 	"gossip/p2p/p2ptest":         {"api/testkit", "gossip/p2p", "gossip/tunnel"},
-	"gossip/presence":            {"gossip/discover", "gossip/members", "gossip/p2p", "gossip/wire", "runtime/atomicfile"},
-	"gossip/replica":             {"gossip", "gossip/p2p", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
-	"gossip/tunnel":              {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
-	"gossip/wire":                {},
+	"gossip/presence": {
+		"gossip/discover", "gossip/members", "gossip/p2p", "gossip/relay", "gossip/routes", "gossip/wire", "runtime/atomicfile",
+	},
+	"gossip/relay":   {"gossip/p2p", "gossip/wire"},
+	"gossip/routes":  {"gossip/members", "gossip/p2p", "gossip/relay", "gossip/wire"},
+	"gossip/replica": {"gossip", "gossip/p2p", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
+	"gossip/tunnel":  {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
+	"gossip/wire":    {},
 	"peer": {
 		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record", "peer/core/status",
 		"peer/core/world", "peer/internal/certifier", "peer/internal/loop", "peer/internal/mesh", "peer/internal/notifier",
@@ -181,7 +185,7 @@ var arrows = map[string][]string{
 	},
 	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
-		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
+		"api", "gossip", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
 		"peer/core/notify",
 	},
 	"peer/internal/state": {

@@ -38,8 +38,9 @@ A member needs no token to find its own cluster again, as after all machines hav
 addresses.
 
 If no agent runs here, this command becomes the agent and runs in the foreground, like
-orch start. If it cannot join in time, or the others cannot reach it, it says why and
-exits.
+orch start. If it cannot join in time, it says why and exits.
+
+A machine behind NAT needs nothing more than to reach TCP 7071 and 7072 of one member.
 
 The token comes from --token-file, ORCH_TOKEN_FILE, ORCH_TOKEN, or the terminal. If a
 program of another user listens at --api, it does not get the token, unless it proves to
@@ -94,6 +95,9 @@ func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Clie
 	joined, err := sendJoin(cmd.Context(), env, f, running)
 	if err != nil {
 		return err
+	}
+	if joined.Note != "" {
+		fmt.Fprintln(env.Stderr, "note: "+output.Clean(joined.Note))
 	}
 	what := "joined cluster " + output.Clean(joined.Cluster.ID)
 	if joined.Already {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"golang.org/x/sys/unix"
@@ -30,10 +31,15 @@ func (s *sockets) makeBulk(c network.Conn) {
 	if socket == nil {
 		return
 	}
-	_ = socket.raw.Control(func(fd uintptr) { // fails only if the socket is closed
-		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, bulkPriority)
-	})
+	SetBulkPriority(socket)
 	socket.bulk.Store(true)
+}
+
+// SetBulkPriority gives the packets of a socket the lowest priority. It does nothing if the socket is closed.
+func SetBulkPriority(c syscall.Conn) {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PRIORITY, bulkPriority) })
+	}
 }
 
 func (s *socket) Write(b []byte) (n int, err error) {

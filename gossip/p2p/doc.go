@@ -24,7 +24,9 @@
 //
 // # Files
 //
-//   - host.go, listen.go, log.go: the libp2p host of a node
+//   - host.go, listen.go, log.go, connect.go: the libp2p host of a node
+//   - circuit.go: connections through a relay
+//   - filter.go: private addresses, to which a machine on the internet sends nothing
 //   - window.go: how much of a stream may be in flight
 //   - data.go: how a node's data host, which carries data between tasks, is told from a member
 //   - bulk_linux.go, sockets_linux.go: how that data lets other packets go first

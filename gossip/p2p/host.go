@@ -36,6 +36,8 @@ type Config struct {
 	Limits    network.ResourceManager // limits for all connections together; closed with the host; nil for none
 	Conns     connmgr.ConnManager     // closes connections if there are too many; closed with the host; nil for none
 	UserAgent string                  // name of the program, as told to other hosts
+	Circuits  *Circuits               // for connections through relays; nil for none
+	Filter    *Filter                 // addresses that are not dialled; nil for none
 
 	// DialTimeout is how long a dial may take, with its handshake. Default: libp2p's 5 s for private addresses, and 15 s for others.
 	DialTimeout time.Duration
@@ -65,6 +67,9 @@ func Open(cfg Config) (host.Host, error) {
 	default:
 		err = listenOn(h.Network(), cfg.Listen)
 	}
+	if err == nil && cfg.Circuits != nil && !cfg.DialOnly {
+		err = h.Network().Listen(circuitAddr)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("open libp2p: %w", errors.Join(err, h.Close()))
 	}
@@ -74,9 +79,8 @@ func Open(cfg Config) (host.Host, error) {
 
 // newHost assembles a host from libp2p's parts. It does not listen yet.
 //
-// libp2p.New also includes what nodes on the open internet need, such as QUIC, WebRTC, relays and
-// NAT traversal. That would be a quarter of the size of the program, and is useless in a private
-// network.
+// libp2p.New also includes what nodes on the open internet need, such as QUIC, WebRTC and hole punching.
+// That would be a quarter of the size of the program.
 func (cfg *Config) newHost() (*basichost.BasicHost, error) {
 	id, book, err := cfg.identity()
 	if err != nil {
@@ -128,7 +132,7 @@ func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 	return id, book, nil
 }
 
-// addTransport adds the only transport to the swarm.
+// addTransport adds TCP to the swarm, and circuits if there are any.
 func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: newMuxer()}}
 	var security sec.SecureTransport = insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
@@ -156,5 +160,8 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	if err != nil {
 		return err
 	}
-	return s.AddTransport(t)
+	if err := s.AddTransport(filteredTCP{t, cfg.Filter}); err != nil || cfg.Circuits == nil {
+		return err
+	}
+	return s.AddTransport(circuitTransport{circuits: cfg.Circuits, upgrader: sockets, limits: cfg.Limits, bulk: IsData(s.LocalPeer())})
 }

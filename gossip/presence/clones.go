@@ -2,14 +2,18 @@ package presence
 
 import (
 	"cmp"
-	"net"
+	"context"
+	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/routes"
 )
 
 // SetStanding sets and gossips whether this boot is the real node or a clone. While it is excluded as a possible
@@ -78,23 +82,57 @@ func (m *Membership) isThisBoot(mem members.Member) bool {
 	return mem.ID == m.cfg.ID && mem.Boot == m.cfg.Boot
 }
 
-// Twins returns the other boots of this node that seem to be alive at other addresses. It pings them, which takes the time of
-// one probe at most.
+// Twins returns the other boots of this node that seem to be alive on other machines. It pings them, which takes the time of one probe
+// at most, or proxyTimeout behind NAT. There a twin may be in another home, even at the same address, and members on the internet ping it.
 func (m *Membership) Twins() []members.Twin {
 	self := m.Self().GossipAddr()
+	proxies := m.proxies()
 	found := m.living(func(mem members.Member) bool {
-		return mem.ID == m.cfg.ID && mem.Standing != members.Clone && mem.GossipAddr() != self
+		return mem.ID == m.cfg.ID && mem.Standing != members.Clone && !m.isThisBoot(mem) && (mem.GossipAddr() != self || len(proxies) > 0)
 	})
-	twins := make([]members.Twin, len(found))
+	answers := make([]atomic.Bool, len(found))
 	var pings sync.WaitGroup
 	for i, mem := range found {
-		pings.Go(func() {
-			_, err := m.serf.Memberlist().Ping(serfName(mem.ID, mem.Boot), net.UDPAddrFromAddrPort(mem.GossipAddr()))
-			twins[i] = members.Twin{Member: mem, Answers: err == nil}
-		})
+		name := serfName(mem.ID, mem.Boot)
+		ctx, cancel := context.WithTimeout(m.closeCtx, proxyTimeout)
+		defer cancel()
+		note := func(answered bool) {
+			if answered {
+				answers[i].Store(true)
+				cancel()
+			}
+		}
+		pings.Go(func() { note(m.serfPing(name, mem.GossipAddr())) })
+		for _, proxy := range proxies {
+			if p2p.IsPrivate(mem.Addr) {
+				pings.Go(func() { note(m.transport.ask(ctx, udpProxy, proxy, name)) })
+			}
+		}
 	}
 	pings.Wait()
+	var twins []members.Twin
+	for i, mem := range found {
+		if answered := answers[i].Load(); answered || mem.GossipAddr() != self { // an earlier boot of this agent is no twin
+			twins = append(twins, members.Twin{Member: mem, Answers: answered})
+		}
+	}
 	return twins
+}
+
+// proxyTimeout is how long Twins waits for the answer to a probe that another node passes on.
+const proxyTimeout = time.Second
+
+// proxies returns the gossip addresses of up to three living members on the internet that can pass on probes.
+func (m *Membership) proxies() (addrs []netip.AddrPort) {
+	if m.router == nil {
+		return nil
+	}
+	for _, mem := range m.livingOthers() {
+		if p2p.IsPublic(mem.Addr) && mem.Versions.Max >= routes.MinVersion && len(addrs) < 3 {
+			addrs = append(addrs, mem.GossipAddr())
+		}
+	}
+	return addrs
 }
 
 // markRivals detects clones that run a release without clone detection, and so do not exclude themselves. It sets

@@ -12,11 +12,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/routes"
 )
 
 const (
@@ -33,12 +34,15 @@ const (
 type connectPlan struct {
 	self  string
 	peers map[string]*connectPeer
+	// waits reports whether a member is not going to dial this node, so that it gets no head start. Nil is none.
+	waits func(members.Member) bool
 }
 
 type connectPeer struct {
 	boot     string
 	addr     netip.AddrPort
 	dialing  bool
+	since    time.Time // since when there has been no connection
 	nextDial time.Time // zero while connected
 	wait     time.Duration
 }
@@ -68,8 +72,8 @@ func (p *connectPlan) step(
 			continue
 		}
 		if c.nextDial.IsZero() {
-			c.nextDial = now
-			if p.self < id {
+			c.since, c.nextDial = now, now
+			if p.self < id && (p.waits == nil || !p.waits(m)) {
 				c.nextDial = now.Add(connectHeadStart)
 			}
 		}
@@ -95,6 +99,7 @@ type connector struct {
 	log         logrus.FieldLogger
 	livingPeers func() map[string]members.Member // newest boots, without this node
 	wake        chan struct{}
+	router      *routes.Router // may be nil; set before run
 
 	mu        sync.Mutex // guards plan and addresses
 	plan      connectPlan
@@ -107,6 +112,7 @@ func newConnector(h host.Host, log logrus.FieldLogger, alive func() map[string]m
 }
 
 func (c *connector) run(ctx context.Context) {
+	c.plan.waits = c.router.CannotDialUs
 	lost := func(network.Network, network.Conn) { wakeUp(c.wake) }
 	bundle := &network.NotifyBundle{DisconnectedF: lost}
 	c.host.Network().Notify(bundle)
@@ -210,18 +216,21 @@ func (c *connector) connect(ctx context.Context, id string) {
 		wakeUp(c.wake)
 	}()
 	m, ok := c.livingPeers()[id]
-	if !ok {
+	c.mu.Lock()
+	p := c.plan.peers[id]
+	if !ok || p == nil {
+		c.mu.Unlock()
 		return
 	}
-	if err := connectMember(ctx, c.host, m); err != nil && ctx.Err() == nil {
+	since := p.since
+	c.mu.Unlock()
+	direct := func(ctx context.Context) error { return connectMember(ctx, c.host, m) }
+	if err := c.router.Connect(ctx, m, since, direct); err != nil && ctx.Err() == nil {
 		c.log.WithError(err).WithField("node", id).Debug("cannot connect to a member yet")
 	}
 }
 
-// connectMember opens a libp2p connection to m if there is none. It ignores libp2p's own backoff,
-// since the callers have one that takes into account when a member comes back. It does not use
-// network.WithForceDirectDial, with which a dial in progress makes the process panic while the host
-// closes.
+// connectMember opens a libp2p connection to m at its address if there is none.
 func connectMember(ctx context.Context, h host.Host, m members.Member) error {
 	pid, addr, err := peerMultiaddr(m)
 	if err != nil {
@@ -229,10 +238,7 @@ func connectMember(ctx context.Context, h host.Host, m members.Member) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if s, ok := h.Network().(*swarm.Swarm); ok {
-		s.Backoff().Clear(pid)
-	}
-	if err := h.Connect(ctx, peer.AddrInfo{ID: pid, Addrs: []ma.Multiaddr{addr}}); err != nil {
+	if err := p2p.Redial(ctx, h, peer.AddrInfo{ID: pid, Addrs: []ma.Multiaddr{addr}}); err != nil {
 		return fmt.Errorf("connect to %s at %s: %w", m.ID, m.PeerAddr(), err)
 	}
 	return nil

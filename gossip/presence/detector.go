@@ -38,7 +38,8 @@ type failureDetector struct {
 	host       host.Host
 	dial       DialFunc
 	log        logrus.FieldLogger
-	newestBoot func(id string) (members.Member, bool)                    // the newest boot that Serf knows
+	newestBoot func(id string) (members.Member, bool) // the newest boot that Serf knows
+	routeTo    func(id string) members.Route
 	nameOf     func(id string) string                                    // for the log
 	ping       func(context.Context, members.Member) members.ProbeResult // whether a member's gossip port answers
 	onChange   func()
@@ -53,7 +54,7 @@ type failureDetector struct {
 
 func newFailureDetector(m *Membership) *failureDetector {
 	return &failureDetector{
-		host: m.cfg.Host, dial: m.cfg.Dial, log: m.log, newestBoot: m.newestBoot,
+		host: m.cfg.Host, dial: m.cfg.Dial, log: m.log, newestBoot: m.newestBoot, routeTo: m.RouteTo,
 		nameOf: m.NameOf, ping: m.ping, onChange: m.cfg.OnChange,
 		wake: make(chan struct{}, 1), core: members.NewDetector(rand.IntN),
 	}
@@ -180,10 +181,11 @@ func (d *failureDetector) execute(ctx context.Context, a members.DetectorAction)
 }
 
 // probe dials the peer port of id at the address that Serf knows. It does not use libp2p, which
-// refuses a second dial to a dead peer for a while because of its backoff.
+// refuses a second dial to a dead peer for a while because of its backoff. It does not dial an undialable member: at
+// its address another machine may refuse, such as a printer in this home.
 func (d *failureDetector) probe(ctx context.Context, id string) members.ProbeResult {
 	m, ok := d.newestBoot(id)
-	if !ok || m.Status != members.Alive {
+	if !ok || m.Status != members.Alive || d.routeTo(id).Undialable {
 		return members.ProbeUnclear
 	}
 	return probePort(ctx, d.dial, m.PeerAddr().String(), probeTimeout)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +24,9 @@ const (
 	pingTimeout         = 5 * time.Second // many nodes may be joining a busy machine
 )
 
+// ErrNotDialable means that this node has a connection with a member, which cannot dial it back. It wraps ErrUnreachable, and has its text.
+var ErrNotDialable = fmt.Errorf("%w", ErrUnreachable)
+
 type dialbackRequest struct {
 	Boot string `json:"boot"`
 }
@@ -37,8 +39,8 @@ type DialbackResponse struct {
 }
 
 // CheckReachable asks helper, a living member, to dial this node at its advertised address. The
-// error says which port cannot be reached, and from where. A node that can reach others but cannot
-// be reached itself joins without an error, and is then declared dead again and again.
+// error says which port cannot be reached, and from where. It wraps ErrNotDialable if helper has
+// answered; see [Membership.CheckBehindNAT].
 func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	if m.cfg.Host == nil {
 		return errors.New("check reachability: no libp2p host")
@@ -67,11 +69,11 @@ func (m *Membership) CheckReachable(ctx context.Context, helper peer.ID) error {
 	return ExplainDialback(other.Addr.String(), m.Self(), answer)
 }
 
-// CheckPeerPorts dials the peer ports of up to 16 living members. If none answers, the error lists
+// CheckPeerPorts dials the peer ports of up to 16 members. If none answers, the error lists
 // them. If there is no other member, it returns nil.
 func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 	var addrs []string
-	for _, other := range m.livingOthers() {
+	for _, other := range m.othersNotLeft() {
 		if len(addrs) < maxDials {
 			addrs = append(addrs, other.PeerAddr().String())
 		}
@@ -84,6 +86,9 @@ func (m *Membership) CheckPeerPorts(ctx context.Context) error {
 	probes.Wait()
 	if len(addrs) == 0 || slices.Contains(results, members.ProbeOpen) {
 		return nil
+	}
+	if err := m.explainAnnounced(); err != nil {
+		return err
 	}
 	slices.Sort(addrs)
 	return fmt.Errorf("this node %w the peer port of any member (tcp %s): open it on these hosts",
@@ -138,13 +143,13 @@ func ExplainDialback(from string, self members.Member, a DialbackResponse) error
 	case len(bad) == 0:
 		return nil
 	case len(bad) == len(ports):
-		return fmt.Errorf("%s %w this node at %s (%s): open %s or give --advertise", from, ErrUnreachable,
+		return fmt.Errorf("%s %w this node at %s (%s): open %s or give --advertise", from, ErrNotDialable,
 			self.Addr, strings.Join(says, ", "), strings.Join(open, ", "))
 	case len(bad) == 1 && bad[0].proto == "udp":
-		return fmt.Errorf("%s %w this node at %s/udp (tcp works): open UDP %d or give --advertise", from, ErrUnreachable,
+		return fmt.Errorf("%s %w this node at %s/udp (tcp works): open UDP %d or give --advertise", from, ErrNotDialable,
 			self.GossipAddr(), self.GossipPort)
 	}
-	return fmt.Errorf("%s %w this node at %s (%s; the rest works): open %s or give --advertise", from, ErrUnreachable,
+	return fmt.Errorf("%s %w this node at %s (%s; the rest works): open %s or give --advertise", from, ErrNotDialable,
 		self.Addr, strings.Join(says, ", "), strings.Join(open, " and "))
 }
 
@@ -161,7 +166,7 @@ func (m *Membership) serveDialback(ctx context.Context, st *p2p.Stream) error {
 	}
 	var answer DialbackResponse
 	var probes sync.WaitGroup
-	probes.Go(func() { answer.GossipUDP = m.ping(ctx, asker) })
+	probes.Go(func() { answer.GossipUDP = m.pingAddress(ctx, asker) })
 	probes.Go(func() {
 		answer.GossipTCP = probePort(ctx, m.cfg.Dial, asker.GossipAddr().String(), dialbackDialTimeout)
 	})
@@ -191,20 +196,33 @@ func (m *Membership) awaitMember(ctx context.Context, id, boot string) (members.
 	}
 }
 
-// ping checks whether the gossip port of a member answers by UDP.
+// ping checks whether a member answers by the route that gossip takes.
 func (m *Membership) ping(ctx context.Context, to members.Member) members.ProbeResult {
+	if m.router.Carries(to.ID, to.Boot) {
+		return m.pingThroughSerf(ctx, to)
+	}
+	return m.pingAddress(ctx, to)
+}
+
+// pingAddress checks whether the gossip port of a member answers by UDP.
+func (m *Membership) pingAddress(ctx context.Context, to members.Member) members.ProbeResult {
+	if m.transport == nil {
+		return m.pingThroughSerf(ctx, to)
+	}
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	name := serfName(to.ID, to.Boot)
-	if m.prober != nil {
-		if m.prober.probe(ctx, to.GossipAddr(), name) {
-			return members.ProbeOpen
-		}
-		return members.ProbeUnclear
+	if m.probeUDP(ctx, to) {
+		return members.ProbeOpen
 	}
-	addr := net.UDPAddrFromAddrPort(to.GossipAddr())
+	return members.ProbeUnclear
+}
+
+// pingThroughSerf repeats Serf's own ping until the member answers one in time.
+func (m *Membership) pingThroughSerf(ctx context.Context, to members.Member) members.ProbeResult {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
 	for ctx.Err() == nil {
-		if _, err := m.serf.Memberlist().Ping(name, addr); err == nil {
+		if m.serfPing(serfName(to.ID, to.Boot), to.GossipAddr()) {
 			return members.ProbeOpen
 		}
 	}

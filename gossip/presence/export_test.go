@@ -20,7 +20,7 @@ import (
 
 // Access for the tests, which are in another package.
 
-type TestUDPProber = udpProber
+type TestUDPProber = transport
 
 var (
 	ParseMember          = parseMember
@@ -120,11 +120,11 @@ const (
 )
 
 // NewTestUDPProber binds any free port on loopback.
-func NewTestUDPProber(key []byte, name string) (*udpProber, error) {
-	return newUDPProber(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)}, key, name)
+func NewTestUDPProber(key []byte, name string) (*transport, error) {
+	return newTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)}, key, name)
 }
 
-func (u *udpProber) Forward() { u.forward() }
+func (u *transport) Forward() { u.forward() }
 
 // TestUDPNonce identifies a probe.
 type TestUDPNonce = udpNonce
@@ -136,13 +136,13 @@ const (
 )
 
 // Datagram returns a probe of the boot with that name, or its answer.
-func (u *udpProber) Datagram(kind byte, nonce TestUDPNonce, name string) []byte {
+func (u *transport) Datagram(kind byte, nonce TestUDPNonce, name string) []byte {
 	return u.datagram(kind, nonce, name)
 }
 
 // Take passes a datagram to u while a probe of name is open. It reports whether the datagram was
 // one of orch's own, and whether it answered the probe.
-func (u *udpProber) Take(b []byte, from net.Addr, asked TestUDPNonce, name string) (ours, answered bool) {
+func (u *transport) Take(b []byte, from net.Addr, asked TestUDPNonce, name string) (ours, answered bool) {
 	q := pendingProbe{name: name, answered: make(chan struct{}, 1)}
 	u.mu.Lock()
 	u.probes[asked] = q
@@ -151,7 +151,7 @@ func (u *udpProber) Take(b []byte, from net.Addr, asked TestUDPNonce, name strin
 	return ours, len(q.answered) == 1
 }
 
-func (u *udpProber) Probe(ctx context.Context, to netip.AddrPort, name string) bool {
+func (u *transport) Probe(ctx context.Context, to netip.AddrPort, name string) bool {
 	return u.probe(ctx, to, name)
 }
 

@@ -69,7 +69,7 @@ func (m *Membership) Join(ctx context.Context, addrs []string) error {
 // address after the other, does not have to wait for those that are silent.
 //
 // Addresses in known are skipped. This matters only for host names, which can stand for several
-// nodes.
+// nodes. Known is nil if a user has asked for this join.
 func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[netip.AddrPort]bool) (joined []string, err error) {
 	open := make([]netip.AddrPort, len(addrs))
 	errs := make([]error, len(addrs))
@@ -92,6 +92,7 @@ func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[neti
 		}
 		if errs[i] = m.joinThroughSerf(ctx, open[i]); errs[i] == nil {
 			joined = append(joined, addrs[i])
+			m.joinedAt.Store(new(open[i].Addr()))
 		}
 	}
 	for _, e := range errs {
@@ -126,6 +127,9 @@ func (m *Membership) findListening(ctx context.Context, addr string, known map[n
 			err = fmt.Errorf("%w another node at %s: it is this node's own address", ErrUnreachable, target)
 			continue
 		}
+		if known == nil || m.isNamed(addr) {
+			m.cfg.Filter.Allow(ap.Addr())
+		}
 		c, dialErr := m.cfg.Dial(ctx, "tcp", ap.String())
 		if dialErr == nil {
 			_ = c.Close()
@@ -134,6 +138,21 @@ func (m *Membership) findListening(ctx context.Context, addr string, known map[n
 		err = dialError(target, dialErr)
 	}
 	return netip.AddrPort{}, err
+}
+
+// isNamed reports whether a user has told this node to dial addr, also by a name in the DNS. The user knows best what is routed.
+func (m *Membership) isNamed(addr string) bool {
+	m.bookMu.Lock()
+	defer m.bookMu.Unlock()
+	for _, found := range m.resolved {
+		if slices.ContainsFunc(found, func(ap netip.AddrPort) bool { return ap.String() == addr }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(m.seeds, func(seed string) bool {
+		target, _ := gossipTarget(seed)
+		return addr == seed || addr == target
+	})
 }
 
 // unknownAddresses returns those of a host name's addresses that belong to no known node. A name
@@ -283,6 +302,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 			missing = nil
 		}
 		m.mu.Unlock()
+		plan.cap = m.redialCap(missing)
 		try, next := plan.due(missing, time.Now(), rand.Float64())
 		joined, err := m.joinAny(ctx, try, known)
 		if len(joined) > 0 {
@@ -305,6 +325,32 @@ func (m *Membership) redialLoop(ctx context.Context) {
 	}
 }
 
+// redialCap returns the longest wait between two dials of the missing addresses. It is short if one of them may not be able to call this
+// node: a server that is back waits only half a minute before it replaces the tasks of those who have not called.
+func (m *Membership) redialCap(missing []string) time.Duration {
+	usual := m.cfg.Profile.redialCap()
+	waits := func(addr string) bool {
+		ap, err := netip.ParseAddrPort(addr)
+		return err == nil && m.router.CannotDialUs(m.memberAt(ap))
+	}
+	if !slices.ContainsFunc(missing, waits) {
+		return usual
+	}
+	return min(usual, 4*time.Second+time.Duration(len(missing))*time.Second/4)
+}
+
+// memberAt returns a member with that gossip address. If there is none, the result has only the address.
+func (m *Membership) memberAt(addr netip.AddrPort) members.Member {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, mem := range m.members {
+		if mem.GossipAddr() == addr {
+			return mem
+		}
+	}
+	return members.Member{Addr: addr.Addr()}
+}
+
 // AddSeeds adds addresses to the seeds and has them dialled now, even those of removed nodes. The peer book
 // remembers the nodes that answer.
 func (m *Membership) AddSeeds(addrs []string) {
@@ -325,9 +371,19 @@ func (m *Membership) AddSeeds(addrs []string) {
 	wakeUp(m.resolveNow)
 }
 
-// SawOtherSecret reports whether the latest redial of absent nodes met a node with another cluster secret. The
-// secret may have been rotated while this node was away.
-func (m *Membership) SawOtherSecret() bool { return m.sawOtherSecret.Load() }
+// SawOtherSecret reports whether the latest redial of absent nodes met a node with another cluster secret, or a node has called with the
+// key of ExpectKey. The secret may have been rotated while this node was away.
+func (m *Membership) SawOtherSecret() bool {
+	return m.sawOtherSecret.Load() || m.transport != nil && m.transport.gate.sawNext.Load()
+}
+
+// ExpectKey says which gossip key the cluster may use next; nil is none. A server whose members are all behind NAT cannot call them, and
+// learns only from their calls that they have changed the key.
+func (m *Membership) ExpectKey(key []byte) {
+	if m.transport != nil {
+		m.transport.gate.expect(key)
+	}
+}
 
 func (m *Membership) updateBook() {
 	newest := members.Newest(m.Members())

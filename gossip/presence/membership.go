@@ -24,6 +24,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/relay"
+	"github.com/exitae337/orchestergo/gossip/routes"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
@@ -93,6 +95,8 @@ type Config struct {
 	Dial      DialFunc             // nil for net.Dialer
 	Resolver  *net.Resolver        // for seeds that are names; nil for net.DefaultResolver
 	Host      host.Host            // the node's libp2p host; nil for gossip alone, without connections and fast detection
+	Circuits  *p2p.Circuits        // of Host; nil if all members have to be dialable, as with a Transport
+	Filter    *p2p.Filter          // of Host; nil for none
 	Log       logrus.FieldLogger
 }
 
@@ -102,11 +106,18 @@ type Config struct {
 // Open binds the ports. Run does the work until its context ends; the other nodes then see this
 // boot fail. To be seen as left instead, a node calls Leave before.
 type Membership struct {
-	cfg    Config
-	wire   wire.Versions // protocol versions of this build
-	log    logrus.FieldLogger
-	serf   *serf.Serf // set by Open
-	prober *udpProber // set by Open; nil if cfg.Transport is set
+	cfg       Config
+	wire      wire.Versions // protocol versions of this build
+	log       logrus.FieldLogger
+	serf      *serf.Serf // set by Open
+	transport *transport // set by Open; nil if cfg.Transport is set
+
+	// Open sets router and relay, unless cfg.Circuits is nil.
+	router       *routes.Router
+	relay        *relay.Relay
+	raisedMin    atomic.Bool                // this node does not announce the versions that cannot reach members behind NAT
+	joinedAt     atomic.Pointer[netip.Addr] // where Serf has last been joined
+	probeTimeout time.Duration              // of Serf
 
 	firstTags map[string]string // the tags with which Open has started Serf
 
@@ -158,6 +169,7 @@ func New(cfg Config) (*Membership, error) {
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{}).DialContext
 	}
+	cfg.Dial = filtered(cfg.Dial, cfg.Filter)
 	if cfg.Resolver == nil {
 		cfg.Resolver = net.DefaultResolver
 	}
@@ -165,7 +177,7 @@ func New(cfg Config) (*Membership, error) {
 		cfg.OnChange = func() {}
 	}
 	m := &Membership{
-		cfg: cfg, wire: wire.SupportedVersions(), log: cfg.Log,
+		cfg: cfg, wire: wire.SupportedVersions(), log: cfg.Log, probeTimeout: cfg.Profile.memberlist().ProbeTimeout,
 		serfChanged:  make(chan struct{}, 1),
 		tagsChanged:  make(chan struct{}, 1),
 		redialNow:    make(chan struct{}, 1),
@@ -236,11 +248,14 @@ func (m *Membership) Open(ctx context.Context) error {
 	conf.EventCh = events
 	conf.Logger, conf.MemberlistConfig.Logger = logger, logger
 	if m.serf, err = serf.Create(conf); err != nil {
-		return errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
+		err = errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
+		m.closeRoutes()
+		return err
 	}
 	m.tasks.Go(func() { m.drainEvents(events) })
 	m.refresh()
 	if m.cfg.Host != nil {
+		m.connector.router = m.router
 		m.server = p2p.NewServer(m.cfg.Host, m.log)
 		limit := p2p.NewStreamLimit(maxRequests, maxRequestsPerPeer)
 		m.server.Handle(probeProtocol, p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: requestTimeout, Serve: m.detector.serve})
@@ -257,14 +272,17 @@ func (m *Membership) listen(ctx context.Context, logger *log.Logger) (memberlist
 		return m.cfg.Transport, nil
 	}
 	conf := &memberlist.NetTransportConfig{BindAddrs: []string{m.cfg.Bind}, BindPort: m.cfg.Port, Logger: logger}
-	prober, err := newUDPProber(conf, m.cfg.Key, serfName(m.cfg.ID, m.cfg.Boot))
+	t, err := newTransport(conf, m.cfg.Key, serfName(m.cfg.ID, m.cfg.Boot))
 	if err != nil {
 		return nil, m.bindError(ctx, err)
 	}
-	m.prober = prober
-	m.tasks.Go(prober.forward)
-	m.cfg.Port = prober.GetAutoBindPort()
-	return prober, nil
+	m.transport = t
+	if m.cfg.Circuits != nil {
+		m.openRoutes(t)
+	}
+	m.tasks.Go(t.forward)
+	m.cfg.Port = t.GetAutoBindPort()
+	return t, nil
 }
 
 func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
@@ -350,6 +368,7 @@ func (m *Membership) Close() error {
 	m.exitSlot <- struct{}{}
 	err := m.serf.Shutdown()
 	<-m.exitSlot
+	m.closeRoutes()
 	if m.server != nil {
 		m.server.Close()
 	}

@@ -10,9 +10,12 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/exitae337/orchestergo/gossip/relay"
 )
 
 // Anybody can connect to the gossip port. memberlist reads the whole first message of a stream, up
@@ -45,6 +48,12 @@ type streamGate struct {
 	cancel            context.CancelFunc
 	wg                sync.WaitGroup
 
+	// admitRelayed is [relay.Relay.Admit], or nil. It is set before the first stream.
+	admitRelayed func(net.Conn) (take func(), err error)
+
+	next    atomic.Pointer[cipher.Block] // the key that the cluster may use next
+	sawNext atomic.Bool                  // a stream has shown that key
+
 	mu   sync.Mutex    // guards open
 	open []*gateStream // oldest first
 }
@@ -56,6 +65,7 @@ type gateStream struct {
 	hasKey  bool      // the sender has shown that it has the key; guarded by streamGate.mu
 	in      io.Reader // for memberlist: what the gate has read, and then the rest
 	release func()    // gives back what the stream occupies
+	take    func()    // passes the connection to the relay; nil for a stream of memberlist
 }
 
 func newStreamGate(key []byte) (*streamGate, error) {
@@ -75,6 +85,16 @@ func newStreamGate(key []byte) (*streamGate, error) {
 func (g *streamGate) close() {
 	g.cancel()
 	g.wg.Wait()
+}
+
+// expect sets the key that the cluster may use next. Anything but a key of AES is none.
+func (g *streamGate) expect(key []byte) {
+	if block, err := aes.NewCipher(key); err == nil {
+		g.next.Store(&block)
+		return
+	}
+	g.next.Store(nil)
+	g.sawNext.Store(false)
 }
 
 // accept starts to check a new connection. It does not block.
@@ -128,7 +148,7 @@ func (g *streamGate) remove(s *gateStream) {
 	}
 }
 
-// admit checks a stream and hands it to memberlist. If it returns false, the caller must close the
+// admit checks a stream and hands it to memberlist or the relay. If it returns false, the caller must close the
 // stream.
 func (g *streamGate) admit(s *gateStream) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, gateTimeout)
@@ -137,6 +157,11 @@ func (g *streamGate) admit(s *gateStream) bool {
 	defer stop()
 	if g.check(ctx, s) != nil || !stop() {
 		return false
+	}
+	if s.take != nil {
+		s.release() // the relay has its own limits
+		s.take()
+		return true
 	}
 	select {
 	case g.passed <- s:
@@ -153,6 +178,11 @@ func (g *streamGate) check(ctx context.Context, s *gateStream) error {
 	if _, err := io.ReadFull(s.Conn, label); err != nil {
 		return err
 	}
+	if string(label) == relay.Label && g.admitRelayed != nil {
+		var err error
+		s.take, err = g.admitRelayed(s.Conn)
+		return err
+	}
 	if string(label) != streamLabel {
 		return errNotGossip
 	}
@@ -162,6 +192,9 @@ func (g *streamGate) check(ctx context.Context, s *gateStream) error {
 	}
 	known := hasKey(g.key, head)
 	if !known {
+		if next := g.next.Load(); next != nil && hasKey(*next, head) {
+			g.sawNext.Store(true)
+		}
 		truncateMessage(head)
 	}
 	s.in = io.MultiReader(bytes.NewReader(label), bytes.NewReader(head), s.Conn)

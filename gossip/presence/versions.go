@@ -70,7 +70,7 @@ func (g versionFilter) NotifyAlive(n *memberlist.Node) error {
 // self returns this node, even before it has read itself from Serf.
 func (g versionFilter) self() members.Member {
 	self := g.m.Self()
-	self.ID, self.Versions = g.m.cfg.ID, g.m.wire
+	self.ID, self.Versions = g.m.cfg.ID, g.m.versions()
 	return self
 }
 

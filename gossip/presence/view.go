@@ -94,7 +94,7 @@ func (m *Membership) Isolated() bool {
 // hearsNobody reports whether no packet has arrived at the gossip port for the time of three
 // probes. With a custom transport this is unknown, and it returns true.
 func (m *Membership) hearsNobody() bool {
-	return m.prober == nil || time.Since(time.Unix(0, m.prober.lastPacket.Load())) > 3*m.cfg.Profile.memberlist().ProbeInterval
+	return m.transport == nil || time.Since(time.Unix(0, m.transport.lastPacket.Load())) > 3*m.cfg.Profile.memberlist().ProbeInterval
 }
 
 // Knows reports whether Serf lists this boot of a node, and it is not excluded as a clone.
@@ -117,6 +117,14 @@ func (m *Membership) livingOthers() map[string]members.Member {
 	living := alive(m.Members())
 	delete(living, m.cfg.ID)
 	return living
+}
+
+// othersNotLeft returns the other members that are alive or have failed. A node that is joining knows only members that have just been
+// alive, and may take them for failed because their packets do not arrive.
+func (m *Membership) othersNotLeft() map[string]members.Member {
+	others := members.Newest(m.Members())
+	maps.DeleteFunc(others, func(id string, mem members.Member) bool { return id == m.cfg.ID || mem.Status == members.Left })
+	return others
 }
 
 // VersionsOf returns the protocol versions that a node speaks, if the node is known.
@@ -196,6 +204,7 @@ func (m *Membership) cloneOfSelf() netip.AddrPort {
 }
 
 func (m *Membership) notify() {
+	m.followRoutes()
 	others := m.toConnect()
 	if m.detector != nil {
 		alive := make(map[string]string, len(others))
@@ -238,7 +247,7 @@ func (m *Membership) refresh() {
 	changed := len(fresh) != len(m.members)
 	for name, mem := range fresh {
 		old, known := m.members[name]
-		if mem.Status == members.Failed && known && old.Status == members.Alive && m.keepAlive(mem) {
+		if mem.Status == members.Failed && known && old.Status == members.Alive && (m.isHeard(mem, now) || m.keepAlive(mem)) {
 			mem.Status = members.Alive
 		} else {
 			m.overload.Forget(name)
@@ -319,6 +328,3 @@ func (m *Membership) addressesToDial(living map[string]members.Member, known map
 		return skip
 	})
 }
-
-// RouteTo returns how this node reaches a member. It can be called with any lock held.
-func (m *Membership) RouteTo(string) members.Route { return members.Route{} }

@@ -9,7 +9,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/singleflight"
 
@@ -20,6 +19,7 @@ import (
 const (
 	connectTimeout = 5 * time.Second  // for establishing a data connection, even if nobody waits for it any more
 	helloTimeout   = time.Second      // for the response to a hello on an existing connection that the peer may have lost
+	recheckTimeout = 3 * time.Second  // for the response to a liveness check after the nodes have connected anew, beside four round trips
 	aliveTimeout   = 10 * time.Second // for the response to a liveness check; more than a slow, saturated link needs
 )
 
@@ -197,10 +197,8 @@ func (t *Tunnel) dial(ctx context.Context, node peer.ID) error {
 	if address == nil {
 		return errors.New("this node did not dial the main connection, so it may not reach the other")
 	}
-	if s, ok := t.data.Network().(*swarm.Swarm); ok {
-		s.Backoff().Clear(node) // otherwise libp2p refuses to dial for 5 s after a failure
-	}
-	if err := t.data.Connect(ctx, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
+	t.data.Peerstore().ClearAddrs(node) // the route of the main connection may have changed
+	if err := p2p.Redial(ctx, t.data, peer.AddrInfo{ID: node, Addrs: []ma.Multiaddr{address}}); err != nil {
 		return err
 	}
 	return t.sendHello(ctx, node)
@@ -273,15 +271,36 @@ func (t *Tunnel) forget(n network.Network, c network.Conn) {
 	}
 }
 
-// closeIfDead closes a data connection that fails a liveness check. After a partition, TCP retransmits more and
-// more rarely, and libp2p needs up to 40 s to notice.
-func (t *Tunnel) closeIfDead(c network.Conn) {
+// recheck is called when the main host has a new connection. The route of the last one may be gone, and with it that of the data
+// connection: a relay has died, or a router has a new address. It also ends the use of a relay that is not needed any more.
+func (t *Tunnel) recheck(_ network.Network, main network.Conn) {
+	data := t.connection(main.RemotePeer())
+	if data == nil || !t.begin() {
+		return
+	}
+	go func() {
+		defer t.work.Done()
+		if p2p.RelayOf(data) != "" && p2p.RelayOf(main) == "" {
+			_ = data.Close()
+			return
+		}
+		ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
+		defer cancel()
+		began := time.Now()
+		_ = p2p.Request(noDial(ctx), t.main, main.RemotePeer(), helloProtocol, frameLimits, hello{}, &helloResponse{}) // only to time it
+		t.closeIfDead(data, min(recheckTimeout+4*time.Since(began), aliveTimeout))
+	}()
+}
+
+// closeIfDead closes a data connection that fails a liveness check within that time. After a partition, TCP retransmits
+// more and more rarely, and libp2p needs up to 40 s to notice.
+func (t *Tunnel) closeIfDead(c network.Conn, within time.Duration) {
 	if !t.begin() {
 		return
 	}
 	defer t.work.Done()
-	_, _, _ = t.checking.Do(c.ID(), func() (any, error) {
-		ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
+	_, _, _ = t.checking.Do(c.ID()+within.String(), func() (any, error) {
+		ctx, cancel := context.WithTimeout(t.ctx, within)
 		defer cancel()
 		err := p2p.Request(noDial(ctx), t.hostOf(c), c.RemotePeer(), helloProtocol, frameLimits, t.hello, &helloResponse{})
 		if err != nil && t.ctx.Err() == nil && !c.IsClosed() {

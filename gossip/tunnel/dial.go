@@ -94,7 +94,7 @@ func (t *Tunnel) openTaskStream(ctx context.Context, conn network.Conn, as proto
 	switch {
 	case !inTime:
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			go t.closeIfDead(conn)
+			go t.closeIfDead(conn, aliveTimeout)
 		}
 		return nil, fmt.Errorf("no answer in time: %w", context.Cause(ctx))
 	case err != nil:

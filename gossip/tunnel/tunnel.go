@@ -42,7 +42,7 @@ const MaxSessions = 4096
 type Config struct {
 	Host host.Host // the node's main host
 
-	// Data configures the data host, a second libp2p host for bulk traffic. Network, Limits and UserAgent should
+	// Data configures the data host, a second libp2p host for bulk traffic. Network, Limits, Circuits and UserAgent should
 	// be those of the main host, but Limits must be a second instance. Open chooses the key, and the host does not
 	// listen.
 	Data p2p.Config
@@ -98,7 +98,7 @@ func Open(cfg Config) (*Tunnel, error) {
 		return nil, fmt.Errorf("open the host for data between tasks: %w", err)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.notifiee = &network.NotifyBundle{DisconnectedF: t.forget}
+	t.notifiee = &network.NotifyBundle{ConnectedF: t.recheck, DisconnectedF: t.forget}
 	t.main.Network().Notify(t.notifiee)
 	sessions := p2p.NewStreamLimit(MaxSessions+maxRefused, MaxSessions+maxRefused)
 	for _, h := range []host.Host{t.main, t.data} {

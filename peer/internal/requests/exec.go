@@ -200,7 +200,7 @@ func (rq *Requests) serveExec() {
 			if late.Stop(); err != nil {
 				return fmt.Errorf("read a command: %w", err)
 			}
-			q.Client += " through node " + rq.state.NameOf(rpc.NodeID(s.Conn().RemotePeer()))
+			q.Client += " through node " + rq.state.NameOf(rq.state.RPC.Caller(s))
 			return attach.Serve(ctx, execConn{s, late}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
 				if err := q.Exec.Validate(); err != nil {
 					return api.ExecEnd{}, err

@@ -177,6 +177,11 @@ func (rq *Requests) WatchSecret(ctx context.Context) error {
 		}
 		rq.nextSecretMu.Lock()
 		next, at, ok := rq.cfg.Dir.NextSecret()
+		var key []byte
+		if ok {
+			key = next.GossipKey()
+		}
+		rq.state.Membership.ExpectKey(key)
 		switch {
 		case !ok:
 		case next == rq.cfg.Secret, time.Since(at) > nextFor:

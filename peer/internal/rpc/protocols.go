@@ -62,6 +62,9 @@ func (e *Endpoint) Open(ctx context.Context, to api.NodeID, limits wire.Limits, 
 	if err != nil {
 		return nil, err
 	}
+	if e.bulk != nil && isBulk(id) && e.bulk.crossesNAT(string(to)) {
+		return e.bulk.tunnel.Open(ctx, pid, limits, id)
+	}
 	return p2p.OpenStream(network.WithNoDial(ctx, "gossip keeps the connections"), e.Host, pid, limits, id)
 }
 

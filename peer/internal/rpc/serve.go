@@ -21,15 +21,26 @@ func (e *Endpoint) Serve() {
 	e.serveProtocol(logsProtocol, p2p.NewStreamLimit(MaxLogStreams, MaxLogStreamsPerNode), refusals, maxUserRequest)
 }
 
-// HandleProtocol begins to serve the streams of a protocol that carries no operations, such as [ExecProtocol].
-func (e *Endpoint) HandleProtocol(id protocol.ID, h p2p.Handler) { e.server.Handle(id, h) }
+// HandleProtocol begins to serve the streams of a protocol. Other packages use it for those that carry no operations, such as
+// [ExecProtocol].
+func (e *Endpoint) HandleProtocol(id protocol.ID, h p2p.Handler) {
+	e.server.Handle(id, h)
+	if e.bulk != nil && isBulk(id) {
+		e.bulk.server.Handle(id, h)
+	}
+}
 
 // Close ends all streams that other nodes have opened, and waits until that is done.
-func (e *Endpoint) Close() { e.server.Close() }
+func (e *Endpoint) Close() {
+	e.server.Close()
+	if e.bulk != nil {
+		e.bulk.server.Close()
+	}
+}
 
 // serveProtocol serves the requests of one protocol, of at most maxBytes each.
 func (e *Endpoint) serveProtocol(id protocol.ID, streams, refusals *p2p.StreamLimit, maxBytes int) {
-	e.server.Handle(id, p2p.Handler{
+	e.HandleProtocol(id, p2p.Handler{
 		Streams: streams, Limits: wire.Limits{Bytes: maxBytes, Elements: maxElements},
 		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			req, err := e.readRequest(s)
@@ -62,7 +73,7 @@ func (e *Endpoint) serveRequest(ctx context.Context, s *p2p.Stream, req request)
 		defer time.AfterFunc(sendTimeout, cancel).Stop() // not every transport has deadlines
 		return s.Send(r)
 	}
-	last, err := e.dispatch(ctx, NodeID(s.Conn().RemotePeer()), req.op,
+	last, err := e.dispatch(ctx, e.Caller(s), req.op,
 		req.body, func(resp any) error { return send(response{body: resp}) })
 	return send(response{responseHead{Error: err, Last: true}, last})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -54,8 +55,9 @@ func (s *State) newCore(now time.Time) *core.Core {
 	})
 }
 
-// OpenGossip binds the gossip port and makes the node known to others. The table has to be open.
-func (s *State) OpenGossip(ctx context.Context) (err error) {
+// OpenGossip binds the gossip port and makes the node known to others. The table has to be open. Circuits and filter are those of the
+// host, and may be nil.
+func (s *State) OpenGossip(ctx context.Context, circuits *p2p.Circuits, filter *p2p.Filter) (err error) {
 	if s.Membership, err = presence.New(presence.Config{
 		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
 		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
@@ -64,7 +66,7 @@ func (s *State) OpenGossip(ctx context.Context) (err error) {
 		BookPath: s.Config.Dir.File(identity.Peers), Seeds: s.Config.Seeds,
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
 		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake,
-		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Log: s.Log,
+		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Circuits: circuits, Filter: filter, Log: s.Log,
 	}); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}

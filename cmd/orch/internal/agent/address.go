@@ -153,11 +153,11 @@ func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (bet
 	if a.wasReached() {
 		return better, false
 	}
-	member, err := a.node.DialledBack(ctx)
+	member, harmless, err := a.node.DialledBack(ctx)
 	if !errors.Is(err, presence.ErrUnreachable) || !member.IsValid() {
 		return better, false
 	}
-	if better, found = addressTowards(ctx, member.String(), now); !found {
+	if better, found = addressTowards(ctx, member.String(), now); !found && !harmless {
 		a.Log.WithError(err).Error("a member does not reach this node, and will take it for dead again and again")
 	}
 	return better, found

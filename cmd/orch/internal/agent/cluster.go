@@ -38,7 +38,7 @@ func (a *agent) switchCluster(agent, ctx context.Context, to membership) (api.Jo
 			return api.Joined{}, s.err
 		}
 		c, err := s.node.Cluster(ctx)
-		return api.Joined{Cluster: c}, err
+		return api.Joined{Cluster: c, Note: s.node.note}, err
 	case <-ctx.Done():
 		return api.Joined{}, ctx.Err()
 	}

@@ -30,9 +30,10 @@ type node struct {
 	stop context.CancelFunc
 	done chan struct{} // closed when the node has ended
 	err  error         // why it ended; valid once done is closed
+	note string        // what the user should know of its join; "" if nothing
 
 	probation bool         // the node becomes a member only once a member has dialled it back
-	admitted  atomic.Bool  // a member has dialled it back
+	admitted  atomic.Bool  // its probation has ended
 	refused   chan refusal // receives the failure of that dial-back; capacity 1
 }
 
@@ -93,9 +94,12 @@ func (a *agent) join(ctx context.Context, n *node) error {
 	}
 	limited, cancel := n.to.limit(ctx)
 	defer cancel()
-	err := n.Join(limited, n.to.seeds)
+	note, err := n.Join(limited, n.to.seeds)
 	switch {
 	case err == nil:
+		if n.note = note; note != "" {
+			a.Log.Warn(note)
+		}
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()

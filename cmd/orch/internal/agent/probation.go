@@ -7,9 +7,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 )
 
-// A node that the others cannot reach, as behind NAT, would be declared dead again and again. So a new node is on probation, and not
-// a member, until a member has dialled it back. With a timeout for joining, agent.join does that test. Without one, node.admit waits
-// for a member for as long as it takes.
+// A node that the others cannot reach would be declared dead again and again. So a new node is on probation, and not a member, until a
+// member has dialled it back, or it is clear that all members can do without that. With a timeout for joining, agent.join does that test.
+// Without one, node.admit waits for a member for as long as it takes.
 
 // A refusal says that a member could not dial back a node that is on probation.
 type refusal struct {
@@ -37,17 +37,22 @@ func (n *node) admit(ctx context.Context) {
 }
 
 // handleRefusal handles a member's failure to dial back a node on probation. If this machine reaches the member from another address
-// than the advertised one, and the user did not choose that, it restarts the node there, but only once. Otherwise it returns the
-// error with which the agent ends.
+// than the advertised one, and the user did not choose that, it restarts the node there, but only once. Otherwise the node joins from
+// behind NAT, or handleRefusal returns the error with which the agent ends.
 func (a *agent) handleRefusal(ctx context.Context, r refusal) error {
-	a.withdraw(ctx, a.node)
-	if a.addressIsGiven() || a.known.corrected {
-		return r.err
+	if !a.addressIsGiven() && !a.known.corrected {
+		if better, found := addressTowards(ctx, r.by, a.known.at); found {
+			a.withdraw(ctx, a.node)
+			a.known.corrected = true
+			return a.moveTo(ctx, better)
+		}
 	}
-	better, found := addressTowards(ctx, r.by, a.known.at)
-	if !found {
-		return r.err
+	note, err := a.node.AdmitBehindNAT(r.err)
+	if err != nil {
+		a.withdraw(ctx, a.node)
+		return err
 	}
-	a.known.corrected = true
-	return a.moveTo(ctx, better)
+	a.node.admitted.Store(true)
+	a.Log.Warn(note)
+	return nil
 }

@@ -1,0 +1,243 @@
+package presence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/relay"
+	"github.com/exitae337/orchestergo/gossip/routes"
+	"github.com/exitae337/orchestergo/gossip/wire"
+)
+
+// This file connects Serf with packages routes and relay, by which members behind NAT are reached.
+
+// errPrivate is the error of a dial that Config.Filter forbids.
+var errPrivate = errors.New("it is a private address, and this machine is on the internet: that node has to call this one")
+
+// filtered returns dial without the addresses that filter blocks.
+func filtered(dial DialFunc, filter *p2p.Filter) DialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if blocks(filter, addr) {
+			return nil, errPrivate
+		}
+		return dial(ctx, network, addr)
+	}
+}
+
+// blocks reports whether filter blocks the IP address in addr, which has a port.
+func blocks(filter *p2p.Filter, addr string) bool {
+	ap, err := netip.ParseAddrPort(addr)
+	return err == nil && filter.Blocks(ap.Addr())
+}
+
+// openRoutes opens the relay and the router, and has the transport use them. The transport must not be in use yet.
+func (m *Membership) openRoutes(t *transport) {
+	m.relay = relay.Open(relay.Config{
+		Host: m.cfg.Host, Circuits: m.cfg.Circuits, Dial: m.cfg.Dial, Log: m.log,
+		GossipAddr: func(id peer.ID) (netip.AddrPort, bool) {
+			mem, ok := m.newestBoot(id.String())
+			return mem.GossipAddr(), ok
+		},
+	})
+	m.router = routes.Open(routes.Config{
+		Host: m.cfg.Host, Boot: m.cfg.Boot, Addr: m.cfg.Advertise, Filter: m.cfg.Filter, Relay: m.relay, Log: m.log,
+		ProbeUDP: m.probeUDP, ProbeTCP: m.probeTCP, OnPacket: t.deliver, OnStream: t.gate.accept,
+		OnDelay: m.noteDelay, OnChange: m.routeChanged, Rejoin: m.rejoin,
+	})
+	t.router, t.filter, t.gate.admitRelayed, t.pingFor = m.router, m.cfg.Filter, m.relay.Admit, m.serfPing
+}
+
+// closeRoutes undoes openRoutes, if that was called.
+func (m *Membership) closeRoutes() {
+	if m.router != nil {
+		m.router.Close()
+		m.relay.Close()
+	}
+}
+
+// probeUDP reports whether a boot answers at its gossip address before ctx ends.
+func (m *Membership) probeUDP(ctx context.Context, mem members.Member) bool {
+	return !m.cfg.Filter.Blocks(mem.Addr) && m.transport.probe(ctx, mem.GossipAddr(), serfName(mem.ID, mem.Boot))
+}
+
+// probeTCP reports whether something listens at the peer port of a member.
+func (m *Membership) probeTCP(ctx context.Context, mem members.Member) bool {
+	return probePort(ctx, m.cfg.Dial, mem.PeerAddr().String(), connectTimeout) == members.ProbeOpen
+}
+
+// serfPing pings a boot once by the route that gossip takes, and reports whether it has answered within the profile's probe timeout.
+func (m *Membership) serfPing(name string, at netip.AddrPort) bool {
+	_, err := m.serf.Memberlist().Ping(name, net.UDPAddrFromAddrPort(at))
+	return err == nil
+}
+
+// noteDelay takes a round trip that is too long for Serf's probes as a sign of overload, like a late timer: what Serf says of failures
+// may then be due to this node's link.
+func (m *Membership) noteDelay(rtt time.Duration) {
+	if late := rtt - m.probeTimeout; late > 0 {
+		m.overload.RecordLateness(time.Now(), late)
+	}
+}
+
+// routeChanged has refreshLoop tell everybody who depends on the routes.
+func (m *Membership) routeChanged() {
+	m.mu.Lock()
+	m.version++
+	m.mu.Unlock()
+	wakeUp(m.serfChanged)
+}
+
+// rejoin exchanges the state of Serf with a member over the connection with it.
+func (m *Membership) rejoin(mem members.Member) {
+	if !m.router.Carries(mem.ID, mem.Boot) {
+		return // the connection is with another boot, which joins by itself
+	}
+	if _, err := m.serf.Join([]string{serfName(mem.ID, mem.Boot) + "/" + mem.GossipAddr().String()}, true); err != nil {
+		m.log.WithError(err).WithField("node", m.NameOf(mem.ID)).Debug("cannot exchange the members with a node that has connected")
+	}
+}
+
+// isHeard reports whether a member that Serf has declared failed still counts as alive because of its heartbeats. If so, it has the
+// members read again when that may have ended.
+func (m *Membership) isHeard(mem members.Member, now time.Time) bool {
+	left := m.router.HeardUntil(mem.ID, mem.Boot).Sub(now)
+	if left > 0 {
+		time.AfterFunc(left, func() { wakeUp(m.serfChanged) })
+	}
+	return left > 0
+}
+
+// followRoutes tells the router the members, and announces the oldest version of the protocol that this node can work with.
+func (m *Membership) followRoutes() {
+	if m.router == nil {
+		return
+	}
+	all := m.Members()
+	newest := members.Newest(all)
+	delete(newest, m.cfg.ID)
+	m.router.SetMembers(newest)
+	// Nodes that cannot reach a member behind NAT would declare it dead, so they are kept out. Those that are in stay.
+	raise := m.router.NeedsMinVersion() && len(tooOldForNAT(alive(all))) == 0
+	if m.raisedMin.Swap(raise) != raise {
+		wakeUp(m.tagsChanged)
+	}
+}
+
+// versions returns the versions of the protocol that this node announces.
+func (m *Membership) versions() wire.Versions {
+	v := m.wire
+	if m.raisedMin.Load() && v.Max >= routes.MinVersion {
+		v.Min = max(v.Min, routes.MinVersion)
+	}
+	return v
+}
+
+// tooOldForNAT returns the members that cannot reach members behind NAT, in the order of their IDs.
+func tooOldForNAT(newest map[string]members.Member) (old []members.Member) {
+	for _, id := range slices.Sorted(maps.Keys(newest)) {
+		if mem := newest[id]; mem.Versions.Max < routes.MinVersion {
+			old = append(old, mem)
+		}
+	}
+	return old
+}
+
+// CheckBehindNAT says whether this node can be a member although CheckReachable has failed with err. It can if a member has only failed to
+// dial it, and all members can use the connections that it opens instead. The note tells the user what follows from that.
+func (m *Membership) CheckBehindNAT(err error) (note string, _ error) {
+	if m.router == nil || !errors.Is(err, ErrNotDialable) {
+		return "", err
+	}
+	others := m.othersNotLeft()
+	if old := tooOldForNAT(others); len(old) > 0 {
+		return "", fmt.Errorf("%w. If this machine is behind NAT, first upgrade %s with orch upgrade: that release cannot reach such a node",
+			err, m.describe(old))
+	}
+	isPublic := func(mem members.Member) bool { return p2p.IsPublic(mem.Addr) }
+	if p2p.IsPrivate(m.cfg.Advertise) && slices.ContainsFunc(slices.Collect(maps.Values(others)), isPublic) {
+		return fmt.Sprintf("this machine is behind NAT (%s): the others reach it over the connections that it opens", m.cfg.Advertise), nil
+	}
+	return fmt.Sprintf("%v. Until then the others reach it over the connections that it opens, and it cannot relay for them", err), nil
+}
+
+// CheckOldMembers returns an error if this node is on the internet, and does not reach living members with private addresses that are
+// too old to call it instead.
+func (m *Membership) CheckOldMembers(ctx context.Context) error {
+	if m.router == nil || !p2p.IsPublic(m.cfg.Advertise) {
+		return nil
+	}
+	old := tooOldForNAT(m.othersNotLeft())
+	old = slices.DeleteFunc(old, func(mem members.Member) bool { return !p2p.IsPrivate(mem.Addr) })
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	var probes sync.WaitGroup
+	for i, mem := range old {
+		probes.Go(func() {
+			if m.transport.probe(ctx, mem.GossipAddr(), serfName(mem.ID, mem.Boot)) {
+				old[i].ID = ""
+			}
+		})
+	}
+	probes.Wait()
+	if old = slices.DeleteFunc(old, func(mem members.Member) bool { return mem.ID == "" }); len(old) == 0 {
+		return nil
+	}
+	return fmt.Errorf("this node %w %s, whose release cannot be a member from behind NAT: upgrade it first (orch upgrade)",
+		ErrUnreachable, m.describe(old))
+}
+
+// describe lists members for a message, each with its name and address.
+func (m *Membership) describe(all []members.Member) string {
+	var words []string
+	for _, mem := range all {
+		words = append(words, fmt.Sprintf("%s (%s)", m.NameOf(mem.ID), mem.Addr))
+	}
+	return strings.Join(words, ", ")
+}
+
+// explainAnnounced returns an error if this node has joined through a public address that no member announces, and all of them
+// announce private ones. That is so if a provider translates the address of a server.
+func (m *Membership) explainAnnounced() error {
+	others := m.othersNotLeft()
+	reached := m.joinedAt.Load()
+	if reached == nil || len(others) == 0 || !p2p.IsPublic(*reached) {
+		return nil
+	}
+	var announced []string
+	for _, mem := range others {
+		if p2p.IsPublic(mem.Addr) {
+			return nil
+		}
+		announced = append(announced, mem.Addr.String())
+	}
+	slices.Sort(announced)
+	return fmt.Errorf("this node %w the cluster at the addresses that it announces (%s), but has reached it at %s: "+
+		"on that machine, set ORCH_ADVERTISE=%[3]s in /etc/orch/env (or give orch start --advertise %[3]s), and restart its agent",
+		ErrUnreachable, strings.Join(announced[:min(len(announced), 3)], ", "), *reached)
+}
+
+// RouteTo returns how this node reaches a member. It can be called with any lock held.
+func (m *Membership) RouteTo(id string) members.Route { return m.router.RouteTo(id) }
+
+// CrossesNAT reports whether this node or that member cannot dial the other. Their connection then carries gossip, and may be slow.
+func (m *Membership) CrossesNAT(id string) bool { return m.router.CrossesNAT(id) }
+
+// Relayed returns how many connections this node relays for others now, and how many bytes it has relayed since it started.
+func (m *Membership) Relayed() (connections int, bytes uint64) {
+	if m.relay == nil {
+		return 0, 0
+	}
+	return m.relay.Stats()
+}
