@@ -46,6 +46,16 @@ func (l lone) Dead(id string) (bool, string, time.Time) {
 	return false, "", time.Time{}
 }
 
+// RouteTo returns the route that the test gave the node with the tags "nat" and "via", which real nodes do not have.
+func (l lone) RouteTo(id string) members.Route {
+	for _, m := range l.Members() {
+		if m.ID == id {
+			return members.Route{Undialable: m.Tags["nat"] != "" || m.Tags["via"] != "", Via: m.Tags["via"]}
+		}
+	}
+	return members.Route{}
+}
+
 // Synced reports whether the test gave the node the tag "synced", which real nodes do not have.
 func (l lone) Synced(id api.NodeID) bool {
 	return slices.ContainsFunc(*l.others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["synced"] != "" })

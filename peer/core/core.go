@@ -29,6 +29,7 @@ const awardedSlots = 4096
 type Cluster interface {
 	Members() []members.Member                               // every boot of an agent that gossip knows
 	Dead(id string) (dead bool, why string, since time.Time) // a node may be found dead before gossip says so
+	RouteTo(id string) members.Route                         // how this node reaches that one, or last did
 	Get(key string) (gossip.Record, bool)                    // the record in the table
 	Synced(id api.NodeID) bool                               // that node and this one have compared tables since they started
 	EverSynced() bool                                        // this node has compared tables with some node since it started

@@ -27,6 +27,9 @@ const backFor = NewFor / 2
 // coordinator.
 const gossipOnlyAfter = time.Minute
 
+// longestGoodbye is how long a node that has said goodbye is waited for at most.
+const longestGoodbye = 10 * time.Minute
+
 // maxContacts is how many nodes this one remembers before it ignores the goodbyes of nodes that it has never seen.
 const maxContacts = 1024
 
@@ -77,6 +80,7 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 			n.Left = true
 		}
 	}
+	c.awaitRelays(out, now)
 	if self := out[c.cfg.ID]; self != nil && !self.New && now.Sub(c.actsSince) < 2*NewFor {
 		self.New = othersBegin(c.cfg.ID, out)
 	}
@@ -117,6 +121,8 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		n.NoteDrivers(now)
 		return n
 	}
+	route := c.cfg.Cluster.RouteTo(string(id))
+	n.Undialable, n.Via = route.Undialable, api.NodeID(route.Via)
 	if n.Alive {
 		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since
@@ -135,7 +141,12 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 // completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.
 func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
 	known := &n.Contact
-	known.Seen, known.AbsentSince = true, time.Time{}
+	known.Seen, known.AbsentSince, known.AwaitedUntil = true, time.Time{}, time.Time{}
+	if known.GoodbyeBoot == n.Boot {
+		known.BackAt = time.Time{} // gossip may have named an earlier boot when the goodbye came
+	} else if known.BackAt.IsZero() && now.Before(known.GoodbyeUntil) {
+		known.BackAt = now
+	}
 	if n.Coordinates() && known.ActingBoot != n.Boot {
 		known.ActingBoot, known.ActingSince, known.MetAt = n.Boot, now, time.Time{}
 	}
@@ -158,7 +169,8 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 		n.AbsentSince = known.AbsentSince // gossip confirms a death seconds after it was found
 	}
 	known.AbsentSince = n.AbsentSince
-	if !known.Seen && !n.Left {
+	// A member behind NAT has to call this node. Until it has, gossip about it is only what others remember.
+	if (!known.Seen || n.Undialable && known.MetAt.IsZero()) && !n.Left {
 		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
 	}
 	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
@@ -167,13 +179,14 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 }
 
 // NoteGoodbye notes that the agent of the node from stops, and means to be back within that time. Until then, for ten minutes at most, the
-// node does not count as dead. Boot is the boot that ends. The caller has authenticated from.
+// node does not count as dead, nor do the members that are reached through it. Boot is the boot that ends. The caller has authenticated
+// from.
 func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, now time.Time) {
 	if c.contacts[from] == nil && len(c.contacts) >= maxContacts || len(boot) > gossip.MaxKey {
 		return
 	}
 	known := c.contact(from)
-	known.GoodbyeBoot, known.GoodbyeUntil = boot, now.Add(min(within, 10*time.Minute))
+	known.GoodbyeBoot, known.GoodbyeAt, known.GoodbyeUntil, known.BackAt = boot, now, now.Add(min(within, longestGoodbye)), time.Time{}
 }
 
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.

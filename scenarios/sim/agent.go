@@ -58,6 +58,7 @@ type link struct {
 	tagsVersion int           // the other agent's tagsVersion when gossip last brought its tags
 	broken      time.Duration // since when nothing arrives on the connection; 0 while it works
 	syncing     int           // the number of the running sync; 0 for none
+	route       members.Route // of the connection, or of the last one
 	out         []gossip.Record
 }
 
@@ -189,6 +190,7 @@ func (s clusterView) Members() []members.Member {
 }
 
 func (s clusterView) Dead(id string) (bool, string, time.Time) { return s.a.detector.Dead(id) }
+func (s clusterView) RouteTo(id string) members.Route          { return s.a.link(api.NodeID(id)).route }
 func (s clusterView) Get(key string) (gossip.Record, bool)     { return s.a.table.Get(key) }
 func (s clusterView) Synced(id api.NodeID) bool                { return s.a.link(id).synced }
 func (s clusterView) EverSynced() bool                         { return s.a.everSynced }

@@ -30,6 +30,7 @@ const (
 	DropsQuorumOnMove
 	SkipsOldLease
 	HidesFoundVolumes
+	IgnoresRelayRestart
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -97,3 +98,6 @@ func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
 
 // HidesFoundVolumes reports whether the node's bids leave out the volumes that an earlier cluster has left on it.
 func (b Bug) HidesFoundVolumes() bool { return b == HidesFoundVolumes }
+
+// IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
+func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }

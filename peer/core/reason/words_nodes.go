@@ -21,6 +21,9 @@ const (
 	Quarantines   Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
 )
 
+// RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
+const RelayRestarts Code = "reached through %s, which restarts"
+
 // What becomes of the tasks of a node that is away.
 const (
 	WillStay     = "not start elsewhere unless you decide so"

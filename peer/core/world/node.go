@@ -22,10 +22,14 @@ type Node struct {
 	Alive      bool           // gossip says that the node is alive; most decisions ask Up
 	Since      time.Time      // when Alive last changed
 	Reason     string         // why the node is not alive
-	Restarting bool           // the node is not alive, and said that it would be back
+	Restarting bool           // the node is not alive, and it or its relay said that it would be back
 
 	AbsentSince  time.Time // since when the node has been away, if it is not alive
-	UnknownUntil time.Time // the node does not count as dead before this: it is restarting, or this node has just started
+	UnknownUntil time.Time // the node does not count as dead before this: it or its relay restarts, or this node has just started
+
+	// How this node reaches the node, or last did.
+	Undialable bool       // the node does not answer at its address, as behind NAT
+	Via        api.NodeID // the member that relays the connection; "" if it is direct
 
 	New          bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
 	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
@@ -150,7 +154,10 @@ type Contact struct {
 	MetAt        time.Time // when the two nodes were last known to have compared tables
 	AbsentSince  time.Time // when the other node was first seen to be away; zero while it is alive
 	GoodbyeBoot  string    // the run of the other node's agent that said it would be back
+	GoodbyeAt    time.Time // when it said so
 	GoodbyeUntil time.Time // until when this node waits for that return
+	BackAt       time.Time // when another run was first seen alive, if that was before GoodbyeUntil
+	AwaitedUntil time.Time // until when the absent node was last waited for because its relay restarts
 
 	// Drivers has each driver that the other node has had, with the time at which it broke, or zero while it works. The map
 	// is replaced, never changed.

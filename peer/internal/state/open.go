@@ -113,6 +113,8 @@ func (c cluster) Members() []members.Member { return c.state.Membership.Members(
 
 func (c cluster) Dead(id string) (bool, string, time.Time) { return c.state.Membership.Dead(id) }
 
+func (c cluster) RouteTo(id string) members.Route { return c.state.Membership.RouteTo(id) }
+
 func (c cluster) Get(key string) (gossip.Record, bool) { return c.state.Table.Get(key) }
 
 func (c cluster) EverSynced() bool { return c.state.Table.EverSynced() }
