@@ -25,7 +25,7 @@ type NodeStatus string
 const (
 	NodeStarting   NodeStatus = "starting" // has not compared its table with another node's yet
 	NodeReady      NodeStatus = "ready"
-	NodeRestarting NodeStatus = "restarting" // has announced that it restarts
+	NodeRestarting NodeStatus = "restarting" // has announced that it restarts, or the relay through which it is reached has
 	NodeDraining   NodeStatus = "draining"   // its tasks are moving to other nodes
 	NodeDrained    NodeStatus = "drained"    // has no tasks and takes none
 	NodeFailed     NodeStatus = "failed"     // does not answer
@@ -41,6 +41,8 @@ type Node struct {
 	Self       bool              `json:"self"`     // this is the node that answers
 	Cordoned   bool              `json:"cordoned"` // takes no new tasks, and keeps the tasks that it has
 	Address    string            `json:"address"`
+	Undialable bool              `json:"undialable,omitempty"` // the node that answers does not reach it at Address, as behind NAT
+	Via        string            `json:"via,omitempty"`        // the name of the member that relays between it and the node that answers
 	Version    string            `json:"version"`
 	Commit     string            `json:"commit,omitempty"` // the first 7 digits of the commit that its program was built from, if it tells
 	Labels     map[string]string `json:"labels"`

@@ -290,3 +290,20 @@ func TestPorts(t *testing.T) {
 		}
 	}
 }
+
+// atHome is a shop in which every node is n.
+type atHome struct {
+	*shop
+	n api.Node
+}
+
+func (s atHome) Node(context.Context, string) (api.Node, error) { return s.n, nil }
+
+func TestNodeBehindNAT(t *testing.T) {
+	n := api.Node{ID: nodeID(1), Name: "n2", Status: api.NodeReady, Address: "192.168.1.10:7071"}
+	shows(t, atHome{newShop(), n}, "?node=n2", ">192.168.1.10:7071</dd>")
+	n.Undialable = true
+	shows(t, atHome{newShop(), n}, "?node=n2", ">192.168.1.10:7071 (behind NAT)</dd>")
+	n.Via = "vps1"
+	shows(t, atHome{newShop(), n}, "?node=n2", ">192.168.1.10:7071 (via vps1)</dd>")
+}

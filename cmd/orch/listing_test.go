@@ -192,3 +192,13 @@ func TestNodesSaysWhoseViewItIs(t *testing.T) {
 	got := call(exampleCluster(), setup{args: []string{"nodes", "--color", "never"}, terminal: true})
 	got.want(t, exit.Done).wantErr(t, "# seen from vps1, 3 of 4 alive\n")
 }
+
+func TestNodesBehindNAT(t *testing.T) {
+	f := exampleCluster()
+	f.nodes[1].Undialable = true
+	f.nodes[2].Undialable, f.nodes[2].Via = true, "vps1"
+	checkGolden(t, "nodes-nat", orch(f, "nodes").transcript())
+	if got, want := orch(f, "nodes", "-o", "csv").out, orch(exampleCluster(), "nodes", "-o", "csv").out; got != want {
+		t.Errorf("got the CSV %q, want plain addresses as in %q", got, want)
+	}
+}

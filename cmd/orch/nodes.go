@@ -91,7 +91,7 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 			{Head: "DISK FREE", Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
 			{Head: "TASKS", Key: "tasks", Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
 			{Head: "DRIVERS", Key: "drivers", Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
-			{Head: "ADDRESS", Key: "address", Cell: func(n api.Node) string { return n.Address }},
+			{Head: "ADDRESS", Key: "address", Cell: nodeAddress, Value: func(n api.Node) string { return n.Address }},
 			{Head: "VERSION", Key: "version", Cell: func(n api.Node) string { return n.Version }},
 			{Head: "SEEN", Key: "seen_at", Age: true, Cell: func(n api.Node) string {
 				if n.Self {
@@ -110,6 +110,17 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 			{Key: "commit", Cell: func(n api.Node) string { return n.Commit }},
 		},
 	}
+}
+
+// nodeAddress returns the ADDRESS cell of orch nodes. It says if the node is not reached there, since two homes may use one address.
+func nodeAddress(n api.Node) string {
+	switch {
+	case n.Via != "":
+		return n.Address + " (via " + n.Via + ")"
+	case n.Undialable:
+		return n.Address + " (behind NAT)"
+	}
+	return n.Address
 }
 
 // diskFree returns the free disk space of a node, formatted with format, or "-" if it is not known.

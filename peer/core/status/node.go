@@ -24,6 +24,9 @@ func Node(w *world.World, n *world.Node) api.Node {
 		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
+	if out.Undialable = n.Undialable; n.Via != "" {
+		out.Via = w.NameOf(n.Via)
+	}
 	if n.Record != nil {
 		out.Labels, out.OS, out.Arch, out.GPUs = maps.Clone(n.Record.Labels), n.Record.OS, n.Record.Arch, n.Record.GPUs
 	}
