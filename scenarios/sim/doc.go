@@ -8,6 +8,7 @@
 // late, twice or never. A record is on disk some milliseconds after it was written, or not at all
 // if the agent dies first. An engine can start a container late, fail or hang, and it outlives its
 // agent. A whole machine can be slow, so that its agent does, hears and answers everything late.
+// Hosts can be behind NAT, so that only they open connections, and meet through relays.
 //
 // A run has three parts. First, steps that are drawn from the seed break parts of the cluster while
 // an operator submits, changes and removes jobs. Then the whole cluster is healed, or only some

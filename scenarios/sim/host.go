@@ -19,6 +19,7 @@ type host struct {
 	index    int
 	name     string
 	id       api.NodeID
+	home     int // the home in which the host is behind NAT; 0 if all hosts can dial it
 	room     api.Resources
 	disk     disk
 	lags     time.Duration // until then, records from other nodes come late
@@ -104,6 +105,14 @@ func (h *host) upgrade(takes time.Duration) {
 	}
 	h.sim.after(20*time.Millisecond, h.kill)
 	h.sim.after(takes, h.boot)
+}
+
+// reboot is like upgrade, and also ends all containers.
+func (h *host) reboot(takes time.Duration) {
+	if h.awake() {
+		h.upgrade(takes)
+		h.sim.after(20*time.Millisecond, h.crash)
+	}
 }
 
 // crash ends the agent and all containers.

@@ -204,7 +204,7 @@ func (a *agent) decided(step func()) {
 // dial returns what a host learns when it dials a node.
 func (s *Sim) dial(from *host, id api.NodeID) members.ProbeResult {
 	h := s.byID[id]
-	if h == nil { // its address belongs to another node now
+	if h == nil || !from.dials(h) { // its address belongs to another node now, or means nothing here
 		return members.ProbeUnclear
 	}
 	switch there, back := s.cut[[2]int{from.index, h.index}], s.cut[[2]int{h.index, from.index}]; {

@@ -16,6 +16,7 @@ type Plan struct {
 	Core   []int  // hosts that are healed at the end, while the rest stays broken; nil means all
 	Rest   []Step // how the rest stays broken; a host without a step is cut off
 
+	homes     []int // the home of each host, or 0 for a server; nil if no host is behind NAT
 	noise     noise
 	retention time.Duration
 	forget    time.Duration // after which an absent member does not count; 0 is a week

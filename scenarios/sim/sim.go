@@ -26,10 +26,11 @@ type Sim struct {
 	bug       Bug
 	hosts     []*host
 	byID      map[api.NodeID]*host
-	retired   []api.NodeID       // node IDs that wiped hosts had
-	cut       map[[2]int]cutting // broken links, by the two hosts
-	calm      bool               // the chaos is over
-	traps     []Step             // ambushes that wait for their event
+	retired   []api.NodeID         // node IDs that wiped hosts had
+	cut       map[[2]int]cutting   // broken links, by the two hosts
+	crossings map[[2]int]*crossing // connections across NAT, by the two hosts, the lower one first
+	calm      bool                 // the chaos is over
+	traps     []Step               // ambushes that wait for their event
 	plan      Plan
 	noise     noise
 	retention time.Duration // how long tombstones are kept
@@ -62,7 +63,7 @@ type noise struct {
 func newSim(p Plan, bug Bug) *Sim {
 	s := &Sim{
 		rng: rand.New(rand.NewPCG(p.Seed, 0)), bug: bug, byID: map[api.NodeID]*host{}, cut: map[[2]int]cutting{},
-		noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
+		crossings: map[[2]int]*crossing{}, noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
 	}
 	for i := range p.Nodes {
 		h := &host{sim: s, index: i, name: fmt.Sprintf("n%d", i),
@@ -70,6 +71,9 @@ func newSim(p Plan, bug Bug) *Sim {
 		h.engine = engine{
 			host: h, sick: map[string]bool{}, ending: map[string]bool{}, fetched: map[string]bool{},
 			volumes: map[string]volume{}, networkOwners: map[string]string{}, leases: map[string]time.Duration{},
+		}
+		if p.homes != nil {
+			h.home = p.homes[i]
 		}
 		s.hosts = append(s.hosts, h)
 		s.identify(h)
@@ -145,7 +149,10 @@ func (s *Sim) repeat(d time.Duration, do func()) {
 }
 
 // passes reports whether messages get from one host to another.
-func (s *Sim) passes(from, to *host) bool {
+func (s *Sim) passes(from, to *host) bool { return s.uncut(from, to) && s.crosses(from, to) }
+
+// uncut reports whether no fault keeps messages from one host to another.
+func (s *Sim) uncut(from, to *host) bool {
 	how := s.cut[[2]int{from.index, to.index}]
 	return how == open || how == slow
 }
@@ -155,7 +162,7 @@ func (s *Sim) gossips(a, b *host) bool { return s.hears(a, b) && s.hears(b, a) }
 
 // hears reports whether gossip packets get from one host to another.
 func (s *Sim) hears(from, to *host) bool {
-	return s.passes(from, to) || s.cut[[2]int{from.index, to.index}] == deaf
+	return s.passes(from, to) || s.cut[[2]int{from.index, to.index}] == deaf && from.home == to.home
 }
 
 // linked reports whether messages get through between two hosts in both directions.
@@ -173,10 +180,12 @@ func (s *Sim) vanished(h *host, a *agent) {
 		}
 		b.after(s.upTo(10*time.Millisecond), func() { b.disconnected(a.id, a.boot) })
 	}
+	s.closeCrossingsOf(h)
 }
 
 // gossip updates what every agent knows from gossip.
 func (s *Sim) gossip() {
+	s.tendCrossings()
 	for _, h := range s.hosts {
 		if h.awake() {
 			h.agent.view()

@@ -42,7 +42,8 @@ func TestPromises(t *testing.T) {
 func TestSameSeedSameRun(t *testing.T) {
 	t.Parallel()
 	for seed, name := range strings.Fields(
-		"random-faults random-faults random-drains random-lasting-faults all-kinds-of-jobs power-cut failover slow-machines") {
+		"random-faults random-faults random-drains random-lasting-faults all-kinds-of-jobs power-cut failover slow-machines " +
+			"random-faults-behind-nat") {
 		s, ok := sim.Lookup(name)
 		if !ok {
 			t.Fatalf("there is no script %s", name)

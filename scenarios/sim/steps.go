@@ -107,6 +107,8 @@ func (s *Sim) doAt(h *host, st Step) {
 		})
 	case "upgrade":
 		h.upgrade(st.For)
+	case "reboot":
+		h.reboot(st.For)
 	case "wipe":
 		h.wipe()
 	case "copy":

@@ -28,8 +28,9 @@ type Node struct {
 	UnknownUntil time.Time // the node does not count as dead before this: it or its relay restarts, or this node has just started
 
 	// How this node reaches the node, or last did.
-	Undialable bool       // the node does not answer at its address, as behind NAT
-	Via        api.NodeID // the member that relays the connection; "" if it is direct
+	Undialable  bool       // the node does not answer at its address, as behind NAT
+	Via         api.NodeID // the member that relays the connection; "" if it is direct
+	AwaitsRelay bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet
 
 	New          bool // the node's agent has just started, and still leaves the jobs that it coordinates to others
 	JustReturned bool // this run of the node's agent was first seen to act moments ago, or has yet to act
@@ -222,6 +223,16 @@ func (w *World) MembersAlive() (alive, all int) {
 func (w *World) SeesHalf() bool {
 	alive, all := w.MembersAlive()
 	return 2*alive >= all
+}
+
+// AwaitsRelay reports whether the restart of a relay keeps some member from this node. Each side may then have a coordinator of its own.
+func (w *World) AwaitsRelay() bool {
+	for _, n := range w.Nodes {
+		if n.AwaitsRelay {
+			return true
+		}
+	}
+	return false
 }
 
 // SeesAllDataOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on
