@@ -20,6 +20,9 @@ import (
 //
 // An agent that starts at another address than the recorded one first checks whether the node lives on elsewhere. If it does not, the
 // node has moved, and records its new address.
+//
+// Behind NAT, a clone in another home may have the very address of the original. Then the clone is the one that began on other hardware,
+// or else the one that came second.
 
 const (
 	// originalWait is how long an agent at a new address and on other hardware waits for the original, whose agent may be
@@ -48,12 +51,15 @@ type standing struct {
 	joins bool      // a user has asked this agent to join other machines, so it yields to a twin among them
 	calls []string  // the addresses at which the original may be
 	tied  time.Time // since when a twin claims to be the original although this agent's address is recorded
+
+	newHardware bool // Origin.Foreign as the agent started; a check for clones does not clear it
+	sameAddress bool // a twin answers that announces this agent's own address, and is not excluded
 }
 
 // SetOrigin tells the Core where the agent starts. It is called after the table was loaded. An agent at another address than the recorded
 // one begins to check whether it is a clone. Without this call, the agent is the original.
 func (c *Core) SetOrigin(o Origin) {
-	c.standing = standing{Origin: o, is: members.Original}
+	c.standing = standing{Origin: o, is: members.Original, newHardware: o.Foreign}
 	switch at := c.recordedAddress(); {
 	case o.Clone:
 		c.standAs(members.Clone)
@@ -114,6 +120,9 @@ func (c *Core) JudgeTwins(twins []members.Twin, called []string, now time.Time) 
 	if len(twins) == 0 {
 		s.tied = time.Time{}
 	}
+	s.sameAddress = slices.ContainsFunc(twins, func(t members.Twin) bool {
+		return !t.Standing.Excluded() && t.GossipAddr().String() == s.Address
+	})
 	for _, t := range twins {
 		if s.is != members.Clone && c.yieldsTo(t.Member, now) {
 			s.Original = t.GossipAddr().String()
@@ -149,16 +158,26 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	}
 	acts := t.Tags[world.TagState] != world.StateStarting
 	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
-	switch c.recordedAddress() {
-	case t.GossipAddr().String():
+	switch theirs, recorded := t.GossipAddr().String(), c.recordedAddress(); {
+	case theirs == s.Address:
+		// Neither agent knows the other's hardware. The waits are tieWait apart, so that the two never both yield.
+		tied := s.tiedFor(now)
+		return s.newHardware && (first || tied >= tieWait) || first && tied >= 2*tieWait
+	case recorded == theirs:
 		return true
-	case s.Address:
-		if s.tied.IsZero() {
-			s.tied = now
-		}
-		return s.moved && acts && now.Sub(s.tied) >= tieWait || first && now.Sub(s.tied) >= 2*tieWait
+	case recorded == s.Address:
+		tied := s.tiedFor(now)
+		return s.moved && acts && tied >= tieWait || first && tied >= 2*tieWait
 	}
 	return first
+}
+
+// tiedFor notes that the recorded address does not decide between this agent and a twin, and returns for how long that has been so.
+func (s *standing) tiedFor(now time.Time) time.Duration {
+	if s.tied.IsZero() {
+		s.tied = now
+	}
+	return now.Sub(s.tied)
 }
 
 // startedAfter reports whether this agent started later than t. The ids of the boots break a tie.
@@ -187,7 +206,8 @@ func (c *Core) CloneError(original string) error {
 }
 
 // twin returns another agent with this node's key that gossip takes for alive. An earlier run at this node's own address, or one that
-// this process has ended, does not count: gossip has just not forgotten it yet.
+// this process has ended, does not count: gossip has just not forgotten it yet. Only [Core.JudgeTwins] can tell a live agent with this
+// node's address from an earlier run.
 func (c *Core) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
 		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive &&
@@ -201,6 +221,9 @@ func (c *Core) twin() (members.Member, bool) {
 // whyTwinned returns the reason that another live agent has this node's key, and that it is not decided yet which one is the original, or
 // nil.
 func (c *Core) whyTwinned() *reason.Reason {
+	if c.standing.sameAddress {
+		return reason.New(reason.HasTwin, c.standing.Address)
+	}
 	t, ok := c.twin()
 	if !ok || c.recordedAddress() == c.cfg.Cluster.Address() && (c.cfg.Fresh || c.cfg.Cluster.EverSynced()) {
 		return nil
