@@ -12,6 +12,7 @@ type AlertKind string
 const (
 	AlertNodeAway     AlertKind = "node_away"      // a member is dead, or cannot be told from dead
 	AlertNodeCutOff   AlertKind = "node_cut_off"   // a node lives, and does not reach others
+	AlertOnlyRelay    AlertKind = "only_relay"     // members behind NAT meet through one node only
 	AlertEngineDown   AlertKind = "engine_down"    // the engine of a node does not answer
 	AlertDiskLow      AlertKind = "disk_low"       // a disk of a node is full or nearly so
 	AlertClockOff     AlertKind = "clock_off"      // the clock of a node differs from those of the others
@@ -66,12 +67,13 @@ type Alert struct {
 	Message string    `json:"message"`           // what is wrong, in one sentence; it has no output of tasks
 	Command string    `json:"command"`           // the command that helps; it deletes no data
 	// Dismissible is set if the alert is about a past event. It ends with the next good run or update, or when it is dismissed.
+	// It is also set for "only_relay", which may be as intended.
 	Dismissible bool `json:"dismissible,omitempty"`
 }
 
 // Dismissal selects the alerts to dismiss.
 type Dismissal struct {
-	IDs []string `json:"ids,omitempty"` // none selects all about past updates and runs, and none about data
+	IDs []string `json:"ids,omitempty"` // none selects all about past updates and runs, and none about data or nodes
 }
 
 // An Alerter is a Service that knows what needs attention.

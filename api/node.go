@@ -43,6 +43,7 @@ type Node struct {
 	Address    string            `json:"address"`
 	Undialable bool              `json:"undialable,omitempty"` // the node that answers does not reach it at Address, as behind NAT
 	Via        string            `json:"via,omitempty"`        // the name of the member that relays between it and the node that answers
+	RelayFor   []string          `json:"relay_for,omitempty"`  // the names of the members that reach others through it
 	Version    string            `json:"version"`
 	Commit     string            `json:"commit,omitempty"` // the first 7 digits of the commit that its program was built from, if it tells
 	Labels     map[string]string `json:"labels"`

@@ -306,4 +306,6 @@ func TestNodeBehindNAT(t *testing.T) {
 	shows(t, atHome{newShop(), n}, "?node=n2", ">192.168.1.10:7071 (behind NAT)</dd>")
 	n.Via = "vps1"
 	shows(t, atHome{newShop(), n}, "?node=n2", ">192.168.1.10:7071 (via vps1)</dd>")
+	n.RelayFor = []string{"h1", nasty}
+	shows(t, atHome{newShop(), n}, "?node=n2", "Relay for", "h1, ")
 }

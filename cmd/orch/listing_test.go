@@ -195,6 +195,7 @@ func TestNodesSaysWhoseViewItIs(t *testing.T) {
 
 func TestNodesBehindNAT(t *testing.T) {
 	f := exampleCluster()
+	f.nodes[0].RelayFor, f.nodes[3].RelayFor = []string{"home", "old"}, []string{"a", "b", "c", "d"}
 	f.nodes[1].Undialable = true
 	f.nodes[2].Undialable, f.nodes[2].Via = true, "vps1"
 	checkGolden(t, "nodes-nat", orch(f, "nodes").transcript())

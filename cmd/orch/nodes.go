@@ -112,6 +112,9 @@ func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
 	}
 }
 
+// namedRelayed is how many members of a relay orch nodes names. More are counted.
+const namedRelayed = 3
+
 // nodeAddress returns the ADDRESS cell of orch nodes. It says if the node is not reached there, since two homes may use one address.
 func nodeAddress(n api.Node) string {
 	switch {
@@ -119,6 +122,10 @@ func nodeAddress(n api.Node) string {
 		return n.Address + " (via " + n.Via + ")"
 	case n.Undialable:
 		return n.Address + " (behind NAT)"
+	case len(n.RelayFor) > namedRelayed:
+		return fmt.Sprintf("%s (relay for %d nodes)", n.Address, len(n.RelayFor))
+	case len(n.RelayFor) > 0:
+		return n.Address + " (relay for " + strings.Join(n.RelayFor, ", ") + ")"
 	}
 	return n.Address
 }

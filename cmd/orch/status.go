@@ -29,7 +29,7 @@ type statusCommand struct {
 func newStatusCommand(env *cli.Env) *cobra.Command {
 	s := &statusCommand{env: env, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv", "name"}}}
 	cmd := &cobra.Command{
-		Use:        "status [--dismiss [JOB|VOLUME...]]",
+		Use:        "status [--dismiss [JOB|VOLUME|NODE...]]",
 		SuggestFor: []string{"alerts", "health", "info"},
 		Short:      "Show the nodes, the jobs, and what needs attention",
 		Long: `Show the nodes, the jobs, and the alerts: what needs attention, since when, and the command
@@ -37,7 +37,8 @@ that helps. Formats other than the table have only the alerts.
 
 An alert ends when its cause does. One about a past event, such as an update that went back,
 ends with the next good update or run, or with --dismiss: for all jobs, or for those named.
-An alert about data is dismissed only by the name of their volume, which stays.
+An alert about data is dismissed only by the name of their volume, which stays. That a
+node is the only relay is dismissed by its name, until another machine joins.
 
 The exit code is 0 if nothing needs attention, and 6 if something does. Any other code means
 that the node could not tell.`,
@@ -95,11 +96,11 @@ func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
 	return alerts, err
 }
 
-// dismissAlerts dismisses those of alerts that are about past events: of the named jobs and volumes, or of all jobs if there are no
-// names. An alert's id is a name too. It returns the alerts that remain.
+// dismissAlerts dismisses those of alerts that are about past events: of the named jobs, volumes and nodes, or of all jobs if there
+// are no names. An alert's id is a name too. It returns the alerts that remain.
 func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
 	named := func(a api.Alert, name string) bool {
-		return a.Dismissible && (cmp.Or(a.Volume, a.Job) == name || a.ID == name)
+		return a.Dismissible && (cmp.Or(a.Volume, a.Job, a.Node) == name || a.ID == name)
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return named(a, name) }) {
@@ -109,7 +110,7 @@ func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts 
 	}
 	var ids []string
 	for _, a := range alerts {
-		if a.Dismissible && a.Volume == "" && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
+		if overview.IsPastOfJob(a) && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
 			ids = append(ids, a.ID)
 		}
 	}

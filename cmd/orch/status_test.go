@@ -82,6 +82,16 @@ func TestDataSetAsideAreDismissedOnlyByName(t *testing.T) {
 	a.run(t, "status --dismiss db.n1 -o name").want(t, exit.Done).wantOut(t, "")
 }
 
+func TestOnlyRelayIsDismissedOnlyByName(t *testing.T) {
+	a := troubled()
+	a.list[0] = api.Alert{ID: "only_relay/8Qm3vT4k", Kind: api.AlertOnlyRelay, Node: "vps1", Dismissible: true}
+	if got, want := a.run(t, "status").out, "orch status --dismiss vps1 ends"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
+	}
+	a.run(t, "status --dismiss -o name").wantOut(t, "only_relay/8Qm3vT4k\n")
+	a.run(t, "status --dismiss vps1 -o name").want(t, exit.Done).wantOut(t, "")
+}
+
 func TestStatusFitsAScreen(t *testing.T) {
 	a := troubled()
 	for i := range 500 {

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// forgetDismissals removes the dismissals of alerts whose jobs or volumes are gone.
+// forgetDismissals removes the dismissals of alerts whose jobs, volumes or nodes are gone.
 func (c *Core) forgetDismissals(w *world.World) {
 	var gone []*record.Dismissal
 	for k, d := range c.index.Dismissals {
@@ -23,8 +24,12 @@ func (c *Core) forgetDismissals(w *world.World) {
 	}
 }
 
-// subjectGone reports whether the job or volume that k names was removed, or is unknown although this node knows the whole table.
+// subjectGone reports whether the job, volume or node that k names was removed, or is unknown although this node knows the whole table.
 func (c *Core) subjectGone(w *world.World, k record.DismissalKey) bool {
+	if k.OfNode() {
+		m := c.index.Members[api.NodeID(k.Name)]
+		return m != nil && m.Removed || m == nil && c.incarnationsKnown(w)
+	}
 	if k.OfVolume() {
 		return len(c.index.Volumes[k.Name]) == 0 && c.incarnationsKnown(w)
 	}

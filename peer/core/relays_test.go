@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -124,5 +126,23 @@ func TestReturningRelayWaitsToBeCalled(t *testing.T) {
 		if got := c.World(now).Node("home").PresenceAt(now, 0); got != tt.want {
 			t.Errorf("a member that %s: got presence %d, want %d", tt.what, got, tt.want)
 		}
+	}
+}
+
+func TestDismissalGoesWithItsRelay(t *testing.T) {
+	c := newCopying(t, 0, "3", nil)
+	key := record.DismissalKey{Kind: api.AlertOnlyRelay, Name: string(nodeID("n2"))}
+	dismissal, err := c.Editor().Dismiss(key, 7, c.now)
+	testkit.Must(t, err)
+	c.take(dismissal)
+	c.others[1].Status = members.Failed
+	if c.pass(time.Minute); !c.World(c.now).Index.IsDismissed(key, 7) {
+		t.Error("the dismissal is gone while the relay is a member")
+	}
+	removal, err := c.Removal(nodeID("n2"), c.now)
+	testkit.Must(t, err)
+	c.take(*removal)
+	if c.pass(time.Minute); c.World(c.now).Index.IsDismissed(key, 7) {
+		t.Error("the dismissal is left after the relay was removed")
 	}
 }

@@ -15,7 +15,8 @@ import (
 // runGrace is how late a scheduled run may begin. Lower ranks step in for a silent coordinator within this time.
 const runGrace = time.Minute
 
-// An Event is something in the past that has an alert, which a user can dismiss.
+// An Event is something in the past that has an alert, which a user can dismiss. That a node has become the only relay counts as
+// one, since that may be as intended.
 type Event struct {
 	Alert api.Alert
 	Key   record.DismissalKey
@@ -24,7 +25,7 @@ type Event struct {
 
 // Events lists the past events that nobody has dismissed, in any order.
 func Events(in Input) []Event {
-	w, out := in.World, foundData(in)
+	w, out := in.World, append(foundData(in), onlyRelays(in)...)
 	add := func(a api.Alert, name string, at time.Time) {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
 	}

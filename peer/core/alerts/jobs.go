@@ -13,7 +13,7 @@ import (
 // The sentences about jobs are made of names, states and times alone. The reasons in records are left to the commands that the alerts
 // name, since they may quote what a task or its health check has written.
 
-// aboutJobsAndData returns the alerts about jobs and data that nobody has dismissed, in any order.
+// aboutJobsAndData returns the alerts about jobs and data, and of all events, that nobody has dismissed, in any order.
 func aboutJobsAndData(in Input) []api.Alert {
 	out := slices.Concat(aboutCopies(in), aboutImages(in))
 	for _, e := range Events(in) {

@@ -19,8 +19,9 @@ func (x *Index) applyDismissal(r gossip.Record) (changed bool, err error) {
 	return true, nil
 }
 
-// IsDismissed reports whether a user has dismissed the alert about that event.
+// IsDismissed reports whether a user has dismissed the alert about that event. The event of an alert about a node is the latest
+// join of a member, which goes back when that member is forgotten.
 func (x *Index) IsDismissed(k record.DismissalKey, event int64) bool {
 	d := x.Dismissals[k]
-	return d != nil && !d.Removed && d.Event == event
+	return d != nil && !d.Removed && (d.Event == event || k.OfNode() && d.Event > event)
 }

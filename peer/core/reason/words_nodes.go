@@ -10,15 +10,17 @@ const (
 	AwayWithTasks Code = "node %s does not answer, and has %s"
 	LinksBroken   Code = "node %s lives, and has no connection to %s: open the ports of orch between these machines"
 	InMinority    Code = "node %s reaches %d of the %d other members: it is cut off, or they are down"
-	DockerDown    Code = "Docker on node %s cannot be used (%s): look at systemctl status docker on that machine"
-	DriverDown    Code = "a driver of node %s does not work (%s)"
-	FromSnap      Code = "node %s has Docker from snap, where no task starts: install it from another source"
-	ClockDiffers  Code = "the clock of node %s is about %s off from the others, so it creates no jobs: set it on that machine"
-	KeyShared     Code = "another agent has the key of node %s, at %s: stop it, or make that machine a node of its own"
-	PortNotOpen   Code = "node %s does not serve job %s: %s"
-	TableGone     Code = "the table of node %s was damaged or lost, and no other member has given it back"
-	TableRefuses  Code = "the table of node %s is full, and has refused records: remove jobs that are not needed"
-	Quarantines   Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
+	OnlyRelay     Code = "node %s is the only relay between %s: its loss is a partition, in which tasks run twice and tasks with copies " +
+		"may stop; join a second machine with a public address"
+	DockerDown   Code = "Docker on node %s cannot be used (%s): look at systemctl status docker on that machine"
+	DriverDown   Code = "a driver of node %s does not work (%s)"
+	FromSnap     Code = "node %s has Docker from snap, where no task starts: install it from another source"
+	ClockDiffers Code = "the clock of node %s is about %s off from the others, so it creates no jobs: set it on that machine"
+	KeyShared    Code = "another agent has the key of node %s, at %s: stop it, or make that machine a node of its own"
+	PortNotOpen  Code = "node %s does not serve job %s: %s"
+	TableGone    Code = "the table of node %s was damaged or lost, and no other member has given it back"
+	TableRefuses Code = "the table of node %s is full, and has refused records: remove jobs that are not needed"
+	Quarantines  Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
 )
 
 // RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.

@@ -12,7 +12,7 @@ import (
 // DismissalPrefix begins the key of every dismissal in the table. Earlier releases pass these records on.
 const DismissalPrefix = "d/"
 
-// DismissalKey names the alerts of one kind about one job or, if OfVolume says so, about one volume.
+// DismissalKey names the alerts of one kind about one job or, if OfVolume or OfNode says so, about one volume or node.
 type DismissalKey struct {
 	Kind   api.AlertKind
 	Name   string
@@ -23,6 +23,9 @@ type DismissalKey struct {
 func (k DismissalKey) OfVolume() bool {
 	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound
 }
+
+// OfNode reports whether k.Name is the id of a node.
+func (k DismissalKey) OfNode() bool { return k.Kind == api.AlertOnlyRelay }
 
 // Record returns the key of the dismissal in the table.
 func (k DismissalKey) Record() string {
@@ -42,6 +45,8 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	case api.AlertDataFound:
 		k.Name, k.Engine, _ = strings.Cut(name, "/")
 		ok = ok && api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
+	case api.AlertOnlyRelay:
+		ok = ok && memberKey.MatchString(MemberKey(api.NodeID(name)))
 	default:
 		ok = false
 	}
@@ -53,7 +58,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 
 // Dismissal is the record that a user has seen an alert about a past event. It silences that event alone, so the next one alerts again.
 //
-// The core removes the record when its job or volume is gone. The table does not do that by its [Rules], since nodes of earlier releases
+// The core removes the record when its subject is gone. The table does not do that by its [Rules], since nodes of earlier releases
 // would keep the record, and the tables would differ for ever.
 type Dismissal struct {
 	Event int64 `json:"event"` // tells the event from others of its key: when it happened, in Unix ms

@@ -47,7 +47,7 @@ func (m *machine) look(ctx context.Context, w *world.World) []alerts.Condition {
 	m.state.Read(func(c *core.Core) { data, off = c.Disk(), c.ClockOff() })
 	m.noteVersions(w)
 	found := slices.Concat(m.more(ctx, w), m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected),
-		alerts.VersionsVary(m.varied, w.Now))
+		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w))
 	if off > record.ClockLimit {
 		found = append(found, alerts.Condition{Kind: api.AlertClockOff, Detail: strings.TrimSuffix(off.Round(time.Minute).String(), "0s")})
 	}

@@ -115,10 +115,22 @@ func (wa *Watcher) Outdate() {
 	wa.made = time.Time{}
 }
 
-// Input returns what this node knows now, without an earlier list.
+// Input returns what this node knows now, with the latest list.
 func (wa *Watcher) Input() alerts.Input {
+	wa.mu.Lock()
+	defer wa.mu.Unlock()
+	return wa.input()
+}
+
+// input is Input for a caller that holds wa.mu.
+func (wa *Watcher) input() alerts.Input {
 	w := wa.state.View()
-	return alerts.Input{World: w, Reports: wa.reports.all(w.Now), Domains: wa.domains(w)}
+	return alerts.Input{World: w, Reports: wa.reports.all(w.Now), Domains: wa.domains(w), Before: wa.list}
+}
+
+// RelayedBy returns the names of the members for which each node relays, by their latest reports.
+func (wa *Watcher) RelayedBy(w *world.World) map[api.NodeID][]string {
+	return alerts.RelayedBy(w, wa.reports.all(w.Now))
 }
 
 // current returns a copy of the list, which it makes anew unless the last one is younger than keep.
@@ -126,11 +138,10 @@ func (wa *Watcher) current(keep time.Duration) ([]api.Alert, error) {
 	wa.mu.Lock()
 	defer wa.mu.Unlock()
 	if wa.made.IsZero() || time.Since(wa.made) >= keep {
-		in := wa.Input()
+		in := wa.input()
 		if err := alerts.Ready(in.World); err != nil {
 			return nil, err
 		}
-		in.Before = wa.list
 		wa.list, wa.made = alerts.List(in), in.World.Now
 	}
 	return slices.Clone(wa.list), nil

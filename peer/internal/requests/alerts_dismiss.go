@@ -59,6 +59,8 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 			return nil
 		case e.Key.OfVolume():
 			return who.Refuse("the dismissal of alerts about data")
+		case e.Key.OfNode():
+			return who.Refuse("the dismissal of alerts about nodes")
 		}
 		return who.MayHave(in.World.Job(e.Key.Name).Spec)
 	}
@@ -74,7 +76,8 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		}
 	}
 	events = slices.DeleteFunc(events, func(e alerts.Event) bool {
-		return permit(e) != nil || len(ids) == 0 && e.Key.OfVolume() || len(ids) > 0 && !slices.Contains(ids, e.Alert.ID)
+		ofJob := !e.Key.OfVolume() && !e.Key.OfNode()
+		return permit(e) != nil || len(ids) == 0 && !ofJob || len(ids) > 0 && !slices.Contains(ids, e.Alert.ID)
 	})
 	slices.SortFunc(events, func(a, b alerts.Event) int { return cmp.Compare(a.Alert.ID, b.Alert.ID) })
 	return events, nil

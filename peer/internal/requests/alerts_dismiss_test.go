@@ -24,7 +24,9 @@ func TestWhoDismissesWhat(t *testing.T) {
 	x.Volumes["shop_data.n1"] = []*record.Volume{{
 		Key: record.VolumeKey{Name: "shop_data.n1"}, Stamp: gossip.Stamp{Major: 7}, Aside: &record.Aside{Volume: "shop_data", Filled: true},
 	}}
-	w := &world.World{Index: x, Job: x.Job, Slots: x.Slot}
+	w := &world.World{Index: x, Job: x.Job, Slots: x.Slot, Nodes: map[api.NodeID]*world.Node{"vps": {ID: "vps", Member: true, Alive: true}}}
+	const relay = "only_relay/vps"
+	before := []api.Alert{{ID: relay, Kind: api.AlertOnlyRelay}} // it stays, since the node has only just been seen
 	const aside, blog, shop = "data_set_aside/shop_data.n1", "rolled_back/blog-web", "rolled_back/shop-web"
 	admin, deploy := api.Token{Role: api.AdminRole}, api.Token{Role: api.DeployRole, Projects: []string{"shop"}}
 	for _, c := range []struct {
@@ -36,11 +38,13 @@ func TestWhoDismissesWhat(t *testing.T) {
 		{who: admin, ids: []string{aside}, want: []string{aside}},
 		{who: admin, ids: []string{blog, blog}, want: []string{blog}},
 		{who: admin, ids: []string{blog, "task_unserved/blog-web"}, code: api.Invalid},
+		{who: admin, ids: []string{relay}, want: []string{relay}},
+		{who: deploy, ids: []string{relay}, code: api.Forbidden},
 		{who: deploy, want: []string{shop}},
 		{who: deploy, ids: []string{shop, blog}, code: api.Forbidden},
 		{who: deploy, ids: []string{aside}, code: api.Forbidden},
 	} {
-		events, err := selectEvents(alerts.Input{World: w}, c.who, c.ids)
+		events, err := selectEvents(alerts.Input{World: w, Before: before}, c.who, c.ids)
 		var got []string
 		for _, e := range events {
 			got = append(got, e.Alert.ID)

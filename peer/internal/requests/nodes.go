@@ -16,10 +16,10 @@ import (
 // Nodes lists the nodes, see api.Service.
 func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
 	w := rq.state.View()
-	out := []api.Node{}
+	out, relayed := []api.Node{}, rq.watcher.RelayedBy(w)
 	for _, n := range w.Nodes {
 		if !n.Left {
-			out = append(out, rq.showNode(w, n))
+			out = append(out, rq.showNode(w, n, relayed))
 		}
 	}
 	slices.SortFunc(out, func(a, b api.Node) int {
@@ -28,10 +28,10 @@ func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
 	return out, nil
 }
 
-// showNode returns a node as users see it.
-func (rq *Requests) showNode(w *world.World, n *world.Node) api.Node {
+// showNode returns a node as users see it. Relayed has the members for which each node relays.
+func (rq *Requests) showNode(w *world.World, n *world.Node, relayed map[api.NodeID][]string) api.Node {
 	out := status.Node(w, n)
-	out.Alarms, out.Disk = status.Alarms(w, n), status.Disk(n)
+	out.Alarms, out.Disk, out.RelayFor = status.Alarms(w, n), status.Disk(n), relayed[n.ID]
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {
@@ -76,7 +76,7 @@ func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node,
 	case 0:
 		return api.Node{}, api.Errorf(api.NodeNotFound, "no node is named %.80q", id).WithHint("orch nodes lists them")
 	case 1:
-		return rq.showNode(w, exact[0]), nil
+		return rq.showNode(w, exact[0], rq.watcher.RelayedBy(w)), nil
 	}
 	ids := make([]string, len(exact))
 	for i, n := range exact {

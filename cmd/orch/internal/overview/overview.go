@@ -90,11 +90,19 @@ func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 		}
 		lines = append(lines, fmt.Sprintf("  and %d more (%s): orch status --all lists them", len(rest), strings.Join(kinds, ", ")))
 	}
-	if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Volume == "" }) {
+	if slices.ContainsFunc(alerts, IsPastOfJob) {
 		lines = append(lines, "orch status --dismiss ends the alerts about past updates and runs.")
 	}
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Volume != "" }); i >= 0 {
 		lines = append(lines, output.Clean("orch status --dismiss "+alerts[i].Volume+" keeps that volume, and ends its alert."))
 	}
+	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Kind == api.AlertOnlyRelay }); i >= 0 {
+		lines = append(lines, output.Clean("If one relay is as intended, orch status --dismiss "+alerts[i].Node+" ends its alert."))
+	}
 	return lines
+}
+
+// IsPastOfJob reports whether a is about a past update or run, so that it is dismissed without being named.
+func IsPastOfJob(a api.Alert) bool {
+	return a.Dismissible && a.Volume == "" && a.Kind != api.AlertOnlyRelay
 }
