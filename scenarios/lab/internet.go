@@ -50,7 +50,7 @@ func (in *Internet) AddServer(ctx context.Context, pid int, name string) (string
 	if err != nil {
 		return "", err
 	}
-	return public, in.countPrivate(ctx, public)
+	return public, in.ruleForPrivate(ctx, "-A", public)
 }
 
 // AddCloudServer is like [Internet.AddServer], but eth0 has only a private address. A router translates between that and the public
@@ -68,7 +68,7 @@ func (in *Internet) AddCloudServer(ctx context.Context, pid int, name string) (p
 	if err != nil {
 		return "", "", fmt.Errorf("connect %s: %w", name, err)
 	}
-	return public, private, in.countPrivate(ctx, public)
+	return public, private, in.ruleForPrivate(ctx, "-A", public)
 }
 
 // connect gives the network namespace of a process an interface eth0 with the next public address, and returns that.
@@ -98,12 +98,12 @@ func (in *Internet) nextAddr() (string, error) {
 	return "203.0.113." + strconv.Itoa(in.last), nil
 }
 
-// countPrivate has the router count and drop the packets from a public address to private ones.
-func (in *Internet) countPrivate(ctx context.Context, from string) error {
-	return in.sw.ns.run(ctx, "", "iptables", "--wait", "-t", "raw", "-A", "PREROUTING", "-s", from, "-d", privateRanges, "-j", "DROP")
+// ruleForPrivate adds (-A) or deletes (-D) the rule that counts and drops the packets from a public address to private ones.
+func (in *Internet) ruleForPrivate(ctx context.Context, action, from string) error {
+	return in.sw.ns.run(ctx, "", "iptables", "--wait", "-t", "raw", action, "PREROUTING", "-s", from, "-d", privateRanges, "-j", "DROP")
 }
 
-// counted matches a rule of countPrivate that has seen packets, as iptables-save prints it.
+// counted matches a rule of ruleForPrivate that has seen packets, as iptables-save prints it.
 var counted = regexp.MustCompile(`(?m)^\[([1-9]\d*):\d+\] -A PREROUTING -s (\S+)/32 `)
 
 // PacketsToPrivate returns how many packets servers have sent to private addresses, by the public address of the server. Servers
@@ -119,6 +119,11 @@ func (in *Internet) PacketsToPrivate(ctx context.Context) (map[string]int, error
 		packets[m[2]] += n
 	}
 	return packets, nil
+}
+
+// ForgetPackets has [Internet.PacketsToPrivate] count from zero for the server with that public address.
+func (in *Internet) ForgetPackets(ctx context.Context, public string) error {
+	return errors.Join(in.ruleForPrivate(ctx, "-D", public), in.ruleForPrivate(ctx, "-A", public))
 }
 
 // Close removes the internet with its routers and all connections.
