@@ -11,6 +11,7 @@ import (
 type File struct {
 	Question string
 	Nodes    []int    // the sizes of the cluster to try
+	NAT      bool     // the nodes are public servers and machines in two homes behind NAT
 	Profile  []string // the gossip profiles to try: "fast" or "lan"
 	Repeat   int      // runs of each combination
 	Steps    []Step
@@ -77,13 +78,14 @@ func (e Expectation) Holds(got float64) bool {
 type Case struct {
 	Name    string // such as "nodes=5 web=9"; "" if no setting has several values
 	Nodes   int
+	NAT     bool
 	Profile string
 	Steps   []Step // each with one number of replicas
 }
 
 // Cases returns all combinations, in the order of the file. The last setting changes fastest.
 func (f File) Cases() []Case {
-	cases := []Case{{Steps: f.Steps}}
+	cases := []Case{{NAT: f.NAT, Steps: f.Steps}}
 	cases = split(cases, "nodes", f.Nodes, func(c *Case, n int) { c.Nodes = n })
 	cases = split(cases, "profile", f.Profile, func(c *Case, p string) { c.Profile = p })
 	for i, s := range f.Steps {
@@ -117,14 +119,17 @@ func split[T any](cases []Case, name string, values []T, set func(*Case, T)) []C
 	return all
 }
 
-// NeedsNetwork returns the first step that needs nodes with networks of their own, or nil.
-func (f File) NeedsNetwork() *Step {
-	for i, s := range f.Steps {
+// NeedsNetwork names the first thing in the file that needs nodes with networks of their own, such as "cut, in line 7,", or returns "".
+func (f File) NeedsNetwork() string {
+	if f.NAT {
+		return "nat: true"
+	}
+	for _, s := range f.Steps {
 		if s.Do == "cut" || s.Do == "slow" {
-			return &f.Steps[i]
+			return fmt.Sprintf("%s, in line %d,", s.Do, s.Line)
 		}
 	}
-	return nil
+	return ""
 }
 
 // Driver is the driver that the jobs need: "docker" if they have images, or else "process".

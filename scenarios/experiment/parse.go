@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,7 +27,7 @@ const (
 var profiles = []string{"fast", "lan"}
 
 // topKeys are the keys at the top level of an experiment's file.
-var topKeys = []string{"question", "nodes", "profile", "repeat", "steps", "measure", "expect"}
+var topKeys = []string{"question", "nodes", "nat", "profile", "repeat", "steps", "measure", "expect"}
 
 // A Fault is a mistake at one line of an experiment's file.
 type Fault struct {
@@ -134,6 +135,8 @@ func (p *parser) file(f *File, root *yaml.Node) {
 			f.Question, _ = p.value(value, key, textType, nil).(string)
 		case "nodes":
 			f.Nodes = p.counts(value, key, maxNodes)
+		case "nat":
+			f.NAT, _ = p.value(value, key, boolType, nil).(bool)
 		case "profile":
 			f.Profile = p.list(value, key, profiles)
 		case "repeat":
@@ -168,6 +171,9 @@ func (f File) Check() error {
 		if n < 1 || n > maxNodes || slices.Contains(f.Nodes[:i], n) {
 			return fmt.Errorf("nodes are %v, and can be different numbers from 1 to %d", f.Nodes, maxNodes)
 		}
+	}
+	if f.NAT && f.Driver() == "docker" {
+		return errors.New("nat: true does not go with images: nodes with containers share the network of this machine")
 	}
 	if n := len(f.Cases()); n < 1 || n > maxCases {
 		return fmt.Errorf("there are %d combinations, and can be from 1 to %d", n, maxCases)

@@ -21,6 +21,7 @@ func Schema() []byte {
 		"properties": object{
 			"question": object{"type": "string", "description": "what the experiment is to answer"},
 			"nodes":    about(oneOrMore(upTo(maxNodes)), "size of the cluster, 3 by default; with several values, all of them are tried"),
+			"nat":      object{"type": "boolean", "description": "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"},
 			"profile": about(oneOrMore(object{"enum": profiles}),
 				"how quickly nodes take each other for dead: fast (the default) or as in a local network"),
 			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),

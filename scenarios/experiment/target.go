@@ -1,6 +1,7 @@
 package experiment
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -25,13 +26,14 @@ type View struct {
 	Down        []string            // the others
 	Asked       string              // the node that takes the requests
 	Coordinator func(string) string // returns the coordinator of a job; "" if it has none
+	Relay       func() string       // returns a node that is up and relays between two others; "" if there is none
 	Tasks       func(job, node string) int
 }
 
 // TargetExamples show each way to name nodes.
 var TargetExamples = []string{
 	"n2", "n2, n3", "the node that was asked", "the coordinator of web", "the node with most tasks of web",
-	"the node with fewest tasks of web", "any", "any two", "half", "all",
+	"the node with fewest tasks of web", "a relay", "any", "any two", "half", "all",
 	"all but one", "the rest", "all that are down", "all but one, in turn",
 }
 
@@ -50,6 +52,7 @@ var roles = []struct {
 	{"coordinator", regexp.MustCompile(`^the coordinator of ` + jobName + `$`)},
 	{"most", regexp.MustCompile(`^the node with most tasks of ` + jobName + `$`)},
 	{"fewest", regexp.MustCompile(`^the node with fewest tasks of ` + jobName + `$`)},
+	{"relay", regexp.MustCompile(`^a relay$`)},
 	{"any", regexp.MustCompile(`^any(?: ` + numbers + `)?$`)},
 	{"half", regexp.MustCompile(`^half$`)},
 	{"all", regexp.MustCompile(`^all$`)},
@@ -115,6 +118,10 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 	case "coordinator":
 		if up = []string{v.Coordinator(t.job)}; up[0] == "" {
 			return nil, fmt.Errorf("no node that is up has placed a task of %s, so its coordinator is not known", t.job)
+		}
+	case "relay":
+		if up = []string{v.Relay()}; up[0] == "" {
+			return nil, errors.New("no node that is up is a relay: with nat: true and three nodes or more, there is one")
 		}
 	case "most", "fewest":
 		return t.extreme(v)

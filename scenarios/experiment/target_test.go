@@ -14,6 +14,7 @@ func TestPick(t *testing.T) {
 	view := experiment.View{
 		Up: []string{"n1", "n2", "n3", "n5"}, Down: []string{"n4"}, Asked: "n1",
 		Coordinator: func(job string) string { return map[string]string{"web": "n3"}[job] },
+		Relay:       func() string { return "n2" },
 		Tasks: func(job, node string) int {
 			if job != "web" {
 				return 0
@@ -30,6 +31,7 @@ func TestPick(t *testing.T) {
 		"the  node with most tasks of web": "n2",
 		"the node with most tasks of db":   "no node has a task of db now",
 		"the node with fewest tasks of web, in turn": "n5",
+		"a relay":           "n2",
 		"all":               "n1 n2 n3 n5",
 		"the rest":          "n2 n5",
 		"all that are down": "n4",

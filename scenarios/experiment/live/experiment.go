@@ -18,7 +18,7 @@ import (
 // after a run. The combinations take turns, so that a machine that gets slower does not make one of them look
 // bad. An error, also that of ctx, ends the experiment; the run that it ended does not count.
 func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, each func(results.Run)) error {
-	cfg.Driver, cfg.Network = r.File.Driver(), r.File.NeedsNetwork() != nil
+	cfg.Driver, cfg.Network = r.File.Driver(), r.File.NeedsNetwork() != ""
 	cases := r.File.Cases()
 	for range r.File.Repeat {
 		for _, c := range cases {
@@ -45,17 +45,17 @@ func Experiment(ctx context.Context, cfg Config, r *results.Result, dir string, 
 
 // Lacks returns an error that says what this machine lacks to run an experiment, such as root or a program, or nil.
 func Lacks(f experiment.File) error {
-	s := f.NeedsNetwork()
-	if s == nil {
+	what := f.NeedsNetwork()
+	if what == "" {
 		return nil
 	}
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		return fmt.Errorf("%s, in line %d, gives each node a network of its own, which needs Linux and root: use sudo", s.Do, s.Line)
+		return fmt.Errorf("%s gives each node a network of its own, which needs Linux and root: use sudo", what)
 	}
 	for program, pkg := range map[string]string{"ip": "iproute2",
 		"iptables-restore": "iptables", "unshare": "util-linux", "nsenter": "util-linux"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("%s, in line %d, needs the program %s: install the package %s", s.Do, s.Line, program, pkg)
+			return fmt.Errorf("%s needs the program %s: install the package %s", what, program, pkg)
 		}
 	}
 	return nil

@@ -65,7 +65,11 @@ type run struct {
 // an error. Nothing of the cluster is left, unless the error says so. The random source draws the nodes of
 // steps such as "any two".
 func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (events []results.Event, err error) {
-	l, err := lab.NewLab(lab.Config{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log})
+	setup := lab.Config{Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Profile: c.Profile, Log: cfg.Log}
+	if c.NAT {
+		setup.Places = lab.Places(c.Nodes)
+	}
+	l, err := lab.NewLab(setup)
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +82,9 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 			return nil, ctx.Err()
 		}
 		return nil, fmt.Errorf("start %d nodes: %w", c.Nodes, err)
+	}
+	if c.NAT { // the loss of any node may cut others off
+		x.expectDuplicates()
 	}
 	x.began = time.Now()
 	x.note(results.Event{What: results.LabReady, Nodes: lab.Names(l.Nodes())})

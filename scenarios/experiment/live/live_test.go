@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,19 @@ func TestRun(t *testing.T) {
 		if v := got[name]; v < 0 || v > 60 || name != "repaired" && v == 0 {
 			t.Errorf("%s is %v, want more than 0 and less than a minute", name, v)
 		}
+	}
+}
+
+// With one server, that is the relay between the two homes.
+func TestRelay(t *testing.T) {
+	if err := live.Lacks(experiment.File{NAT: true}); err != nil {
+		t.Skip(err)
+	}
+	events, err := try(t.Context(), t, "  - kill: a relay\nnat: true\nprofile: lan\n")
+	testkit.Must(t, err)
+	i := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabKill })
+	if i < 0 || !slices.Equal(events[i].Nodes, []string{"n1"}) {
+		t.Errorf("got the events %v, want that n1 is killed", events)
 	}
 }
 

@@ -258,7 +258,21 @@ func (x *run) view(ctx context.Context) experiment.View {
 		v.Asked = v.Up[0]
 	}
 	v.Coordinator = func(job string) string { return x.coordinator(ctx, job, v.Up) }
+	v.Relay = func() string { return x.relay(ctx, v.Up) }
 	return v
+}
+
+// relay returns one of the nodes up through which another of them reaches a member, or "".
+func (x *run) relay(ctx context.Context, up []string) string {
+	for _, n := range x.nodes(up) {
+		members, _ := n.Service().Nodes(ctx) // if it does not answer, the next one may
+		for _, m := range members {
+			if m.Reachable && slices.Contains(up, m.Via) {
+				return m.Via
+			}
+		}
+	}
+	return ""
 }
 
 func (x *run) nodes(names []string) []*lab.Node {

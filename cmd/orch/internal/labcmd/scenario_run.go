@@ -161,7 +161,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 	}}
 	r.Command = fmt.Sprintf("orch scenario run %s --repeat %d --nodes %s --seed %d",
 		results.ScenarioFile, f.Repeat, strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]"), s.seed)
-	if f.NeedsNetwork() != nil {
+	if f.NeedsNetwork() != "" {
 		r.Command = "sudo " + r.Command
 	}
 	return r, nil
