@@ -72,7 +72,8 @@ fuzz: ## feed the decoders of wire and disk with anything, INPUTS=30000 to each
 	done
 
 # What make soak does; with RACE=1 the agents are built with the race detector. Without
-# SEED the clock gives one. A run that fails says which, and how to repeat it.
+# SEED the clock gives one. A run that fails says which, and how to repeat it. With NAT=1
+# nothing is broken: five nodes, three of them behind NAT, must take nobody for dead.
 MINUTES ?= 30
 FAULTS  ?= 300
 NODES   ?= 7
@@ -80,10 +81,11 @@ JOBS    ?= 40
 ROUNDS  ?= 6
 SEED    ?= 0
 SOAKED   = $(CURDIR)/bin/orch$(if $(filter-out 0,$(RACE)),-race)
+SOAK     = $(if $(filter-out 0,$(NAT)),-run '^$$' -bench '^BenchmarkNATSoak$$',-run '^TestSoak$$')
 
-soak: build ## break nodes for MINUTES=30 in FAULTS=300 ways, and look (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 LOGS=dir)
+soak: build ## break nodes for MINUTES=30 in FAULTS=300 ways, and look (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 NAT=1 LOGS=dir)
 	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o '$(SOAKED)' ./cmd/orch)
-	ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v -run '^TestSoak$$' -timeout 6h -args -soak.over $(MINUTES)m \
+	ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
 		-soak.faults $(FAULTS) -soak.nodes $(NODES) -soak.jobs $(JOBS) -soak.rounds $(ROUNDS) -soak.seed $(SEED) -soak.quiet 1m \
 		$(if $(filter-out 0,$(RACE)),-soak.raced) $(if $(LOGS),-soak.logs $(abspath $(LOGS)))
 
