@@ -22,7 +22,9 @@ import (
 func (p *Peer) Join(ctx context.Context, addrs []string) (note string, err error) {
 	membership := p.state.Membership
 	if err := membership.Join(ctx, addrs); err != nil {
-		return "", err
+		if err = membership.AwaitCall(ctx, addrs, err); err != nil {
+			return "", err
+		}
 	}
 	if err := cmp.Or(p.state.CloneError(), p.state.TwinError(), membership.CheckOldMembers(ctx)); err != nil {
 		return "", err

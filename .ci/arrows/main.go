@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"cmd/orch/internal/exit":             {"api", "api/rest", "cmd/orch/internal/output", "gossip/presence"},
 	"cmd/orch/internal/install": {
 		"api", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/machine", "cmd/orch/internal/output",
-		"cmd/orch/internal/ssh",
+		"cmd/orch/internal/ssh", "gossip/p2p",
 	},
 	"cmd/orch/internal/machine": {
 		"api", "cmd/orch/internal/agent", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/output",
@@ -83,7 +83,7 @@ var arrows = map[string][]string{
 	"gossip/internal/gossiptest": {"gossip"},
 	"gossip/members":             {"gossip/wire"},
 	"gossip/p2p":                 {"gossip/wire"},
-	"gossip/p2p/p2ptest":         {"api/testkit", "gossip/p2p", "gossip/tunnel"},
+	"gossip/p2p/p2ptest":         {"api/testkit", "gossip/p2p", "gossip/relay", "gossip/tunnel"},
 	"gossip/presence": {
 		"gossip/discover", "gossip/members", "gossip/p2p", "gossip/relay", "gossip/routes", "gossip/wire", "runtime/atomicfile",
 	},

@@ -81,7 +81,7 @@ var groups = []group{
 var slow = []string{
 	"scenarios/datatest", "peer",
 	"runtime/fence", "peer/volume/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
-	"peer/volume/snapshot", "scenarios/sim",
+	"gossip/routes", "peer/volume/snapshot", "scenarios/sim",
 	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/mesh", "peer/internal/images", "runtime",
 }
 

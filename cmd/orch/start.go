@@ -20,7 +20,7 @@ If the data directory was used before, the node has the same cluster, name and a
 before, unless you give others. If it is empty, the node starts a new cluster or, with
 --join, joins the cluster of the given peers. Then it tries for ever, and never starts a
 cluster of its own. It becomes a member once a member has dialled it back. If that fails, as
-behind NAT or a firewall, it says which port is closed, and exits.
+behind NAT or a firewall, it joins with a note; but while a member runs 0.3.0, it exits.
 
 With --join dns:NAME, the node asks the DNS again and again, and calls all nodes that NAME
 stands for. So all nodes can have the same --join and the same token, and start in any order.

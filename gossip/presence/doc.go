@@ -54,9 +54,15 @@
 // and the node stores it, so that it does not change with every restart on a machine with several
 // interfaces.
 //
-// Outgoing connections do not prove that a node can be reached. A node behind a firewall joins
-// without an error, and is then declared dead again and again. Therefore a member dials a new node
+// Outgoing connections do not prove that a node can be reached. Therefore a member dials a new node
 // back at all its ports ([Membership.CheckReachable]), and the error names the closed one.
+//
+// # NAT
+//
+// A node that cannot be dialled is a member all the same, if all members have version 2 of the protocol ([Membership.CheckBehindNAT]).
+// Package routes carries Serf's traffic to it, and package relay connects two such nodes. At its address another machine may refuse a
+// connection, so its death is left to Serf and to its heartbeats. While there is such a member, its peers announce version 2 as their
+// oldest, which keeps out nodes that would declare it dead.
 //
 // # Clones
 //
@@ -87,6 +93,7 @@
 //   - forget.go: nodes that are not dialled any more
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - connect.go: libp2p connections to all living members
+//   - transport.go, nat.go: Serf's sockets, and members behind NAT
 //   - dialback.go, udpprobe.go, ports.go: whether the ports of a node can be reached
 //   - advertise.go, netinterface.go: the address that a node tells the others
 //   - streamgate.go, streamhead.go: protection of the gossip port

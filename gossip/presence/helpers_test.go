@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -138,10 +139,16 @@ func memberWithHost(t *testing.T) presence.Config {
 	t.Helper()
 	h := p2ptest.New(t)
 	cfg := memberConfig(h.ID().String())
-	cfg.Host = h
-	_, err := fmt.Sscanf(h.Addrs()[0].String(), "/ip4/127.0.0.1/tcp/%d", &cfg.PeerPort)
-	testkit.Must(t, err)
+	cfg.Host, cfg.PeerPort = h, tcpPort(t, h)
 	return cfg
+}
+
+// tcpPort returns the port of a host on loopback.
+func tcpPort(t *testing.T, h host.Host) (port int) {
+	t.Helper()
+	_, err := fmt.Sscanf(h.Addrs()[0].String(), "/ip4/127.0.0.1/tcp/%d", &port)
+	testkit.Must(t, err)
+	return port
 }
 
 // frameOf returns a frame: b, preceded by its length.

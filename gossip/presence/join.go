@@ -92,7 +92,7 @@ func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[neti
 		}
 		if errs[i] = m.joinThroughSerf(ctx, open[i]); errs[i] == nil {
 			joined = append(joined, addrs[i])
-			m.joinedAt.Store(new(open[i].Addr()))
+			m.joinedAt.Store(new(open[i]))
 		}
 	}
 	for _, e := range errs {

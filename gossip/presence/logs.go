@@ -17,7 +17,8 @@ var serfDebug = []string{
 	"Failed fallback", "Push/Pull with", "Failed to send", "failed to receive: EOF", "Error accepting",
 	"connection refused", "connection reset", "broken pipe", "i/o timeout",
 	"Shutdown without a Leave", "network is unreachable", "discarding stream with unacceptable label",
-	ErrVersions.Error(), // logged once by gatekeeper
+	ErrVersions.Error(),                            // logged once by gatekeeper
+	errPrivate.Error(), "ping for unexpected node", // behind NAT, a member in another home may have the address of this node
 }
 
 // serfInfo lists messages that are not about a fault, but worth knowing. They are repeated with

@@ -115,9 +115,9 @@ type Membership struct {
 	// Open sets router and relay, unless cfg.Circuits is nil.
 	router       *routes.Router
 	relay        *relay.Relay
-	raisedMin    atomic.Bool                // this node does not announce the versions that cannot reach members behind NAT
-	joinedAt     atomic.Pointer[netip.Addr] // where Serf has last been joined
-	probeTimeout time.Duration              // of Serf
+	raisedMin    atomic.Bool                    // this node does not announce the versions that cannot reach members behind NAT
+	joinedAt     atomic.Pointer[netip.AddrPort] // where Serf has last been joined
+	probeTimeout time.Duration                  // of Serf
 
 	firstTags map[string]string // the tags with which Open has started Serf
 
@@ -396,6 +396,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	done := make(chan error, 1)
 	m.tasks.Go(func() {
 		err := m.serf.Leave()
+		m.tellLeft()
 		<-m.exitSlot
 		done <- err
 	})

@@ -212,7 +212,7 @@ func (m *Membership) describe(all []members.Member) string {
 func (m *Membership) explainAnnounced() error {
 	others := m.othersNotLeft()
 	reached := m.joinedAt.Load()
-	if reached == nil || len(others) == 0 || !p2p.IsPublic(*reached) {
+	if reached == nil || len(others) == 0 || !p2p.IsPublic(reached.Addr()) {
 		return nil
 	}
 	var announced []string
@@ -223,9 +223,49 @@ func (m *Membership) explainAnnounced() error {
 		announced = append(announced, mem.Addr.String())
 	}
 	slices.Sort(announced)
-	return fmt.Errorf("this node %w the cluster at the addresses that it announces (%s), but has reached it at %s: "+
-		"on that machine, set ORCH_ADVERTISE=%[3]s in /etc/orch/env (or give orch start --advertise %[3]s), and restart its agent",
-		ErrUnreachable, strings.Join(announced[:min(len(announced), 3)], ", "), *reached)
+	return fmt.Errorf("this node %w the members at the private addresses that they announce (%s). On the machine at %s, "+
+		"set ORCH_ADVERTISE=%[3]s in /etc/orch/env (or give orch start --advertise %[3]s), restart its agent, and join again",
+		ErrUnreachable, strings.Join(announced[:min(len(announced), 3)], ", "), reached.Addr())
+}
+
+// AwaitCall is for a Join through addrs that has failed with err. If this node is on the internet and addrs are private, a node there may
+// be behind NAT and call this one instead. AwaitCall then waits for that until ctx ends. It returns nil once a member is known, and
+// otherwise err, with advice.
+func (m *Membership) AwaitCall(ctx context.Context, addrs []string, err error) error {
+	isPrivate := func(addr string) bool {
+		target, _ := gossipTarget(addr)
+		ap, err := netip.ParseAddrPort(target)
+		return err == nil && p2p.IsPrivate(ap.Addr())
+	}
+	if m.router == nil || !errors.Is(err, ErrUnreachable) || !p2p.IsPublic(m.cfg.Advertise) || !slices.ContainsFunc(addrs, isPrivate) {
+		return err
+	}
+	self := m.Self().GossipAddr().String()
+	if m.Self().GossipPort == DefaultGossipPort {
+		self = m.cfg.Advertise.String()
+	}
+	m.log.Infof("no member answers: waiting for one to call, as after orch join %s there", self)
+	look := time.NewTicker(50 * time.Millisecond)
+	defer look.Stop()
+	for len(m.livingOthers()) == 0 {
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w (If that machine is behind NAT, it has to call this one: run this command again with --join-timeout 5m, "+
+				"and while it waits, run there: orch token | orch join %s --token-file -)", err, self)
+		case <-look.C:
+		}
+	}
+	return nil
+}
+
+// tellLeft tells the node through which this one has joined that it has left, if no member has been connected. Gossip goes to the
+// addresses that members announce, and these may be why the join has failed.
+func (m *Membership) tellLeft() {
+	if at := m.joinedAt.Load(); at != nil && m.router != nil && len(m.cfg.Host.Network().Peers()) == 0 && m.explainAnnounced() != nil {
+		if _, err := m.serf.Memberlist().Join([]string{at.String()}); err != nil {
+			m.log.WithError(err).Debug("the others will take this node for failed, and not for one that has left")
+		}
+	}
 }
 
 // RouteTo returns how this node reaches a member. It can be called with any lock held.

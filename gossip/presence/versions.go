@@ -64,6 +64,11 @@ func (g versionFilter) NotifyAlive(n *memberlist.Node) error {
 	if !ok || mem.ID == g.m.cfg.ID {
 		return nil
 	}
+	if !g.self().Versions.Overlaps(mem.Versions) {
+		if newest, known := g.m.newestBoot(mem.ID); known && newest.Started > mem.Started {
+			return ErrVersions // that node has been upgraded, so there is no conflict to report
+		}
+	}
 	return g.m.checkVersions(map[string]members.Member{g.m.cfg.ID: g.self()}, map[string]members.Member{mem.ID: mem})
 }
 

@@ -43,7 +43,7 @@ func TestNode(t *testing.T) {
 		Network: &api.NetIO{Received: 5, Sent: 6}, Disk: &api.BlockIO{Read: 7, Written: 8},
 	}
 	n := metrics.Node{
-		Now: now, Measured: true,
+		Now: now, Measured: true, Relayed: 2, RelayedBytes: 300,
 		Tasks: []api.TaskStats{web, web}, // as of two incarnations of the job
 		Jobs:  []metrics.JobOnNode{{Name: "web", Project: "shop", Failures: 1, Restarts: 2}},
 		Copies: []api.VolumeCopy{
@@ -74,6 +74,8 @@ orch_domain_requests_total{job_name="web",status="4xx"} 0
 orch_domain_requests_total{job_name="web",status="5xx"} 1
 orch_job_failures_total{job_name="web",project="shop"} 1
 orch_job_restarts_total{job_name="web",project="shop"} 2
+orch_relayed_bytes_total 300
+orch_relayed_connections 2
 orch_task_cpu_seconds_total%[1]s 1.5
 orch_task_disk_read_bytes_total%[1]s 7
 orch_task_disk_written_bytes_total%[1]s 8

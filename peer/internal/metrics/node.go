@@ -20,6 +20,9 @@ type Node struct {
 	Copies   []api.VolumeCopy              // the replicas of volumes that the node has
 	Disks    map[string]disk.Room          // by "data" for the data directory, or by a directory of the engine
 	Requests map[string]httpproxy.Requests // for domains, by job
+
+	Relayed      int    // connections that the node relays for members behind NAT
+	RelayedBytes uint64 // what these and earlier ones have carried
 }
 
 // JobOnNode counts what has happened to the tasks of a job on one node.
@@ -53,7 +56,9 @@ var (
 	requestTimes = histogram(&nodeFamilies, "orch_domain_request_duration_seconds", "job_name", "Time until their answers began.")
 	copyAge      = family(&nodeFamilies, "orch_volume_copy_age_seconds", "volume",
 		"Age of the data in this node's copy of a volume; missing while the copy is not whole.")
-	diskSize = family(&nodeFamilies, "orch_disk_size_bytes", "disk",
+	relayed      = family(&nodeFamilies, "orch_relayed_connections", "", "Connections that this node relays between members behind NAT.")
+	relayedBytes = family(&nodeFamilies, "orch_relayed_bytes_total", "", "Bytes that this node has received and sent on for them.")
+	diskSize     = family(&nodeFamilies, "orch_disk_size_bytes", "disk",
 		"Size of the file system with the data directory (data), or with a directory of Docker (its path). They can be the same.")
 	diskFree = family(&nodeFamilies, "orch_disk_free_bytes", "disk", "Free space of that file system, without what is reserved for root.")
 )
@@ -79,6 +84,8 @@ func (n Node) Series() *Set {
 		}
 	}
 	s.add(measured, oneIf(n.Measured))
+	s.add(relayed, float64(n.Relayed))
+	s.add(relayedBytes, float64(n.RelayedBytes))
 	for _, j := range n.Jobs {
 		s.add(jobFailures, float64(j.Failures), j.Project, j.Name)
 		s.add(jobRestarts, float64(j.Restarts), j.Project, j.Name)

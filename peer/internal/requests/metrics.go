@@ -85,6 +85,7 @@ func (rq *Requests) serveMetrics(
 		Now: time.Now(), Tasks: showStats(w, sample), Measured: sample.Fault == nil,
 		Jobs: rq.jobsHere(w), Copies: copies.Volumes, Disks: rq.disks(), Requests: rq.proxy.Stats(),
 	}
+	n.Relayed, n.RelayedBytes = rq.state.Membership.Relayed()
 	var more []prometheus.Gatherer
 	if g := rq.exported.Load(); g != nil {
 		more = append(more, *g)

@@ -42,6 +42,7 @@ type command struct {
 	settings machine.Settings // from --env
 	machines []*machine.Machine
 	seed     *machine.Machine // one of machines, or a member that is only asked
+	entry    *machine.Machine // through which the others join: the seed, or one of machines that is on the internet
 	plans    map[*machine.Machine]plan
 	programs map[*machine.Machine]*machine.Program
 }
@@ -60,6 +61,7 @@ without a password.
 
 The machines join the cluster of this machine, or that of ORCH_API=ssh://USER@HOST. Without
 either they join the first one, which starts a new cluster unless it is a member of one.
+Machines behind NAT need a server with a public address: name one, new or a member.
 
 First it checks processor, systemd, Docker, clock and ports of all machines, and changes
 nothing if a check fails. It refuses a machine that is a member of another cluster, or has
@@ -152,11 +154,20 @@ func (c *command) check(ctx context.Context, address string, isNew bool) (err er
 	if len(problems) > 0 {
 		return problems
 	}
+	c.entry = c.seed
+	if i := chooseEntry(c.seed.Facts, machine.FactsOf(c.machines), c.settings); i >= 0 {
+		c.entry = c.machines[i]
+	}
 	return machine.Each(c.machines, func(m *machine.Machine) error {
-		if !c.plans[m].Join {
+		switch {
+		case !c.plans[m].Join:
 			return nil
+		case m == c.entry:
+			return c.probe(ctx, c.seed, m)
+		case isPublic(c.entry.Facts, c.settings) && !isPublic(m.Facts, c.settings): // it may be behind NAT
+			return c.probe(ctx, m, c.entry)
 		}
-		return append(cli.ErrorsIn(c.probe(ctx, m, c.seed)), cli.ErrorsIn(c.probe(ctx, c.seed, m))...).OrNil()
+		return append(cli.ErrorsIn(c.probe(ctx, m, c.entry)), cli.ErrorsIn(c.probe(ctx, c.entry, m))...).OrNil()
 	})
 }
 
@@ -263,10 +274,15 @@ func (c *command) install(ctx context.Context) error {
 	if err := machine.Each(c.machines, func(m *machine.Machine) error { return c.start(ctx, m) }); err != nil {
 		return err
 	}
+	if c.plans[c.entry].Join {
+		if err := c.joinEntry(ctx); err != nil {
+			return err
+		}
+	}
 	ids := []api.NodeID{c.seed.Agent.Self.ID}
 	for _, m := range c.machines {
-		if c.plans[m].Join {
-			if err := c.join(ctx, m); err != nil {
+		if c.plans[m].Join && m != c.entry {
+			if err := c.join(ctx, m, c.entry); err != nil {
 				return err
 			}
 		}
@@ -350,15 +366,30 @@ const joinScript = `unset ORCH_TOKEN_FILE
 timeout 90 "$orch" join "$peer" --data-dir "$dir" --token-file - --join-timeout 30s
 `
 
-// join makes the agent of m, which runs, a member of the seed's cluster. That agent itself refuses if it has got a job meanwhile.
-func (c *command) join(ctx context.Context, m *machine.Machine) error {
+// joinEntry makes the entry a member. The seed may be behind NAT, so it calls the entry, whose own join waits for that.
+func (c *command) joinEntry(ctx context.Context) error {
+	if err := c.join(ctx, c.seed, c.entry); err != nil { // a member goes on calling until it is answered
+		return err
+	}
+	if err := c.join(ctx, c.entry, c.seed); err != nil {
+		return err
+	}
+	if err := c.entry.AwaitUp(ctx, readyTimeout); err != nil {
+		return c.entry.Fail(err, "journalctl -u orch, there, says more. Then run orch install again")
+	}
+	return nil
+}
+
+// join has the agent of m, which runs, join the seed's cluster at the machine through. That agent itself refuses if it has got a job
+// meanwhile.
+func (c *command) join(ctx context.Context, m, through *machine.Machine) error {
 	token, err := c.seed.Run(ctx, c.seed.Shell()+`"$orch" token --data-dir "$dir"`, nil)
 	if err != nil {
 		return c.seed.Fail(fmt.Errorf("cannot read the token: %w", err), "run orch install again")
 	}
 	var failures []error
-	for _, peer := range peersOf(c.seed.Facts, m.Facts, c.settings) {
-		m.Say("joining %s at %s", c.seed.Agent.Self.Name, peer)
+	for _, peer := range peersOf(through.Facts, m.Facts, c.settings) {
+		m.Say("joining %s at %s", through.Agent.Self.Name, peer)
 		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, bytes.NewReader(token)); err == nil {
 			return nil
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 )
 
 // maxSkew is how far the clock of a machine may be from that of the seed. At twice as much, a node refuses to create jobs.
@@ -164,6 +165,21 @@ func addressesOf(f, from machine.Facts, given machine.Settings) (found []netip.A
 	return slices.DeleteFunc(found, func(a netip.Addr) bool { return !a.IsGlobalUnicast() || slices.Contains(from.Addresses, a) })
 }
 
+// isPublic reports whether f announces an address on the internet.
+func isPublic(f machine.Facts, given machine.Settings) bool {
+	addresses := addressesOf(f, machine.Facts{}, given)
+	return len(addresses) > 0 && p2p.IsPublic(addresses[0])
+}
+
+// chooseEntry returns the index of the machine through which the others join, or -1 for the seed. That is the seed unless only other
+// machines are on the internet: then it may be behind NAT, where they cannot reach it.
+func chooseEntry(seed machine.Facts, all []machine.Facts, given machine.Settings) int {
+	if isPublic(seed, given) {
+		return -1
+	}
+	return slices.IndexFunc(all, func(f machine.Facts) bool { return isPublic(f, given) })
+}
+
 // peersOf returns the addresses of the seed's gossip that the machine from tries in turn. The seed's agent must have answered.
 func peersOf(seed, from machine.Facts, given machine.Settings) []string {
 	var peers []string
@@ -195,6 +211,7 @@ func checkFirewall(from, to string, addresses []netip.Addr, ports []int, blocked
 		return nil
 	}
 	return machine.Refuse(to, fmt.Sprintf("open the ports %d/tcp, %[1]d/udp and %d/tcp between the machines, "+
-		"or name the network that they share: --env ORCH_ADVERTISE=INTERFACE", ports[0], ports[1]),
+		"or name the network that they share: --env ORCH_ADVERTISE=INTERFACE. Machines behind NAT need a server that announces its public "+
+		"address: name it too, and if its provider hides that address, first install it alone with --env ORCH_ADVERTISE=ADDRESS", ports[0], ports[1]),
 		"%s does not reach it at %s", from, strings.Join(closed, ", "))
 }

@@ -115,6 +115,29 @@ func TestPeersOf(t *testing.T) {
 	}
 }
 
+func TestChooseEntry(t *testing.T) {
+	at := func(address string, settings machine.Settings) machine.Facts {
+		return machine.Facts{Addresses: addresses(address), Settings: settings}
+	}
+	home, server := at("192.168.1.10", nil), at("203.0.113.7", nil)
+	cloud := at("10.0.0.5", machine.Settings{"ORCH_ADVERTISE": "203.0.113.8"})
+	for _, tt := range []struct {
+		name string
+		seed machine.Facts
+		all  []machine.Facts
+		want int
+	}{
+		{"a private network", home, []machine.Facts{home, at("192.168.1.11", nil)}, -1},
+		{"the seed is a server", server, []machine.Facts{home, cloud}, -1},
+		{"the seed is at home", home, []machine.Facts{home, server, cloud}, 1},
+		{"a server that announces its address", home, []machine.Facts{cloud}, 0},
+	} {
+		if got := chooseEntry(tt.seed, tt.all, nil); got != tt.want {
+			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
 func TestCheckFirewall(t *testing.T) {
 	for blocked, want := range map[string]bool{"": false, "10.0.0.1:1 10.0.0.1:2": false, "10.0.0.1:1 10.0.1.1:2": true} {
 		var list []netip.AddrPort
