@@ -93,8 +93,8 @@ func TestAllGetNewAddresses(t *testing.T) {
 	allList(t, hosts, "h1 10.7.0.1:7071", "h2 10.7.0.2:7071", "h3 10.7.0.3:7071")
 }
 
-// TestStartBehindNAT has a machine behind a router start with --join. It is refused, and the cluster has no more members. Once
-// the router forwards its ports, it joins.
+// TestStartBehindNAT has a machine behind a router start with --join. It joins. Once the router forwards its ports, it is
+// dialled like any other.
 func TestStartBehindNAT(t *testing.T) {
 	parallel(t)
 	public, private := newNetwork(t), newNetwork(t)
@@ -110,19 +110,26 @@ func TestStartBehindNAT(t *testing.T) {
 	allList(t, []*host{vps}, "vps 203.0.113.1:7071")
 	home.env = append(home.env, "ORCH_TOKEN="+strings.TrimSpace(vps.must("orch token")))
 
-	home.fails("timeout 90 orch start --join 203.0.113.1", 1, "203.0.113.1 cannot reach this node at 192.168.1.9")
-	home.fails("orch token", 1, "there is no cluster")
-	eventually(t.Context(), t, "vps is alone", time.Minute, func(context.Context) error {
-		out, err := vps.types("orch nodes --format '{{.Name}}'")
-		if err == nil && out != "vps\n" {
-			err = errors.New(out)
-		}
-		return err
-	})
+	home.runs("orch start --join 203.0.113.1", "")
+	allList(t, []*host{vps, home}, "home 192.168.1.9:7071", "vps 203.0.113.1:7071")
+	awaitRoute := func(want string) {
+		t.Helper()
+		eventually(t.Context(), t, "the server knows how it reaches home", time.Minute, func(context.Context) error {
+			out, err := vps.types("orch nodes --format '{{.Name}}:{{.Status}}:{{.Undialable}}'")
+			if err == nil && out != want+"\nvps:ready:false\n" {
+				err = errors.New(out)
+			}
+			return err
+		})
+	}
+	awaitRoute("home:ready:true")
 
+	home.must("kill $(pidof orch)")
+	must(t, home.agent.Wait())
 	for _, protocol := range []string{"tcp", "udp"} {
 		router.must("iptables -t nat -A PREROUTING -i eth0 -p " + protocol + " --dport 7071:7072 -j DNAT --to-destination 192.168.1.9")
 	}
 	home.runs("orch start --join 203.0.113.1 --advertise 203.0.113.2", "")
 	allList(t, []*host{vps, home}, "home 203.0.113.2:7071", "vps 203.0.113.1:7071")
+	awaitRoute("home:ready:false")
 }

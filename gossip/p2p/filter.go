@@ -63,7 +63,7 @@ func kernelSource(to netip.Addr) netip.Addr {
 	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
 }
 
-// Allow exempts an address for good. It is for one that is known to be routed to this machine, or that a user has named.
+// Allow exempts an address for good. It is for one that is known to be routed from this machine.
 func (f *Filter) Allow(addr netip.Addr) {
 	if f == nil || !IsPrivate(addr) {
 		return

@@ -127,11 +127,13 @@ func (m *Membership) findListening(ctx context.Context, addr string, known map[n
 			err = fmt.Errorf("%w another node at %s: it is this node's own address", ErrUnreachable, target)
 			continue
 		}
-		if known == nil || m.isNamed(addr) {
-			m.cfg.Filter.Allow(ap.Addr())
+		dial := m.cfg.Dial
+		if known == nil || m.isNamed(addr) && !m.RouteTo(m.memberAt(ap).ID).Undialable {
+			dial = m.dialUnfiltered
 		}
-		c, dialErr := m.cfg.Dial(ctx, "tcp", ap.String())
+		c, dialErr := dial(ctx, "tcp", ap.String())
 		if dialErr == nil {
+			m.cfg.Filter.Allow(ap.Addr()) // it is routed
 			_ = c.Close()
 			return ap, nil
 		}

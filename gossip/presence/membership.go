@@ -119,6 +119,8 @@ type Membership struct {
 	joinedAt     atomic.Pointer[netip.AddrPort] // where Serf has last been joined
 	probeTimeout time.Duration                  // of Serf
 
+	dialUnfiltered DialFunc // cfg.Dial without cfg.Filter, for addresses that a user has named
+
 	firstTags map[string]string // the tags with which Open has started Serf
 
 	serfChanged    chan struct{} // Serf reported a change
@@ -169,7 +171,6 @@ func New(cfg Config) (*Membership, error) {
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{}).DialContext
 	}
-	cfg.Dial = filtered(cfg.Dial, cfg.Filter)
 	if cfg.Resolver == nil {
 		cfg.Resolver = net.DefaultResolver
 	}
@@ -191,6 +192,7 @@ func New(cfg Config) (*Membership, error) {
 		seeds:        slices.Clone(cfg.Seeds),
 		resolved:     map[discover.Name][]netip.AddrPort{},
 	}
+	m.dialUnfiltered, m.cfg.Dial = cfg.Dial, filtered(cfg.Dial, cfg.Filter)
 	m.names.Store(&map[string]string{})
 	m.closeCtx, m.closeCancel = context.WithCancel(context.Background())
 	if cfg.Host != nil {
