@@ -39,6 +39,7 @@ type agent struct {
 	members     map[api.NodeID]*members.Member // what this agent knows from gossip, also about itself
 	sorted      []members.Member               // members in order; nil if out of date
 	wrong       map[api.NodeID]time.Duration   // until when this agent wrongly takes each node for dead
+	reviving    map[record.SlotKey]uint64      // the epochs of the old instances that the agent has set out to start again
 	tags        map[string]string              // what gossip tells the others about this node
 	tagsVersion int                            // how often the tags have changed
 	everSynced  bool                           // whether a sync of tables has ever completed
@@ -70,7 +71,7 @@ func newAgent(h *host, boot string) *agent {
 		sim: h.sim, host: h, id: h.id, boot: boot, skew: h.skew,
 		detector: members.NewDetector(h.sim.rng.IntN),
 		auctions: map[string]*auction{}, links: map[api.NodeID]*link{},
-		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{},
+		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{}, reviving: map[record.SlotKey]uint64{},
 	}
 	a.started, a.table = a.now(), gossip.NewTable(a.rules())
 	a.core = core.New(core.Config{
@@ -232,6 +233,11 @@ func (a *agent) tick() {
 			a.beginAuction(action)
 		case action.Rewrite:
 			a.sim.write(a.host, action.String(), change.Of(action))
+		case action.Start:
+			if a.isEarlier(action.Key, action.Epoch) {
+				a.reviving[action.Key] = action.Epoch
+			}
+			a.execute(a.core.Flow(action))
 		case action.Relist:
 			a.relist()
 		case action.Stop:

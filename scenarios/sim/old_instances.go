@@ -38,13 +38,21 @@ func (a *agent) checkEarlier() {
 }
 
 // revives reports whether a container with the labels l is the old instance that, by the table, still serves its slot on this host.
-// Such a container may start again although its epoch is old.
+// Such a container may start again although its epoch is old, also if a rival attempt wins the record while it starts.
 func (h *host) revives(l runtime.Labels) bool {
 	if h.agent == nil {
 		return true // it may have been about to
 	}
-	rec := h.agent.core.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot})
-	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == h.id && rec.Earlier.Epoch == l.Epoch
+	k := record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}
+	begun := h.agent.reviving[k] == l.Epoch
+	delete(h.agent.reviving, k)
+	return begun || h.agent.isEarlier(k, l.Epoch)
+}
+
+// isEarlier reports whether, by this node's table, its instance with that epoch is the old one that still serves slot k.
+func (a *agent) isEarlier(k record.SlotKey, epoch uint64) bool {
+	rec := a.core.Slot(k)
+	return rec != nil && rec.Earlier != nil && rec.Earlier.Node == a.id && rec.Earlier.Epoch == epoch
 }
 
 // neverEnds is a planted bug: a node does not record that an old instance has ended.
