@@ -115,9 +115,11 @@ type Membership struct {
 	// Open sets router and relay, unless cfg.Circuits is nil.
 	router       *routes.Router
 	relay        *relay.Relay
-	raisedMin    atomic.Bool                // this node does not announce the versions that cannot reach members behind NAT
-	joinedAt     atomic.Pointer[netip.Addr] // where Serf has last been joined
-	probeTimeout time.Duration              // of Serf
+	raisedMin    atomic.Bool                    // this node does not announce the versions that cannot reach members behind NAT
+	joinedAt     atomic.Pointer[netip.AddrPort] // where Serf has last been joined
+	probeTimeout time.Duration                  // of Serf
+
+	dialUnfiltered DialFunc // cfg.Dial without cfg.Filter, for addresses that a user has named
 
 	firstTags map[string]string // the tags with which Open has started Serf
 
@@ -169,7 +171,6 @@ func New(cfg Config) (*Membership, error) {
 	if cfg.Dial == nil {
 		cfg.Dial = (&net.Dialer{}).DialContext
 	}
-	cfg.Dial = filtered(cfg.Dial, cfg.Filter)
 	if cfg.Resolver == nil {
 		cfg.Resolver = net.DefaultResolver
 	}
@@ -191,6 +192,7 @@ func New(cfg Config) (*Membership, error) {
 		seeds:        slices.Clone(cfg.Seeds),
 		resolved:     map[discover.Name][]netip.AddrPort{},
 	}
+	m.dialUnfiltered, m.cfg.Dial = cfg.Dial, filtered(cfg.Dial, cfg.Filter)
 	m.names.Store(&map[string]string{})
 	m.closeCtx, m.closeCancel = context.WithCancel(context.Background())
 	if cfg.Host != nil {
@@ -396,6 +398,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	done := make(chan error, 1)
 	m.tasks.Go(func() {
 		err := m.serf.Leave()
+		m.tellLeft()
 		<-m.exitSlot
 		done <- err
 	})
