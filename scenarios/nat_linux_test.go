@@ -27,8 +27,8 @@ func TestNAT(t *testing.T) {
 	}
 	onFirst, onOther := greeter(ctx, t, l, first), greeter(ctx, t, l, other)
 	for _, from := range n {
-		must(t, reaches(ctx, l, from, onFirst))
-		must(t, reaches(ctx, l, from, onOther))
+		awaitTraffic(ctx, t, l, from, onFirst)
+		awaitTraffic(ctx, t, l, from, onOther)
 	}
 	place(ctx, t, l, other, sleeper("web", 10), patience)
 	web := copiesOf(t, l, "web")
@@ -117,7 +117,7 @@ func TestNATWithoutUDP(t *testing.T) {
 	ctx, l := newNATLab(t, uplink, lab.Config{Places: lab.Places(3)})
 	must(t, l.Start(ctx, 3))
 	began, first, other := time.Now(), l.Nodes()[1], l.Nodes()[2]
-	must(t, reaches(ctx, l, first, greeter(ctx, t, l, other)))
+	awaitTraffic(ctx, t, l, first, greeter(ctx, t, l, other))
 	idle()
 	nobodyDies(ctx, t, l, began)
 	must(t, l.KillHost(ctx, other))
@@ -147,7 +147,7 @@ func TestNATServerComesLater(t *testing.T) {
 
 	other := addStopped(ctx, t, l)
 	joinThrough(ctx, t, l, other, server)
-	must(t, reaches(ctx, l, other, onNeighbour))
+	awaitTraffic(ctx, t, l, other, onNeighbour)
 	must(t, falseDeaths(ctx, l, began))
 }
 
@@ -167,7 +167,7 @@ func TestNATCloudServer(t *testing.T) {
 	joinThrough(ctx, t, l, first, server)
 	other := addStopped(ctx, t, l)
 	joinThrough(ctx, t, l, other, server)
-	must(t, reaches(ctx, l, first, greeter(ctx, t, l, other)))
+	awaitTraffic(ctx, t, l, first, greeter(ctx, t, l, other))
 }
 
 // TestNATOldMember joins from behind NAT while a member runs a release that could not send there. The error names that member, and

@@ -7,4 +7,5 @@ package members
 type Route struct {
 	Undialable bool   // the member does not answer at its address, so gossip goes over the libp2p connection with it
 	Via        string // ID of the member that relays that connection; "" if it is direct
+	Broken     bool   // the member is relayed although it has been dialable at this address, so a link or a firewall is at fault
 }

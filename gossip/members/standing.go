@@ -18,7 +18,7 @@ const (
 // Such a boot takes part in Serf's gossip, and in nothing else.
 func (s Standing) Excluded() bool { return s == Checking || s == Clone || s == Rival }
 
-// A Twin is another boot of this node that gossip takes for alive, at another address.
+// A Twin is another boot of this node that gossip takes for alive, on another machine.
 type Twin struct {
 	Member
 	Answers bool // it has just answered a ping, so it is not an earlier boot whose end has yet to be noticed

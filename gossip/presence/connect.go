@@ -236,7 +236,11 @@ func connectMember(ctx context.Context, h host.Host, m members.Member) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	timeout := connectTimeout
+	if p2p.IsPublic(m.Addr) {
+		timeout *= 2 // a handshake is five round trips, and one can take a second on a full uplink
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := p2p.Redial(ctx, h, peer.AddrInfo{ID: pid, Addrs: []ma.Multiaddr{addr}}); err != nil {
 		return fmt.Errorf("connect to %s at %s: %w", m.ID, m.PeerAddr(), err)

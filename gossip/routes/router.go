@@ -242,9 +242,9 @@ func (r *Router) RouteTo(id string) (route members.Route) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := r.byText[id]; n != nil {
-		route.Undialable = n.reach == undialable
+		route.Undialable = n.reach == undialable || n.reach == unprobed && r.cfg.Filter.Blocks(n.member.Addr)
 		if n.via != "" {
-			route.Via = n.via.String()
+			route.Via, route.Broken = n.via.String(), n.wasDialled
 		}
 	}
 	return route

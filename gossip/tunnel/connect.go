@@ -19,7 +19,7 @@ import (
 const (
 	connectTimeout = 5 * time.Second  // for establishing a data connection, even if nobody waits for it any more
 	helloTimeout   = time.Second      // for the response to a hello on an existing connection that the peer may have lost
-	recheckTimeout = 3 * time.Second  // for the response to a liveness check after the nodes have connected anew, beside four round trips
+	recheckTimeout = 2 * time.Second  // for the response to a liveness check after the nodes have connected anew, beside four round trips
 	aliveTimeout   = 10 * time.Second // for the response to a liveness check; more than a slow, saturated link needs
 )
 
@@ -271,24 +271,35 @@ func (t *Tunnel) forget(n network.Network, c network.Conn) {
 	}
 }
 
-// recheck is called when the main host has a new connection. The route of the last one may be gone, and with it that of the data
-// connection: a relay has died, or a router has a new address. It also ends the use of a relay that is not needed any more.
-func (t *Tunnel) recheck(_ network.Network, main network.Conn) {
-	data := t.connection(main.RemotePeer())
-	if data == nil || !t.begin() {
+// crossesNAT reports whether a connection is relayed, or has one end in a private network and one on the internet.
+func crossesNAT(c network.Conn) bool {
+	return p2p.RelayOf(c) != "" || p2p.IsPrivate(p2p.AddrOf(c.LocalMultiaddr())) && p2p.IsPublic(p2p.AddrOf(c.RemoteMultiaddr()))
+}
+
+// followMain is called when the main host has a new connection. It closes a data connection that takes another route, since that relay is
+// gone or not needed any more. Across NAT it also checks one that stays, as the router may have a new address, and makes a missing one at
+// once: that takes a dozen round trips, for which callers do not wait.
+func (t *Tunnel) followMain(_ network.Network, main network.Conn) {
+	node := main.RemotePeer()
+	data := t.connection(node)
+	moved := data != nil && p2p.RelayOf(data) != p2p.RelayOf(main)
+	if p2p.IsData(node) || !moved && !crossesNAT(main) || !t.begin() {
 		return
 	}
 	go func() {
 		defer t.work.Done()
-		if p2p.RelayOf(data) != "" && p2p.RelayOf(main) == "" {
-			_ = data.Close()
-			return
-		}
 		ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
 		defer cancel()
-		began := time.Now()
-		_ = p2p.Request(noDial(ctx), t.main, main.RemotePeer(), helloProtocol, frameLimits, hello{}, &helloResponse{}) // only to time it
-		t.closeIfDead(data, min(recheckTimeout+4*time.Since(began), aliveTimeout))
+		if moved {
+			_ = data.Close()
+		} else if data != nil {
+			began := time.Now()
+			_ = p2p.Request(noDial(ctx), t.main, node, helloProtocol, frameLimits, hello{}, &helloResponse{}) // only to time it
+			t.closeIfDead(data, min(recheckTimeout+4*time.Since(began), aliveTimeout))
+		}
+		if crossesNAT(main) && main.Stat().Direction == network.DirOutbound {
+			_, _ = t.connect(ctx, node) // after a failure it is made when it is needed
+		}
 	}()
 }
 

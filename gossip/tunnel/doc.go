@@ -17,7 +17,7 @@
 // Only one of two nodes may be able to dial the other, which is behind a router, say. So whoever
 // dialled the main connection dials the data connection too. The other side asks for that over the
 // main connection. It is made when it is first needed, and made again when it is needed after it
-// broke.
+// broke. Across NAT it is made at once, and through the same relay as the main connection.
 //
 // The data host has an identity of its own. When it connects, it proves with a signature to which node it belongs.
 // Its ID shows that it is no member ([p2p.IsData]).

@@ -98,7 +98,7 @@ func Open(cfg Config) (*Tunnel, error) {
 		return nil, fmt.Errorf("open the host for data between tasks: %w", err)
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.notifiee = &network.NotifyBundle{ConnectedF: t.recheck, DisconnectedF: t.forget}
+	t.notifiee = &network.NotifyBundle{ConnectedF: t.followMain, DisconnectedF: t.forget}
 	t.main.Network().Notify(t.notifiee)
 	sessions := p2p.NewStreamLimit(MaxSessions+maxRefused, MaxSessions+maxRefused)
 	for _, h := range []host.Host{t.main, t.data} {

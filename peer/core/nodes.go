@@ -122,7 +122,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		return n
 	}
 	route := c.cfg.Cluster.RouteTo(string(id))
-	n.Undialable, n.Via = route.Undialable, api.NodeID(route.Via)
+	n.Undialable, n.Via, n.LinkBroken = route.Undialable, api.NodeID(route.Via), route.Broken
 	if n.Alive {
 		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
 			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since

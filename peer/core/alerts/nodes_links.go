@@ -12,7 +12,8 @@ import (
 // cutOffAfter is how long a node may be alive in gossip without a connection to this one.
 const cutOffAfter = 30 * time.Second
 
-// Links remembers the nodes that gossip calls alive and to which this node has no connection. The zero value is ready to use.
+// Links remembers the nodes that gossip calls alive and to which this node has no connection, or only a relayed one in place of a direct
+// one that has broken. The zero value is ready to use.
 type Links struct {
 	at     time.Time // of the last call of Observe
 	broken map[api.NodeID]brokenLink
@@ -30,7 +31,7 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		link, known := l.broken[id]
 		known = known && link.boot == n.Boot
 		switch {
-		case id == w.Self || !isMember(n) || !n.Alive && !known || connected(id):
+		case id == w.Self || !isMember(n) || !n.Alive && !known || connected(id) && !n.LinkBroken:
 			continue
 		case !known:
 			link = brokenLink{boot: n.Boot}

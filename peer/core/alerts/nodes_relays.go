@@ -34,7 +34,7 @@ func Routes(w *world.World) (out []Condition) {
 	lists := map[string][]string{}
 	for id, n := range w.Nodes {
 		switch {
-		case id == w.Self || !isMember(n):
+		case id == w.Self || !isMember(n) || n.LinkBroken: // a broken link has its own alert
 		case n.Via != "":
 			lists[listRelayed], lists[listRelays] = append(lists[listRelayed], id.Short()), append(lists[listRelays], n.Via.Short())
 		case !n.Undialable && n.Contact.Seen:

@@ -28,6 +28,7 @@ type Node struct {
 	UnknownUntil time.Time // the node does not count as dead before this: it or its relay restarts, or this node has just started
 
 	// How this node reaches the node, or last did.
+	LinkBroken  bool       // the node is relayed only because a direct link that has worked does not any more
 	Undialable  bool       // the node does not answer at its address, as behind NAT
 	Via         api.NodeID // the member that relays the connection; "" if it is direct
 	AwaitsRelay bool       // that relay restarts, and the two nodes have not met again; gossip may not have missed the node yet

@@ -51,7 +51,7 @@ func (a *agent) printBanner(l net.Listener) {
 	if a.OwnDataDir {
 		token += " --data-dir " + a.dir.Path
 	}
-	fmt.Fprintf(w, "Add a machine (it must reach %s tcp+udp and %s tcp here, and be reached there):\n", gossipPort, peerPort)
+	fmt.Fprintf(w, "Add a machine (it must reach %s tcp+udp and %s tcp here):\n", gossipPort, peerPort)
 	fmt.Fprintf(w, "  ssh %s %s | ssh root@NEW orch join %s --token-file -\n", login, token, join)
 	fmt.Fprintf(w, "  or on it, and paste the token when asked:   orch join %s\n", join)
 }
