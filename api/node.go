@@ -58,6 +58,9 @@ type Node struct {
 	Reachable  bool              `json:"reachable"`       // the node that answers has a connection to it
 	Restarting Duration          `json:"restarting_left"` // how much longer the others wait for it to restart
 	Reason     string            `json:"reason"`          // why it has failed, is not ready or cannot use a driver
+	// EmptySince is since when the node has taken tasks and had none, other than those of global and batch jobs. The node that answers
+	// looks once a minute, and forgets it when it restarts.
+	EmptySince time.Time `json:"empty_since,omitzero"`
 	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
 }

@@ -35,6 +35,8 @@ type Peer struct {
 
 var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
 
+var _ api.Rebalancer = (*Peer)(nil) // likewise
+
 // New checks cfg and returns a node that does nothing yet.
 func New(cfg Config) (*Peer, error) {
 	s, err := state.New(cfg)

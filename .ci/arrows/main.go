@@ -97,7 +97,7 @@ var arrows = map[string][]string{
 	"peer/core": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core/action", "peer/core/change", "peer/core/effect",
 		"peer/core/flow", "peer/core/index", "peer/core/plan", "peer/core/planted", "peer/core/reason", "peer/core/reconcile",
-		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "runtime",
+		"peer/core/record", "peer/core/status", "peer/core/volumes", "peer/core/world", "runtime", "peer/core/rebalance",
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/alerts": {
@@ -121,6 +121,9 @@ var arrows = map[string][]string{
 	},
 	"peer/core/planted": {},
 	"peer/core/reason":  {"api"},
+	"peer/core/rebalance": {
+		"api", "bidding", "gossip/wire", "peer/core/reason", "peer/core/record", "peer/core/world",
+	},
 	"peer/core/reconcile": {
 		"api", "bidding", "gossip", "peer/core/action", "peer/core/reason", "peer/core/record", "runtime",
 	},
@@ -171,6 +174,7 @@ var arrows = map[string][]string{
 		"peer/identity", "peer/internal/alerting", "peer/internal/certifier", "peer/internal/events", "peer/internal/httpproxy",
 		"peer/internal/images", "peer/internal/mesh", "peer/internal/metrics", "peer/internal/rights", "peer/internal/rpc",
 		"peer/internal/state", "peer/internal/stats", "peer/internal/survey", "runtime", "runtime/atomicfile", "runtime/disk",
+		"peer/core/rebalance",
 	},
 	"peer/internal/rights":    {"api"},
 	"peer/internal/authority": {},
@@ -266,7 +270,7 @@ var arrows = map[string][]string{
 	"scenarios/sim": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/change",
 		"peer/core/effect", "peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record",
-		"peer/core/status", "peer/core/volumes", "peer/core/world", "runtime",
+		"peer/core/status", "peer/core/volumes", "peer/core/world", "runtime", "peer/core/rebalance",
 	},
 	"scenarios/sim/run": {"scenarios/sim"},
 	"scenarios/trace":   {"api", "bidding", "gossip/wire"},
@@ -277,7 +281,7 @@ var arrows = map[string][]string{
 var pure = []string{
 	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
 	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
-	"peer/core/world", "peer/core/alerts", "peer/core/notify", "peer/core/domains",
+	"peer/core/world", "peer/core/alerts", "peer/core/notify", "peer/core/domains", "peer/core/rebalance",
 }
 
 // impure are the packages of the standard library that pure ones must not import.

@@ -52,6 +52,8 @@ var rights = map[string]struct{ read, deploy rule }{
 	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},
 	"forgetNode": {no, no}, "drainNode": {no, no}, "cordonNode": {no, no}, "resumeNode": {no, no}, "labelNode": {no, no},
 
+	"planRebalance": {yes, yes}, "rebalance": {no, no}, // it moves the tasks of all projects
+
 	"listAlerts": {yes, yes}, "dismissAlerts": {no, stored},
 
 	"getCluster": {yes, yes}, "getEvents": {yes, yes}, "joinCluster": {no, no}, "rotateSecret": {no, no}, "leaveCluster": {no, no},

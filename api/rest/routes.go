@@ -286,6 +286,8 @@ func routes() []route {
 		listUsage.route, listContainersOfNode.route, listComposeOfNode.route, getDigestOfNode.route,
 		listNodesSeenByNode.route, listAsideOfNode.route, restoreJob.route,
 
+		planRebalance.route, rebalance,
+
 		listAlerts.route, dismissAlerts.route,
 
 		getCluster.route, joinCluster.route, rotateSecret.route, getEvents, leaveCluster.route,

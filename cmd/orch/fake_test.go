@@ -25,6 +25,7 @@ var base = time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 type fake struct {
 	volumes   []api.VolumeCopy
 	created   []api.VolumeCreation
+	taskMoves []api.TaskMove
 	verified  []api.Verification
 	secrets   map[string]string // their values
 	services  []api.NamedService

@@ -89,7 +89,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		newSystemdCommand(env))
 	group("nodes", "NODES: the machines of the cluster",
 		install.NewCommand(env, buildVersion()), upgrade.NewCommand(env, buildVersion()), uninstall.NewCommand(env),
-		newNodesCommand(env), newNodeCommand(env), newClusterCommand(env))
+		newNodesCommand(env), newNodeCommand(env), newRebalanceCommand(env), newClusterCommand(env))
 	group("jobs", "JOBS: what is to run",
 		newRunCommand(env), deploy.NewCommand(env), newJobsCommand(env), newJobCommand(env), newUpdateCommand(env),
 		newRollbackCommand(env), newScaleCommand(env), newStopCommand(env), newRestartCommand(env), newMoveCommand(env),

@@ -101,6 +101,9 @@ func (c *Core) acceptedRecord(
 		}
 	}
 	a.Replaces = replaces(j, old, a.RequiredPorts)
+	if a.AuctionKind == reason.KindRebalanced && !w.Bug.RebalancesUnproven() {
+		a.Replaces = j.Hash // the old instance can stay, so nothing speaks against a trial
+	}
 	return a.Record(w.Now)
 }
 

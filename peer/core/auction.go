@@ -37,6 +37,8 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 		why := reason.FromText(a.Reason)
 		if !a.Move {
 			why = w.WhyUnserved(j, c.index.Slot(j.Slot(i)))
+		} else if a.To != "" {
+			why = reason.Stored(a.Reason, reason.KindRebalanced)
 		}
 		lot.Slots = append(lot.Slots, c.lotSlot(w, j, i, holders, why))
 	}
@@ -76,6 +78,7 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 	var notAsked []api.NotAsked
 	if len(holders) == 0 {
 		w.AnnotateCandidates(j, a.Slots, able)
+		onlyChosen(w, a, able)
 		ask, notAsked, more = bidding.Shortlist(call, able, c.cfg.Random)
 	}
 	for some := range slices.Chunk(able, bidding.ShortlistBest) { // all are asked, since no other node can take what one has

@@ -112,6 +112,7 @@ type Core struct {
 	// The other nodes, and auctions.
 	contacts     map[api.NodeID]*world.Contact
 	lastNodes    map[api.NodeID]*world.Node       // the nodes as they were at the last tick
+	empty        emptyNodes                       // which of them have no tasks
 	rankCache    world.RankCache                  // a cache of the order in which nodes coordinate each job
 	memory       map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
 	auctions     map[string]bool                  // jobs with an auction of this node under way; shared like memory
@@ -186,7 +187,7 @@ func (c *Core) World(now time.Time) *world.World { return c.snapshot(c.view(now)
 func (c *Core) view(now time.Time) *world.World {
 	w := &world.World{
 		Self: c.cfg.ID, Now: now, Nodes: c.nodes(now), Unseen: c.unseen(), NotReady: c.notReady, NodeName: c.cfg.Name,
-		Engine: c.engine, Loss: c.loss, Clones: c.clones,
+		Engine: c.engine, Loss: c.loss, Clones: c.clones, EmptySince: c.empty.since,
 	}
 	w.Clock = c.clockState(w.Nodes, now)
 	c.attachIndex(w, c.index)

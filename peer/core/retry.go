@@ -38,6 +38,10 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 			m.Unanswered = max(m.Unanswered, placed.Epoch)
 		}
 	}
+	if a.To != "" {
+		c.endRebalancing(a, result, now)
+		return nil
+	}
 	for _, left := range result.Unplaced {
 		if j.Lifecycle().Global {
 			left = ofOwnNode(left)

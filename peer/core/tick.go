@@ -37,6 +37,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	// Jobs that this release cannot read are left to nodes that can.
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
 	c.noteRoom(w)
+	c.noteEmpty(w)
 	c.volumes.UpdateQuorums(w)
 	c.noteLeaving(w)
 	actions := c.decide(w, now)

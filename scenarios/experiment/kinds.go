@@ -78,6 +78,7 @@ var Kinds = []Kind{
 		{Name: "nodes", About: "how many", Type: countType, Needed: true, set: func(s *Step, v any) { s.Count = v.(int) }},
 	}},
 	{"drain", "moves the tasks of nodes elsewhere", "node", []Key{nodeKey}},
+	{"rebalance", "moves tasks to nodes that an auction would clearly prefer now, and waits for the last move", "", nil},
 	{"wait", "waits until a job is in a state, or lets a fault last for a time", "for", []Key{
 		{Name: "job", About: "name of the job", Type: jobType, set: jobKey.set},
 		{Name: "is",

@@ -15,6 +15,8 @@ type Auction struct {
 	Slots       []int  // the indexes of the slots, ascending
 	Reason      string // why the slots are auctioned, for users
 	Move        bool   // the slots are served, and should be served on another node or with another template
+
+	To api.NodeID // the node that a rebalance has chosen for the slot; "" in any other auction
 }
 
 func (a Auction) String() string {

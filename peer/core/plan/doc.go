@@ -29,6 +29,7 @@
 //   - Slots that have to leave their node, see [world.World.WhyMove].
 //   - Slots that run an older version of the job. A new task that has yet to prove itself holds up the next one, and so do
 //     more failed tasks than the job tolerates.
+//   - One slot that a user has asked to rebalance, while all tasks of the job are good, see [world.Rebalancing].
 //
 // Moves and updates stay within the job's MaxParallel. A node where a task failed sits out the job's next auctions: a node
 // where every task fails at once always looks the emptiest, and would otherwise win every time.

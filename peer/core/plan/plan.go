@@ -53,6 +53,8 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 		auction(due, t.whyMove.String(), true)
 	} else if due := dueMoves(w, j, update, updateBudget); len(due) > 0 && !j.Spec.Update.Paused && w.WhyNoSecret(j) == nil {
 		auction(due, "the job has changed", true)
+	} else if a := rebalanced(w, j, dueMoves(w, j, t.rebalance, len(t.rebalance))); a != nil {
+		out = append(out, *a)
 	}
 	if len(t.ask) > 0 {
 		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})

@@ -13,10 +13,11 @@ import (
 
 // A tally sorts the wanted slots of one job by what this node should do about them.
 type tally struct {
-	open   []int // unserved slots that this node should place now
-	ask    []int // unserved slots to ask the higher ranks about
-	move   []int // served slots that have to leave their nodes
-	update []int // served slots that run an older version of the job
+	open      []int // unserved slots that this node should place now
+	ask       []int // unserved slots to ask the higher ranks about
+	move      []int // served slots that have to leave their nodes
+	update    []int // served slots that run an older version of the job
+	rebalance []int // served slots that a user has asked to rebalance
 
 	wanted   int                  // how many slots the job wants
 	whyMove  *reason.Reason       // why the last slot in move has to move
@@ -62,7 +63,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 		failed = withoutLoneNode(failed)
 	}
 	t.broken += len(failed)
-	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" })
+	t.failed = slices.DeleteFunc(failed, func(a *record.Assignment) bool { return a.Replaces == "" || a.OnRebalanceTrial() })
 	return t
 }
 
@@ -86,6 +87,8 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 		}
 	} else if why := w.WhyMove(j, a); why != nil && mayMove(w, r.higher()) {
 		t.move, t.whyMove = append(t.move, a.Key.Slot), why
+	} else if rb := w.MemoryOf(a.Key).Rebalancing; rb.Epoch == a.Epoch() && w.Now.Before(rb.Until) && mayMove(w, r.higher()) {
+		t.rebalance = append(t.rebalance, a.Key.Slot)
 	}
 }
 

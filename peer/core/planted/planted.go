@@ -30,6 +30,8 @@ const (
 	DropsQuorumOnMove
 	SkipsOldLease
 	HidesFoundVolumes
+	RebalancesUnproven
+	RebalancesAtOnce
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -97,3 +99,9 @@ func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
 
 // HidesFoundVolumes reports whether the node's bids leave out the volumes that an earlier cluster has left on it.
 func (b Bug) HidesFoundVolumes() bool { return b == HidesFoundVolumes }
+
+// RebalancesUnproven reports whether the node calls the new instance of a rebalanced task good as soon as it runs.
+func (b Bug) RebalancesUnproven() bool { return b == RebalancesUnproven }
+
+// RebalancesAtOnce reports whether the node rebalances a task while another one of its job is moving.
+func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }

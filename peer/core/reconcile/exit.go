@@ -50,10 +50,10 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	for i := range out {
 		if r, ok := out[i].(action.Report); ok {
 			r.Container = &c.Container
-			if endedItself {
+			if endedItself && !a.OnRebalanceTrial() {
 				s.markOver(a, &r)
 			}
-			if crashed {
+			if crashed && !a.OnRebalanceTrial() {
 				s.markOverAfterRollback(a, &r)
 			}
 			out[i] = r

@@ -134,10 +134,13 @@ func (s *State) logsExpired(c *action.Container) bool {
 
 // Outlasts reports whether this node's attempt mine deserves to stay although other, an attempt on another node, has
 // replaced it during a partition. It does if it has had the slot for longer, and its task still runs, is healthy and is of
-// the job's current version. Nothing outlasts a task that has run to its end.
+// the job's current version. Nothing outlasts a task that has run to its end, or one that a user has rebalanced.
 func (s *State) Outlasts(mine, other *record.Assignment) bool {
 	k := mine.Key
 	if !s.Wanted(k) || other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.OwnedSince() >= other.OwnedSince() {
+		return false
+	}
+	if other.AuctionKind == reason.KindRebalanced && other.Good() {
 		return false
 	}
 	j := s.Jobs[k.Job]

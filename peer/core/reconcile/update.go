@@ -52,7 +52,7 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 // same data, the new one gets all the time that it needs.
 func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
 	spec := &s.Jobs[a.Key.Job].Spec
-	if a.Replaces == "" || a.Replaces == a.Hash || spec.StopFirst() || c.Reason == runtime.Paused ||
+	if a.Replaces == "" || a.Replaces == a.Hash && !a.OnRebalanceTrial() || spec.StopFirst() || c.Reason == runtime.Paused ||
 		s.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {
 		return nil
 	}

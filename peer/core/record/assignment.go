@@ -120,7 +120,8 @@ type Assignment struct {
 	Declined bool `json:"declined,omitempty"`
 	// Replaces is the template hash of the last good task of the slot. It is set only while this attempt, which has another
 	// template, has not yet run for as long as [api.Job.Monitor] says. Until then the old instance goes on, and no other slot is
-	// updated. If a task was released so that the next attempt can start, Replaces is that task's own template hash.
+	// updated. If a task was released so that the next attempt can start, Replaces is that task's own template hash. So it is
+	// in a rebalance, see [Assignment.OnRebalanceTrial].
 	Replaces string `json:"replaces,omitempty"`
 	// RequiredPorts are the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is
 	// good only once it does so too, and the field is set until then.
@@ -231,6 +232,12 @@ func (a *Assignment) LastGood() string {
 
 // Unproven reports whether the task runs in place of a good one, and has not yet done so for long enough to count as good itself.
 func (a *Assignment) Unproven() bool { return a.State == api.Running && a.Replaces != "" }
+
+// OnRebalanceTrial reports whether a rebalance has begun the attempt, and it has not proved itself. If it fails, that says nothing about
+// the version of its job, which runs well in the old instance.
+func (a *Assignment) OnRebalanceTrial() bool {
+	return a.AuctionKind == reason.KindRebalanced && a.Replaces != ""
+}
 
 // RunsWell reports whether the task is good, and has run for at least as long as spec has a new task monitored.
 func (a *Assignment) RunsWell(spec *api.Job, now time.Time) bool {

@@ -109,7 +109,8 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 // whyNotRolledBack says that j is not rolled back although a, an attempt of its new version, has failed, because too many
 // members are away. It returns nil otherwise.
 func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || !j.MayRollBack() || w.SeesHalf() || w.SeesAllDataOf(j) {
+	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || a.OnRebalanceTrial() || !j.MayRollBack() ||
+		w.SeesHalf() || w.SeesAllDataOf(j) {
 		return nil
 	}
 	alive, all := w.MembersAlive()

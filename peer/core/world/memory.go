@@ -16,6 +16,8 @@ type Memory struct {
 	// Unanswered is the highest epoch that this node has awarded without getting an answer, or
 	// without having the record that the answer spoke of. The next award needs a higher epoch.
 	Unanswered uint64
+
+	Rebalancing Rebalancing // the last request of a user to move the slot
 }
 
 // MemoryOf returns a shallow copy of what this node remembers of slot k, or the zero Memory.

@@ -39,6 +39,8 @@ type World struct {
 	Unseen Node                 // what is assumed of a node that is not in Nodes
 	Clones []members.Member     // agents that gossip under the id of another agent, as on a cloned machine
 
+	EmptySince map[api.NodeID]time.Time // since when nodes have had no task of a replicated service; up to a minute old
+
 	Memory   map[record.SlotKey]*Memory // what this node remembers of slots; most slots have no entry
 	Auctions map[string]bool            // the names of the jobs for which this node holds an auction now
 

@@ -17,6 +17,7 @@ func (rq *Requests) registerHandlers() {
 	rpc.ForgetSecret.Handle(e, rq.serveSecret(rq.forgetSecret))
 	rpc.UseSecret.Handle(e, rq.serveSecret(rq.useSecret))
 	rpc.RestoreJob.Handle(e, rq.serveRestoreJob)
+	rpc.Rebalance.Handle(e, rq.serveRebalance)
 	rpc.FindVolumes.Handle(e, rq.serveFindVolumes)
 	rpc.TaskVolumes.Handle(e, rq.serveTaskVolumes)
 	rpc.RemoveTaskVolume.Handle(e, rq.serveRemoveTaskVolume)

@@ -32,6 +32,7 @@ func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
 func (rq *Requests) showNode(w *world.World, n *world.Node) api.Node {
 	out := status.Node(w, n)
 	out.Alarms, out.Disk = status.Alarms(w, n), status.Disk(n)
+	out.EmptySince = w.EmptySince[n.ID].UTC()
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {

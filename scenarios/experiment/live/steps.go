@@ -39,6 +39,8 @@ func (x *run) do(ctx context.Context, s experiment.Step) error {
 		return x.wait(ctx, s)
 	case "heal":
 		return x.heal(ctx)
+	case "rebalance":
+		return x.rebalance(ctx)
 	case "join":
 		return x.join(ctx, s.Count)
 	}

@@ -27,6 +27,7 @@ type Client interface {
 	api.Service
 	api.VolumeVerifier
 	api.ImageLoader
+	api.Rebalancer
 	// View returns how the node that sent the last response sees the cluster, or false if that is not known.
 	View() (api.View, bool)
 	// Raw sends a GET request and returns the body of the response.

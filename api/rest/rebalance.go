@@ -1,0 +1,105 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+var (
+	planRebalance = jsonRoute((*Server).planRebalance, route{id: "planRebalance", method: "GET", path: "/v1/rebalance",
+		query: []string{"max"}, fails: []api.Code{api.NotReady, api.NotSupported},
+		about: "list the moves that a rebalance would make, with both scores, and the tasks that may not move; max=3"})
+	rebalance = route{id: "rebalance", method: "POST", path: "/v1/rebalance",
+		query: []string{"max"}, media: linesOnly, out: rebalanceProgress{}, handle: (*Server).rebalance,
+		fails: []api.Code{api.NotReady, api.NotSupported, api.TooMany},
+		about: "move tasks to nodes that an auction would clearly prefer now; max=3. The answer says when each move begins and ends"}
+)
+
+// rebalanceProgress is one line of the answer to a rebalance. If no line has done or error, the node has stopped before the end.
+type rebalanceProgress struct {
+	Move  *api.TaskMove `json:"move,omitempty"`  // a move that has begun or ended
+	Done  bool          `json:"done,omitempty"`  // no more moves follow
+	Error string        `json:"error,omitempty"` // why the rebalance was broken off
+}
+
+// rebalancer returns the service of s as an api.Rebalancer, and the options in the query of r.
+func (s *Server) rebalancer(r *http.Request) (_ api.Rebalancer, o api.RebalanceOptions, err error) {
+	service, ok := s.cfg.Service.(api.Rebalancer)
+	if !ok {
+		return nil, o, api.Errorf(api.NotSupported, "this server does not rebalance")
+	}
+	if q := r.URL.Query(); q.Has("max") {
+		if o.Max, err = strconv.Atoi(q.Get("max")); err != nil || o.Max < 0 {
+			return nil, o, api.Errorf(api.BadRequest, "max=%.40q: give a number of moves, or 0 for no limit", q.Get("max"))
+		}
+	}
+	return service, o, nil
+}
+
+func (s *Server) planRebalance(_ http.ResponseWriter, r *http.Request) ([]api.TaskMove, error) {
+	service, o, err := s.rebalancer(r)
+	if err != nil {
+		return nil, err
+	}
+	return service.PlanRebalance(r.Context(), o)
+}
+
+// rebalance moves tasks, and streams the moves as JSON lines.
+func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
+	if err := readNoBody(w, r); err != nil {
+		return err
+	}
+	service, o, err := s.rebalancer(r)
+	if err != nil {
+		return err
+	}
+	return writeProgress(s, w, r, func(ctx context.Context, each func(rebalanceProgress) error) error {
+		begun := false
+		err := service.Rebalance(ctx, o, func(m api.TaskMove) error {
+			begun = true
+			return each(rebalanceProgress{Move: &m})
+		})
+		switch {
+		case err == nil:
+			return each(rebalanceProgress{Done: true})
+		case begun && ctx.Err() == nil: // the status has been sent
+			return each(rebalanceProgress{Error: err.Error()})
+		}
+		return err
+	})
+}
+
+// rebalanceRequest returns the request that has these options.
+func rebalanceRequest(o api.RebalanceOptions) request {
+	if o.Max == 0 {
+		return request{}
+	}
+	return request{query: parameters("max", strconv.Itoa(o.Max))}
+}
+
+// PlanRebalance implements api.Rebalancer.
+func (c *Client) PlanRebalance(ctx context.Context, o api.RebalanceOptions) ([]api.TaskMove, error) {
+	return planRebalance.call(ctx, c, rebalanceRequest(o))
+}
+
+// Rebalance implements api.Rebalancer.
+func (c *Client) Rebalance(ctx context.Context, o api.RebalanceOptions, each func(api.TaskMove) error) error {
+	done := false
+	err := readProgress(ctx, c, rebalance, rebalanceRequest(o), func(p rebalanceProgress) error {
+		switch done = done || p.Done; {
+		case p.Error != "":
+			return errors.New(p.Error)
+		case p.Move != nil:
+			return each(*p.Move)
+		}
+		return nil
+	})
+	if err == nil && !done {
+		return errors.New("the node that answers has stopped before the rebalance was done")
+	}
+	return err
+}

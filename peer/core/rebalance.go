@@ -1,0 +1,98 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/rebalance"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// RebalanceWait is how long a coordinator remembers a request to move a task. That is time enough for the records to arrive by which the
+// request was made, and so short that nothing moves long after the user has gone.
+const RebalanceWait = spreadTime
+
+// AskToMove notes that a user wants the attempt with that epoch at slot k moved to the node to. If this node coordinates the job, the
+// plan auctions the slot. Why is the reason for that auction.
+func (c *Core) AskToMove(k record.SlotKey, epoch uint64, to api.NodeID, why string, now time.Time) {
+	if j := c.index.Jobs[k.Job]; j.Wants(k.Slot) && j.Incarnation() == k.Incarnation {
+		c.memoryOf(k).Rebalancing = world.Rebalancing{Epoch: epoch, To: to, Why: why, Until: now.Add(RebalanceWait)}
+	}
+}
+
+// MoveAnswer reports whether the request of [Core.AskToMove] is over, and if so why the slot has not moved. The refusal is "" if the
+// slot has got a later attempt than that epoch.
+func (c *Core) MoveAnswer(k record.SlotKey, epoch uint64, now time.Time) (over bool, refusal string) {
+	var r world.Rebalancing
+	if m := c.memory[k]; m != nil {
+		r = m.Rebalancing
+	}
+	switch a := c.index.Slot(k); {
+	case a != nil && a.Epoch() > epoch:
+		return true, ""
+	case r.Epoch == epoch && r.Until.IsZero():
+		return true, r.Refusal
+	case c.auctions[k.Job], now.Before(r.Until):
+		return false, ""
+	}
+	return true, cmp.Or(r.Refusal, reason.New(reason.MoveNotBegun, c.cfg.Name).String())
+}
+
+// MoveLot returns the lot of a dry auction which asks whether the node that m names would take the task. The table does not say all
+// that makes a node refuse. It returns false if the job or the node has gone.
+func (c *Core) MoveLot(m rebalance.Move, now time.Time) (bidding.Lot, bool) {
+	j := c.index.Jobs[m.Key.Job]
+	if !j.Wants(m.Key.Slot) {
+		return bidding.Lot{}, false
+	}
+	return c.dryLot(j, m.Key.Slot, "rebalance", now, func(n *world.Node) bool { return n.ID == m.To })
+}
+
+// onlyChosen narrows the candidates of the auction a to the node that a rebalance has chosen, if it has. A bid also counts what soon
+// passes, such as a missing image, so the node that runs the task would mostly win it again.
+func onlyChosen(w *world.World, a action.Auction, all []bidding.Candidate) {
+	for i := range all {
+		if a.To != "" && all[i].ID != a.To {
+			all[i].Misfit = reason.New(reason.NotChosen, w.NameOf(a.To)).String()
+		}
+	}
+}
+
+// endRebalancing notes the result of the auction a, which a rebalance has asked for. The task is well where it is, so the auction is held
+// again only if the node has refused for a moment, and the request lasts until then.
+func (c *Core) endRebalancing(a action.Auction, result bidding.Result, now time.Time) {
+	m := c.memoryOf(record.SlotKey{Job: a.Job, Incarnation: a.Incarnation, Slot: a.Slots[0]})
+	until := m.Rebalancing.Until
+	m.Rebalancing.Until, m.Rebalancing.Refusal = time.Time{}, ""
+	for _, left := range result.Unplaced {
+		m.Rebalancing.Refusal = left.Why
+		if again := now.Add(left.After); left.Retry == bidding.RetryAfter && again.Before(until) {
+			m.Rebalancing.Until, m.MoveAt = until, again
+		}
+		if i := slices.IndexFunc(left.Refusals, func(r bidding.NodeRefusal) bool { return r.Node == a.To }); i >= 0 {
+			m.Rebalancing.Refusal = left.Refusals[i].Refusal.Reason
+		}
+	}
+}
+
+// emptyCheck is the pause between two looks for empty nodes. Each goes over all slots.
+const emptyCheck = time.Minute
+
+// emptyNodes is what a node remembers of the nodes that have no tasks.
+type emptyNodes struct {
+	since     map[api.NodeID]time.Time
+	checkedAt time.Time
+}
+
+// noteEmpty notes since when nodes have been empty.
+func (c *Core) noteEmpty(w *world.World) {
+	if w.Now.Sub(c.empty.checkedAt) >= emptyCheck {
+		c.empty = emptyNodes{rebalance.EmptySince(w, c.empty.since), w.Now}
+	}
+}
