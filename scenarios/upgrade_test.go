@@ -277,6 +277,7 @@ func upgradeFrom(t *testing.T, release string, format int) {
 		!regexp.MustCompile(`node n[23] runs an earlier release`).MatchString(err.Error()) {
 		t.Errorf("a job with a domain gets %v, want an error that names a node of the earlier release", err)
 	}
+	says(t, "a rebalance", typist(ctx, t, lab, first)(4, "rebalance").Stderr, "orch on n2, n3 is too old")
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })
 	upgrade(lab.Nodes()[1], specs)

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -100,6 +101,7 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"a service", func(*healing) {}, true},
 		{"the replacement does not run yet", func(h *healing) { h.other.State = api.Starting }, true},
 		{"the replacement has failed", func(h *healing) { h.other.State = api.Failed }, true},
+		{"a user has rebalanced it", func(h *healing) { h.other.AuctionKind = reason.KindRebalanced }, false},
 		{"a batch task", func(h *healing) { h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure" }, true},
 		{"a job that stops first", func(h *healing) { h.spec.Update.Order = api.StopFirst }, true},
 		{"the replacement is in the form before", func(h *healing) {
