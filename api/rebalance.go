@@ -43,7 +43,7 @@ func (o RebalanceOptions) Validate() error {
 }
 
 // A Rebalancer moves tasks to nodes that an auction would clearly prefer now, such as one that has come back. The [Service] of a node
-// and that of package rest are Rebalancers. Both methods fail with NotSupported while a live node runs a release that cannot take part.
+// and that of package rest are Rebalancers. Both methods fail with NewerRelease while a live node runs a release that cannot take part.
 type Rebalancer interface {
 	// PlanRebalance lists the moves that Rebalance would make, in their order, and then the tasks that may not move.
 	PlanRebalance(ctx context.Context, o RebalanceOptions) ([]TaskMove, error)

@@ -122,7 +122,8 @@ func TestClusterRebalanceFails(t *testing.T) {
 				c.settle(time.Minute, c.nodes...)
 				c.noStarts(time.Minute, "after the failure")
 				after := slices.Concat(c.nodes[0].containers(), c.nodes[1].containers())
-				if !slices.EqualFunc(before, after, func(a, b runtime.Container) bool { return a.ID == b.ID && a.StartedAt.Equal(b.StartedAt) }) {
+				same := func(a, b runtime.Container) bool { return a.ID == b.ID && a.StartedAt.Equal(b.StartedAt) }
+				if !slices.EqualFunc(before, after, same) {
 					t.Errorf("got %s, want the containers of before", c.placement())
 				}
 				j, err := c.nodes[0].agent.Job(t.Context(), "web")

@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"cmd/orch/internal/exit":             {"api", "api/rest", "cmd/orch/internal/output", "gossip/presence"},
 	"cmd/orch/internal/install": {
 		"api", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/machine", "cmd/orch/internal/output",
-		"cmd/orch/internal/ssh",
+		"cmd/orch/internal/ssh", "gossip/p2p",
 	},
 	"cmd/orch/internal/machine": {
 		"api", "cmd/orch/internal/agent", "cmd/orch/internal/cli", "cmd/orch/internal/exit", "cmd/orch/internal/output",
@@ -83,11 +83,15 @@ var arrows = map[string][]string{
 	"gossip/internal/gossiptest": {"gossip"},
 	"gossip/members":             {"gossip/wire"},
 	"gossip/p2p":                 {"gossip/wire"},
-	"gossip/p2p/p2ptest":         {"api/testkit", "gossip/p2p", "gossip/tunnel"},
-	"gossip/presence":            {"gossip/discover", "gossip/members", "gossip/p2p", "gossip/wire", "runtime/atomicfile"},
-	"gossip/replica":             {"gossip", "gossip/p2p", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
-	"gossip/tunnel":              {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
-	"gossip/wire":                {},
+	"gossip/p2p/p2ptest":         {"api/testkit", "gossip/p2p", "gossip/relay", "gossip/tunnel"},
+	"gossip/presence": {
+		"gossip/discover", "gossip/members", "gossip/p2p", "gossip/relay", "gossip/routes", "gossip/wire", "runtime/atomicfile",
+	},
+	"gossip/relay":   {"gossip/p2p", "gossip/wire"},
+	"gossip/routes":  {"gossip/members", "gossip/p2p", "gossip/relay", "gossip/wire"},
+	"gossip/replica": {"gossip", "gossip/p2p", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
+	"gossip/tunnel":  {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
+	"gossip/wire":    {},
 	"peer": {
 		"api", "gossip/discover", "gossip/p2p", "gossip/presence", "gossip/tunnel", "peer/core", "peer/core/record", "peer/core/status",
 		"peer/core/world", "peer/internal/certifier", "peer/internal/loop", "peer/internal/mesh", "peer/internal/notifier",
@@ -185,7 +189,7 @@ var arrows = map[string][]string{
 	},
 	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
-		"api", "gossip", "gossip/p2p", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
+		"api", "gossip", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
 		"peer/core/notify",
 	},
 	"peer/internal/state": {

@@ -11,11 +11,11 @@ import (
 
 var (
 	planRebalance = jsonRoute((*Server).planRebalance, route{id: "planRebalance", method: "GET", path: "/v1/rebalance",
-		query: []string{"max"}, fails: []api.Code{api.NotReady, api.NotSupported},
+		query: []string{"max"}, fails: []api.Code{api.NotReady, api.NotSupported, api.NewerRelease},
 		about: "list the moves that a rebalance would make, with both scores, and the tasks that may not move; max=3"})
 	rebalance = route{id: "rebalance", method: "POST", path: "/v1/rebalance",
 		query: []string{"max"}, media: linesOnly, out: rebalanceProgress{}, handle: (*Server).rebalance,
-		fails: []api.Code{api.NotReady, api.NotSupported, api.TooMany},
+		fails: []api.Code{api.NotReady, api.NotSupported, api.NewerRelease, api.TooMany},
 		about: "move tasks to nodes that an auction would clearly prefer now; max=3. The answer says when each move begins and ends"}
 )
 

@@ -20,7 +20,7 @@ func (f *fake) PlanRebalance(_ context.Context, o api.RebalanceOptions) ([]api.T
 
 // Rebalance fails before its first move if the limit is 7, and after it if that is 8.
 func (f *fake) Rebalance(_ context.Context, o api.RebalanceOptions, each func(api.TaskMove) error) error {
-	tooOld := api.Errorf(api.NotSupported, "orch on n3 is too old")
+	tooOld := api.Errorf(api.NewerRelease, "orch on n3 is too old")
 	if o.Max == 7 {
 		return tooOld
 	}
@@ -52,7 +52,7 @@ func TestContractRebalance(t *testing.T) {
 		equal(t, "error", run(3), nil)
 		equal(t, "moves", got, []api.TaskMove{oneMove(api.MoveBegun), oneMove(api.MoveDone)})
 		equal(t, "asked", f.called(), []string{"planrebalance 0", "rebalance 3"})
-		equal(t, "an error before the first move", api.CodeOf(run(7)), api.NotSupported)
+		equal(t, "an error before the first move", api.CodeOf(run(7)), api.NewerRelease)
 		if err := run(8); err == nil || !strings.Contains(err.Error(), "n3 is too old") {
 			t.Errorf("got %v, want the error that came after a move", err)
 		}

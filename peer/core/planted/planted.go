@@ -32,6 +32,7 @@ const (
 	HidesFoundVolumes
 	RebalancesUnproven
 	RebalancesAtOnce
+	IgnoresRelayRestart
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -105,3 +106,6 @@ func (b Bug) RebalancesUnproven() bool { return b == RebalancesUnproven }
 
 // RebalancesAtOnce reports whether the node rebalances a task while another one of its job is moving.
 func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }
+
+// IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
+func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }

@@ -104,7 +104,8 @@ func TestPlan(t *testing.T) {
 		"one more task":  {set: func(c cluster) { c.run("web", nil, 0, 1, 2, 0) }},
 		"a small gain":   {set: func(c cluster) { c.run("a", nil, 0); c.run("b", nil, 0) }},
 		"jobs of one task": {
-			set: func(c cluster) { c.run("a", large, 0); c.run("b", large, 0); c.run("c", large, 0) }, want: []string{"a.0 n0>n1", "b.0 n0>n2"}},
+			set:  func(c cluster) { c.run("a", large, 0); c.run("b", large, 0); c.run("c", large, 0) },
+			want: []string{"a.0 n0>n1", "b.0 n0>n2"}},
 		"a node refuses": {
 			set: func(c cluster) { c.run("web", nil, 0, 0) }, refused: []rebalance.Refusal{{"web", "n1"}}, want: []string{"web.1 n0>n2"}},
 		"all refuse": {set: func(c cluster) { c.run("web", nil, 0, 0) }, refused: []rebalance.Refusal{{Job: "web"}}},
@@ -179,7 +180,8 @@ func TestPlanEnds(t *testing.T) {
 		c := newCluster(t, nodes)
 		for i := range nodes {
 			n := c.Nodes[nodeID(i)]
-			n.Capacity = api.Resources{CPUs: 1000 << rapid.IntRange(1, 4).Draw(t, "cpus"), Memory: 1 << rapid.IntRange(31, 34).Draw(t, "memory")}
+			n.Capacity.CPUs = 1000 << rapid.IntRange(1, 4).Draw(t, "cpus")
+			n.Capacity.Memory = 1 << rapid.IntRange(31, 34).Draw(t, "memory")
 			n.Zone = rapid.SampledFrom([]string{"", "eu", "us"}).Draw(t, "zone")
 		}
 		for i := range rapid.IntRange(1, 8).Draw(t, "jobs") {

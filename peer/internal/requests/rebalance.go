@@ -90,7 +90,7 @@ func (rq *Requests) planMoves(
 		return nil, nil, nil, err
 	}
 	if old := rebalance.TooOld(w); len(old) > 0 {
-		return nil, nil, nil, api.Errorf(api.NotSupported, "orch on %s is too old to take part in a rebalance", reason.List(old)).
+		return nil, nil, nil, api.Errorf(api.NewerRelease, "orch on %s is too old to take part in a rebalance", reason.List(old)).
 			WithHint("upgrade it first: see orch upgrade --help")
 	}
 	asked := map[rebalance.Refusal]bool{}
@@ -191,7 +191,8 @@ func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m reba
 	late := time.Now().Add(moveRecordWait)
 	err = rq.await(ctx, func() bool {
 		w := rq.state.View()
-		if progress, failure = rebalance.Progress(w, m); progress == api.MoveBegun && w.Now.After(late) && w.Slots(m.Key).Epoch() <= m.Epoch {
+		progress, failure = rebalance.Progress(w, m)
+		if progress == api.MoveBegun && w.Now.After(late) && w.Slots(m.Key).Epoch() <= m.Epoch {
 			progress, failure = api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(m.To))
 		}
 		return progress != api.MoveBegun
