@@ -2,9 +2,9 @@ package reason
 
 // This file has the sentences of orch rebalance.
 
-// Rebalanced is the reason for the auction of a slot that a rebalance moves. The facts are the score and the name of the new node, and
-// those of the old one.
-const Rebalanced Code = "rebalance: %.3f on %s, %.3f on %s"
+// Rebalanced is the reason for the auction of a slot that a rebalance moves. The facts are the score on the new node and that on the
+// old one, each with the name of the node.
+const Rebalanced Code = "rebalance: %s, %s"
 
 // KindRebalanced is the kind of [Rebalanced]. The node that accepts the slot knows by it that the new instance has to prove itself.
 const KindRebalanced Kind = "rebalanced"

@@ -2,6 +2,7 @@ package rebalance
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -28,7 +29,8 @@ type Move struct {
 
 // Why returns the reason for the auction of the move.
 func (m Move) Why(w *world.World) string {
-	return reason.New(reason.Rebalanced, m.ToScore, w.NameOf(m.To), m.FromScore, w.NameOf(m.From)).String()
+	on := func(score float64, id api.NodeID) string { return fmt.Sprintf("%.3f on %s", score, w.NameOf(id)) }
+	return reason.New(reason.Rebalanced, on(m.ToScore, m.To), on(m.FromScore, m.From)).String()
 }
 
 // gain returns the difference of the scores, which have four decimals.

@@ -178,13 +178,11 @@ func (rq *Requests) makeMoves(ctx context.Context, w *world.World, moves []rebal
 func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m rebalance.Move, why string) (api.MoveState, string, error) {
 	req := rpc.RebalanceRequest{Job: m.Key.Job, Incarnation: m.Key.Incarnation, Slot: m.Key.Slot, Epoch: m.Epoch, To: m.To, Why: why}
 	resp, err := rpc.Rebalance.Allow(core.RebalanceWait+bidding.MaxDeadline+bidding.AwardTimeout).Call(ctx, rq.state.RPC, coordinator, req)
-	switch {
-	case ctx.Err() != nil:
-		return "", "", ctx.Err()
-	case err != nil:
-		return api.MoveFailed, err.Error(), nil
-	case resp.Refusal != "":
-		return api.MoveFailed, resp.Refusal, nil
+	if err != nil { // the moves of other jobs can go on
+		resp.Refusal = err.Error()
+	}
+	if resp.Refusal != "" {
+		return api.MoveFailed, resp.Refusal, ctx.Err()
 	}
 	var progress api.MoveState
 	var failure *reason.Reason
