@@ -30,6 +30,8 @@ const (
 	DropsQuorumOnMove
 	SkipsOldLease
 	HidesFoundVolumes
+	RebalancesUnproven
+	RebalancesAtOnce
 	IgnoresRelayRestart
 )
 
@@ -98,6 +100,12 @@ func (b Bug) SkipsOldLease() bool { return b == SkipsOldLease }
 
 // HidesFoundVolumes reports whether the node's bids leave out the volumes that an earlier cluster has left on it.
 func (b Bug) HidesFoundVolumes() bool { return b == HidesFoundVolumes }
+
+// RebalancesUnproven reports whether the node calls the new instance of a rebalanced task good as soon as it runs.
+func (b Bug) RebalancesUnproven() bool { return b == RebalancesUnproven }
+
+// RebalancesAtOnce reports whether the node rebalances a task while another one of its job is moving.
+func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }
 
 // IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
 func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }
