@@ -65,6 +65,7 @@ const (
 	ReasonNotYetReplaced ReasonCode = "not_yet_replaced" // see NotYetReplaced
 	ReasonCopiesData     ReasonCode = "copies_data"      // see CopiesData
 	ReasonAwaitsNetwork  ReasonCode = "awaits_network"   // see AwaitsNetwork
+	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was awarded to a node, whose answer has not come yet
 )
 
 // The codes of Task.Unknown.
@@ -116,7 +117,8 @@ type Task struct {
 	NotCopied string `json:"not_copied,omitempty"`
 	// Over says that the task of a service has ended, and starts again only when its job is changed or restarted.
 	Over bool `json:"over,omitempty"`
-	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data or awaits_network.
+	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data, awaits_network
+	// or awaits_answer.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode says for programs why the state is not known: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`

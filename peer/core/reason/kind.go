@@ -40,6 +40,7 @@ const KindLacksReplica Kind = "lacks_replica"
 // publicCodes has the reasons whose kinds are also codes of the API.
 var publicCodes = map[Code]api.ReasonCode{
 	AwaitsNetworkOwner: api.ReasonAwaitsNetwork,
+	NotDecided:         api.ReasonAwaitsAnswer,
 	NotRestarted:       api.ReasonNotRestarted,
 	ReplacedSoon:       api.ReasonNotYetReplaced,
 	Migrating:          api.ReasonCopiesData,

@@ -4,17 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
+
+// answerWait is how long an attended job waits for the node to which it was awarded. Over a slow link, the answer takes several polls.
+const answerWait = 15 * time.Second
 
 // UntilAttended waits until the container of an attended job (orch run -it) runs, so that the client can attach to it. If the task
 // does not start, it prints why and returns exit code 125 as an error.
 func (j *Job) UntilAttended(ctx context.Context) error {
 	var s Status
 	stuck := false // must be seen twice, since a task looks stuck for a moment between two attempts
-	runs := false
+	runs, begun := false, j.Now()
 	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
 		if s, err = StatusOf(ctx, j.Service, j.Name); err != nil {
 			return false, err
@@ -26,6 +30,9 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 			j.update(ctx, s)
 		}
 		outcome := s.Outcome()
+		if len(s.Tasks) == 1 && s.Tasks[0].ReasonCode == api.ReasonAwaitsAnswer && j.Now().Sub(begun) < answerWait {
+			outcome = Changing
+		}
 		twice := stuck
 		stuck = outcome == Blocked || outcome == Failed || outcome == Stopped
 		return stuck && twice, nil
