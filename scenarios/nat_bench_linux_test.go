@@ -132,7 +132,7 @@ func firstLog(ctx context.Context, b *testing.B, n *lab.Node, job string) time.T
 	got, tick := make(chan time.Time, 1), time.NewTicker(200*time.Millisecond)
 	defer tick.Stop()
 	for {
-		go n.Service().Logs(ctx, []string{job + ".0"}, api.LogOptions{Tail: 1}, func(line api.LogLine) error { //nolint:errcheck // most fail
+		go n.Service().Logs(ctx, []string{job + ".0"}, api.LogOptions{Tail: 1}, func(line api.LogLine) error { // most fail
 			if line.Line == "hello" {
 				select {
 				case got <- time.Now():
