@@ -124,7 +124,7 @@ func NewTestUDPProber(key []byte, name string) (*transport, error) {
 	return newTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)}, key, name)
 }
 
-func (u *transport) Forward() { u.forward() }
+func (t *transport) Forward() { t.forward() }
 
 // TestUDPNonce identifies a probe.
 type TestUDPNonce = udpNonce
@@ -136,23 +136,23 @@ const (
 )
 
 // Datagram returns a probe of the boot with that name, or its answer.
-func (u *transport) Datagram(kind byte, nonce TestUDPNonce, name string) []byte {
-	return u.datagram(kind, nonce, name)
+func (t *transport) Datagram(kind byte, nonce TestUDPNonce, name string) []byte {
+	return t.datagram(kind, nonce, name)
 }
 
-// Take passes a datagram to u while a probe of name is open. It reports whether the datagram was
+// Take passes a datagram to t while a probe of name is open. It reports whether the datagram was
 // one of orch's own, and whether it answered the probe.
-func (u *transport) Take(b []byte, from net.Addr, asked TestUDPNonce, name string) (ours, answered bool) {
+func (t *transport) Take(b []byte, from net.Addr, asked TestUDPNonce, name string) (ours, answered bool) {
 	q := pendingProbe{name: name, answered: make(chan struct{}, 1)}
-	u.mu.Lock()
-	u.probes[asked] = q
-	u.mu.Unlock()
-	ours = u.handleOwn(&memberlist.Packet{Buf: b, From: from})
+	t.mu.Lock()
+	t.probes[asked] = q
+	t.mu.Unlock()
+	ours = t.handleOwn(&memberlist.Packet{Buf: b, From: from})
 	return ours, len(q.answered) == 1
 }
 
-func (u *transport) Probe(ctx context.Context, to netip.AddrPort, name string) bool {
-	return u.probe(ctx, to, name)
+func (t *transport) Probe(ctx context.Context, to netip.AddrPort, name string) bool {
+	return t.probe(ctx, to, name)
 }
 
 // AnsweredStream returns c as memberlist reads a stream that this node has opened.
