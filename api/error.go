@@ -25,6 +25,7 @@ const (
 	NodeNotFound    Code = "node_not_found"   // there is no such node
 	VolumeNotFound  Code = "volume_not_found" // there is no named volume of that name, or not on that node
 	ImageNotFound   Code = "image_not_found"  // the node that is asked does not have the image
+	RelayInUse      Code = "relay_in_use"     // members meet through this node only, so it cannot leave without force
 	VolumeInUse     Code = "volume_in_use"    // a job mounts the volume, so it cannot be removed
 	VolumeDiffers   Code = "volume_differs"   // the job asks for a volume that exists, but with another driver or other options
 	PortTaken       Code = "port_taken"       // the job would take a port of all nodes from a running job, or from orch itself

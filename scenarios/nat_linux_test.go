@@ -2,10 +2,13 @@ package scenarios_test
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -83,7 +86,7 @@ func TestNATRelayIsLost(t *testing.T) {
 }
 
 // TestNATOneRelay has one server between two homes. Its agent is stopped for longer than the homes would need to take each other for
-// dead, and no task starts twice. Then the cluster gets another secret.
+// dead, and no task starts twice. Then the cluster gets another secret, and the server may not leave.
 func TestNATOneRelay(t *testing.T) {
 	idle := parallelLong(t)
 	ctx, l := newNATLab(t, slowUplink, lab.Config{Places: lab.Places(3)})
@@ -107,6 +110,15 @@ func TestNATOneRelay(t *testing.T) {
 	awaitTraffic(ctx, t, l, first, onOther)
 	must(t, lab.Throughout(ctx, deathTime, same))
 	settle(ctx, t, l, "web", 6, patience)
+
+	eventually(ctx, t, "the server knows for whom it relays", patience, func(ctx context.Context) error {
+		all, err := server.Service().Nodes(ctx)
+		if err == nil && !slices.ContainsFunc(all, func(n api.Node) bool { return len(n.RelayFor) == 2 }) {
+			err = fmt.Errorf("got %+v", all)
+		}
+		return err
+	})
+	says(t, "the refusal", typist(ctx, t, l, server)(4, "leave").Stderr, "only relay between n2, n3", "--force")
 }
 
 // TestNATWithoutUDP has homes whose routers pass only TCP.

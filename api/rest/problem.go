@@ -34,6 +34,7 @@ var kinds = map[api.Code]struct {
 	api.JobNotFound:     {http.StatusNotFound, "no such job"},
 	api.VolumeNotFound:  {http.StatusNotFound, "no such volume"},
 	api.ImageNotFound:   {http.StatusNotFound, "no such image"},
+	api.RelayInUse:      {http.StatusConflict, "the node is the only relay of some members"},
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
 	api.VolumeDiffers:   {http.StatusConflict, "the volume exists, and is another one"},

@@ -257,7 +257,7 @@ var (
 		about: "a stream of events; since=10m, after=ID, type=task,node.failed; with follow=false it ends after the kept events, and with limit=500 it is a page of them"}
 	leaveCluster = jsonRoute((*Server).leave,
 		route{id: "leaveCluster", method: "POST", path: "/v1/cluster/leave", in: leaving{}, status: 202,
-			fails: []api.Code{api.NotReady}, about: `make this node leave the cluster for good: {"force":false}`})
+			fails: []api.Code{api.NotReady, api.RelayInUse}, about: `make this node leave the cluster for good: {"force":false}`})
 )
 
 // routes returns all routes, in the order of the page at /.

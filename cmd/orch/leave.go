@@ -28,6 +28,8 @@ Tasks take their named volumes along. Those that write to directories of the mac
 with their data: leave names them, says how to move them, and ends with exit code 5. Volumes
 that no task uses stay on the machine.
 
+The only relay between machines behind NAT leaves only with --force.
+
 If ORCH_API has several addresses, only the first is asked.`,
 		Example: `  orch leave
   orch leave --force`,

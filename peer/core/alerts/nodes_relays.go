@@ -109,16 +109,25 @@ func onlyRelays(in Input) (out []Event) {
 		return out
 	}
 	for relay, dependents := range dependentsOfRelays(in) {
-		var names reason.List
-		for n := range dependents {
-			names = append(names, w.NameOf(n.ID))
-		}
-		slices.Sort(names)
 		a := nodeAlert(w, relay, api.AlertOnlyRelay)
-		a.Message, a.Command = reason.New(reason.OnlyRelay, a.Node, names).String(), reason.ShowNodes
+		a.Message, a.Command = reason.New(reason.OnlyRelay, a.Node, namesOf(w, dependents)).String(), reason.ShowNodes
 		add(relay, a)
 	}
 	return out
+}
+
+// OnlyRelayOf returns the sorted names of the members that meet through this node only, by the latest reports, settled or not.
+func OnlyRelayOf(in Input) reason.List {
+	return namesOf(in.World, dependentsOfRelays(in)[in.World.Nodes[in.World.Self]])
+}
+
+// namesOf returns the sorted names of nodes.
+func namesOf(w *world.World, nodes map[*world.Node]bool) (names reason.List) {
+	for n := range nodes {
+		names = append(names, w.NameOf(n.ID))
+	}
+	slices.Sort(names)
+	return names
 }
 
 // routesSettled reports whether no member restarts, and none has come, gone or reported other routes for routesSettle.

@@ -77,7 +77,7 @@ func refusalCode(code api.Code) int {
 		return NotFound
 	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable,
 		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
-		api.DomainTaken:
+		api.DomainTaken, api.RelayInUse:
 		return Refused
 	case api.NotReady, api.ClockOff, api.TooMany:
 		return Unreachable
