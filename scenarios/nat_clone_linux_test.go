@@ -11,42 +11,44 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// TestNATClone starts a copy of a machine's data directory in another home, where it cannot reach the original. The copy finds out that it
-// is a clone, also if it has the very address of the original, and the original goes on.
-func TestNATClone(t *testing.T) {
-	for name, places := range map[string][]lab.Place{
-		"at the same address": {lab.Public, lab.Home1, lab.Home2},
-		"at another address":  {lab.Public, lab.Home1, lab.Home1, lab.Home2},
-	} {
-		t.Run(name, func(t *testing.T) {
-			idle := parallelLong(t)
-			ctx, l := newNATLab(t, slowUplink, lab.Config{Places: places})
-			must(t, l.Start(ctx, len(places)-1))
-			server, original := l.Nodes()[0], l.Nodes()[len(places)-2]
-			job, clone := greeter(ctx, t, l, original), addStopped(ctx, t, l)
-			must(t, l.Terminate(ctx, original))
-			if out, err := exec.Command("cp", "-aT", original.DataDir, clone.DataDir).CombinedOutput(); err != nil {
-				t.Fatalf("cp: %v: %s", err, out)
-			}
-			must(t, exec.Command("rm", "-r", clone.DataDir+"/tasks").Run()) // in a lab, it would find the processes of the original there
-			must(t, original.Run(ctx, "start"))
-			must(t, original.AwaitReady(ctx))
-			awaitTraffic(ctx, t, l, server, job)
-			before := copiesOf(t, l, job)
-			idle()
+func TestNATCloneAtTheSameAddress(t *testing.T) {
+	cloneInAnotherHome(t, lab.Public, lab.Home1, lab.Home2)
+}
 
-			must(t, clone.Run(ctx, "start"))
-			eventually(ctx, t, "the copy knows that it is a clone", 2*time.Minute, func(ctx context.Context) error {
-				if err := clone.Service().Ready(ctx); err == nil || !strings.Contains(err.Error(), "is a clone") {
-					return errors.Join(errors.New("it does not say so"), err)
-				}
-				return nil
-			})
-			awaitTraffic(ctx, t, l, server, job)
-			must(t, original.Service().Ready(ctx))
-			must(t, unmoved(t, l, job, before))
-		})
+func TestNATCloneAtAnotherAddress(t *testing.T) {
+	cloneInAnotherHome(t, lab.Public, lab.Home1, lab.Home1, lab.Home2)
+}
+
+// cloneInAnotherHome starts a copy of the data directory of the last machine but one in the last place, where it cannot reach the original.
+// The copy finds out that it is a clone, and the original goes on.
+func cloneInAnotherHome(t *testing.T, places ...lab.Place) {
+	t.Helper()
+	idle := parallelLong(t)
+	ctx, l := newNATLab(t, slowUplink, lab.Config{Places: places})
+	must(t, l.Start(ctx, len(places)-1))
+	server, original := l.Nodes()[0], l.Nodes()[len(places)-2]
+	job, clone := greeter(ctx, t, l, original), addStopped(ctx, t, l)
+	must(t, l.Terminate(ctx, original))
+	if out, err := exec.Command("cp", "-aT", original.DataDir, clone.DataDir).CombinedOutput(); err != nil {
+		t.Fatalf("cp: %v: %s", err, out)
 	}
+	must(t, exec.Command("rm", "-r", clone.DataDir+"/tasks").Run()) // in a lab, it would find the processes of the original there
+	must(t, original.Run(ctx, "start"))
+	must(t, original.AwaitReady(ctx))
+	awaitTraffic(ctx, t, l, server, job)
+	before := copiesOf(t, l, job)
+	idle()
+
+	must(t, clone.Run(ctx, "start"))
+	eventually(ctx, t, "the copy knows that it is a clone", 2*time.Minute, func(ctx context.Context) error {
+		if err := clone.Service().Ready(ctx); err == nil || !strings.Contains(err.Error(), "is a clone") {
+			return errors.Join(errors.New("it does not say so"), err)
+		}
+		return nil
+	})
+	awaitTraffic(ctx, t, l, server, job)
+	must(t, original.Service().Ready(ctx))
+	must(t, unmoved(t, l, job, before))
 }
 
 // TestNATServerWaitsForACall follows the advice that a server gets when it tries to join a cluster at home.

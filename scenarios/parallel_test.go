@@ -44,7 +44,8 @@ func limitTurns() error {
 	return limit.Set("1000")
 }
 
-// parallel is t.Parallel for the tests of this package. It returns when it is the test's turn.
+// parallel is t.Parallel for the tests of this package. It returns when it is the test's turn. A subtest must not call it: the turns would go
+// to tests that cannot run before its parent has ended.
 func parallel(t *testing.T) {
 	t.Helper()
 	turns.await(t, rankUsual)
