@@ -34,7 +34,7 @@ func (s *Server) rebalancer(r *http.Request) (_ api.Rebalancer, o api.RebalanceO
 	}
 	if q := r.URL.Query(); q.Has("max") {
 		if o.Max, err = strconv.Atoi(q.Get("max")); err != nil || o.Max < 0 {
-			return nil, o, api.Errorf(api.BadRequest, "max=%.40q: give a number of moves, or 0 for no limit", q.Get("max"))
+			return nil, o, api.Errorf(api.BadQuery, "max=%.40q: give a number of moves, or 0 for no limit", q.Get("max"))
 		}
 	}
 	return service, o, nil
