@@ -55,7 +55,7 @@ type node struct {
 	reach      reach
 	failures   int                // of probes in a row
 	wasDialled bool               // it has been dialable at this address
-	callsUs    bool               // it has opened a gossip stream, so it does not dial this node directly
+	callsUs    bool               // it has opened a gossip stream to this node, so it has found this node undialable
 	via        peer.ID            // the relay of its connection, or of the last one
 	stopProbes context.CancelFunc // nil if none run
 }
