@@ -89,7 +89,8 @@ var arrows = map[string][]string{
 	},
 	"gossip/relay":   {"gossip/p2p", "gossip/wire"},
 	"gossip/routes":  {"gossip/members", "gossip/p2p", "gossip/relay", "gossip/wire"},
-	"gossip/replica": {"gossip", "gossip/p2p", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
+	"gossip/tree":    {},
+	"gossip/replica": {"gossip", "gossip/p2p", "gossip/tree", "gossip/wire", "runtime/atomicfile", "runtime/disk"},
 	"gossip/tunnel":  {"gossip/fairlimit", "gossip/p2p", "gossip/wire"},
 	"gossip/wire":    {},
 	"peer": {
@@ -193,7 +194,7 @@ var arrows = map[string][]string{
 		"peer/core/notify",
 	},
 	"peer/internal/state": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "peer/core",
+		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "gossip/tree", "peer/core",
 		"peer/core/action", "peer/core/change", "peer/core/record", "peer/core/status", "peer/core/world", "peer/identity",
 		"peer/internal/events", "peer/internal/rpc", "runtime", "runtime/atomicfile", "runtime/disk",
 	},

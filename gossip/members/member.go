@@ -2,8 +2,8 @@ package members
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
-	"reflect"
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -46,8 +46,8 @@ func (m Member) PeerAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, ui
 
 // Equal compares everything except Since.
 func (m Member) Equal(o Member) bool {
-	o.Since = m.Since
-	return reflect.DeepEqual(m, o)
+	return m.ID == o.ID && m.Boot == o.Boot && m.Started == o.Started && m.Addr == o.Addr && m.GossipPort == o.GossipPort &&
+		m.PeerPort == o.PeerPort && m.Versions == o.Versions && m.Status == o.Status && m.Standing == o.Standing && maps.Equal(m.Tags, o.Tags)
 }
 
 // Newest returns one boot of each node: one that is alive if there is any, and among several the

@@ -86,7 +86,7 @@
 //
 // # Files
 //
-//   - membership.go, view.go: the parts put together, and what they say about the nodes
+//   - membership.go, view.go, roster.go: the parts put together, and what they say about the nodes
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
 //   - clones.go: several living boots of one node
 //   - join.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again

@@ -388,7 +388,7 @@ func (m *Membership) ExpectKey(key []byte) {
 }
 
 func (m *Membership) updateBook() {
-	newest := members.Newest(m.Members())
+	newest := m.Newest()
 	m.bookMu.Lock()
 	defer m.bookMu.Unlock()
 	if m.book.update(newest, m.cfg.ID, time.Now()) {

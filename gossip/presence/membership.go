@@ -90,7 +90,11 @@ type Config struct {
 	// be nil.
 	Recorded func(id string) string
 
-	OnChange  func()               // called after any change of Members or Dead; must not block
+	// OnTags is called in place of OnChange if nothing but the tags of one member has changed. It must not block, nor change the maps. The
+	// default calls OnChange.
+	OnTags func(before, after map[string]string)
+
+	OnChange  func()               // called after a change of Members or Dead; must not block
 	Transport memberlist.Transport // nil for real sockets
 	Dial      DialFunc             // nil for net.Dialer
 	Resolver  *net.Resolver        // for seeds that are names; nil for net.DefaultResolver
@@ -123,7 +127,9 @@ type Membership struct {
 
 	firstTags map[string]string // the tags with which Open has started Serf
 
-	serfChanged    chan struct{} // Serf reported a change
+	serfUpdated chan []serf.Member // members of which Serf has reported new tags
+
+	serfChanged    chan struct{} // all members have to be read from Serf
 	tagsChanged    chan struct{}
 	redialNow      chan struct{} // wakes redialLoop
 	resolveNow     chan struct{} // wakes resolveLoop
@@ -152,7 +158,8 @@ type Membership struct {
 	mu           sync.Mutex // guards the fields below
 	tags         map[string]string
 	members      map[string]members.Member // by Serf name
-	version      int                       // increases with every change of members
+	cached       *roster                   // made of members; nil after a change
+	version      int                       // increases with every change of members, except those that updateTags makes
 	leaving      bool
 	standing     members.Standing
 	incompatible map[string]members.VersionConflict // by the IDs of both nodes
@@ -177,8 +184,12 @@ func New(cfg Config) (*Membership, error) {
 	if cfg.OnChange == nil {
 		cfg.OnChange = func() {}
 	}
+	if cfg.OnTags == nil {
+		cfg.OnTags = func(_, _ map[string]string) { cfg.OnChange() }
+	}
 	m := &Membership{
 		cfg: cfg, wire: wire.SupportedVersions(), log: cfg.Log, probeTimeout: cfg.Profile.memberlist().ProbeTimeout,
+		serfUpdated:  make(chan []serf.Member, 64),
 		serfChanged:  make(chan struct{}, 1),
 		tagsChanged:  make(chan struct{}, 1),
 		redialNow:    make(chan struct{}, 1),
@@ -318,12 +329,16 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 }
 
 // drainEvents receives Serf's events. Serf sends them with its own lock held, and stands still if
-// nobody receives them. An event only triggers a refresh, which reads the members from Serf.
+// nobody receives them. New tags go to refreshLoop as they are, if it keeps up. Any other event makes it read all members from Serf.
 func (m *Membership) drainEvents(events <-chan serf.Event) {
 	for {
 		select {
-		case <-events:
-			wakeUp(m.serfChanged)
+		case event := <-events:
+			if e, ok := event.(serf.MemberEvent); ok && e.Type == serf.EventMemberUpdate && len(m.serfUpdated) < cap(m.serfUpdated) {
+				m.serfUpdated <- e.Members // nobody else sends
+			} else {
+				wakeUp(m.serfChanged)
+			}
 		case <-m.serf.ShutdownCh():
 			return // the buffer of events has room for those still being sent
 		}

@@ -60,6 +60,9 @@ func (g versionFilter) NotifyMerge(nodes []*memberlist.Node) error {
 // NotifyAlive is called for every node that Serf hears of. It refuses a node with which this node
 // has no version in common.
 func (g versionFilter) NotifyAlive(n *memberlist.Node) error {
+	if g.knowsAsCompatible(n.Name) {
+		return nil
+	}
 	mem, ok := g.read(n)
 	if !ok || mem.ID == g.m.cfg.ID {
 		return nil
@@ -70,6 +73,16 @@ func (g versionFilter) NotifyAlive(n *memberlist.Node) error {
 		}
 	}
 	return g.m.checkVersions(map[string]members.Member{g.m.cfg.ID: g.self()}, map[string]members.Member{mem.ID: mem})
+}
+
+// knowsAsCompatible reports whether a boot is a member that speaks the newest version of this node. Such a boot always has a version in
+// common with this one, since only the oldest version of a boot can change. Serf hears each change of tags many times, and decoding them is
+// most of what that costs.
+func (g versionFilter) knowsAsCompatible(name string) bool {
+	g.m.mu.Lock()
+	defer g.m.mu.Unlock()
+	mem, known := g.m.members[name]
+	return known && mem.Versions.Max == g.m.wire.Max
 }
 
 // self returns this node, even before it has read itself from Serf.

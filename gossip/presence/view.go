@@ -18,26 +18,6 @@ import (
 // needs a minute or more to declare all others failed, but its score rises within about 2 s.
 const isolatedScore = 3
 
-// Members returns all boots of all nodes that Serf knows, this node included, sorted by ID and start. Other boots
-// that are excluded as clones are left out. The caller may change the slice, but not the tags.
-func (m *Membership) Members() []members.Member {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	all := m.counted(m.members)
-	slices.SortFunc(all, func(a, b members.Member) int {
-		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Started, b.Started), cmp.Compare(a.Boot, b.Boot))
-	})
-	return all
-}
-
-// counted returns the boots in all that count as members: this one, and the others unless they are excluded as
-// clones.
-func (m *Membership) counted(all map[string]members.Member) []members.Member {
-	return slices.DeleteFunc(slices.Collect(maps.Values(all)), func(mem members.Member) bool {
-		return mem.Standing.Excluded() && !m.isThisBoot(mem)
-	})
-}
-
 // Self returns this boot as the other nodes see it.
 func (m *Membership) Self() members.Member {
 	m.mu.Lock()
@@ -73,7 +53,7 @@ func (m *Membership) Isolated() bool {
 		known[id] = true
 	}
 	m.bookMu.Unlock()
-	for id, mem := range members.Newest(m.Members()) {
+	for id, mem := range m.Newest() {
 		switch {
 		case id == m.cfg.ID:
 		case mem.Status == members.Left:
@@ -108,7 +88,7 @@ func (m *Membership) Knows(id, boot string) bool {
 // newestBoot returns the current boot of a node: a living one if there is any, and among several the last to
 // start.
 func (m *Membership) newestBoot(id string) (members.Member, bool) {
-	mem, ok := members.Newest(m.Members())[id]
+	mem, ok := m.Newest()[id]
 	return mem, ok
 }
 
@@ -122,7 +102,7 @@ func (m *Membership) livingOthers() map[string]members.Member {
 // othersNotLeft returns the other members that are alive or have failed. A node that is joining knows only members that have just been
 // alive, and may take them for failed because their packets do not arrive.
 func (m *Membership) othersNotLeft() map[string]members.Member {
-	others := members.Newest(m.Members())
+	others := maps.Clone(m.Newest())
 	maps.DeleteFunc(others, func(id string, mem members.Member) bool { return id == m.cfg.ID || mem.Status == members.Left })
 	return others
 }
@@ -159,7 +139,7 @@ func alive(all []members.Member) map[string]members.Member {
 	return living
 }
 
-// refreshLoop reads the members after every event of Serf, and notifies everybody who depends on
+// refreshLoop reads the members when Serf says that one has come or gone, and notifies everybody who depends on
 // them. Only this goroutine does so, so that nobody gets older news after newer.
 func (m *Membership) refreshLoop(ctx context.Context) {
 	slow := time.NewTicker(refreshInterval)
@@ -181,12 +161,30 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 			told = version
 			m.notify()
 		}
+		if !m.awaitChange(ctx, slow.C) {
+			return
+		}
+	}
+}
+
+// awaitChange returns when all members have to be read again, and reports whether ctx goes on. Until then it stores the new tags of single
+// members.
+func (m *Membership) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
+	for {
 		select {
 		case <-ctx.Done():
-			return
-		case <-slow.C:
+			return false
+		case updated := <-m.serfUpdated:
+			if m.updateTags(updated) {
+				continue
+			}
+		case <-tick:
 		case <-m.serfChanged:
 		}
+		for range len(m.serfUpdated) { // Serf has these changes already
+			<-m.serfUpdated
+		}
+		return true
 	}
 }
 
@@ -267,6 +265,9 @@ func (m *Membership) refresh() {
 		fresh[name] = mem
 	}
 	m.members = fresh
+	if changed {
+		m.cached = nil
+	}
 	if len(m.incompatible) > 0 {
 		m.forgetCompatible(alive(m.counted(fresh)))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 // outbox holds the records that wait to be pushed to one peer, only the newest version of each key.
@@ -20,27 +21,51 @@ type outbox struct {
 	draining bool      // a goroutine is sending them
 }
 
-// broadcast queues records for the live peers other than except. If there are at most cfg.PushToAllUpTo, each gets
-// them. Otherwise a few random ones do, and forward what is new to them. The records may stay in the outboxes for
-// up to wait, so that later ones are batched with them.
+// broadcast queues records for the live peers other than except. If there are at most cfg.PushToAllUpTo, each gets them. Otherwise this
+// node's neighbors in the tree do, and forward what is new to them. The records may stay in the outboxes for up to wait, and in a tree until
+// its next batch, so that later ones are sent with them.
 func (r *Replica) broadcast(recs []gossip.Record, except peer.ID, wait time.Duration) {
 	if len(recs) == 0 {
 		return
 	}
-	ids := r.alive()
-	forward := len(ids) > r.cfg.PushToAllUpTo
-	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return id == except })
-	if forward {
-		ids = ids[:min(len(ids), pushFanout)]
+	now, peers := time.Now(), r.livePeers()
+	due, inTree := now.Add(wait), r.needsTree(peers)
+	if inTree {
+		forwards := func(id peer.ID) bool { return id == r.self || r.cfg.Forwards(id) }
+		if peers = tree.New(append(peers, r.self), forwards).Targets(r.self, except, r.Synced); len(peers) == 0 {
+			return
+		}
+		r.peersMu.Lock()
+		if batch := r.pacer.Due(now); batch.After(due) {
+			due = batch
+		}
+		r.peersMu.Unlock()
 	}
-	shared := make([]gossip.Record, len(recs)) // one copy for all peers
+	r.enqueueAll(slices.DeleteFunc(peers, func(id peer.ID) bool { return id == except }), recs, inTree, due)
+}
+
+// publish is broadcast for records that this node has written. Peers that are waiting for them get them without a detour through the tree.
+func (r *Replica) publish(recs []gossip.Record, wait time.Duration) {
+	if peers := r.livePeers(); r.needsTree(peers) {
+		first := slices.DeleteFunc(r.cfg.Awaiting(recs), func(id peer.ID) bool { return !slices.Contains(peers, id) })
+		r.enqueueAll(first, recs, true, time.Now().Add(wait))
+	}
+	r.broadcast(recs, "", wait)
+}
+
+// needsTree reports whether there are too many peers to push to each.
+func (r *Replica) needsTree(peers []peer.ID) bool { return len(peers) > r.cfg.PushToAllUpTo }
+
+// enqueueAll puts one copy of the records into the outboxes of the peers. In a tree, each peer that can is asked to forward them: it would
+// not do so when they reach it again through the tree, since then they are not new to it.
+func (r *Replica) enqueueAll(peers []peer.ID, recs []gossip.Record, inTree bool, due time.Time) {
+	shared := make([]gossip.Record, len(recs))
 	for i, rec := range recs {
 		rec.Value = slices.Clone(rec.Value)
 		shared[i] = rec
 	}
-	due := time.Now().Add(wait)
-	for _, id := range ids {
-		r.enqueue(id, shared, forward, due)
+	for _, id := range peers {
+		r.enqueue(id, shared, inTree && r.cfg.Forwards(id), due)
 	}
 }
 

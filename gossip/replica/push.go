@@ -26,10 +26,6 @@ const (
 	maxPushDelay = 40 * time.Millisecond
 	// idlePushDelay is the batching delay of records that this node only forwards.
 	idlePushDelay = 100 * time.Millisecond
-	// pushFanout is the number of random peers that get new records in a large cluster. Since they
-	// pass on what is new to them, about 98 % of the nodes hear of a change that way. The others
-	// learn of it in the next syncs.
-	pushFanout = 4
 	// maxOutboxRecords and maxOutboxBytes limit what waits for a slow peer. Above them a sync is
 	// cheaper.
 	maxOutboxRecords = 4096
@@ -41,8 +37,11 @@ const (
 	// that a sync is cheaper.
 	pushQueuePerPeer = 1024
 	// hedgeDelay is how long a durable write waits for the disks of the peers that it has asked first, before it
-	// asks others too.
+	// asks two more.
 	hedgeDelay = 50 * time.Millisecond
+	// hedgeAgain is how long it waits after that, each time before it asks twice as many. If it asked all at once, a cluster that is slow
+	// from overload would get more to do.
+	hedgeAgain = 250 * time.Millisecond
 	// busyRetry is how long to wait before trying again when a peer is busy.
 	busyRetry = 50 * time.Millisecond
 )
@@ -97,22 +96,23 @@ func (r *Replica) Flush(ctx context.Context) error { return r.store.Flush(ctx) }
 func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Record, wait func(context.Context) error) (Ack, error) {
 	peers := r.alive()
 	results, pending, left := make(chan pushResult, len(peers)), 0, peers
+	inTree := r.needsTree(peers)
 	ask := func(n int) {
 		for range min(n, len(left)) {
-			r.pushNow(left[0], recs, results)
+			r.pushNow(left[0], recs, pushRequest{Durable: true, Onward: inTree && r.cfg.Forwards(left[0])}, results)
 			left = left[1:]
 			pending++
 		}
 	}
 	ask(disks - 1)
-	if len(peers) > r.cfg.PushToAllUpTo {
-		r.broadcast(recs, "", 0)
+	if inTree {
+		r.publish(recs, 0)
 	} else {
 		for _, id := range left {
-			r.pushNow(id, recs, nil)
+			r.pushNow(id, recs, pushRequest{}, nil)
 		}
 	}
-	slow := time.After(hedgeDelay)
+	slow, more := time.After(hedgeDelay), 2
 	ack, own := Ack{Disks: 1}, wait(ctx)
 	if errors.Is(own, ErrDiskFull) {
 		ack.Disks = 0
@@ -129,7 +129,8 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 				ack.Disks++
 			}
 		case <-slow:
-			ask(r.cfg.PushToAllUpTo)
+			ask(more)
+			slow, more = time.After(hedgeAgain), min(2*more, len(peers))
 		case <-ctx.Done():
 			return ack, own
 		}
@@ -143,11 +144,10 @@ type pushResult struct {
 	err     error
 }
 
-// pushNow pushes recs to id in the background. If results is not nil, the peer writes them to its disk
+// pushNow pushes recs to id in the background. If req is durable, the peer writes them to its disk
 // at once, and one result is sent. The push goes on when the caller returns. If no sync with id has
 // completed yet, it syncs first.
-func (r *Replica) pushNow(id peer.ID, recs []gossip.Record, results chan<- pushResult) {
-	req := pushRequest{Durable: results != nil}
+func (r *Replica) pushNow(id peer.ID, recs []gossip.Record, req pushRequest, results chan<- pushResult) {
 	ok := r.spawn(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, pushTimeout)
 		defer cancel()

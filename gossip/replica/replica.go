@@ -18,6 +18,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/tree"
 )
 
 // Protocols that a Replica serves on its libp2p host.
@@ -41,6 +42,12 @@ type Config struct {
 	// Alive returns the peers to talk to, with or without this node. Default: all that are
 	// connected.
 	Alive func() []peer.ID
+	// Forwards reports whether a peer passes records on along the tree, see package tree. Earlier releases would pass them on to all
+	// nodes. Default: all peers do.
+	Forwards func(peer.ID) bool
+	// Awaiting returns the peers that should get these records of this node at once, even if the others get them through the tree. It is
+	// called without a lock held, and the Replica owns the result. Default: none.
+	Awaiting func([]gossip.Record) []peer.ID
 	// Admits reports whether this node may sync with a peer. boot is "" until the peer has sent its hello.
 	// Default: all peers are admitted.
 	Admits func(id peer.ID, boot string) bool
@@ -68,7 +75,7 @@ type Config struct {
 
 	Retention     time.Duration    // minimum age of a tombstone that is dropped; default DefaultRetention
 	SyncEvery     time.Duration    // mean time between syncs with a random peer; default 2 s
-	PushToAllUpTo int              // with at most this many live peers, each gets every push; default 64
+	PushToAllUpTo int              // with at most this many live peers, each gets every push; default tree.MaxDirect
 	Now           func() time.Time // default time.Now
 	Log           logrus.FieldLogger
 }
@@ -95,6 +102,7 @@ type Replica struct {
 
 	peersMu    sync.Mutex // guards the fields up to tasks; may be locked while mu is held
 	peers      map[peer.ID]*replicaPeer
+	pacer      tree.Pacer
 	everSynced bool            // a sync has completed in this boot
 	runCtx     context.Context // of Run; nil before Run
 	closing    bool
@@ -157,7 +165,13 @@ func (c *Config) defaults() {
 	c.MaxBytes = cmp.Or(c.MaxBytes, gossip.DefaultMaxBytes)
 	c.Retention = cmp.Or(c.Retention, gossip.DefaultRetention)
 	c.SyncEvery = cmp.Or(c.SyncEvery, 2*time.Second)
-	c.PushToAllUpTo = cmp.Or(c.PushToAllUpTo, 64)
+	c.PushToAllUpTo = cmp.Or(c.PushToAllUpTo, tree.MaxDirect)
+	if c.Forwards == nil {
+		c.Forwards = func(peer.ID) bool { return true }
+	}
+	if c.Awaiting == nil {
+		c.Awaiting = func([]gossip.Record) []peer.ID { return nil }
+	}
 	if c.Members == nil {
 		c.Members = func() []gossip.Member { return nil }
 	}

@@ -35,7 +35,9 @@ const (
 	storeFormat = "orch-table/1"
 	// maxCommitDelay is how long a change may wait until it is written if no caller waits for it.
 	maxCommitDelay = 100 * time.Millisecond
-	lockTimeout    = time.Second
+	// maxLazyDelay is the same for a Batch that is lazy.
+	maxLazyDelay = time.Second
+	lockTimeout  = time.Second
 )
 
 var (
@@ -48,7 +50,7 @@ var (
 )
 
 // Store is the data file of a table. One goroutine collects changes and writes them in one
-// transaction: at once if a caller waits for the disk, else within 100 ms. Also after a power cut,
+// transaction: at once if a caller waits for the disk, else within 100 ms, or a second if all are lazy. Also after a power cut,
 // a transaction is either complete or absent.
 type Store struct {
 	path       string
@@ -56,6 +58,7 @@ type Store struct {
 	db         *bolt.DB
 	file       *os.File
 	commitNow  chan struct{} // a caller waits for the pending batch
+	commitSoon chan struct{} // the pending batch has a change that is not lazy
 	hasPending chan struct{} // there is a pending batch
 	needsScrub bool          // records have changed since the last scrub; only for Run
 	damaged    int           // how many records OpenStore could not decode
@@ -76,6 +79,7 @@ type Batch struct {
 	Put    []gossip.Record
 	Meta   *gossip.Meta      // nil: unchanged
 	Values map[string][]byte // a nil value deletes the entry
+	Lazy   bool              // a crash may lose the changes, since other nodes have them
 }
 
 // storeBatch is what will be written in one transaction.
@@ -94,7 +98,7 @@ type storeBatch struct {
 func OpenStore(path string, log logrus.FieldLogger) (*Store, []gossip.Record, gossip.Meta, error) {
 	s := &Store{
 		path: path, log: log, commitNow: make(chan struct{}, 1), hasPending: make(chan struct{}, 1),
-		values: make(map[string][]byte),
+		commitSoon: make(chan struct{}, 1), values: make(map[string][]byte),
 	}
 	var recs []gossip.Record
 	var meta gossip.Meta
@@ -216,6 +220,9 @@ func (s *Store) Commit(b Batch) (wait func(context.Context) error) {
 		s.pending = &storeBatch{records: make(map[string]*gossip.Record), values: make(map[string][]byte), done: make(chan struct{})}
 		signal(s.hasPending)
 	}
+	if !b.Lazy {
+		signal(s.commitSoon)
+	}
 	p := s.pending
 	for _, k := range b.Delete {
 		p.records[k] = nil
@@ -309,13 +316,7 @@ func (s *Store) Run(ctx context.Context) error {
 			}
 			return err
 		}
-		lazy := time.NewTimer(maxCommitDelay)
-		select {
-		case <-s.commitNow:
-		case <-lazy.C:
-		case <-ctx.Done():
-		}
-		lazy.Stop()
+		s.collect(ctx)
 		if err := s.commitPending(); errors.Is(err, ErrDiskFull) {
 			scrub = nil // it has to write too
 			sleep(ctx, retryFull)
@@ -330,8 +331,29 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
+// collect returns when the pending batch has to be written, or ctx ends.
+func (s *Store) collect(ctx context.Context) {
+	due := time.NewTimer(maxLazyDelay)
+	defer due.Stop()
+	for soon := s.commitSoon; ; soon = nil {
+		select {
+		case <-soon:
+			due.Reset(maxCommitDelay)
+			continue
+		case <-s.commitNow:
+		case <-due.C:
+		case <-ctx.Done():
+		}
+		return
+	}
+}
+
 func (s *Store) commitPending() error {
 	s.mu.Lock()
+	select {
+	case <-s.commitSoon: // it was about this batch
+	default:
+	}
 	b, err := s.pending, s.failed
 	s.pending, s.writing = nil, b
 	s.mu.Unlock()

@@ -63,6 +63,7 @@ func (s *Store) requeue(b *storeBatch, err error) {
 	}
 	s.pending, s.full = again, err
 	signal(s.hasPending)
+	signal(s.commitSoon)
 }
 
 // Full returns an error that wraps ErrDiskFull while changes wait for room on the disk, and otherwise nil.

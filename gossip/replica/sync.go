@@ -188,7 +188,7 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out, err := session.Step(r.cfg.Now(), m)
-	r.commit(out.Merged)
+	r.commit(out.Merged, true)
 	if errors.Is(err, gossip.ErrClocksDiffer) {
 		r.logBlocked(c.peer, err)
 	}
@@ -408,9 +408,14 @@ func (r *Replica) syncing(id peer.ID) bool {
 	return len(r.peer(id).syncSlot) > 0
 }
 
-// alive returns the live peers without this node, in random order.
+// livePeers returns the live peers without this node. The caller owns the slice.
+func (r *Replica) livePeers() []peer.ID {
+	return slices.DeleteFunc(slices.Clone(r.cfg.Alive()), func(id peer.ID) bool { return id == r.self })
+}
+
+// alive returns livePeers in random order.
 func (r *Replica) alive() []peer.ID {
-	ids := slices.DeleteFunc(slices.Clone(r.cfg.Alive()), func(id peer.ID) bool { return id == r.self })
+	ids := r.livePeers()
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return ids
 }

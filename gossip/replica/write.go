@@ -27,7 +27,7 @@ func (r *Replica) Put(ctx context.Context, recs ...gossip.Record) error {
 func (r *Replica) Post(within time.Duration, recs ...gossip.Record) (wait func(context.Context) error, err error) {
 	wait, err = r.write(recs)
 	if err == nil {
-		r.broadcast(recs, "", within)
+		r.publish(recs, within)
 	}
 	return wait, err
 }
@@ -44,12 +44,12 @@ func (r *Replica) write(recs []gossip.Record) (wait func(context.Context) error,
 	if err != nil {
 		return nil, err
 	}
-	return r.commit(merged), nil
+	return r.commit(merged, false), nil
 }
 
 // commit hands the result of a merge to the disk and to OnChange. The caller holds r.mu, so both
-// see changes in the same order.
-func (r *Replica) commit(m gossip.Merged) (wait func(context.Context) error) {
+// see changes in the same order. fromPeer says that another node has the records too.
+func (r *Replica) commit(m gossip.Merged, fromPeer bool) (wait func(context.Context) error) {
 	for _, no := range m.Refused {
 		switch {
 		case errors.Is(no.Err, gossip.ErrShape):
@@ -62,7 +62,7 @@ func (r *Replica) commit(m gossip.Merged) (wait func(context.Context) error) {
 		return r.store.Flush
 	}
 	r.queueEvent(replicaEvent{changed: m.Changed, dropped: m.Dropped})
-	return r.store.Commit(Batch{Delete: m.Dropped, Put: m.Changed})
+	return r.store.Commit(Batch{Delete: m.Dropped, Put: m.Changed, Lazy: fromPeer})
 }
 
 // queueEvent queues e for deliverEvents. The caller holds r.mu.
@@ -151,5 +151,5 @@ func (r *Replica) mergeFromPeer(from peer.ID, recs []gossip.Record) (m gossip.Me
 		return m, nil, false
 	}
 	m = r.table.Merge(r.cfg.Now(), recs...)
-	return m, r.commit(m), true
+	return m, r.commit(m, true), true
 }

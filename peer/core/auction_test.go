@@ -31,6 +31,7 @@ type lone struct {
 }
 
 func (l lone) Members() []members.Member            { return *l.others }
+func (l lone) Newest() map[string]members.Member    { return members.Newest(*l.others) }
 func (l lone) Get(key string) (gossip.Record, bool) { return l.table.Get(key) }
 func (l lone) EverSynced() bool                     { return false }
 func (l lone) Address() string                      { return "" }

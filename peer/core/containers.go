@@ -150,7 +150,7 @@ func (c *Core) WhyLeftover(h runtime.Container, now time.Time) *reason.Reason {
 // node that gossip does not name was dead before this one started.
 func (c *Core) longDead(id api.NodeID, now time.Time) bool {
 	since := c.cfg.Started
-	if m, ok := members.Newest(c.cfg.Cluster.Members())[string(id)]; ok {
+	if m, ok := c.cfg.Cluster.Newest()[string(id)]; ok {
 		if m.Status == members.Alive {
 			return false
 		}

@@ -28,6 +28,7 @@ const awardedSlots = 4096
 // Cluster is what a Core reads of the cluster: the node's replica of the table, and the membership that gossip reports.
 type Cluster interface {
 	Members() []members.Member                               // every boot of an agent that gossip knows
+	Newest() map[string]members.Member                       // the result of [members.Newest] for them; read-only
 	Dead(id string) (dead bool, why string, since time.Time) // a node may be found dead before gossip says so
 	RouteTo(id string) members.Route                         // how this node reaches that one, or last did
 	Get(key string) (gossip.Record, bool)                    // the record in the table
@@ -107,6 +108,7 @@ type Core struct {
 	lastTick  tickTime
 	clock     clockCheck
 	departure departure
+	published publication
 	standing  standing         // whether this agent is the original or a clone of its node
 	clones    []members.Member // other agents that gossip knows to be clones
 

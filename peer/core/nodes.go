@@ -54,8 +54,9 @@ func (c *Core) rememberContacts(nodes map[api.NodeID]*world.Node) {
 // nodes returns this node's view of all nodes, itself included: those that gossip names, alive or not, and members that it has not seen
 // at all.
 func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
-	out := map[api.NodeID]*world.Node{}
-	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
+	newest := c.cfg.Cluster.Newest()
+	out := make(map[api.NodeID]*world.Node, len(newest))
+	for id, m := range newest {
 		n := c.gossiped(api.NodeID(id), m, now)
 		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
@@ -121,6 +122,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		n.NoteDrivers(now)
 		return n
 	}
+	n.Reserve(c.index.Reserved[id])
 	route := c.cfg.Cluster.RouteTo(string(id))
 	n.Undialable, n.Via, n.LinkBroken = route.Undialable, api.NodeID(route.Via), route.Broken
 	if n.Alive {
@@ -192,7 +194,7 @@ func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, n
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.
 func (c *Core) Alive() []string {
 	var out []string
-	for id, m := range members.Newest(c.cfg.Cluster.Members()) {
+	for id, m := range c.cfg.Cluster.Newest() {
 		if api.NodeID(id) == c.cfg.ID || m.Status != members.Alive {
 			continue
 		}
@@ -206,7 +208,7 @@ func (c *Core) Alive() []string {
 
 // GoneSince returns when a node was seen to go, or zero while it is alive.
 func (c *Core) GoneSince(id api.NodeID) time.Time {
-	m, known := members.Newest(c.cfg.Cluster.Members())[string(id)]
+	m, known := c.cfg.Cluster.Newest()[string(id)]
 	dead, _, since := c.cfg.Cluster.Dead(string(id))
 	switch {
 	case id == c.cfg.ID:

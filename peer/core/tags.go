@@ -53,24 +53,6 @@ func (c *Core) Tags() map[string]string {
 	return tags
 }
 
-// TagsAreUrgent reports whether new tags are worth gossiping at once: the free resources have changed by a twentieth of the capacity, or
-// anything else has, apart from the number of tasks and the free bytes of the disk.
-func (c *Core) TagsAreUrgent(old, tags map[string]string) bool {
-	for k, v := range tags {
-		if k != world.TagFree && k != world.TagTasks && k != world.TagDisk && old[k] != v {
-			return true
-		}
-	}
-	if world.ShortageIn(old[world.TagDisk]) != world.ShortageIn(tags[world.TagDisk]) {
-		return true
-	}
-	if (old[world.TagTasks] == "0") != (tags[world.TagTasks] == "0") {
-		return true // somebody may be waiting for a drain to end
-	}
-	d := world.DecodeResources(old[world.TagFree]).Sub(world.DecodeResources(tags[world.TagFree]))
-	return max(d.CPUs, -d.CPUs)*20 >= c.cfg.Capacity.CPUs || max(d.Memory, -d.Memory)*20 >= c.cfg.Capacity.Memory
-}
-
 // SetDriverFault records why a driver cannot be used. An empty text says that it can.
 func (c *Core) SetDriverFault(driver, why string) { c.driverFaults[driver] = why }
 

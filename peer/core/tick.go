@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
@@ -168,43 +167,4 @@ func (c *Core) incarnationsKnown(w *world.World) bool {
 		}
 	}
 	return others == 0 || synced > 0
-}
-
-// How long a record of this node may wait for later ones before it goes to the other nodes.
-const (
-	acceptedDelay = 20 * time.Millisecond  // a quick task runs by then, so that only its record "running" is sent
-	crowdDelay    = 200 * time.Millisecond // while more tasks wait for their turn to start
-)
-
-// IsUrgent reports whether this node should tick at once after it has applied the record r. It need not if r only says that other nodes
-// are starting a new job, as most records of a busy cluster do. A wrong answer only costs time, since each tick sees all that has
-// changed.
-func (c *Core) IsUrgent(r gossip.Record) bool {
-	switch e := c.entry(r.Key); {
-	case e.Job != nil:
-		j, last := e.Job, world.World{Nodes: c.lastNodes}
-		return j.Removed || j.Version() > 1 || len(c.index.Slots[j.Spec.Name]) > 0 || last.Coordinator(j) == c.cfg.ID
-	case e.Slot != nil:
-		return e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst()
-	}
-	return true
-}
-
-// SendDelay returns how long the caller may hold back records that this node has written, to send them to the other nodes in a batch. Only
-// records of the first attempts at slots wait. "Accepted" can, since the auctioneer has it from the answer to its award. While many tasks
-// start here, "running" and changes of health wait too, and other nodes send connections to these tasks that much later.
-func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
-	delay := crowdDelay
-	for _, r := range recs {
-		switch a := c.entry(r.Key).Slot; {
-		case a == nil || !a.IsFirst():
-			return 0
-		case len(c.flows) > c.cfg.MaxStarts:
-		case a.State == api.Accepted:
-			delay = acceptedDelay
-		default:
-			return 0
-		}
-	}
-	return delay
 }

@@ -29,6 +29,9 @@ type Index struct {
 	// heals. The core decides once whether to reclaim each slot, and deletes the entry. It is changed in place, so a read-only
 	// view (a World) must not use it.
 	Displaced map[record.SlotKey]*record.Assignment
+	// Reserved has what the attempts of each node take, for the nodes that have any. It is changed in place, so a read-only view (a World)
+	// must not use it.
+	Reserved map[api.NodeID]Reserved
 	// Pins has the records that tie slots to the nodes with their data, also removed ones.
 	Pins map[record.PinKey]*record.Pin
 	// VolumeRecords has the record of each named volume on each engine, also removed ones.
@@ -96,6 +99,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Slots:         map[string]map[record.SlotKey]*record.Assignment{},
 		Mine:          map[record.SlotKey]*record.Assignment{},
 		Displaced:     map[record.SlotKey]*record.Assignment{},
+		Reserved:      map[api.NodeID]Reserved{},
 		Pins:          map[record.PinKey]*record.Pin{},
 		VolumeRecords: map[record.VolumeKey]*record.Volume{},
 		Volumes:       map[string][]*record.Volume{},
@@ -234,6 +238,7 @@ func (x *Index) Drop(key string) {
 			return
 		}
 		delete(x.Mine, k)
+		x.reserve(x.Slots[k.Job][k], -1)
 		if delete(x.slotsOf(k.Job), k); len(x.Slots[k.Job]) == 0 {
 			delete(x.Slots, k.Job)
 		}

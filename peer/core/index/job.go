@@ -116,8 +116,10 @@ func (x *Index) applyJob(r gossip.Record) (changed bool, err error) {
 	return true, nil
 }
 
-// setJob replaces the named job, or forgets it if j is nil, and keeps x.Sidecars in step.
+// setJob replaces the named job, or forgets it if j is nil, and keeps x.Sidecars and x.Reserved in step.
 func (x *Index) setJob(name string, j *record.Job) {
+	x.reserveJob(name, -1)
+	defer x.reserveJob(name, +1)
 	jobs := Own(x.Owned, &x.Jobs)
 	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
 		of, sidecars := old.Spec.NetworkOf(), Own(x.Owned, &x.Sidecars)

@@ -33,6 +33,7 @@ const (
 	RebalancesUnproven
 	RebalancesAtOnce
 	IgnoresRelayRestart
+	KeepsFiguresToItself
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -109,3 +110,6 @@ func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }
 
 // IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
 func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }
+
+// KeepsFiguresToItself reports whether the node leaves it to the table alone to show what it has free.
+func (b Bug) KeepsFiguresToItself() bool { return b == KeepsFiguresToItself }

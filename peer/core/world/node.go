@@ -172,6 +172,9 @@ type Contact struct {
 // agent that is starting may have other drivers than the one before it, so only those count as lost that it reports as
 // broken: without them it cannot look after its tasks, and does not get ready.
 func (n *Node) NoteDrivers(now time.Time) {
+	if n.State != StateStarting && n.hasSameDrivers() {
+		return // as at almost every tick
+	}
 	had := slices.Collect(maps.Keys(n.Contact.Drivers))
 	if n.State == StateStarting {
 		had = n.brokenDrivers()
@@ -194,6 +197,14 @@ func (n *Node) NoteDrivers(now time.Time) {
 		drivers[d], n.LostDrivers[d] = since, since
 	}
 	n.Contact.Drivers = drivers
+}
+
+// hasSameDrivers reports whether n.Contact has exactly the drivers that work now, and none of them as lost.
+func (n *Node) hasSameDrivers() bool {
+	return len(n.Drivers) == len(n.Contact.Drivers) && !slices.ContainsFunc(n.Drivers, func(d string) bool {
+		lost, known := n.Contact.Drivers[d]
+		return !known || !lost.IsZero()
+	})
 }
 
 // brokenDrivers lists the drivers that the node names in its Fault.

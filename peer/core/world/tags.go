@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/index"
 )
 
 // The names of the tags in which a node gossips about itself. They are short, since all names and values share 512 bytes.
@@ -45,7 +46,26 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Snap = tags[TagSnap] != ""
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
-	n.Tasks, _ = strconv.Atoi(tags[TagTasks]) // shown to users, and nothing else
+	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
+}
+
+// Reserve corrects the gossiped figures of n by what the table says its tasks take. Of the two, the one with less room counts: the table
+// shows new tasks long before gossip would, but not those that are being stopped.
+func (n *Node) Reserve(r index.Reserved) {
+	left := n.Capacity.Sub(r.Resources).Max(api.Resources{})
+	n.Free = api.Resources{CPUs: min(n.Free.CPUs, left.CPUs), Memory: min(n.Free.Memory, left.Memory)}
+	n.Tasks = max(n.Tasks, r.Tasks)
+}
+
+// OnlyFiguresDiffer reports whether two sets of tags of a node are equal apart from its free resources, the number of its tasks, and the
+// size and free bytes of its disk.
+func OnlyFiguresDiffer(a, b map[string]string) bool {
+	for k, v := range b {
+		if k != TagFree && k != TagTasks && k != TagDisk && a[k] != v {
+			return false
+		}
+	}
+	return len(a) == len(b) && ShortageIn(a[TagDisk]) == ShortageIn(b[TagDisk])
 }
 
 // IsFirstRelease reports whether a node that gossips these tags runs version 0.1.0 of orch. All later ones set

@@ -75,8 +75,6 @@ type Loop struct {
 	// The fields below have no mutex of their own: they are used only inside state.Update, since they change in one step with the core.
 	// So the tick that first sees what a queued flow has done to the core also begins that flow.
 	queued        []func(context.Context) // flows that were started outside a tick, for the next one to run
-	published     map[string]string       // the tags that were gossiped last
-	publishAt     time.Time               // small changes of the tags wait until then
 	savesReplaced bool                    // earlier versions of jobs are being written to disk
 
 	warnOfFormer sync.Once // see storeMembership

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
@@ -32,10 +33,12 @@ import (
 )
 
 const (
-	networkWait  = 30 * time.Second      // how long a start waits for the network of the tasks
-	serviceWait  = 50 * time.Millisecond // between two updates of the services in the mesh
-	serviceShare = 20                    // the pause grows by this many times the update's duration
-	refusalAlarm = time.Minute           // for how long a refused connection is an alarm
+	networkWait  = 30 * time.Second       // how long a start waits for the network of the tasks
+	serviceWait  = 50 * time.Millisecond  // between two updates of the services in the mesh
+	serviceShare = 20                     // the pause grows by this many times the update's duration
+	serviceEvery = 250 * time.Millisecond // between two updates on average, while changes keep coming
+	serviceBurst = 20                     // so many updates after a quiet time do not wait for that
+	refusalAlarm = time.Minute            // for how long a refused connection is an alarm
 )
 
 // openMesh opens the DNS server and the proxy through which the tasks of this node reach services.
@@ -71,7 +74,7 @@ func (l *Loop) runMesh(ctx context.Context) error {
 
 // followServices tells the mesh which services there are, and which projects have tasks here, after each change until ctx ends.
 func (l *Loop) followServices(ctx context.Context) {
-	for ctx.Err() == nil {
+	for updates := rate.NewLimiter(rate.Every(serviceEvery), serviceBurst); updates.Wait(ctx) == nil; {
 		seen, began := l.state.Revisions.Of(""), time.Now()
 		var w *world.World
 		projects := map[string]bool{}

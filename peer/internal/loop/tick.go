@@ -2,7 +2,6 @@ package loop
 
 import (
 	"context"
-	"maps"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
@@ -13,16 +12,16 @@ import (
 
 // Timing of the ticks.
 const (
-	tickEvery     = time.Second            // the loop ticks at least this often
-	tickDelay     = 100 * time.Millisecond // from a change that gives this node nothing to do until the next tick
-	tickPause     = 10 * time.Millisecond  // between two ticks, so that one sees many changes
-	tickShare     = 10                     // the pause grows by this many times the tick's duration
-	tickPauseMax  = 200 * time.Millisecond // but by no more than this
-	tickPauseMin  = time.Millisecond       // is never skipped, so that the work of the last tick can begin
-	tickCredit    = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
-	pausePerStart = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
-	crowdPauseMax = 400 * time.Millisecond // for all of them together
-	figuresEvery  = 10 * time.Second       // between two gossip updates about small changes of free resources
+	tickEvery      = time.Second            // the loop ticks at least this often
+	tickDelay      = 100 * time.Millisecond // from a change that gives this node nothing to do until the next tick
+	tickDelayShare = 500                    // that delay is at least this many times the last tick's duration
+	tickPause      = 10 * time.Millisecond  // between two ticks, so that one sees many changes
+	tickShare      = 10                     // the pause grows by this many times the tick's duration
+	tickPauseMax   = 200 * time.Millisecond // but by no more than this
+	tickPauseMin   = time.Millisecond       // is never skipped, so that the work of the last tick can begin
+	tickCredit     = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
+	pausePerStart  = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
+	crowdPauseMax  = 400 * time.Millisecond // for all of them together
 )
 
 // runTicks ticks once a second, and soon after a change, until ctx ends.
@@ -30,14 +29,15 @@ func (l *Loop) runTicks(ctx context.Context) error {
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	var next time.Time // when the next tick may begin
-	for l.awaitChange(ctx, tick.C) {
+	var took time.Duration
+	for l.awaitChange(ctx, tick.C, max(tickDelay, tickDelayShare*took)) {
 		began := time.Now()
 		l.tick(ctx, began)
 		l.ticks.Add(1)
 		if earliest := began.Add(-tickCredit); next.Before(earliest) {
 			next = earliest
 		}
-		took := time.Since(began)
+		took = time.Since(began)
 		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.crowdPause())
 		pause(ctx, max(time.Until(next), tickPauseMin))
 	}
@@ -50,13 +50,14 @@ func (l *Loop) crowdPause() time.Duration {
 	return min(time.Duration(l.waiting.Load())*pausePerStart, crowdPauseMax)
 }
 
-// awaitChange waits until the next tick is due, and reports whether ctx goes on.
-func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time) bool {
+// awaitChange waits until the next tick is due, and reports whether ctx goes on. A change that gives this node nothing to do makes it
+// due after delay.
+func (l *Loop) awaitChange(ctx context.Context, tick <-chan time.Time, delay time.Duration) bool {
 	var late <-chan time.Time
 	for nudged := l.state.Nudged; ; {
 		select {
 		case <-nudged:
-			nudged, late = nil, time.After(tickDelay)
+			nudged, late = nil, time.After(delay)
 			continue
 		case <-ctx.Done():
 		case <-tick:
@@ -123,17 +124,6 @@ func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []fu
 	return out
 }
 
-// publish gossips this node's tags if they have changed. Small changes of the free resources wait, so that a busy node does not gossip
-// without end.
-func (l *Loop) publish(c *core.Core, now time.Time) {
-	tags := c.Tags()
-	if !c.TagsAreUrgent(l.published, tags) && (now.Before(l.publishAt) || maps.Equal(l.published, tags)) {
-		return
-	}
-	l.published, l.publishAt = tags, now.Add(figuresEvery)
-	_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
-}
-
 // observe queues a function that tells the core something. The next tick calls the queued functions in order, with the core locked. If
 // each task locked the core itself, the loop would have to wait while hundreds of them start at once.
 func (l *Loop) observe(take func()) {
@@ -156,7 +146,9 @@ func (l *Loop) runObserved() {
 
 // decide has the core decide one tick, and returns the work that follows from it.
 func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)) {
-	l.publish(c, now)
+	if tags := c.TagsToGossip(now); tags != nil {
+		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
+	}
 	if w, actions := c.Tick(now); w != nil {
 		l.state.Tracker(c).Tick(w, l.serviceAlarms(now))
 		work = append(l.queued, l.begin(c, w, actions)...)

@@ -33,6 +33,7 @@ type Endpoint struct {
 	userCalls userLimits
 	handlers  sync.Map // name of an operation → handler
 	peers     sync.Map // api.NodeID → peer.ID, see PeerID
+	nodes     sync.Map // the same the other way
 }
 
 // New returns an Endpoint that can call other nodes. It serves them once [Endpoint.Serve] is called.
@@ -50,11 +51,20 @@ func (e *Endpoint) PeerID(id api.NodeID) (peer.ID, error) {
 		return "", fmt.Errorf("node id %.80q: %w", id, err)
 	}
 	e.peers.Store(id, pid)
+	e.nodes.Store(pid, id)
 	return pid, nil
 }
 
 // NodeID converts a libp2p peer ID to the id of a node.
 func NodeID(p peer.ID) api.NodeID { return api.NodeID(p.String()) }
+
+// NodeID is like the function [NodeID], but much faster for results of [Endpoint.PeerID].
+func (e *Endpoint) NodeID(p peer.ID) api.NodeID {
+	if known, ok := e.nodes.Load(p); ok {
+		return known.(api.NodeID)
+	}
+	return NodeID(p)
+}
 
 // Connected reports whether this node has a connection to another one.
 func (e *Endpoint) Connected(id api.NodeID) bool {

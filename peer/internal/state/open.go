@@ -65,7 +65,7 @@ func (s *State) OpenGossip(ctx context.Context, circuits *p2p.Circuits, filter *
 		Key: s.Config.Secret.GossipKey(), Profile: s.Config.Profile, Tags: s.core.Tags(),
 		BookPath: s.Config.Dir.File(identity.Peers), Seeds: s.Config.Seeds,
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
-		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake,
+		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
 		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Circuits: circuits, Filter: filter, Log: s.Log,
 	}); err != nil {
 		return fmt.Errorf("open gossip: %w", err)
@@ -90,7 +90,7 @@ func (s *State) OpenTable(h host.Host) (err error) {
 	s.Table, err = replica.New(replica.Config{
 		Host: h, Boot: s.Boot, Path: cfg.Dir.File(identity.Table), QuarantineDir: cfg.Dir.File(identity.QuarantineDir),
 		Retention: cfg.Retention, MaxRecords: cfg.MaxRecords, Rules: record.Rules(), DiskCounts: s.diskCounts, Reserve: s.reserve(),
-		Members: s.tableMembers, Alive: s.AlivePeers, Admits: s.admits, Name: s.PeerName,
+		Members: s.tableMembers, Alive: s.AlivePeers, Admits: s.admits, Name: s.PeerName, Forwards: s.forwards, Awaiting: s.awaiting,
 		OnChange: s.tableChanged, OnSync: s.Metrics.Synced, OnQuarantine: s.noteQuarantine, Log: s.Log,
 	})
 	if err != nil {
@@ -113,6 +113,8 @@ type cluster struct{ state *State }
 
 func (c cluster) Members() []members.Member { return c.state.Membership.Members() }
 
+func (c cluster) Newest() map[string]members.Member { return c.state.Membership.Newest() }
+
 func (c cluster) Dead(id string) (bool, string, time.Time) { return c.state.Membership.Dead(id) }
 
 func (c cluster) RouteTo(id string) members.Route { return c.state.Membership.RouteTo(id) }
@@ -131,17 +133,6 @@ func (c cluster) Synced(id api.NodeID) bool {
 func (c cluster) Address() string {
 	address, _ := c.state.Addresses()
 	return address
-}
-
-// AlivePeers returns the libp2p IDs of the other nodes that are alive.
-func (s *State) AlivePeers() []peer.ID {
-	var out []peer.ID
-	for _, id := range s.core.Alive() {
-		if pid, err := s.RPC.PeerID(api.NodeID(id)); err == nil {
-			out = append(out, pid)
-		}
-	}
-	return out
 }
 
 // admits reports whether this node compares tables with that boot of another one. A node that is, or may be, a clone admits nobody. Nodes

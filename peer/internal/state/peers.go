@@ -5,8 +5,48 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/tree"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
+
+// AlivePeers returns the libp2p IDs of the other nodes that are alive.
+func (s *State) AlivePeers() []peer.ID { return peerIDs(s.RPC, s.core.Alive()) }
+
+// peerIDs converts the ids of nodes, and leaves out malformed ones.
+func peerIDs[ID ~string](e *rpc.Endpoint, ids []ID) []peer.ID {
+	out := make([]peer.ID, 0, len(ids))
+	for _, id := range ids {
+		if pid, err := e.PeerID(api.NodeID(id)); err == nil {
+			out = append(out, pid)
+		}
+	}
+	return out
+}
+
+// forwards reports whether a node passes records on along the tree.
+func (s *State) forwards(id peer.ID) bool {
+	versions, _ := s.Membership.VersionsOf(string(s.RPC.NodeID(id)))
+	return versions.Max >= tree.MinVersion
+}
+
+// awaiting returns the nodes that wait for records which this node has just put into the table.
+func (s *State) awaiting(recs []gossip.Record) []peer.ID {
+	s.CatchUp(recs)
+	return peerIDs(s.RPC, Get(s, func(c *core.Core) []api.NodeID { return c.Awaiting(recs) }))
+}
+
+// tagsChanged is called when the tags of a node have changed. Other figures need no tick at once.
+func (s *State) tagsChanged(before, after map[string]string) {
+	if world.OnlyFiguresDiffer(before, after) {
+		Signal(s.Nudged)
+	} else {
+		s.Wake()
+	}
+}
 
 // PeersWithDriver returns the other nodes that are alive and can use a driver, each with its processor architecture.
 func (s *State) PeersWithDriver(w *world.World, driver string) map[peer.ID]string {

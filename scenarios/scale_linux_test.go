@@ -1,0 +1,195 @@
+package scenarios_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// How large clusters are measured.
+const (
+	scaleJobs   = 100                    // of three processes each
+	scaleQuiet  = 500 * time.Millisecond // for each node, until gossip about the last joins has died down
+	scaleWindow = 20 * time.Second       // how long the idle cluster is measured, and the cluster after the last job
+)
+
+// BenchmarkScale gives clusters of 10, 50 and 100 nodes the same hundred jobs, each as soon as the one before is acknowledged. It reports
+// the time until all run (run-s), and the processor time and bytes of all agents until then (cpu-s, MB), also as multiples of those of ten
+// nodes (cpu-of-10, MB-of-10).
+//
+// Work that nodes put off must not be missed. So the figures net-cpu-s and net-MB count for scaleWindow longer, less what the idle
+// cluster takes in that time. So does bystander-ms/job, the processor time of a cordoned node, which is asked for no bid.
+//
+// It fails if a task starts twice, or a node is taken for dead.
+func BenchmarkScale(b *testing.B) {
+	var ten cost
+	for _, nodes := range []int{10, 50, 100} {
+		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
+			for b.Loop() {
+				spent := measureJobs(b, nodes)
+				if nodes == 10 {
+					ten = spent
+				} else if ten.cpu > 0 {
+					b.ReportMetric(spent.cpu/ten.cpu, "cpu-of-10")
+					b.ReportMetric(spent.sent/ten.sent, "MB-of-10")
+				}
+			}
+		})
+	}
+}
+
+// measureJobs runs and reports one size of BenchmarkScale, and returns what was spent until all jobs ran.
+func measureJobs(b *testing.B, nodes int) cost {
+	ctx, l := startLarge(b, nodes)
+	workers, bystanders := l.Nodes()[:nodes-nodes/10], l.Nodes()[nodes-nodes/10:]
+	for _, n := range bystanders {
+		_, err := n.Service().CordonNode(ctx, string(n.ID()))
+		must(b, err)
+	}
+	must(b, lab.Pause(ctx, scaleWindow/2+time.Duration(nodes)*scaleQuiet))
+	quiet := costSoFar(b, l, bystanders)
+	must(b, lab.Pause(ctx, scaleWindow))
+	began, before := time.Now(), costSoFar(b, l, bystanders)
+	idle := before.less(quiet, 1)
+
+	b.Log("the jobs begin")
+	runJobs(ctx, b, workers[0], scaleJobs, 3)
+	spent := costSoFar(b, l, bystanders).less(before, 1)
+	must(b, lab.Pause(ctx, scaleWindow))
+	net := costSoFar(b, l, bystanders).less(before, 1)
+	net = net.less(idle, net.seconds/idle.seconds)
+
+	b.ReportMetric(spent.seconds, "run-s")
+	b.ReportMetric(spent.cpu, "cpu-s")
+	b.ReportMetric(spent.sent/1e6, "MB")
+	b.ReportMetric(net.cpu, "net-cpu-s")
+	b.ReportMetric(net.sent/1e6, "net-MB")
+	b.ReportMetric(1000*net.bystander/scaleJobs, "bystander-ms/job")
+	b.ReportMetric(100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu")
+	b.ReportMetric(float64(usage(b, pidsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB")
+	must(b, checkStartedOnce(ctx, l, began, 3*scaleJobs, nil))
+	must(b, l.Close())
+	return spent
+}
+
+// BenchmarkTenDie kills ten of a hundred hosts with a thousand tasks, and reports the time until all tasks run again (repair-s). It fails
+// if another task starts again, or another node is taken for dead.
+func BenchmarkTenDie(b *testing.B) {
+	const jobs, replicas = 100, 10
+	for b.Loop() {
+		ctx, l := startLarge(b, 100)
+		witness, victims := l.Nodes()[0], l.Nodes()[90:]
+		runJobs(ctx, b, witness, jobs, replicas)
+		must(b, lab.Pause(ctx, scaleWindow))
+		var began time.Time
+		since := time.Now()
+		must(b, l.KillHosts(ctx, func() { began = time.Now() }, victims...))
+		must(b, lab.Eventually(ctx, "all tasks run again", func() error {
+			tasks, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+			tasks = slices.DeleteFunc(tasks, func(t api.Task) bool { return slices.Contains(victims, l.NodeByID(t.Node)) })
+			if err == nil && len(tasks) != jobs*replicas {
+				err = fmt.Errorf("%d do", len(tasks))
+			}
+			return err
+		}))
+		b.ReportMetric(time.Since(began).Seconds(), "repair-s")
+		must(b, checkStartedOnce(ctx, l, since, jobs*replicas, victims))
+		must(b, l.Close())
+	}
+}
+
+// startLarge starts a cluster with the timing of real ones, ten nodes at a time: they share the cores of one machine. The APIs are on Unix
+// sockets, so that the loopback interface carries only what nodes send to each other.
+func startLarge(b *testing.B, nodes int) (context.Context, *lab.Lab) {
+	_, l := newLab(b, lab.Config{Profile: "lan", Sockets: true, Env: []string{"ORCH_JOIN_TIMEOUT=2m"}})
+	ctx := deadline(b, 15*time.Minute)
+	for len(l.Nodes()) < nodes {
+		must(b, l.Start(ctx, min(10, nodes-len(l.Nodes()))))
+	}
+	return ctx, l
+}
+
+// runJobs submits jobs to a node one after the other, and returns when it says that all run.
+func runJobs(ctx context.Context, t testing.TB, n *lab.Node, jobs, replicas int) {
+	t.Helper()
+	for i := range jobs {
+		submit(ctx, t, n, sleeper(fmt.Sprint("job-", i), replicas))
+	}
+	for i := range jobs {
+		if _, reached, err := n.Service().WaitJob(ctx, fmt.Sprint("job-", i), api.GoalRunning); err != nil || !reached {
+			t.Fatalf("wait until job-%d runs: reached %t, %v", i, reached, err)
+		}
+	}
+}
+
+// checkStartedOnce returns an error unless want tasks run, each once. It also does so if some node has, after since, taken another one than
+// the victims for dead, or seen a task fail or be started twice.
+func checkStartedOnce(ctx context.Context, l *lab.Lab, since time.Time, want int, victims []*lab.Node) error {
+	tasks, err := l.Alive()[0].Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+	if err != nil {
+		return err
+	}
+	instances, err := l.Instances(ctx)
+	if err != nil {
+		return err
+	}
+	running := map[string]api.Task{}
+	for _, t := range tasks {
+		running[t.ID] = t
+	}
+	wrong := append(lab.Compare(running, instances), l.Fallen()...)
+	if len(running) != want {
+		wrong = append(wrong, fmt.Sprintf("%d tasks run, want %d", len(running), want))
+	}
+	bad := []api.EventType{api.EventTaskLost, api.EventTaskSuperseded, api.EventTaskFailed, api.EventNodeFailed, api.EventNodeIsolated}
+	for _, n := range l.Alive() {
+		if err := n.Service().Events(ctx, api.EventFilter{Since: since, Types: bad}, func(e api.Event) error {
+			if !slices.Contains(victims, l.NodeByID(e.Node)) {
+				wrong = append(wrong, fmt.Sprintf("%s tells of %s %s on %s: %s", n.Name, e.Type, e.Task, e.NodeName, e.Message))
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	if len(wrong) > 0 {
+		return errors.New(strings.Join(wrong[:min(len(wrong), 20)], "\n"))
+	}
+	return nil
+}
+
+// A cost is what the agents of a lab have spent in some time.
+type cost struct {
+	seconds   float64
+	cpu       float64 // seconds of all agents
+	bystander float64 // seconds of one agent that gets no tasks, on average
+	sent      float64 // bytes on the loopback interface, headers included
+}
+
+// less returns c minus times d.
+func (c cost) less(d cost, times float64) cost {
+	return cost{c.seconds - times*d.seconds, c.cpu - times*d.cpu, c.bystander - times*d.bystander, c.sent - times*d.sent}
+}
+
+// costSoFar reads the counters of a cost. Only the difference of two results has a meaning.
+func costSoFar(t testing.TB, l *lab.Lab, bystanders []*lab.Node) cost {
+	t.Helper()
+	self, err := procfs.Self()
+	must(t, err)
+	devices, err := self.NetDev()
+	must(t, err)
+	c := cost{seconds: float64(time.Now().UnixMilli()) / 1000, cpu: usage(t, pidsOf(l)).CPU.Seconds(), sent: float64(devices["lo"].TxBytes)}
+	for _, n := range bystanders {
+		c.bystander += usage(t, []int{n.PID()}).CPU.Seconds() / float64(len(bystanders))
+	}
+	return c
+}
