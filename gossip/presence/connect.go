@@ -103,12 +103,18 @@ type connector struct {
 
 	mu        sync.Mutex // guards plan and addresses
 	plan      connectPlan
-	addresses map[string]netip.AddrPort // as this connector put them into the peerstore
+	addresses map[string]peerAddress // as this connector put them into the peerstore
+}
+
+// peerAddress is a member as libp2p knows it.
+type peerAddress struct {
+	peer peer.ID
+	addr netip.AddrPort
 }
 
 func newConnector(h host.Host, log logrus.FieldLogger, alive func() map[string]members.Member) *connector {
 	return &connector{host: h, log: log, livingPeers: alive, wake: make(chan struct{}, 1),
-		plan: connectPlan{self: h.ID().String(), peers: map[string]*connectPeer{}}, addresses: map[string]netip.AddrPort{}}
+		plan: connectPlan{self: h.ID().String(), peers: map[string]*connectPeer{}}, addresses: map[string]peerAddress{}}
 }
 
 func (c *connector) run(ctx context.Context) {
@@ -157,26 +163,25 @@ func (c *connector) step(now time.Time) (dial []string, dead []peer.ID, wait tim
 	return dial, dead, wait
 }
 
+// connected reports whether there is a connection to a living member. The caller holds mu.
 func (c *connector) connected(id string) bool {
-	pid, err := peer.Decode(id)
-	return err == nil && c.host.Network().Connectedness(pid) == network.Connected
+	stored, ok := c.addresses[id]
+	return ok && c.host.Network().Connectedness(stored.peer) == network.Connected
 }
 
 // updateAddresses stores the current addresses of the living members in libp2p's peerstore, and
 // returns the members that are not alive any more.
 func (c *connector) updateAddresses(alive map[string]members.Member) (dead []peer.ID) {
-	for id := range c.addresses {
+	for id, stored := range c.addresses {
 		if _, ok := alive[id]; !ok {
 			delete(c.addresses, id)
-			if pid, err := peer.Decode(id); err == nil {
-				c.host.Peerstore().ClearAddrs(pid)
-				c.host.ConnManager().Unprotect(pid, connectTag)
-				dead = append(dead, pid)
-			}
+			c.host.Peerstore().ClearAddrs(stored.peer)
+			c.host.ConnManager().Unprotect(stored.peer, connectTag)
+			dead = append(dead, stored.peer)
 		}
 	}
 	for id, m := range alive {
-		if c.addresses[id] == m.PeerAddr() {
+		if c.addresses[id].addr == m.PeerAddr() {
 			continue
 		}
 		pid, addr, err := peerMultiaddr(m)
@@ -184,7 +189,7 @@ func (c *connector) updateAddresses(alive map[string]members.Member) (dead []pee
 			c.log.WithError(err).WithField("node", id).Warn("a member has an unusable address")
 			continue
 		}
-		c.addresses[id] = m.PeerAddr()
+		c.addresses[id] = peerAddress{pid, m.PeerAddr()}
 		c.host.Peerstore().ClearAddrs(pid)
 		c.host.Peerstore().AddAddr(pid, addr, peerstore.PermanentAddrTTL)
 		c.host.ConnManager().Protect(pid, connectTag)

@@ -93,7 +93,7 @@
 //   - forget.go: nodes that are not dialled any more
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - connect.go: libp2p connections to all living members
-//   - transport.go, nat.go: Serf's sockets, and members behind NAT
+//   - sockets.go, transport.go, nat.go: Serf's sockets, and members behind NAT
 //   - dialback.go, udpprobe.go, ports.go: whether the ports of a node can be reached
 //   - advertise.go, netinterface.go: the address that a node tells the others
 //   - streamgate.go, streamhead.go: protection of the gossip port

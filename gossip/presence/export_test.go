@@ -3,8 +3,6 @@ package presence
 import (
 	"context"
 	"crypto/aes"
-	"io"
-	"log"
 	"net"
 	"net/netip"
 	"time"
@@ -121,7 +119,7 @@ const (
 
 // NewTestUDPProber binds any free port on loopback.
 func NewTestUDPProber(key []byte, name string) (*transport, error) {
-	return newTransport(&memberlist.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)}, key, name)
+	return newTransport("127.0.0.1", 0, key, name)
 }
 
 func (t *transport) Forward() { t.forward() }

@@ -2,7 +2,6 @@ package presence
 
 import (
 	"net/netip"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -12,17 +11,20 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// validBoot matches the boot in the name of a node in Serf, "<node ID>.<boot>". The node ID alone
+// validBoot reports whether boot can be that in the name of a node in Serf, "<node ID>.<boot>". The node ID alone
 // would cause trouble. If a node restarts with a new address, the others take it for an impostor,
 // and Serf shuts it down. If it restarts quickly with the same address, nobody notices that it had
 // stopped.
-var validBoot = regexp.MustCompile(`^[a-z0-9]{1,32}$`)
+func validBoot(boot string) bool {
+	other := func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }
+	return boot != "" && len(boot) <= 32 && !strings.ContainsFunc(boot, other)
+}
 
 func serfName(id, boot string) string { return id + "." + boot }
 
 func splitSerfName(name string) (id, boot string, ok bool) {
 	id, boot, ok = strings.Cut(name, ".")
-	return id, boot, ok && wire.ValidID(id) && validBoot.MatchString(boot)
+	return id, boot, ok && wire.ValidID(id) && validBoot(boot)
 }
 
 // parseMember converts a member of Serf. ok is false if it is not a node of orch.

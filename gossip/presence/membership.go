@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -40,6 +39,12 @@ const forgetAfter = 30 * time.Minute
 
 // refreshInterval is how often the members are read from Serf even if there was no event.
 const refreshInterval = 10 * time.Second
+
+// After it has read the members, a node pauses for refreshShare times as long as that took, but maxRefreshPause at most.
+const (
+	refreshShare    = 100
+	maxRefreshPause = 250 * time.Millisecond
+)
 
 // Limits of the requests between members, which are small and have streams of their own.
 const (
@@ -217,7 +222,7 @@ func checkConfig(cfg Config) error {
 	switch {
 	case !wire.ValidID(cfg.ID):
 		return fmt.Errorf("node ID %q: want 1 to 80 letters and digits", cfg.ID)
-	case !validBoot.MatchString(cfg.Boot):
+	case !validBoot(cfg.Boot):
 		return fmt.Errorf("boot %q: want 1 to 32 lower-case letters and digits", cfg.Boot)
 	case cfg.Started.IsZero():
 		return errors.New("the time of the start is missing")
@@ -252,7 +257,7 @@ func (m *Membership) Open(ctx context.Context) error {
 	}
 	m.book = book
 	logger := serfLogger(m.log, m.NameOf)
-	transport, err := m.listen(ctx, logger)
+	transport, err := m.listen(ctx)
 	if err != nil {
 		return err
 	}
@@ -280,12 +285,11 @@ func (m *Membership) Open(ctx context.Context) error {
 }
 
 // listen returns cfg.Transport, or binds the gossip port if there is none.
-func (m *Membership) listen(ctx context.Context, logger *log.Logger) (memberlist.Transport, error) {
+func (m *Membership) listen(ctx context.Context) (memberlist.Transport, error) {
 	if m.cfg.Transport != nil {
 		return m.cfg.Transport, nil
 	}
-	conf := &memberlist.NetTransportConfig{BindAddrs: []string{m.cfg.Bind}, BindPort: m.cfg.Port, Logger: logger}
-	t, err := newTransport(conf, m.cfg.Key, serfName(m.cfg.ID, m.cfg.Boot))
+	t, err := newTransport(m.cfg.Bind, m.cfg.Port, m.cfg.Key, serfName(m.cfg.ID, m.cfg.Boot))
 	if err != nil {
 		return nil, m.bindError(ctx, err)
 	}
@@ -294,7 +298,7 @@ func (m *Membership) listen(ctx context.Context, logger *log.Logger) (memberlist
 		m.openRoutes(t)
 	}
 	m.tasks.Go(t.forward)
-	m.cfg.Port = t.GetAutoBindPort()
+	m.cfg.Port = t.port()
 	return t, nil
 }
 

@@ -14,20 +14,16 @@ import (
 	"github.com/exitae337/orchestergo/gossip/routes"
 )
 
-// maxBindTries is how many ports are tried if any will do. One that is free for TCP may be taken for UDP.
-const maxBindTries = 10
-
 // transport is memberlist's transport on real sockets. It shields memberlist from senders without the key (see streamGate), gives the router
 // what is for members that cannot be dialled, and sends and answers orch's own probes.
 type transport struct {
-	*memberlist.NetTransport
+	sockets
 	key        []byte
 	name       string                  // Serf name of this boot
 	packets    chan *memberlist.Packet // for memberlist
 	gate       *streamGate
 	lastPacket atomic.Int64 // when the last packet arrived, in Unix ns
 	closing    chan struct{}
-	closed     chan struct{}
 	once       sync.Once
 
 	// These may be nil. They are set before forward runs.
@@ -41,22 +37,18 @@ type transport struct {
 	probes map[udpNonce]pendingProbe
 }
 
-// newTransport binds the port of conf, or any free one if it is 0. The caller must run forward
-// until Shutdown.
-func newTransport(conf *memberlist.NetTransportConfig, key []byte, name string) (*transport, error) {
+// newTransport binds a port as bindSockets does. The caller must run forward until Shutdown.
+func newTransport(ip string, port int, key []byte, name string) (*transport, error) {
 	gate, err := newStreamGate(key)
 	if err != nil {
 		return nil, err
 	}
-	inner, err := memberlist.NewNetTransport(conf)
-	for n := 1; err != nil && conf.BindPort == 0 && n < maxBindTries; n++ {
-		inner, err = memberlist.NewNetTransport(conf)
-	}
+	bound, err := bindSockets(ip, port)
 	if err != nil {
 		return nil, err
 	}
-	return &transport{NetTransport: inner, key: key, name: name, packets: make(chan *memberlist.Packet), gate: gate,
-		closing: make(chan struct{}), closed: make(chan struct{}), probes: map[udpNonce]pendingProbe{},
+	return &transport{sockets: bound, key: key, name: name, packets: make(chan *memberlist.Packet), gate: gate,
+		closing: make(chan struct{}), probes: map[udpNonce]pendingProbe{},
 		proxying: make(chan struct{}, maxProxied)}, nil
 }
 
@@ -75,7 +67,7 @@ func (t *transport) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 	case blocks(t.filter, to.Addr):
 		err = errPrivate
 	default:
-		c, err = t.NetTransport.DialAddressTimeout(to, timeout)
+		c, err = t.DialTimeout(to.Addr, timeout)
 	}
 	if err != nil {
 		return nil, err
@@ -89,7 +81,7 @@ func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 	if id, boot, _ := strings.Cut(to.Name, "."); t.router.Send(id, boot, b) || blocks(t.filter, to.Addr) {
 		return time.Now(), nil
 	}
-	return t.NetTransport.WriteToAddress(b, to)
+	return t.WriteTo(b, to.Addr)
 }
 
 // deliver passes memberlist a packet that has come over a connection.
@@ -110,8 +102,7 @@ func (t *transport) pass(p *memberlist.Packet) {
 func (t *transport) Shutdown() (err error) {
 	t.once.Do(func() {
 		close(t.closing)
-		err = t.NetTransport.Shutdown() // waits for its readers, which still need forward
-		close(t.closed)
+		err = t.close()
 	})
 	return err
 }
@@ -119,18 +110,11 @@ func (t *transport) Shutdown() (err error) {
 // forward passes incoming packets and streams on to memberlist.
 func (t *transport) forward() {
 	defer t.gate.close()
-	for {
-		select {
-		case c := <-t.NetTransport.StreamCh():
-			t.gate.accept(c)
-		case p := <-t.NetTransport.PacketCh():
-			if t.handleOwn(p) {
-				t.lastPacket.Store(p.Timestamp.UnixNano())
-			} else {
-				t.pass(p)
-			}
-		case <-t.closed:
-			return
+	t.serve(t.gate.accept, func(p *memberlist.Packet) {
+		if t.handleOwn(p) {
+			t.lastPacket.Store(p.Timestamp.UnixNano())
+		} else {
+			t.pass(p)
 		}
-	}
+	})
 }

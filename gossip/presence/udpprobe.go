@@ -22,12 +22,13 @@ import (
 const (
 	// udpMagic begins orch's own datagrams on the gossip port. Those of memberlist begin with the
 	// byte 244, of its label.
-	udpMagic         = "orch-udp"
-	udpProbe         = 'q'
-	udpProxy         = 'p' // a probe of a boot behind NAT, sent to a node that has a connection with it
-	udpAnswer        = 'a'
-	udpProbeInterval = 150 * time.Millisecond // between retransmissions of a probe
-	maxProxied       = 8                      // probes that a node passes on at once
+	udpMagic            = "orch-udp"
+	udpProbe            = 'q'
+	udpProxy            = 'p' // a probe of a boot behind NAT, sent to a node that has a connection with it
+	udpAnswer           = 'a'
+	udpProbeInterval    = 150 * time.Millisecond // between retransmissions of a probe
+	maxUDPProbeInterval = 500 * time.Millisecond
+	maxProxied          = 8 // probes that a node passes on at once
 )
 
 type udpNonce [16]byte
@@ -125,9 +126,7 @@ func (t *transport) ask(ctx context.Context, kind byte, to netip.AddrPort, name 
 		delete(t.probes, nonce)
 		t.mu.Unlock()
 	}()
-	again := time.NewTicker(udpProbeInterval)
-	defer again.Stop()
-	for {
+	for wait := udpProbeInterval; ; wait = min(wait*3/2, maxUDPProbeInterval) { // a node that is too busy to answer must not get more to do
 		// After an error, the next retransmission may still get through.
 		_, _ = t.WriteTo(t.datagram(kind, nonce, name), to.String())
 		select {
@@ -135,7 +134,7 @@ func (t *transport) ask(ctx context.Context, kind byte, to netip.AddrPort, name 
 			return true
 		case <-ctx.Done():
 			return false
-		case <-again.C:
+		case <-time.After(wait):
 		}
 	}
 }

@@ -147,6 +147,7 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 	told := -1
 	var warned time.Time
 	for {
+		began := time.Now()
 		m.refresh()
 		if addr := m.cloneOfSelf(); addr.IsValid() && time.Since(warned) >= time.Minute {
 			warned = time.Now()
@@ -160,6 +161,10 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 		if version != told {
 			told = version
 			m.notify()
+		}
+		select { // while many nodes join or fail, one reading serves for many of them
+		case <-ctx.Done():
+		case <-time.After(min(refreshShare*time.Since(began), maxRefreshPause)):
 		}
 		if !m.awaitChange(ctx, slow.C) {
 			return

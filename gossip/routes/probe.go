@@ -2,6 +2,7 @@ package routes
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -17,6 +18,9 @@ const (
 	firstProbeTimeout = time.Second
 	probeTimeout      = 3 * time.Second
 	maxProbeWait      = 45 * time.Second // between two probes of an undialable member
+
+	// maxExcused is how many failed probes in a row an overloaded node puts down to its own delay.
+	maxExcused = 3
 
 	// rejoinAfter is how long gossip has to bring the news that a connected member is alive.
 	rejoinAfter = 500 * time.Millisecond
@@ -52,6 +56,10 @@ func (r *Router) probeUntilDialable(ctx context.Context, id peer.ID, m members.M
 	timeout := firstProbeTimeout
 	for wait := time.Second; ; wait = min(3*wait, maxProbeWait) {
 		ok := r.probe(ctx, id, m, timeout)
+		// Taking members for undialable would add heartbeats with each of them to the load.
+		for excused := 0; !ok && excused < maxExcused && timeout == firstProbeTimeout && r.mayBeOwnDelay(ctx, id, m); excused++ {
+			ok = r.probe(ctx, id, m, probeTimeout)
+		}
 		if !r.noteProbe(ctx, id, ok) || ok || !sleep(ctx, wait) {
 			return
 		}
@@ -72,6 +80,13 @@ func (r *Router) probe(ctx context.Context, id peer.ID, m members.Member, timeou
 	}
 	<-ctx.Done()
 	return false
+}
+
+// mayBeOwnDelay reports whether a probe of a member may have failed only because this node is overloaded. That is not so if ctx has ended,
+// nor without a connection to or from the member's own address: then there is NAT or a relay between the two.
+func (r *Router) mayBeOwnDelay(ctx context.Context, id peer.ID, m members.Member) bool {
+	direct := func(c network.Conn) bool { return p2p.RelayOf(c) == "" && p2p.AddrOf(c.RemoteMultiaddr()) == m.Addr }
+	return ctx.Err() == nil && r.cfg.Overloaded() && slices.ContainsFunc(r.cfg.Host.Network().ConnsToPeer(id), direct)
 }
 
 // hasDialled reports whether this node has a connection that it has opened to the address of a member.

@@ -31,6 +31,8 @@ type Config struct {
 	ProbeUDP func(context.Context, members.Member) bool // reports whether that boot answers at its gossip address before the context ends
 	ProbeTCP func(context.Context, members.Member) bool // reports whether a connection to its peer port succeeds
 
+	Overloaded func() bool // reports whether this node is so busy that it may have missed the answer to a probe
+
 	OnPacket func([]byte)         // takes over a packet of Serf that has arrived on a gossip stream
 	OnStream func(net.Conn)       // takes over a stream that another node's Serf has opened
 	OnDelay  func(time.Duration)  // is told each round-trip time of a gossip stream

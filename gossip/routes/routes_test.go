@@ -27,11 +27,12 @@ import (
 type node struct {
 	p2ptest.RelayHost
 	*routes.Router
-	member   members.Member
-	dialable atomic.Bool // it answers the probes of others
-	packets  chan string
-	streams  chan net.Conn
-	rejoined chan string
+	member     members.Member
+	dialable   atomic.Bool // it answers the probes of others
+	overloaded atomic.Bool
+	packets    chan string
+	streams    chan net.Conn
+	rejoined   chan string
 }
 
 // newNodes returns nodes that know each other, and are not connected. The first is dialable.
@@ -55,7 +56,8 @@ func newNodes(t *testing.T, n int) []*node {
 		n.Router = routes.Open(routes.Config{
 			Host: n.Host, Boot: n.member.Boot, Addr: n.member.Addr, Relay: n.Relay, ProbeUDP: probe, ProbeTCP: probe, Log: testkit.Quiet(),
 			OnPacket: func(b []byte) { n.packets <- string(b) }, OnStream: func(c net.Conn) { n.streams <- c },
-			OnDelay: func(time.Duration) {}, OnChange: func() {}, Rejoin: func(m members.Member) { n.rejoined <- m.ID },
+			Overloaded: n.overloaded.Load,
+			OnDelay:    func(time.Duration) {}, OnChange: func() {}, Rejoin: func(m members.Member) { n.rejoined <- m.ID },
 		})
 		t.Cleanup(n.Close)
 		n.know(all...)

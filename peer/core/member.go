@@ -216,18 +216,24 @@ func (c *Core) DurableDisks(now time.Time) int {
 // those that no node has compared tables with for Config.Forget. Heard has the time of each member's last comparison in Unix ms,
 // as [gossip.Meta] does, so it does not matter how often this node restarts.
 func (c *Core) TombstoneWitnesses(heard map[string]int64, now time.Time) []gossip.Member {
-	var nodes map[api.NodeID]*world.Node
-	if now.Sub(c.cfg.Started) > c.cfg.Forget/returnShare { // before that, this node has missed nobody for so long
-		nodes = c.nodes(now)
+	var nodes map[api.NodeID]*world.Node // made when needed: each sync asks, and mostly no member has been away
+	longAbsent := func(id api.NodeID) bool {
+		if id == c.cfg.ID || now.Sub(c.cfg.Started) <= c.cfg.Forget/returnShare { // this node has missed nobody for so long
+			return false
+		}
+		if nodes == nil {
+			nodes = c.nodes(now)
+		}
+		n := nodes[id]
+		return n != nil && !n.Alive && now.Sub(n.AbsentSince) > c.cfg.Forget/returnShare
 	}
-	var out []gossip.Member
+	out := make([]gossip.Member, 0, len(c.index.Members))
 	for id, m := range c.index.Members {
 		if m.Removed {
 			continue
 		}
 		p := gossip.Member{ID: string(id), Joined: int64(m.Stamp.Major)}
-		if n := nodes[id]; n != nil && id != c.cfg.ID && !n.Alive && now.Sub(n.AbsentSince) > c.cfg.Forget/returnShare &&
-			now.UnixMilli()-max(heard[p.ID], p.Joined) > c.cfg.Forget.Milliseconds() {
+		if now.UnixMilli()-max(heard[p.ID], p.Joined) > c.cfg.Forget.Milliseconds() && longAbsent(id) {
 			continue
 		}
 		out = append(out, p)

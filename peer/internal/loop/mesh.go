@@ -33,12 +33,18 @@ import (
 )
 
 const (
-	networkWait  = 30 * time.Second       // how long a start waits for the network of the tasks
-	serviceWait  = 50 * time.Millisecond  // between two updates of the services in the mesh
-	serviceShare = 20                     // the pause grows by this many times the update's duration
-	serviceEvery = 250 * time.Millisecond // between two updates on average, while changes keep coming
-	serviceBurst = 20                     // so many updates after a quiet time do not wait for that
-	refusalAlarm = time.Minute            // for how long a refused connection is an alarm
+	networkWait  = 30 * time.Second      // how long a start waits for the network of the tasks
+	serviceWait  = 50 * time.Millisecond // between two updates of the services in the mesh
+	serviceShare = 20                    // the pause grows by this many times the update's duration
+	refusalAlarm = time.Minute           // for how long a refused connection is an alarm
+)
+
+// While changes keep coming, the services are updated once in servicesPerNode times the number of nodes, within the two bounds. After a
+// quiet time, servicesBurst updates do not wait for that. Meanwhile the proxy retries if the tasks that it knows are gone.
+const (
+	servicesPerNode                    = 10 * time.Millisecond
+	minServicesEvery, maxServicesEvery = 200 * time.Millisecond, time.Second
+	servicesBurst                      = 10
 )
 
 // openMesh opens the DNS server and the proxy through which the tasks of this node reach services.
@@ -74,7 +80,7 @@ func (l *Loop) runMesh(ctx context.Context) error {
 
 // followServices tells the mesh which services there are, and which projects have tasks here, after each change until ctx ends.
 func (l *Loop) followServices(ctx context.Context) {
-	for updates := rate.NewLimiter(rate.Every(serviceEvery), serviceBurst); updates.Wait(ctx) == nil; {
+	for updates := rate.NewLimiter(rate.Every(minServicesEvery), servicesBurst); updates.Wait(ctx) == nil; {
 		seen, began := l.state.Revisions.Of(""), time.Now()
 		var w *world.World
 		projects := map[string]bool{}
@@ -87,6 +93,7 @@ func (l *Loop) followServices(ctx context.Context) {
 			}
 			l.setMeshTasks(c)
 		})
+		updates.SetLimit(rate.Every(min(max(time.Duration(len(w.Nodes))*servicesPerNode, minServicesEvery), maxServicesEvery)))
 		services := status.Services(w)
 		l.Mesh.SetDomainPorts(l.setDomains(w, services))
 		l.Mesh.Set(services, slices.Collect(maps.Keys(projects)))
