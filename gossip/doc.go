@@ -31,8 +31,8 @@
 //
 // # Pushes and syncs
 //
-// A node pushes each change at once to all live peers, or in a cluster of more than 64 nodes to a few random ones,
-// which pass it on. News of a task that starts may first wait up to 200 ms for the next news. A write that has to
+// A node pushes each change at once to all live peers. If there are more than 16, it pushes to those that wait for the change, and
+// to its neighbors in a spanning tree, which pass it on in batches (package gossip/tree). News of a task that starts may first wait up to 200 ms for the next news. A write that has to
 // be safe asks two peers to put it on their disks at once, and more if these are slow. A push can get lost, so
 // each node also syncs with a random peer every two seconds on average (anti-entropy). A sync compares the two
 // tables by hashes of 256 parts, and exchanges only what differs. [Session] describes the messages. Changes do not

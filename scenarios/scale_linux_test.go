@@ -29,7 +29,8 @@ const (
 // Work that nodes put off must not be missed. So the figures net-cpu-s and net-MB count for scaleWindow longer, less what the idle
 // cluster takes in that time. So does bystander-ms/job, the processor time of a cordoned node, which is asked for no bid.
 //
-// It fails if a task starts twice, or a node is taken for dead.
+// At last, ten of the hundred hosts die, see measureDeaths (repair-s). The benchmark fails if a task starts twice, or a living node is taken
+// for dead.
 func BenchmarkScale(b *testing.B) {
 	var ten cost
 	for _, nodes := range []int{10, 50, 100} {
@@ -62,49 +63,56 @@ func measureJobs(b *testing.B, nodes int) cost {
 	idle := before.less(quiet, 1)
 
 	b.Log("the jobs begin")
-	runJobs(ctx, b, workers[0], scaleJobs, 3)
+	runJobs(ctx, b, workers[0], "job", scaleJobs, 3)
 	spent := costSoFar(b, l, bystanders).less(before, 1)
 	must(b, lab.Pause(ctx, scaleWindow))
 	net := costSoFar(b, l, bystanders).less(before, 1)
 	net = net.less(idle, net.seconds/idle.seconds)
 
-	b.ReportMetric(spent.seconds, "run-s")
-	b.ReportMetric(spent.cpu, "cpu-s")
-	b.ReportMetric(spent.sent/1e6, "MB")
-	b.ReportMetric(net.cpu, "net-cpu-s")
-	b.ReportMetric(net.sent/1e6, "net-MB")
-	b.ReportMetric(1000*net.bystander/scaleJobs, "bystander-ms/job")
-	b.ReportMetric(100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu")
-	b.ReportMetric(float64(usage(b, pidsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB")
+	report(b, spent.seconds, "run-s")
+	report(b, spent.cpu, "cpu-s")
+	report(b, spent.sent/1e6, "MB")
+	report(b, net.cpu, "net-cpu-s")
+	report(b, net.sent/1e6, "net-MB")
+	report(b, 1000*net.bystander/scaleJobs, "bystander-ms/job")
+	report(b, 100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu")
+	report(b, float64(usage(b, pidsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB")
 	must(b, checkStartedOnce(ctx, l, began, 3*scaleJobs, nil))
+	if nodes == 100 {
+		measureDeaths(ctx, b, l)
+	}
 	must(b, l.Close())
 	return spent
 }
 
-// BenchmarkTenDie kills ten of a hundred hosts with a thousand tasks, and reports the time until all tasks run again (repair-s). It fails
-// if another task starts again, or another node is taken for dead.
-func BenchmarkTenDie(b *testing.B) {
-	const jobs, replicas = 100, 10
-	for b.Loop() {
-		ctx, l := startLarge(b, 100)
-		witness, victims := l.Nodes()[0], l.Nodes()[90:]
-		runJobs(ctx, b, witness, jobs, replicas)
-		must(b, lab.Pause(ctx, scaleWindow))
-		var began time.Time
-		since := time.Now()
-		must(b, l.KillHosts(ctx, func() { began = time.Now() }, victims...))
-		must(b, lab.Eventually(ctx, "all tasks run again", func() error {
-			tasks, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
-			tasks = slices.DeleteFunc(tasks, func(t api.Task) bool { return slices.Contains(victims, l.NodeByID(t.Node)) })
-			if err == nil && len(tasks) != jobs*replicas {
-				err = fmt.Errorf("%d do", len(tasks))
-			}
-			return err
-		}))
-		b.ReportMetric(time.Since(began).Seconds(), "repair-s")
-		must(b, checkStartedOnce(ctx, l, since, jobs*replicas, victims))
-		must(b, l.Close())
-	}
+// measureDeaths brings a cluster of BenchmarkScale to a thousand tasks, kills ten hosts at once, and reports the time until all tasks run
+// again.
+func measureDeaths(ctx context.Context, b *testing.B, l *lab.Lab) {
+	const tasks, replicas = 1000, 10
+	witness, victims := l.Nodes()[0], l.Nodes()[1:11]
+	runJobs(ctx, b, witness, "more", (tasks-3*scaleJobs)/replicas, replicas)
+	must(b, lab.Pause(ctx, scaleWindow))
+	b.Log("the hosts die")
+	var began time.Time
+	since := time.Now()
+	must(b, l.KillHosts(ctx, func() { began = time.Now() }, victims...))
+	must(b, lab.Eventually(ctx, "all tasks run again", func() error {
+		running, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+		running = slices.DeleteFunc(running, func(t api.Task) bool { return slices.Contains(victims, l.NodeByID(t.Node)) })
+		if err == nil && len(running) != tasks {
+			err = fmt.Errorf("%d do", len(running))
+		}
+		return err
+	}))
+	report(b, time.Since(began).Seconds(), "repair-s")
+	must(b, checkStartedOnce(ctx, l, since, tasks, victims))
+}
+
+// report is b.ReportMetric, and also logs the figure: a run takes minutes, and if a later check fails, no metric is shown.
+func report(b *testing.B, figure float64, unit string) {
+	b.Helper()
+	b.ReportMetric(figure, unit)
+	b.Logf("%.3g %s", figure, unit)
 }
 
 // startLarge starts a cluster with the timing of real ones, one node at a time: they share the cores of one machine. The APIs are on Unix
@@ -121,14 +129,14 @@ func startLarge(b *testing.B, nodes int) (context.Context, *lab.Lab) {
 }
 
 // runJobs submits jobs to a node one after the other, and returns when it says that all run.
-func runJobs(ctx context.Context, t testing.TB, n *lab.Node, jobs, replicas int) {
+func runJobs(ctx context.Context, t testing.TB, n *lab.Node, prefix string, jobs, replicas int) {
 	t.Helper()
 	for i := range jobs {
-		submit(ctx, t, n, sleeper(fmt.Sprint("job-", i), replicas))
+		submit(ctx, t, n, sleeper(fmt.Sprint(prefix, i), replicas))
 	}
 	for i := range jobs {
-		if _, reached, err := n.Service().WaitJob(ctx, fmt.Sprint("job-", i), api.GoalRunning); err != nil || !reached {
-			t.Fatalf("wait until job-%d runs: reached %t, %v", i, reached, err)
+		if _, reached, err := n.Service().WaitJob(ctx, fmt.Sprint(prefix, i), api.GoalRunning); err != nil || !reached {
+			t.Fatalf("wait until %s%d runs: reached %t, %v", prefix, i, reached, err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package presence
 import (
 	"context"
 	"crypto/aes"
+	"io"
 	"net"
 	"net/netip"
 	"time"

@@ -62,6 +62,37 @@ func TestMembersJoinSpreadTagsAndFail(t *testing.T) {
 	}
 }
 
+func TestNewTagsUpdateOneMember(t *testing.T) {
+	t.Parallel()
+	type change struct{ before, after string }
+	changes := make(chan change, 16)
+	cfg := memberConfig("watcher")
+	cfg.OnTags = func(before, after map[string]string) { changes <- change{before["free"], after["free"]} }
+	watcher := startMember(t, cfg)
+	cfg = memberConfig("busy")
+	cfg.Tags = map[string]string{"free": "2"}
+	busy := startMember(t, cfg)
+	busy.join(t, watcher)
+	within(t, 10*time.Second, "the watcher sees both", func() bool { return watcher.alive() == 2 })
+	old := watcher.Newest()
+
+	// A change that comes together with another event is read with all members, and does not reach OnTags.
+	free := 2
+	within(t, 30*time.Second, "OnTags is called", func() bool {
+		if watcher.Newest()["busy"].Tags["free"] == fmt.Sprint(free) {
+			free++
+			testkit.Must(t, busy.SetTags(map[string]string{"free": fmt.Sprint(free)}))
+		}
+		return len(changes) > 0
+	})
+	if got := <-changes; got.before >= got.after || watcher.Newest()["busy"].Tags["free"] < got.after {
+		t.Errorf("OnTags got %+v, and the member has %v; want the tags before and after", got, watcher.Newest()["busy"].Tags)
+	}
+	if got := old["busy"].Tags["free"]; got != "2" {
+		t.Errorf("an earlier result of Newest has changed to %s, want 2", got)
+	}
+}
+
 func TestTagsThatDoNotFit(t *testing.T) {
 	t.Parallel()
 	n := startMember(t, memberConfig("big"))

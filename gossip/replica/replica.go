@@ -376,7 +376,8 @@ func (r *Replica) expire() {
 
 // members returns cfg.Members without this node.
 func (r *Replica) members() []gossip.Member {
-	return slices.DeleteFunc(slices.Clone(r.cfg.Members()), func(p gossip.Member) bool { return p.ID == r.self.String() })
+	self := r.self.String()
+	return slices.DeleteFunc(slices.Clone(r.cfg.Members()), func(p gossip.Member) bool { return p.ID == self })
 }
 
 // saveMeta stores Meta if the stored version is older than maxAge or has another floor. Meta

@@ -30,6 +30,7 @@ type node struct {
 	member     members.Member
 	dialable   atomic.Bool // it answers the probes of others
 	overloaded atomic.Bool
+	probed     atomic.Int32 // how often others have probed it
 	packets    chan string
 	streams    chan net.Conn
 	rejoined   chan string
@@ -51,7 +52,10 @@ func newNodes(t *testing.T, n int) []*node {
 		byID[all[i].member.ID] = all[i]
 	}
 	all[0].dialable.Store(true)
-	probe := func(_ context.Context, m members.Member) bool { return byID[m.ID].dialable.Load() }
+	probe := func(_ context.Context, m members.Member) bool {
+		byID[m.ID].probed.Add(1)
+		return byID[m.ID].dialable.Load()
+	}
 	for _, n := range all {
 		n.Router = routes.Open(routes.Config{
 			Host: n.Host, Boot: n.member.Boot, Addr: n.member.Addr, Relay: n.Relay, ProbeUDP: probe, ProbeTCP: probe, Log: testkit.Quiet(),
@@ -222,4 +226,19 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 	if got := server.HeardUntil(home.member.ID, "b1"); got.IsZero() {
 		t.Error("the member is not heard any more, want that it has time to connect again")
 	}
+}
+
+// Heartbeats with each member would add to the load of a node that misses answers because it is overloaded.
+func TestOverloadedNodeProbesAgain(t *testing.T) {
+	t.Parallel()
+	all := newNodes(t, 2)
+	busy, other := all[0], all[1]
+	busy.overloaded.Store(true)
+	p2ptest.Connect(t, other.Host, busy.Host)
+	testkit.Await(t, "the second probe begins", func() bool { return other.probed.Load() >= 2 })
+	if got := busy.RouteTo(other.member.ID); got.Undialable {
+		t.Errorf("after one failed probe the route is %+v, want it direct", got)
+	}
+	busy.overloaded.Store(false)
+	testkit.Await(t, "the member counts as undialable", func() bool { return busy.carries(other) })
 }

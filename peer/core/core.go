@@ -114,6 +114,7 @@ type Core struct {
 
 	// The other nodes, and auctions.
 	contacts     map[api.NodeID]*world.Contact
+	tagCache     tagCache
 	lastNodes    map[api.NodeID]*world.Node       // the nodes as they were at the last tick
 	empty        emptyNodes                       // which of them have no tasks
 	rankCache    world.RankCache                  // a cache of the order in which nodes coordinate each job
@@ -145,7 +146,7 @@ func New(cfg Config) *Core {
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
-		notReady: reason.New(reason.Starting), pinsCheckedAt: cfg.Started,
+		notReady: reason.New(reason.Starting), pinsCheckedAt: cfg.Started, tagCache: tagCache{},
 		contacts: map[api.NodeID]*world.Contact{}, memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[string]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
@@ -56,10 +55,16 @@ func (c *Core) rememberContacts(nodes map[api.NodeID]*world.Node) {
 func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 	newest := c.cfg.Cluster.Newest()
 	out := make(map[api.NodeID]*world.Node, len(newest))
+	views := make([]world.Node, 0, len(newest)) // in one allocation
 	for id, m := range newest {
-		n := c.gossiped(api.NodeID(id), m, now)
+		views = append(views, *c.tagCache.node(api.NodeID(id), m.Tags))
+		n := &views[len(views)-1]
+		c.completeGossiped(n, &m, now)
 		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way
 		out[n.ID] = n
+	}
+	if len(c.tagCache) > 2*len(newest) {
+		clear(c.tagCache) // most of these nodes are gone
 	}
 	for id, r := range c.index.Members {
 		n := out[id]
@@ -104,13 +109,11 @@ func (c *Core) unseen() world.Node {
 	return world.Node{AbsentSince: c.cfg.Started, UnknownUntil: c.cfg.Started.Add(bootGrace)}
 }
 
-// gossiped returns the view of the node id, made from m, what gossip says of its latest boot.
-func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.Node {
-	n := &world.Node{
-		ID: id, Boot: m.Boot, Alive: m.Status == members.Alive, Left: m.Status == members.Left, Since: m.Since, AbsentSince: m.Since,
-		Address: netip.AddrPortFrom(m.Addr, uint16(m.GossipPort)),
-	}
-	n.ReadTags(m.Tags)
+// completeGossiped fills in the view of a node that has only its ID and its tags. m is what gossip says of its latest boot.
+func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time) {
+	id := n.ID
+	n.Boot, n.Address, n.Since, n.AbsentSince = m.Boot, m.GossipAddr(), m.Since, m.Since
+	n.Alive, n.Left = m.Status == members.Alive, m.Status == members.Left
 	if known := c.contacts[id]; known != nil {
 		n.Contact = *known
 	}
@@ -120,7 +123,7 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)
-		return n
+		return
 	}
 	n.Reserve(c.index.Reserved[id])
 	route := c.cfg.Cluster.RouteTo(string(id))
@@ -137,7 +140,6 @@ func (c *Core) gossiped(id api.NodeID, m members.Member, now time.Time) *world.N
 	} else {
 		c.completeAbsent(n, now)
 	}
-	return n
 }
 
 // completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,4 +89,24 @@ func (c *Core) refuseIfFull() *api.Refusal {
 type diskState struct {
 	world.Disk
 	shortage world.Shortage
+}
+
+// A tagCache has the parsed tags of each node. Each view of the nodes needs them, and they seldom change.
+type tagCache map[api.NodeID]*parsedTags
+
+type parsedTags struct {
+	tags map[string]string
+	node world.Node
+}
+
+// node returns a node that has only an ID and what the tags say. The caller must not change it, nor ever the tags: gossip replaces the map
+// when they change, and the cache knows them by its address.
+func (cache tagCache) node(id api.NodeID, tags map[string]string) *world.Node {
+	p := cache[id]
+	if p == nil || reflect.ValueOf(p.tags).Pointer() != reflect.ValueOf(tags).Pointer() {
+		p = &parsedTags{tags: tags, node: world.Node{ID: id}}
+		p.node.ReadTags(tags)
+		cache[id] = p
+	}
+	return &p.node
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/docker/docker/client"
@@ -368,6 +369,9 @@ func (l *Lab) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	var errs []error
+	for _, n := range l.Nodes() { // all at once, or the others would begin to repair the first deaths
+		errs = append(errs, n.signalIfRunning(syscall.SIGKILL))
+	}
 	for _, n := range l.Nodes() {
 		errs = append(errs, n.end(ctx))
 	}
