@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/tree"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -34,6 +34,7 @@ type agent struct {
 	detector    *members.Detector
 	doubts      members.OverloadMonitor
 	seq         bidding.Sequence
+	pacer       tree.Pacer
 	auctions    map[string]*auction
 	links       map[api.NodeID]*link
 	members     map[api.NodeID]*members.Member // what this agent knows from gossip, also about itself
@@ -60,7 +61,7 @@ type link struct {
 	broken      time.Duration // since when nothing arrives on the connection; 0 while it works
 	syncing     int           // the number of the running sync; 0 for none
 	route       members.Route // of the connection, or of the last one
-	out         []gossip.Record
+	out         outbox
 }
 
 // epoch is the time at which every run begins.
@@ -248,7 +249,7 @@ func (a *agent) tick() {
 			a.execute(a.core.Flow(action))
 		}
 	}
-	if tags := a.core.Tags(); !maps.Equal(tags, a.tags) {
+	if tags := a.core.TagsToGossip(a.now()); tags != nil {
 		a.tags, a.tagsVersion = tags, a.tagsVersion+1
 	}
 	if a.departs = a.core.HasLeft(); a.departs {
@@ -282,6 +283,7 @@ func (a *agent) put(done func(), recs ...gossip.Record) bool {
 		}
 	}
 	a.host.counts(&a.sim.writes, len(m.Changed))
+	a.sim.expectEverywhere(m.Changed)
 	a.propagate(m, "")
 	if done != nil {
 		a.durable(done)
@@ -289,15 +291,21 @@ func (a *agent) put(done func(), recs ...gossip.Record) bool {
 	return len(m.Changed) == len(recs)
 }
 
-// propagate passes on what a merge has changed: to the core, the disk, and all other nodes except from.
+// propagate passes on what a merge has changed: to the core, the disk, and the other nodes. from is the node that has sent the records,
+// or "" for this node's own.
 func (a *agent) propagate(m gossip.Merged, from api.NodeID) {
+	a.absorb(m)
+	a.spread(m.Changed, from)
+}
+
+// absorb passes what a merge has changed to the core and the disk.
+func (a *agent) absorb(m gossip.Merged) {
 	if len(m.Changed) == 0 && len(m.Dropped) == 0 {
 		return
 	}
 	a.core.Apply(a.now(), m.Changed, m.Dropped)
 	a.sim.heard(a, m.Changed)
 	a.commit(m.Changed, m.Dropped)
-	a.spread(m.Changed, from)
 	a.tickSoon()
 }
 

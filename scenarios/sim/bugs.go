@@ -62,6 +62,7 @@ type Bug struct {
 	ForgetDiverged      bool // what an old primary wrote after its last snapshot is not kept
 	NoLeases            bool // containers go on running when their leases run out
 	StepInAnyway        bool // nodes step in for a coordinator that says it coordinates the job
+	NoForwarding        bool // nodes do not pass pushed records on along the tree
 }
 
 // plant returns a bug that plants the same faults in every core.

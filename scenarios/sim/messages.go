@@ -96,37 +96,6 @@ func (a *agent) askFor(patience time.Duration, to api.NodeID, serve func(dst *ag
 	})
 }
 
-// spread pushes records to all live nodes except the one that they came from.
-func (a *agent) spread(recs []gossip.Record, but api.NodeID) {
-	if len(recs) == 0 {
-		return
-	}
-	for _, id := range a.core.Alive() {
-		if api.NodeID(id) != but {
-			a.post(api.NodeID(id), recs)
-		}
-	}
-}
-
-// post collects records for a node for a moment, and then pushes them.
-func (a *agent) post(id api.NodeID, recs []gossip.Record) {
-	l := a.link(id)
-	l.out = append(l.out, recs...)
-	if len(l.out) > len(recs) {
-		return // a push will soon take them along
-	}
-	late := time.Duration(0)
-	if h := a.sim.byID[id]; h != nil {
-		late = max(0, h.lags-a.sim.now)
-	}
-	a.after(40*time.Millisecond+late, func() {
-		out := l.out
-		l.out = nil
-		l.behind = true // until an answer comes; if none does, a sync brings the records
-		a.push(id, out, func() { l.behind = false })
-	})
-}
-
 // synced reports whether this node knows that it has compared tables with another one since they
 // connected.
 func (a *agent) synced(id api.NodeID) bool {
@@ -140,8 +109,8 @@ func (a *agent) trusts(from *agent, sent bool) bool {
 }
 
 // push sends records to another node's disk, if the two have compared tables. If not, it starts a
-// sync.
-func (a *agent) push(id api.NodeID, recs []gossip.Record, done func()) {
+// sync. forward asks that node to pass them on along the tree.
+func (a *agent) push(id api.NodeID, recs []gossip.Record, forward bool, done func()) {
 	sent := a.synced(id)
 	recs = slices.DeleteFunc(recs, func(r gossip.Record) bool { _, ok := a.table.Get(r.Key); return !ok })
 	if !sent || len(recs) == 0 {
@@ -153,7 +122,7 @@ func (a *agent) push(id api.NodeID, recs []gossip.Record, done func()) {
 			dst.sync(a.id)
 			return
 		}
-		dst.propagate(dst.table.Merge(dst.now(), recs...), a.id)
+		dst.takePush(a.id, forward, recs...)
 		dst.durable(func() { answer(done) })
 	}, func(error) {})
 }

@@ -130,9 +130,9 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 	if r.Removed {
 		s.removals = append(s.removals, r)
 	}
-	for _, id := range a.core.Alive() {
-		a.replicate(api.NodeID(id), r, true, count, func() { over = true })
-	}
+	a.askDisks(enough-1, func() bool { return over }, func(id api.NodeID) {
+		a.replicate(id, r, true, count, func() { over = true })
+	})
 }
 
 // confirm calls done when the records of the keys are on as many disks as a write needs. That may
@@ -153,13 +153,13 @@ func (a *agent) confirm(keys []string, done func()) {
 		}
 	}
 	a.durable(count)
-	for _, id := range a.core.Alive() {
-		sent := a.synced(api.NodeID(id))
-		a.ask(api.NodeID(id), func(dst *agent, answer func(func())) {
+	a.askDisks(left-1, func() bool { return left <= 0 }, func(id api.NodeID) {
+		sent, forward := a.synced(id), a.inTree()
+		a.ask(id, func(dst *agent, answer func(func())) {
 			if !dst.trusts(a, sent) {
 				return
 			}
-			dst.propagate(dst.table.Merge(dst.now(), recs...), a.id)
+			dst.takePush(a.id, forward, recs...)
 			for _, r := range recs {
 				if cur, _ := dst.table.Get(r.Key); cur.Stamp != r.Stamp {
 					return // it has a greater record
@@ -167,13 +167,13 @@ func (a *agent) confirm(keys []string, done func()) {
 			}
 			dst.durable(func() { answer(count) })
 		}, func(error) {})
-	}
+	})
 }
 
 // replicate sends a record to another node, after a sync if the two have not compared tables yet. It calls durable when that node has
 // it on disk, or void if that node has a greater record. It does not send a record that has left the table by then.
 func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable func(*host), void func()) {
-	h, sent := a.sim.byID[id], a.synced(id)
+	h, sent, forward := a.sim.byID[id], a.synced(id), a.inTree()
 	if cur, ok := a.table.Get(r.Key); !ok || cur.Stamp.Compare(r.Stamp) != 0 {
 		return
 	}
@@ -188,8 +188,7 @@ func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable fu
 			dst.sync(a.id)
 			return
 		}
-		m := dst.table.Merge(dst.now(), r)
-		dst.propagate(m, a.id)
+		dst.takePush(a.id, forward, r)
 		if cur, ok := dst.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) != 0 && !a.sim.bug.AckVoid {
 			answer(func() { // its record is greater or of another incarnation
 				void()

@@ -43,6 +43,9 @@ type promises struct {
 	working  bool          // tasks have health checks, and only those that work serve their slots
 	timed    bool          // nodes compare their clocks
 	prompt   time.Duration // within which slots are served and drains end; 0 for no limit
+
+	// Between these times nothing is broken, so that each new record reaches all nodes within spreadTime.
+	intactFrom, intactUntil time.Duration
 }
 
 // These are the kinds of steps that random mixes draw from. A word that is listed twice is drawn twice as often.

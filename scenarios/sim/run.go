@@ -159,6 +159,7 @@ func (s *Sim) settle() time.Duration {
 	if why := s.unsettled(); s.violation == nil && why != "" {
 		s.violate("unquiet", "after it had settled: %s", why)
 	}
+	s.checkFigures()
 	return took
 }
 

@@ -26,6 +26,6 @@ var _ = register(Script{
 	bugs: []Bug{
 		{Name: "push-unsynced", Rule: "nodes accept records only from nodes that they have compared tables with",
 			PushUnsynced: true, Seed: 3},
-		{Name: "award-gone", Rule: "a job that has left the table is not awarded", AwardGone: true, Seed: 69},
+		{Name: "award-gone", Rule: "a job that has left the table is not awarded", AwardGone: true, Seed: 82},
 	},
 })

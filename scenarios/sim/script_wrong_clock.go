@@ -59,7 +59,7 @@ var _ = register(Script{
 		plant("own-clock", "a node begins no run while a majority finds its clock wrong",
 			core.Faults{World: overlookClock(world.ClockWrong)}),
 		plant("no-stand-in", "the next rank begins a run that the coordinator does not",
-			core.Faults{World: overlookClock(world.ClockRight)}),
+			core.Faults{World: overlookClock(world.ClockRight)}).from(4),
 		plant("future-counts", "a last run in the future does not count", core.Faults{Actions: noReset}),
 	},
 })
