@@ -3,6 +3,8 @@ package replica
 import (
 	"encoding/json"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
@@ -59,3 +61,16 @@ func (r *Replica) PutAsync(recs ...gossip.Record) error {
 	_, err := r.Post(0, recs...)
 	return err
 }
+
+// Pending reports whether a change of the replica's table is not on disk yet.
+func (r *Replica) Pending() bool { return r.store.Pending() }
+
+// AssumeSynced makes the replica behave as after a first sync with that boot of a peer.
+func (r *Replica) AssumeSynced(id peer.ID, boot string) {
+	r.peersMu.Lock()
+	defer r.peersMu.Unlock()
+	r.peer(id).synced = boot
+}
+
+// SkipFsync makes commits return before the disk has them. It must be called before Run.
+func (r *Replica) SkipFsync() { r.store.db.NoSync = true }
