@@ -142,6 +142,18 @@ func (s *Tracker) pollDue(now time.Time) (news bool, next time.Time) {
 // soon after their start. So clients wait little longer than the program took.
 func pauseAt(age time.Duration) time.Duration { return min(max(age/64, leastPause), mostPause) }
 
+// fullPauseAt returns for how long a task of that age needs no full poll while the number of its unconnected sockets stays the same.
+// That number hides only a socket that has taken the place of another one.
+func (t *task) fullPauseAt(age time.Duration) time.Duration {
+	switch {
+	case len(t.ports) > 0:
+		return min(max(age/8, leastPause), fullPause)
+	case t.loopback > 0: // as databases that listen on loopback until they have their data
+		return 0
+	}
+	return fullPause // it has no socket to replace
+}
+
 // poll updates the TCP ports on which the task listens. A full poll reads all sockets, which takes the kernel milliseconds, since it
 // goes through a table of the whole machine. The kernel's counters cost nothing. So poll skips the full poll for a while if as many
 // sockets are unconnected as listened before: those are nearly always the same ones.
@@ -149,8 +161,7 @@ func (t *task) poll(now time.Time) {
 	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
 	t.nextPoll = now.Add(pauseAt(age))
 	folder := "/proc/" + strconv.Itoa(t.pid) + "/net/"
-	setsUp := len(t.ports) == 0 && t.loopback > 0 // as databases that listen on loopback until they have their data
-	if !setsUp && now.Sub(t.lastFullPoll) < min(max(age/8, leastPause), fullPause) && countUnconnected(folder) == t.sockets {
+	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && countUnconnected(folder) == t.sockets {
 		return
 	}
 	ports := []uint16{} // nil would mean that nobody knows
