@@ -96,7 +96,7 @@ func measureDeaths(ctx context.Context, b *testing.B, l *lab.Lab) {
 	var began time.Time
 	since := time.Now()
 	must(b, l.KillHosts(ctx, func() { began = time.Now() }, victims...))
-	must(b, lab.Eventually(ctx, "all tasks run again", func() error {
+	must(b, lab.Within(ctx, 3*time.Minute, "all tasks run again", func(ctx context.Context) error {
 		running, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
 		running = slices.DeleteFunc(running, func(t api.Task) bool { return slices.Contains(victims, l.NodeByID(t.Node)) })
 		if err == nil && len(running) != tasks {

@@ -273,7 +273,7 @@ var arrows = map[string][]string{
 	"scenarios/memnet":                  {"gossip/p2p"},
 	"scenarios/packages":                {},
 	"scenarios/sim": {
-		"api", "bidding", "gossip", "gossip/members", "gossip/wire", "peer/core", "peer/core/action", "peer/core/change",
+		"api", "bidding", "gossip", "gossip/members", "gossip/tree", "gossip/wire", "peer/core", "peer/core/action", "peer/core/change",
 		"peer/core/effect", "peer/core/flow", "peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record",
 		"peer/core/status", "peer/core/volumes", "peer/core/world", "runtime", "peer/core/rebalance",
 	},

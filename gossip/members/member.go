@@ -33,6 +33,7 @@ type Member struct {
 	PeerPort   int               // TCP, for libp2p
 	Versions   wire.Versions     // protocol versions that the node speaks
 	Tags       map[string]string // published by the node with SetTags; read-only
+	Revision   uint64            // differs whenever the tags of a node do, so that readers can cache what they parse; 0 promises nothing
 	Status     Status
 	Standing   Standing
 	Since      time.Time // when this node saw the current Status first
@@ -44,7 +45,7 @@ func (m Member) GossipAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, 
 // PeerAddr returns the address at which the node accepts libp2p connections.
 func (m Member) PeerAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, uint16(m.PeerPort)) }
 
-// Equal compares everything except Since.
+// Equal compares everything except Since and Revision.
 func (m Member) Equal(o Member) bool {
 	return m.ID == o.ID && m.Boot == o.Boot && m.Started == o.Started && m.Addr == o.Addr && m.GossipPort == o.GossipPort &&
 		m.PeerPort == o.PeerPort && m.Versions == o.Versions && m.Status == o.Status && m.Standing == o.Standing && maps.Equal(m.Tags, o.Tags)

@@ -98,6 +98,7 @@ type connector struct {
 	host        host.Host
 	log         logrus.FieldLogger
 	livingPeers func() map[string]members.Member // newest boots, without this node
+	isDead      func(id string) bool             // the fast detector has found the node dead
 	wake        chan struct{}
 	router      *routes.Router // may be nil; set before run
 
@@ -112,8 +113,8 @@ type peerAddress struct {
 	addr netip.AddrPort
 }
 
-func newConnector(h host.Host, log logrus.FieldLogger, alive func() map[string]members.Member) *connector {
-	return &connector{host: h, log: log, livingPeers: alive, wake: make(chan struct{}, 1),
+func newConnector(h host.Host, log logrus.FieldLogger, alive func() map[string]members.Member, isDead func(string) bool) *connector {
+	return &connector{host: h, log: log, livingPeers: alive, isDead: isDead, wake: make(chan struct{}, 1),
 		plan: connectPlan{self: h.ID().String(), peers: map[string]*connectPeer{}}, addresses: map[string]peerAddress{}}
 }
 
@@ -230,7 +231,11 @@ func (c *connector) connect(ctx context.Context, id string) {
 	since := p.since
 	c.mu.Unlock()
 	direct := func(ctx context.Context) error { return connectMember(ctx, c.host, m) }
-	if err := c.router.Connect(ctx, m, since, direct); err != nil && ctx.Err() == nil {
+	router := c.router
+	if c.isDead(id) {
+		router = nil // a second node was refused too, so none could relay; and all nodes would ask at once
+	}
+	if err := router.Connect(ctx, m, since, direct); err != nil && ctx.Err() == nil {
 		c.log.WithError(err).WithField("node", id).Debug("cannot connect to a member yet")
 	}
 }

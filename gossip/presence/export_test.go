@@ -179,3 +179,5 @@ func (g TestGate) Close()                  { g.close() }
 
 // BeLate records that a timer of the node was late.
 func (m *Membership) BeLate(late time.Duration) { m.overload.RecordLateness(time.Now(), late) }
+
+func (t *transport) Port() int { return t.port() }

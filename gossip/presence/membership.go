@@ -165,6 +165,7 @@ type Membership struct {
 	members      map[string]members.Member // by Serf name
 	cached       *roster                   // made of members; nil after a change
 	version      int                       // increases with every change of members, except those that updateTags makes
+	revisions    uint64                    // the greatest Revision of a member so far
 	leaving      bool
 	standing     members.Standing
 	incompatible map[string]members.VersionConflict // by the IDs of both nodes
@@ -213,7 +214,10 @@ func New(cfg Config) (*Membership, error) {
 	m.closeCtx, m.closeCancel = context.WithCancel(context.Background())
 	if cfg.Host != nil {
 		m.detector = newFailureDetector(m)
-		m.connector = newConnector(cfg.Host, cfg.Log, m.toConnect)
+		m.connector = newConnector(cfg.Host, cfg.Log, m.toConnect, func(id string) bool {
+			dead, _, _ := m.Dead(id)
+			return dead
+		})
 	}
 	return m, nil
 }

@@ -64,6 +64,8 @@ func (m *Membership) updateTags(updated []serf.Member) (complete bool) {
 		complete = ok && known && old.Equal(mem) && before[members.TagName] == mem.Tags[members.TagName]
 		changed := complete && !maps.Equal(before, mem.Tags)
 		if changed {
+			m.revisions++
+			old.Revision = m.revisions
 			m.members[s.Name], m.cached = old, nil
 		}
 		m.mu.Unlock()

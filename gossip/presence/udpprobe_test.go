@@ -29,7 +29,7 @@ func startProber(t *testing.T, key byte, name string) (*presence.TestUDPProber, 
 		}
 		forward.Wait()
 	})
-	return u, netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(u.GetAutoBindPort()))
+	return u, netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(u.Port()))
 }
 
 // udpSocket returns a socket of another program, and its address.

@@ -260,7 +260,8 @@ func (m *Membership) refresh() {
 			continue
 		}
 		changed = true
-		mem.Since = now
+		m.revisions++
+		mem.Since, mem.Revision = now, m.revisions
 		if known && old.Status == mem.Status {
 			mem.Since = old.Since
 		} else if mem.ID != m.cfg.ID {

@@ -23,8 +23,8 @@ func TestRecordsOfPeersAreCommittedLazily(t *testing.T) {
 		testkit.Must(t, m.nodes[0].PutAsync(numberedJob(0)))
 		wantPending(10*time.Millisecond, [2]bool{true, true})
 		wantPending(101*time.Millisecond, [2]bool{false, true})
-		wantPending(990*time.Millisecond, [2]bool{false, true})
-		wantPending(1010*time.Millisecond, [2]bool{false, false})
+		wantPending(1990*time.Millisecond, [2]bool{false, true})
+		wantPending(2010*time.Millisecond, [2]bool{false, false})
 
 		began = time.Now()
 		testkit.Must(t, m.nodes[0].PutAsync(numberedJob(1)))

@@ -36,7 +36,7 @@ const (
 	// maxCommitDelay is how long a change may wait until it is written if no caller waits for it.
 	maxCommitDelay = 100 * time.Millisecond
 	// maxLazyDelay is the same for a Batch that is lazy.
-	maxLazyDelay = time.Second
+	maxLazyDelay = 2 * time.Second
 	lockTimeout  = time.Second
 )
 
@@ -50,7 +50,7 @@ var (
 )
 
 // Store is the data file of a table. One goroutine collects changes and writes them in one
-// transaction: at once if a caller waits for the disk, else within 100 ms, or a second if all are lazy. Also after a power cut,
+// transaction: at once if a caller waits for the disk, else within 100 ms, or two seconds if all are lazy. Also after a power cut,
 // a transaction is either complete or absent.
 type Store struct {
 	path       string

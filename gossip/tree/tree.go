@@ -79,7 +79,7 @@ func (t Tree[ID]) neighbors(id ID) (out []ID) {
 // The rate at which a node sends to its neighbors.
 const (
 	// Interval is the time between two batches while records keep coming.
-	Interval = 250 * time.Millisecond
+	Interval = 500 * time.Millisecond
 	// burst is how many batches go at once after a quiet time. It is enough for a job of a few tasks.
 	burst = 8
 )

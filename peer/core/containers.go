@@ -166,7 +166,7 @@ func (c *Core) AnyLeftovers(now time.Time) bool {
 		return false
 	}
 	for id, n := range c.nodes(now) {
-		if id != c.cfg.ID && !n.Alive {
+		if id != c.cfg.ID && !n.Alive && c.longDead(id, now) {
 			return true
 		}
 	}

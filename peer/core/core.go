@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
@@ -117,6 +118,7 @@ type Core struct {
 	tagCache     tagCache
 	lastNodes    map[api.NodeID]*world.Node       // the nodes as they were at the last tick
 	empty        emptyNodes                       // which of them have no tasks
+	steady       plan.Steady                      // the jobs that a tick need not examine
 	rankCache    world.RankCache                  // a cache of the order in which nodes coordinate each job
 	memory       map[record.SlotKey]*world.Memory // what auctions have shown about each slot; shared with Worlds until it is written
 	auctions     map[string]bool                  // jobs with an auction of this node under way; shared like memory

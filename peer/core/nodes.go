@@ -56,8 +56,8 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 	newest := c.cfg.Cluster.Newest()
 	out := make(map[api.NodeID]*world.Node, len(newest))
 	views := make([]world.Node, 0, len(newest)) // in one allocation
-	for id, m := range newest {
-		views = append(views, *c.tagCache.node(api.NodeID(id), m.Tags))
+	for _, m := range newest {
+		views = append(views, *c.tagCache.node(&m))
 		n := &views[len(views)-1]
 		c.completeGossiped(n, &m, now)
 		n.Member = !c.index.Forgotten[n.ID] // its record may be on its way

@@ -12,6 +12,7 @@ import (
 
 // memoryOf returns what auctions have shown about a slot, to be changed. It makes a copy first if a snapshot shares the value.
 func (c *Core) memoryOf(k record.SlotKey) *world.Memory {
+	c.steady.Forget(k.Job)
 	all := index.Own(c.index.Owned, &c.memory)
 	switch m := all[k]; {
 	case m == nil:

@@ -59,6 +59,7 @@ func (c *Core) applyRecord(r gossip.Record, now time.Time) {
 		return
 	}
 	after := c.entry(r.Key)
+	c.examineAgain(after)
 	if was, is := before.Job, after.Job; was != nil && is != nil {
 		c.slotsStale = c.slotsStale || is.Removed || is.Incarnation() != was.Incarnation()
 		if is.Removed {
@@ -92,10 +93,18 @@ func (c *Core) drop(key string, now time.Time) {
 		return
 	}
 	before := c.entry(key)
+	c.examineAgain(before)
 	c.index.Drop(key)
 	c.slotsStale = true
 	if c.cfg.Changed != nil {
 		c.cfg.Changed(Changed{Key: key, Before: before, Written: now, Now: now})
+	}
+}
+
+// examineAgain has the next tick examine the job of e, if e is the record of a slot.
+func (c *Core) examineAgain(e Entry) {
+	if e.Slot != nil {
+		c.steady.Forget(e.Slot.Key.Job)
 	}
 }
 
@@ -129,6 +138,7 @@ func (c *Core) Correct(key string) {
 	var changed time.Time
 	if a := c.entry(key).Slot; a != nil {
 		changed = a.SeenAt
+		c.steady.Forget(a.Key.Job)
 	}
 	c.index.Drop(key)
 	if r, ok := c.cfg.Cluster.Get(key); ok {

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -95,17 +95,17 @@ type diskState struct {
 type tagCache map[api.NodeID]*parsedTags
 
 type parsedTags struct {
-	tags map[string]string
-	node world.Node
+	revision uint64
+	node     world.Node
 }
 
-// node returns a node that has only an ID and what the tags say. The caller must not change it, nor ever the tags: gossip replaces the map
-// when they change, and the cache knows them by its address.
-func (cache tagCache) node(id api.NodeID, tags map[string]string) *world.Node {
+// node returns a node that has only the ID of m and what its tags say. The caller must not change it.
+func (cache tagCache) node(m *members.Member) *world.Node {
+	id := api.NodeID(m.ID)
 	p := cache[id]
-	if p == nil || reflect.ValueOf(p.tags).Pointer() != reflect.ValueOf(tags).Pointer() {
-		p = &parsedTags{tags: tags, node: world.Node{ID: id}}
-		p.node.ReadTags(tags)
+	if p == nil || m.Revision == 0 || p.revision != m.Revision {
+		p = &parsedTags{m.Revision, world.Node{ID: id}}
+		p.node.ReadTags(m.Tags)
 		cache[id] = p
 	}
 	return &p.node

@@ -60,11 +60,8 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	c.reclaim(w, l)
 	c.rankCache.Begin(w.Nodes)
 	w.RankCache = &c.rankCache
-	for k, v := range plan.Observe(w, c.cfg.Random) {
-		c.memoryOf(k).Vacancy = v
-	}
-	w.Memory = c.memory
-	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), plan.Plan(w), reconcile.Reconcile(l), c.volumes.Reconcile(w))
+	planned := c.plan(w)
+	actions := slices.Concat(plan.FollowSecrets(w), c.dueRuns(w), planned, reconcile.Reconcile(l), c.volumes.Reconcile(w))
 	if c.faults.Actions != nil {
 		actions = c.faults.Actions(actions, l)
 	}
@@ -96,6 +93,18 @@ func (c *Core) decide(w *world.World, now time.Time) (do []action.Action) {
 	c.watchFlows(l)
 	c.liftFences(l, now)
 	return do
+}
+
+// plan notes which slots are vacant, and returns the actions of the scheduler. It examines only the jobs that are not steady.
+func (c *Core) plan(w *world.World) []action.Action {
+	all := w.Jobs
+	defer func() { w.Jobs = all }()
+	w.Jobs = c.steady.Unsteady(w)
+	for k, v := range plan.Observe(w, c.cfg.Random) {
+		c.memoryOf(k).Vacancy = v
+	}
+	w.Memory = c.memory
+	return plan.Plan(w)
 }
 
 // localState returns the input of the reconciler: this node's slots and containers. It also forgets stop requests for containers that are

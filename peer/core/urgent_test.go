@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A new job presses exactly the node that has to hold its auction.
@@ -45,14 +46,19 @@ func TestPressesForTasks(t *testing.T) {
 		owner int // 0 is the node itself
 		epoch uint64
 		state api.TaskState
+		had   bool // the node has a container of the job
 		want  bool
 	}{
-		{"a first task runs elsewhere", 1, 1, api.Running, false},
-		{"it has failed", 1, 1, api.Failed, true},
-		{"a later one runs, so an old copy may have to stop", 1, 2, api.Running, true},
-		{"this node has it", 0, 1, api.Accepted, true},
+		{"a first task runs elsewhere", 1, 1, api.Running, true, false},
+		{"it has failed", 1, 1, api.Failed, true, true},
+		{"a later one runs, so an old copy may have to stop", 1, 2, api.Running, true, true},
+		{"a later one runs, and this node has no part in the job", 1, 2, api.Running, false, false},
+		{"this node has it", 0, 1, api.Accepted, false, true},
 	} {
 		f := newFleet(t, 2, 1, 1)
+		if tt.had {
+			f.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.now)
+		}
 		j, owner := f.Job("job-0"), f.nodes[tt.owner].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}

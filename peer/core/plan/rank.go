@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -44,6 +45,18 @@ func (r *rank) mayAct() bool {
 func (r *rank) higher() []api.NodeID {
 	r.compute()
 	return r.all[:max(r.above, 0)]
+}
+
+// The first ranks of a job ask about an unserved slot together. Each further one waits patiencePerRank longer than the one before.
+const (
+	firstRanks      = 8
+	patiencePerRank = 2 * time.Second
+)
+
+// queueTime returns how much longer than its patience a node leaves an unserved slot to that many higher ranks. If an overloaded
+// coordinator were asked by hundreds of nodes, it would answer none in time, and all of them would step in.
+func queueTime(higher int) time.Duration {
+	return time.Duration(max(0, higher+1-firstRanks)) * patiencePerRank
 }
 
 // stepInAfter is how long a node keeps asking higher ranks that are connected but silent, before it steps in.

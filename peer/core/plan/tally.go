@@ -48,7 +48,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) ||
 				a != nil && a.State.Live() && higherRanksAreNew(w, higher) {
 				t.open = append(t.open, i)
-			} else if w.Now.Sub(v.Since) >= v.Patience && !w.Now.Before(v.AskAt) {
+			} else if w.Now.Sub(v.Since) >= v.Patience+queueTime(len(higher)) && !w.Now.Before(v.AskAt) {
 				t.ask = append(t.ask, i)
 			}
 		case world.Undecided:

@@ -15,10 +15,15 @@ import (
 // reapEvery is how often this node looks for containers of dead nodes on its machine, at most.
 const reapEvery = 10 * time.Second
 
+// reapShare times the duration of a search is added to the pause after it: each agent of a machine lists the tasks of all the others.
+const reapShare = 20
+
 // watchSiblings ends the containers that dead nodes have left on the container engine which they share with this one, until ctx ends.
 // The core says which these are.
 func (l *Loop) watchSiblings(ctx context.Context) error {
-	for pause(ctx, reapEvery+rand.N(reapEvery)) { // not all nodes of the machine at once
+	var took time.Duration
+	for pause(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
+		took = 0
 		some := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
 		for name, d := range l.state.Drivers {
 			r, ok := d.(runtime.Reaper)
@@ -26,7 +31,9 @@ func (l *Loop) watchSiblings(ctx context.Context) error {
 				continue
 			}
 			lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+			began := time.Now()
 			siblings, err := r.Siblings(lctx)
+			took += time.Since(began)
 			cancel()
 			if err != nil && ctx.Err() == nil {
 				l.log.WithError(err).WithField("driver", name).Warn("containers of other nodes on this machine cannot be listed")

@@ -14,10 +14,10 @@ import (
 const (
 	tickEvery      = time.Second            // the loop ticks at least this often
 	tickDelay      = 100 * time.Millisecond // from a change that gives this node nothing to do until the next tick
-	tickDelayShare = 500                    // that delay is at least this many times the last tick's duration
+	tickDelayShare = 1000                   // that delay is at least this many times the last tick's duration
 	tickPause      = 10 * time.Millisecond  // between two ticks, so that one sees many changes
 	tickShare      = 10                     // the pause grows by this many times the tick's duration
-	tickPauseMax   = 200 * time.Millisecond // but by no more than this
+	tickPauseMax   = 500 * time.Millisecond // but by no more than this
 	tickPauseMin   = time.Millisecond       // is never skipped, so that the work of the last tick can begin
 	tickCredit     = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
 	pausePerStart  = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
