@@ -90,7 +90,9 @@ func measureJobs(b *testing.B, nodes int) cost {
 func measureDeaths(ctx context.Context, b *testing.B, l *lab.Lab) {
 	const tasks, replicas = 1000, 10
 	witness, victims := l.Nodes()[0], l.Nodes()[1:11]
-	runJobs(ctx, b, witness, "more", (tasks-3*scaleJobs)/replicas, replicas)
+	for i := range (tasks - 3*scaleJobs) / replicas { // the cores would not start all at once in time
+		runJobs(ctx, b, witness, fmt.Sprint("more", i, "-"), 1, replicas)
+	}
 	must(b, lab.Pause(ctx, scaleWindow))
 	b.Log("the hosts die")
 	var began time.Time

@@ -134,7 +134,7 @@ func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 
 // addTransport adds TCP to the swarm, and circuits if there are any.
 func (cfg *Config) addTransport(s *swarm.Swarm) error {
-	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: newMuxer()}}
+	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: newMuxer(func() int { return len(s.Peers()) })}}
 	var security sec.SecureTransport = insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
 	if cfg.Transport == nil {
 		var err error

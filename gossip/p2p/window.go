@@ -23,17 +23,18 @@ var errNoGrowth = errors.New("the windows of all streams have grown as far as th
 // muxer is yamux with a limit for the growth of all windows together.
 type muxer struct {
 	yamux  *yamux.Transport
+	peers  func() int // returns with how many the host is connected
 	growth *semaphore.Weighted
 }
 
-func newMuxer() *muxer {
+func newMuxer(peers func() int) *muxer {
 	y := *yamux.DefaultTransport
 	y.MaxStreamWindowSize = maxWindow
-	return &muxer{&y, semaphore.NewWeighted(maxGrowth)}
+	return &muxer{&y, peers, semaphore.NewWeighted(maxGrowth)}
 }
 
 func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (network.MuxedConn, error) {
-	return m.yamux.NewConn(c, isServer, growthScope{scope, m.growth})
+	return spacePings(*m.yamux, m.peers(), isServer).NewConn(c, isServer, growthScope{scope, m.growth})
 }
 
 // growthScope is the scope in which yamux reserves the memory for a connection.

@@ -381,31 +381,27 @@ func jitter(d time.Duration) time.Duration {
 // behind. It skips peers with which a sync is in progress: that one may hang, and more must not
 // pile up.
 func (r *Replica) pickPeers() []peer.ID {
-	alive := slices.DeleteFunc(r.alive(), r.syncing)
-	connected := slices.DeleteFunc(slices.Clone(alive), func(id peer.ID) bool {
-		return r.cfg.Host.Network().Connectedness(id) != network.Connected
-	})
-	if len(connected) > 0 {
-		alive = connected
-	}
-	if len(alive) == 0 {
-		return nil
-	}
-	out := alive[:1]
+	var free, behind []peer.ID
+	alive := r.alive()
 	r.peersMu.Lock()
-	defer r.peersMu.Unlock()
-	for _, id := range alive[1:] {
-		if p := r.peer(id); p.behind || p.synced == "" {
-			return append(slices.Clone(out), id)
+	for _, id := range alive {
+		if p := r.peer(id); len(p.syncSlot) == 0 {
+			if free = append(free, id); p.behind || p.synced == "" {
+				behind = append(behind, id)
+			}
 		}
 	}
-	return out
-}
-
-func (r *Replica) syncing(id peer.ID) bool {
-	r.peersMu.Lock()
-	defer r.peersMu.Unlock()
-	return len(r.peer(id).syncSlot) > 0
+	r.peersMu.Unlock()
+	if len(free) == 0 {
+		return nil
+	}
+	connected := func(id peer.ID) bool { return r.cfg.Host.Network().Connectedness(id) == network.Connected }
+	at := slices.IndexFunc(free, connected)
+	first := free[max(at, 0)]
+	if i := slices.IndexFunc(behind, func(id peer.ID) bool { return id != first && (at < 0 || connected(id)) }); i >= 0 {
+		return []peer.ID{first, behind[i]}
+	}
+	return []peer.ID{first}
 }
 
 // livePeers returns the live peers without this node. The caller owns the slice.

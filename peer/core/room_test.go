@@ -33,6 +33,7 @@ func TestWhatEndsThePauseOfAWaitingTask(t *testing.T) {
 		}
 		n := &f.nodes[2]
 		n.Tags = maps.Clone(n.Tags)
+		n.Tags["c"] = "8000/16384"
 		tt.change(n)
 		if auctions := f.look(); auctions > 0 != tt.wakes {
 			t.Errorf("%s: the node holds %d auctions, want some: %v", name, auctions, tt.wakes)

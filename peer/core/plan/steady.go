@@ -48,7 +48,7 @@ func (s *Steady) Unsteady(w *world.World) (out []*record.Job) {
 		name := j.Spec.Name
 		if len(w.Sidecars(name)) > 0 {
 			out = append(out, j)
-		} else if known := s.jobs[name]; known.job == j && w.Now.Before(known.until) {
+		} else if known := s.jobs[name]; known.job == j && (w.Now.Before(known.until) || w.Bug.StaysSteady()) {
 			continue
 		} else if owners, ok := isSteady(w, j); ok {
 			s.jobs[name] = steadyJob{j, owners, w.Now.Add(steadyFor)}
@@ -76,7 +76,7 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 			s.nodes[id] = ownerStateOf(n)
 		}
 	}
-	if len(changed) == 0 {
+	if len(changed) == 0 || w.Bug.StaysSteady() {
 		return
 	}
 	for name, known := range s.jobs {

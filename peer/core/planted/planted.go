@@ -34,6 +34,7 @@ const (
 	RebalancesAtOnce
 	IgnoresRelayRestart
 	KeepsFiguresToItself
+	StaysSteady
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -113,3 +114,6 @@ func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }
 
 // KeepsFiguresToItself reports whether the node leaves it to the table alone to show what it has free.
 func (b Bug) KeepsFiguresToItself() bool { return b == KeepsFiguresToItself }
+
+// StaysSteady reports whether a job stays steady whatever happens to the nodes with its tasks.
+func (b Bug) StaysSteady() bool { return b == StaysSteady }

@@ -17,7 +17,9 @@ const (
 
 // watchClocks compares this node's clock with those of a few others whenever the core wants that.
 func (l *Loop) watchClocks(ctx context.Context) error {
-	for pause(ctx, clockPause) {
+	tick := time.NewTicker(clockPause)
+	defer tick.Stop()
+	for await(ctx, tick) {
 		var began time.Time
 		var due bool
 		l.state.Update(func(c *core.Core) {

@@ -28,6 +28,8 @@ const (
 // watchTwins tells the core about other agents with this node's key, and does what it decides, until ctx ends.
 func (l *Loop) watchTwins(ctx context.Context) error {
 	_, noted := l.cfg.Dir.CloneOf()
+	tick := time.NewTicker(twinsEvery)
+	defer tick.Stop()
 	for {
 		if _, still := l.cfg.Dir.CloneOf(); noted && !still { // a person has decided
 			noted = false
@@ -38,11 +40,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 			noted = l.noteClone(original, acted)
 		}
 		l.stopCloned(ctx)
-		wait := twinsEvery
-		if is == members.Checking {
-			wait = checkingEvery
-		}
-		if !pause(ctx, wait) {
+		if is == members.Checking && !pause(ctx, checkingEvery) || is != members.Checking && !await(ctx, tick) {
 			return nil
 		}
 	}

@@ -44,6 +44,16 @@ func (l *Loop) runTicks(ctx context.Context) error {
 	return nil
 }
 
+// await waits for the next tick of t, and reports whether ctx goes on. Tickers that were made together stay in step, unlike pauses, so an
+// idle agent wakes once for all of them. Waking costs it more than the work that follows.
+func await(ctx context.Context, t *time.Ticker) bool {
+	select {
+	case <-ctx.Done():
+	case <-t.C:
+	}
+	return ctx.Err() == nil
+}
+
 // crowdPause returns how much longer the node pauses between two ticks, and between two lists of containers or services. It grows
 // with the tasks that wait to start. Each start causes a tick and both lists, which would take processor time from the next starts.
 func (l *Loop) crowdPause() time.Duration {

@@ -36,7 +36,9 @@ func (s *watchdogState) check(ticks, locks uint64) (stuck bool) {
 // no processor for this process, is not stuck.
 func (l *Loop) watchdog(ctx context.Context) error {
 	seen := watchdogState{ticks: l.ticks.Load(), locks: l.state.LockCount()}
-	for pause(ctx, time.Second) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for await(ctx, tick) {
 		if seen.check(l.ticks.Load(), l.state.LockCount()) && l.cfg.Stuck != nil {
 			l.cfg.Stuck()
 		}
