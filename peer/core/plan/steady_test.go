@@ -41,11 +41,13 @@ func TestWhatEndsASteadyJob(t *testing.T) {
 			w.Memory[w.job.Slot(0)] = &world.Memory{Rebalancing: world.Rebalancing{Epoch: 1, Until: w.Now.Add(time.Minute)}}
 			s.Forget("web")
 		}, true},
-		"the job is scaled up":   {func(w *planWorld, _ *plan.Steady) { w.Jobs = []*record.Job{coretest.Job("web", 4)} }, true},
-		"the job gets a sidecar": {func(w *planWorld, _ *plan.Steady) { w.Sidecars = func(string) []string { return []string{"log"} } }, true},
+		"the job is scaled up": {func(w *planWorld, _ *plan.Steady) { w.Jobs = []*record.Job{coretest.Job("web", 4)} }, true},
+		"the job gets a sidecar": {func(w *planWorld, _ *plan.Steady) {
+			w.Sidecars = func(string) []*record.Job { return []*record.Job{coretest.Job("log", 3)} }
+		}, true},
 	} {
 		w, steady := newPlanWorld(), new(plan.Steady)
-		w.Sidecars = func(string) []string { return nil }
+		w.Sidecars = func(string) []*record.Job { return nil }
 		if got := steady.Unsteady(&w.World); len(got) != 0 {
 			t.Fatalf("a job whose tasks all run is not steady")
 		}
