@@ -81,7 +81,7 @@ func worthRetry(err error) bool {
 	if errors.Is(err, net.ErrClosed) {
 		return false
 	}
-	time.Sleep(socketRetry)
+	<-time.After(socketRetry)
 	return true
 }
 

@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/replica"
 )
 
-// If nobody waits for the disk, a node's own records are on it within 100 ms. Those of peers wait a second, unless they can go along.
+// If nobody waits for the disk, a node's own records are on it within 100 ms. Those that come through the tree wait two seconds, unless
+// they can go along.
 func TestRecordsOfPeersAreCommittedLazily(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		m := newMesh(t, 2, func(frame) {})
-		m.start(t, nil)
+		m.start(t, func(_ int, c *replica.Config) { c.PushToAllUpTo = -1 })
 		began := time.Now()
 		wantPending := func(at time.Duration, want [2]bool) {
 			t.Helper()

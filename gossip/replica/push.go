@@ -242,7 +242,7 @@ func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record
 		refused += len(reply.Refused) + max(0, len(reply.Stale)-len(reply.Greater))
 	}
 	if len(greater) > 0 {
-		m, _, _ := r.mergeFromPeer(id, greater)
+		m, _, _ := r.mergeFromPeer(id, greater, false)
 		r.broadcast(m.Changed, id, 0)
 	}
 	if refused > 0 && req.Durable && len(greater) == 0 {
@@ -292,7 +292,7 @@ func (r *Replica) handlePush(ctx context.Context, from peer.ID, frame []byte) (r
 			return err
 		}
 		if r.syncedBoot(from, req.Boot) {
-			m, wait, ok = r.mergeFromPeer(from, req.Records)
+			m, wait, ok = r.mergeFromPeer(from, req.Records, req.Onward) // in a tree, most records concern others
 		}
 		return nil
 	})

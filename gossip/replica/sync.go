@@ -188,7 +188,7 @@ func (c *syncRun) step(session *gossip.Session, m gossip.SyncMessage) (gossip.Sy
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out, err := session.Step(r.cfg.Now(), m)
-	r.commit(out.Merged, true)
+	r.commit(out.Merged, false)
 	if errors.Is(err, gossip.ErrClocksDiffer) {
 		r.logBlocked(c.peer, err)
 	}

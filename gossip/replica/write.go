@@ -48,8 +48,8 @@ func (r *Replica) write(recs []gossip.Record) (wait func(context.Context) error,
 }
 
 // commit hands the result of a merge to the disk and to OnChange. The caller holds r.mu, so both
-// see changes in the same order. fromPeer says that another node has the records too.
-func (r *Replica) commit(m gossip.Merged, fromPeer bool) (wait func(context.Context) error) {
+// see changes in the same order. See [Batch] for lazy.
+func (r *Replica) commit(m gossip.Merged, lazy bool) (wait func(context.Context) error) {
 	for _, no := range m.Refused {
 		switch {
 		case errors.Is(no.Err, gossip.ErrShape):
@@ -62,7 +62,7 @@ func (r *Replica) commit(m gossip.Merged, fromPeer bool) (wait func(context.Cont
 		return r.store.Flush
 	}
 	r.queueEvent(replicaEvent{changed: m.Changed, dropped: m.Dropped})
-	return r.store.Commit(Batch{Delete: m.Dropped, Put: m.Changed, Lazy: fromPeer})
+	return r.store.Commit(Batch{Delete: m.Dropped, Put: m.Changed, Lazy: lazy})
 }
 
 // queueEvent queues e for deliverEvents. The caller holds r.mu.
@@ -132,7 +132,7 @@ func (r *Replica) ReceiveAsync(from peer.ID, recs ...gossip.Record) (synced bool
 }
 
 func (r *Replica) receive(from peer.ID, recs []gossip.Record) (wait func(context.Context) error, synced bool) {
-	m, wait, synced := r.mergeFromPeer(from, recs)
+	m, wait, synced := r.mergeFromPeer(from, recs, false)
 	if synced {
 		r.broadcast(m.Changed, from, idlePushDelay) // delayed, since the writer's own push may arrive first
 	} else {
@@ -142,8 +142,8 @@ func (r *Replica) receive(from peer.ID, recs []gossip.Record) (wait func(context
 }
 
 // mergeFromPeer merges records if a sync with the peer has completed. It checks this with r.mu
-// held, because requireNewSync withdraws it under the same lock.
-func (r *Replica) mergeFromPeer(from peer.ID, recs []gossip.Record) (m gossip.Merged, wait func(context.Context) error, synced bool) {
+// held, because requireNewSync withdraws it under the same lock. See [Batch] for lazy.
+func (r *Replica) mergeFromPeer(from peer.ID, recs []gossip.Record, lazy bool) (m gossip.Merged, wait func(context.Context) error, synced bool) {
 	defer r.deliverEvents()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,5 +151,5 @@ func (r *Replica) mergeFromPeer(from peer.ID, recs []gossip.Record) (m gossip.Me
 		return m, nil, false
 	}
 	m = r.table.Merge(r.cfg.Now(), recs...)
-	return m, r.commit(m, true), true
+	return m, r.commit(m, lazy), true
 }

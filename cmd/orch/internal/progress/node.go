@@ -35,7 +35,11 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		if err != nil {
 			return false, err
 		}
-		if len(now) != len(left) {
+		switch {
+		case len(now) == len(left):
+		case len(now) == 0 && n.Tasks > 0:
+			w.log("%s draining: all tasks have moved, and their old instances stop", node.Name)
+		default:
 			w.log("%s draining: %s left", node.Name, output.Count(len(now), "task"))
 		}
 		left = now
