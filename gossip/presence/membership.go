@@ -42,7 +42,7 @@ const refreshInterval = 10 * time.Second
 
 // After it has read the members, a node pauses for refreshShare times as long as that took, but maxRefreshPause at most.
 const (
-	refreshShare    = 100
+	refreshShare    = 50
 	maxRefreshPause = 250 * time.Millisecond
 )
 

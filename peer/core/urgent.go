@@ -27,8 +27,8 @@ func (c *Core) IsUrgent(r gossip.Record) bool {
 	case e.Job != nil:
 		return c.hasPartIn(e.Job)
 	case e.Slot != nil:
-		j := c.index.Jobs[e.Slot.Key.Job]
-		return e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst() && (j == nil || c.hasPartIn(j))
+		j, followed := c.index.Jobs[e.Slot.Key.Job], len(c.index.Sidecars[e.Slot.Key.Job]) > 0
+		return followed || e.Slot.Involves(c.cfg.ID) || !e.Slot.IsFirst() && (j == nil || c.hasPartIn(j))
 	}
 	return true
 }
