@@ -126,8 +126,8 @@ RUNS ?= 1000
 sim: ## simulate clusters in chaos, RUNS=1000 from SEED=0: the same seed, the same run
 	go run ./scenarios/sim/run --runs $(RUNS) --seed $(SEED)
 
-bench: build ## measure: repair, a cluster of thirty, jobs beside a plain program, a busy machine, idle cost, and the cores
-	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 60m ./...
+bench: build ## measure: repair, clusters of up to a hundred, jobs beside a plain program and Swarm, a busy machine, idle cost, and the cores
+	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
 
 docs: ## the generated files: the OpenAPI document, and the pages of commands, Compose keys and metrics
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest

@@ -76,7 +76,7 @@ func measureJobs(b *testing.B, nodes int) cost {
 	report(b, net.sent/1e6, "net-MB")
 	report(b, 1000*net.bystander/scaleJobs, "bystander-ms/job")
 	report(b, 100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu")
-	report(b, float64(usage(b, pidsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB")
+	report(b, float64(usage(b, pidsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB") // with the program's own pages, which all share
 	must(b, checkStartedOnce(ctx, l, began, 3*scaleJobs, nil))
 	if nodes == 100 {
 		measureDeaths(ctx, b, l)
