@@ -115,6 +115,21 @@ func (e *engine) NameImage(_ context.Context, i runtime.Image, name string) erro
 	return nil
 }
 
+// named returns the ID of the image with that name, or "". Tests need the lock for what another node's request has written: a response
+// over a socket is no synchronization.
+func (e *engine) named(name string) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.names[name]
+}
+
+// saved returns how many archives were asked for.
+func (e *engine) saved() int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.saves
+}
+
 // node is a node with an engine.
 type node struct {
 	*images.Images
@@ -164,8 +179,8 @@ func TestCopy(t *testing.T) {
 		})
 	}
 	tasks.Wait()
-	if n[2].saves != 1 || len(n[0].names) != 10 || len(n[0].has) != 1 {
-		t.Errorf("it was saved %d times and has %d names, want once and 10", n[2].saves, len(n[0].names))
+	if n[2].saved() != 1 || len(n[0].names) != 10 || len(n[0].has) != 1 {
+		t.Errorf("it was saved %d times and has %d names, want once and 10", n[2].saved(), len(n[0].names))
 	}
 	n[0].noParts(t)
 }
@@ -214,8 +229,8 @@ func TestCopyAfterABreak(t *testing.T) {
 	if err := n[0].Transfer(t.Context(), "app:1", found, func(detail string) { told = append(told, detail) }); err != nil {
 		t.Fatalf("Copy: %v", err)
 	}
-	if n[1].saves != 2 || strings.HasPrefix(told[len(told)-2], "0%") {
-		t.Errorf("it was saved %d times, and told %q; want twice, and that it went on", n[1].saves, told)
+	if n[1].saved() != 2 || strings.HasPrefix(told[len(told)-2], "0%") {
+		t.Errorf("it was saved %d times, and told %q; want twice, and that it went on", n[1].saved(), told)
 	}
 	n[0].noParts(t)
 }
@@ -246,8 +261,8 @@ func TestPush(t *testing.T) {
 	image, err := n[0].FindImage(t.Context(), "app:1")
 	testkit.Must(t, err)
 	to := n[1].host.ID()
-	if err := n[0].Push(t.Context(), to, "app:1", image, func(string) {}); err != nil || n[1].names["app:1"] != id {
-		t.Errorf("Push: %v; the other node has %v", err, n[1].names)
+	if err := n[0].Push(t.Context(), to, "app:1", image, func(string) {}); err != nil || n[1].named("app:1") != id {
+		t.Errorf("Push: %v; the other node has %q, want %s", err, n[1].named("app:1"), id)
 	}
 	foreign := image
 	foreign.Arch = "arm64"
@@ -256,10 +271,12 @@ func TestPush(t *testing.T) {
 	}
 	ctx, giveUp := context.WithCancel(t.Context())
 	n[0].build("app:3", 2*size)
+	n[0].mu.Lock()
 	n[0].breaks = func(int64) bool {
 		giveUp()
 		return true
 	}
+	n[0].mu.Unlock()
 	if image, err = n[0].FindImage(t.Context(), "app:3"); err != nil {
 		t.Fatal(err)
 	}
