@@ -9,15 +9,15 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// This file decides when a node gossips its tags. Serf brings each change to every node some twenty times, which costs them more than all
-// records of a job. But they need no gossip to see a node fill up, since the table shows that (see [world.Node.Reserve]). So the figures of
-// resources and tasks are gossiped only when what the others conclude from both is wrong.
+// This file decides when a node gossips its tags. That is costly: Serf sends each change to every node about twenty times. The other nodes
+// work out a node's free resources and number of tasks from its last tags and the table (see [world.Node.Reserve]). So the node gossips new
+// figures only when that gives a wrong result.
 
 const (
 	// figuresEvery is the least time between two changes of the tags that correct small errors.
 	figuresEvery = 10 * time.Second
-	// stoppingPerNode, times the number of nodes, is how long a node keeps quiet about tasks that the table does not show, but figuresEvery
-	// at most. Such tasks are mostly being stopped, and the news would be wrong before it has spread.
+	// stoppingPerNode delays gossip about tasks that the table does not show, by this much for each node of the cluster and by figuresEvery
+	// at most. Most such tasks are being stopped, and would be gone before the gossip has spread.
 	stoppingPerNode = 100 * time.Millisecond
 )
 
@@ -52,7 +52,7 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 	var believed, truth world.Node
 	believed.ReadTags(last.tags)
 	truth.ReadTags(tags)
-	if c.allReadReserved() {
+	if c.allCorrectFigures() {
 		believed.Reserve(c.index.Reserved[c.cfg.ID])
 		if c.faults.Bug.KeepsFiguresToItself() {
 			return false
@@ -69,7 +69,7 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 	switch {
 	case (believed.Tasks == 0) != (truth.Tasks == 0): // somebody may be waiting for a drain to end
 		return true
-	case off.CPUs*20 >= c.cfg.Capacity.CPUs || off.Memory*20 >= c.cfg.Capacity.Memory:
+	case off.CPUs*20 >= c.cfg.Capacity.CPUs || off.Memory*20 >= c.cfg.Capacity.Memory: // a twentieth of the capacity
 		return true
 	}
 	const rounding = 1 << 20 // tags have whole MiB
@@ -78,8 +78,9 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 	return wrong && now.Sub(last.at) >= figuresEvery
 }
 
-// allReadReserved reports whether all live nodes correct the figures in gossip by the table. Those that do not read format 4 do not.
-func (c *Core) allReadReserved() bool {
+// allCorrectFigures reports whether all live nodes correct gossiped figures with the table. Release 0.3.0 does not, and is
+// recognized by the newest job format that it reads.
+func (c *Core) allCorrectFigures() bool {
 	for _, n := range c.lastNodes {
 		if n.Alive && !n.CanRead(api.FormatFour) {
 			return false

@@ -55,9 +55,9 @@ func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
 	return last.Coordinator(j)
 }
 
-// Awaiting returns the other nodes that wait for records which this node has written and applied, sorted: the coordinator of a job, unless
-// a first attempt only goes its way; a node whose instance is being replaced; and the node at which a user has changed the job, and probably
-// watches it.
+// Awaiting returns the other nodes that wait for records which this node has written and applied, sorted: for a job, its coordinator. For
+// a slot, they are the node at which a user last changed the job and may be waiting; the node whose instance is being replaced; and the
+// coordinator, except while the first attempt starts or runs.
 func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 	var ids []api.NodeID
 	for _, r := range recs {

@@ -12,8 +12,8 @@ import (
 )
 
 // This script has so many nodes that records spread along the tree. First jobs are submitted, updated and removed while nothing is broken.
-// Then an agent restarts, which gossips the figures of tasks that go later; nodes die; and the cluster is divided, so that some nodes
-// still use the tree and others do not. Half of the runs add random faults and writes.
+// Then an agent restarts. It gossips its number of tasks then, and has to correct that when their job is removed. Nodes die, and the
+// cluster is divided, so that some nodes still use the tree and others do not. Half of the runs add random faults and writes.
 var _ = register(Script{
 	Name: "large-cluster",
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {

@@ -9,13 +9,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// steadyFor is how long a job counts as steady without being examined again. Nothing is known to depend on that: it limits the harm if a
-// new rule of [Plan] is missing in isSteady.
+// steadyFor is how long a job counts as steady without being examined again. It limits the harm if somebody adds a
+// rule to [Plan] and forgets isSteady.
 const steadyFor = 10 * time.Second
 
 // Steady remembers the jobs about which no node has anything to do, so that a tick examines only those that have changed. A job is steady
-// if it has no data and no sidecars, and all its tasks run as they should on ready nodes. It stays so until its record, one of its slots or
-// one of these nodes changes. The zero value is ready to use.
+// if it is a replicated service without data and sidecars, and all its tasks run as they should on ready nodes.
+// It stays so until its record, one of its slots or one of these nodes changes. The zero value is ready to use.
 type Steady struct {
 	jobs  map[string]steadyJob
 	nodes map[api.NodeID]ownerState // as of the last call of Unsteady

@@ -33,7 +33,7 @@ type Endpoint struct {
 	userCalls userLimits
 	handlers  sync.Map // name of an operation → handler
 	peers     sync.Map // api.NodeID → peer.ID, see PeerID
-	nodes     sync.Map // the same the other way
+	nodes     sync.Map // peer.ID → api.NodeID, see Endpoint.NodeID
 }
 
 // New returns an Endpoint that can call other nodes. It serves them once [Endpoint.Serve] is called.
