@@ -25,7 +25,8 @@ import (
 const (
 	firstRelease  = "a3dea1c"
 	secondRelease = "3bdc99b"
-	thirdRelease  = "585abb0" // the first with format 3, and with copies of volumes
+	thirdRelease  = "585abb0"  // the first with format 3, and with copies of volumes
+	fourthRelease = "27d839ad" // the first with format 4, and with orch install
 )
 
 // errNoHistory means that a checkout does not have the commit of a release.

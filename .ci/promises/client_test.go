@@ -37,15 +37,15 @@ func TestGoClientStays(t *testing.T) {
 		}
 		return string(out)
 	}
-	eachRelease(t, func(t *testing.T, file func(string) []byte) {
+	eachRelease(t, func(t *testing.T, r release, file func(string) []byte) {
 		file("go.mod") // skips the test without the history
-		release := t.TempDir()
-		unpack(t, filepath.Base(t.Name()), release)
+		tree := t.TempDir()
+		unpack(t, r.commit, tree)
 		for _, pkg := range []string{"./api", "./api/rest"} {
 			then := filepath.Join(t.TempDir(), "api.export")
-			apidiff(t, release, "-w", then, pkg)
+			apidiff(t, tree, "-w", then, pkg)
 			for line := range strings.Lines(apidiff(t, root, "-incompatible", then, pkg)) {
-				if line = strings.TrimSpace(line); !strings.HasSuffix(line, added) && !strings.HasSuffix(line, comparable) {
+				if line = strings.TrimSpace(line); !strings.HasSuffix(line, added) {
 					t.Errorf("package %s: %s", pkg, strings.TrimPrefix(line, "- "))
 				}
 			}
