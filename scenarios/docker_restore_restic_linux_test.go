@@ -58,19 +58,19 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	a.shows(ctx, "orch volume ls", `copy, \d+s old`)
 
 	a.must(`cd /var/lib && echo swordfish >restic.password && env $(cat restic.env) restic init --no-cache --password-file restic.password`)
-	a.must("set -e; cd /var/lib\n" + manualCommands(t, "volumes.md", "Backups"))
+	a.must("set -e; cd /var/lib\n" + recipe(t, "volumes.md", "Backups", 1))
 	a.shows(ctx, "orch logs backup", `snapshot \w+ saved`)
-	a.must("cd /var/lib && " + manualCommands(t, "backup.md", "Back up the cluster"))
+	a.must("cd /var/lib && " + recipe(t, "backup.md", "Back up the cluster", 1))
 	file := a.types(ctx, "base64 /var/lib/cluster.orch").stdout
 	for _, m := range []*machine{a, b} {
 		m.off()
 		m.Kill()
 	}
 
-	restore, _, _ := strings.Cut(manualCommands(t, "backup.md", "Restore the cluster"), "\n")
+	restore, _, _ := strings.Cut(recipe(t, "backup.md", "Restore the cluster", 1), "\n")
 	fresh.must("cd /var/lib && base64 -d >cluster.orch && "+restore, file)
 	fresh.agent(ctx, "orch start") // as its unit does
-	fresh.must("set -e; cd /var/lib\n" + manualCommands(t, "backup.md", "From restic"))
+	fresh.must("set -e; cd /var/lib\n" + recipe(t, "backup.md", "From restic", 1))
 	fresh.shows(ctx, "orch logs --raw -n all pg.0 | grep found", `found \w+`)
 	found := regexp.MustCompile(`found (\w+)`).FindStringSubmatch(fresh.types(ctx, "orch logs --raw -n all pg.0 | grep found").stdout)[1]
 	if rows, err := strconv.Atoi(found); err != nil || rows < 30 {

@@ -5,20 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/exitae337/orchestergo/api/testkit"
 )
-
-// manualCommands returns the first block of commands below a heading in a page of the manual.
-func manualCommands(t *testing.T, page, heading string) string {
-	t.Helper()
-	_, below, found := strings.Cut(testkit.Read(t, "../.github/docs/"+page), "# "+heading+"\n")
-	_, block, _ := strings.Cut(below, "```sh\n")
-	if block, _, _ = strings.Cut(block, "```"); !found || block == "" {
-		t.Fatalf("%s has no commands below %q", page, heading)
-	}
-	return block
-}
 
 // refuses runs a command line that has to fail, and to say these words.
 func (m *machine) refuses(ctx context.Context, t *testing.T, line string, words ...string) {
@@ -63,7 +50,7 @@ func TestDockerRestore(t *testing.T) {
 	a.must("mkdir /var/lib/shop && cd /var/lib/shop && cat >compose.yaml <<'END'" + sharingFile + "END\norch deploy -d")
 	a.prints(ctx, "orch ps | grep -v ^tick", 7, " running ")
 	a.shows(ctx, "orch volume ls", `(?s)data +b .*copy, \d+s old.*mail +b .*copy, \d+s old`)
-	saved := a.types(ctx, "cd /var/lib && "+manualCommands(t, "backup.md", "Back up the cluster"))
+	saved := a.types(ctx, "cd /var/lib && "+recipe(t, "backup.md", "Back up the cluster", 1))
 	says(t, "the backup", saved.stderr, "8 jobs, 1 secret", "volume data, on a, with a copy on b", "directory /var/lib/files of files.0",
 		"unnamed volume at /data of cache.0", "image tiny:1")
 
@@ -136,7 +123,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 		"grep -v orch-tick | cut -d' ' -f1 >/run/live && cp /run/agent /run/live-agent")
 	before := live.types(ctx, state).stdout
 
-	restore, start, _ := strings.Cut(manualCommands(t, "backup.md", "Rehearse"), "\n")
+	restore, start, _ := strings.Cut(recipe(t, "backup.md", "Rehearse", 1), "\n")
 	made := live.types(ctx, "cd /var/lib && "+restore)
 	says(t, "the restore", made.stdout, "8 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
 		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")
