@@ -37,6 +37,7 @@ var releasePrograms = map[string]func() (string, error){
 	firstRelease:  sync.OnceValues(func() (string, error) { return compileRelease(firstRelease) }),
 	secondRelease: sync.OnceValues(func() (string, error) { return compileRelease(secondRelease) }),
 	thirdRelease:  sync.OnceValues(func() (string, error) { return compileRelease(thirdRelease) }),
+	fourthRelease: sync.OnceValues(func() (string, error) { return compileRelease(fourthRelease) }),
 }
 
 // buildRelease returns the program of a release. The test is skipped if the checkout does not have its commit.
@@ -226,7 +227,7 @@ func olderClient(ctx context.Context, t *testing.T, first string, n *lab.Node) {
 // both releases share the work meanwhile.
 func TestUpgrade(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for release, format := range map[string]int{secondRelease: api.FormatTwo, thirdRelease: api.FormatThree} {
+	for release, format := range map[string]int{secondRelease: api.FormatTwo, thirdRelease: api.FormatThree, fourthRelease: api.FormatFour} {
 		t.Run(release, func(t *testing.T) {
 			parallelLong(t)
 			upgradeFrom(t, release, format)
