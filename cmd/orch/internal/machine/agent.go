@@ -168,17 +168,24 @@ func Indent(text string) (indented string) {
 	return indented
 }
 
-// Backup returns the content of a backup that the program on m has made of its cluster. It is not encrypted.
+// Backup returns the content of a backup that the program on m has made of its cluster. It is not encrypted. The warnings of that
+// program go to the log; the rest of its report is about a file that the user does not get.
 func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
-	if err := InspectAll(ctx, []*Machine{m}); err != nil {
+	m.Say("checking")
+	if err := m.Inspect(ctx); err != nil {
 		return nil, err
 	}
 	if m.Cluster == "" {
 		return nil, Refuse(m.Name, "name a node of the cluster", "it is no member of a cluster")
 	}
-	content, err := m.Run(ctx, m.Shell()+`"$orch" cluster backup --data-dir "$dir" -`, nil)
+	out, err := m.runAsUser(ctx, asRoot(m.Shell()+`"$orch" cluster backup --data-dir "$dir" -`), nil)
 	if err != nil {
 		return nil, m.Fail(err, "if its orch is too old for backups, run orch upgrade, or copy this program there and run it as root")
 	}
-	return content, nil
+	for line := range strings.Lines(string(out.Stderr)) {
+		if strings.HasPrefix(line, "warning: ") {
+			m.Say("%s", strings.TrimSpace(line))
+		}
+	}
+	return out.Stdout, nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // The places of an orch that was installed without a package.
@@ -149,11 +150,11 @@ const answerPatience = 15 * time.Second
 func (m *Machine) Inspect(ctx context.Context) error {
 	var failed error
 	_ = Retry(ctx, answerPatience, func() error { // the facts have its error
-		var out []byte
+		var out ssh.Output
 		if out, failed = m.runAsUser(ctx, `echo "ssh $SSH_CONNECTION"; `+asRoot(factsScript), nil); failed != nil {
 			return nil //nolint:nilerr // it ends the retries, and is returned below
 		}
-		if m.Facts, failed = parseFacts(m.Name, string(out), time.Now()); failed != nil || m.PID == 0 {
+		if m.Facts, failed = parseFacts(m.Name, string(out.Stdout), time.Now()); failed != nil || m.PID == 0 {
 			return nil //nolint:nilerr // as above
 		}
 		return m.AskAgent(ctx)

@@ -105,20 +105,21 @@ umask 022
 // script, so secrets go by standard input. The error has the last lines of standard error. If it wraps [ssh.ErrConnection], the
 // script may have run, or may still run.
 func (m *Machine) Run(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
-	return m.runAsUser(ctx, asRoot(script), stdin)
+	out, err := m.runAsUser(ctx, asRoot(script), stdin)
+	return out.Stdout, err
 }
 
 func asRoot(script string) string { return ssh.AsRoot(prelude + script) }
 
 // runAsUser is like Run for a script of the user who logs in.
-func (m *Machine) runAsUser(ctx context.Context, script string, stdin io.Reader) (out []byte, err error) {
+func (m *Machine) runAsUser(ctx context.Context, script string, stdin io.Reader) (out ssh.Output, err error) {
 	script = "printf %s " + ssh.Quote(begin) + "; " + script
 	if m.target != nil {
 		out, err = m.target.Run(ctx, script, stdin)
 	} else {
-		out, err = runHere(ctx, script, stdin)
+		out.Stdout, err = runHere(ctx, script, stdin)
 	}
-	_, out, _ = bytes.Cut(out, []byte(begin))
+	_, out.Stdout, _ = bytes.Cut(out.Stdout, []byte(begin))
 	return out, err
 }
 
@@ -153,6 +154,9 @@ func (m *Machine) Fail(err error, hint string) error {
 	}
 	return api.Errorf(code, "%s: %v", m.Name, err).WithHint("%s", hint)
 }
+
+// IsUnreachable reports whether err, of [Machine.Fail], says that ssh could not log in, or has lost its connection.
+func IsUnreachable(err error) bool { return exit.Code(err) == exit.Unreachable }
 
 // login returns the arguments with which a person reaches m by ssh.
 func (m *Machine) login() string {

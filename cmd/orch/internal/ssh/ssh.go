@@ -121,20 +121,24 @@ func endGently(cmd *exec.Cmd) *exec.Cmd {
 	return cmd
 }
 
-// Run runs script on t with stdin, which may be nil, and returns its standard output, also if it fails. The error has the last lines
+// Output is what a script has printed.
+type Output struct{ Stdout, Stderr []byte }
+
+// Run runs script on t with stdin, which may be nil, and returns its output, also if it fails. The error has the last lines
 // of its standard error. It wraps [ErrConnection], or else the *exec.ExitError of the script.
-func (t Target) Run(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
+func (t Target) Run(ctx context.Context, script string, stdin io.Reader) (Output, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := t.Command(ctx, script)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
 	err := cmd.Run()
+	out := Output{stdout.Bytes(), stderr.Bytes()}
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
-		return stdout.Bytes(), nil
+		return out, nil
 	}
 	if ctx.Err() != nil {
-		return stdout.Bytes(), ctx.Err()
+		return out, ctx.Err()
 	}
-	return stdout.Bytes(), explain(err, stderr.String())
+	return out, explain(err, stderr.String())
 }
 
 // explain returns the error of ssh together with the last lines of its standard error.

@@ -47,7 +47,7 @@ func TestRun(t *testing.T) {
 	fakeSSH(t, `exec sh -c "$remote"`)
 	const word = `it's "$HOME" \n`
 	got, err := Target{Host: "first"}.Run(t.Context(), "cat; printf %s "+Quote(word), strings.NewReader("in "))
-	if want := "in " + word; string(got) != want || err != nil {
+	if want := "in " + word; string(got.Stdout) != want || err != nil {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 	_, err = Target{Host: "first"}.Run(t.Context(), "echo no room >&2; exit 3", nil)
