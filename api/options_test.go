@@ -16,6 +16,7 @@ var releasedFields = map[int]string{
 		sysctls container_labels aliases group_add logging init read_only stdin_open constraints spread_over max_per_node healthcheck
 		needs secrets update`,
 	FormatThree: `attended network_mode pids_limit gpus tty new_privileges schedule copies`,
+	FormatFour:  `domains`,
 }
 
 func TestEveryFieldOfAJobHasOneRow(t *testing.T) {

@@ -111,11 +111,18 @@ func (c *copied) awaitCopies() time.Time {
 	return time.Now()
 }
 
-// TestDockerUpgradeWithCopies upgrades nodes of the third release one by one, while they have copies with a history. Copies go on
+// TestDockerUpgradeWithCopies upgrades nodes of earlier releases one by one, while they have copies with a history. Copies go on
 // between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
 func TestDockerUpgradeWithCopies(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, commit := range []string{thirdRelease, fourthRelease} {
+		t.Run(commit, func(t *testing.T) { upgradeWithCopies(t, commit) })
+	}
+}
+
+func upgradeWithCopies(t *testing.T, commit string) {
 	idle := parallelLong(t)
-	release := buildRelease(t, thirdRelease)
+	release := buildRelease(t, commit)
 	var upgraded sync.Map
 	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
 		return map[string]string{"large": strings.Repeat("stays ", 1<<19),
@@ -161,9 +168,13 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 	upgrade(n1)
 	next(n1) // from the new release to the old one
 	restores(n3)
-	says(t, "the verification", types(6, "volume", "verify", "data").Stdout, "intact", "upgrade orch on n3")
-
-	says(t, "the move", types(0, "move", "db.0", n3.Name).Stderr, "not verified first", "upgrade orch on n3")
+	if commit == thirdRelease { // its copies have no checksums
+		says(t, "the verification", types(6, "volume", "verify", "data").Stdout, "intact", "upgrade orch on n3")
+		says(t, "the move", types(0, "move", "db.0", n3.Name).Stderr, "not verified first", "upgrade orch on n3")
+	} else {
+		types(0, "volume", "verify", "data")
+		types(0, "move", "db.0", n3.Name)
+	}
 	c.has(n3, "data", version(len(moments)-1))
 	next(n3)
 	upgrade(n3)

@@ -273,13 +273,9 @@ func upgradeFrom(t *testing.T, release string, format int) {
 	if format < api.FormatThree {
 		onlyUpgraded(ctx, t, lab, first)
 	}
-	site := api.NewJob()
-	site.Name, site.Image, site.Domains = "site", "site:1", []api.Domain{{Name: "site.lan"}}
-	if _, err := first.Service().Submit(ctx, site, api.WriteOptions{}); api.CodeOf(err) != api.NewerRelease ||
-		!regexp.MustCompile(`node n[23] runs an earlier release`).MatchString(err.Error()) {
-		t.Errorf("a job with a domain gets %v, want an error that names a node of the earlier release", err)
+	if format < api.FormatFour {
+		refusesWhatNeedsAll(ctx, t, lab, first)
 	}
-	says(t, "a rebalance", typist(ctx, t, lab, first)(4, "rebalance").Stderr, "orch on n2, n3 is too old")
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })
 	upgrade(lab.Nodes()[1], specs)
@@ -314,4 +310,16 @@ func onlyUpgraded(ctx context.Context, t *testing.T, lab *lab.Lab, upgraded *lab
 	})
 	remove(ctx, t, upgraded, "rests")
 	eventually(ctx, t, "rests is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "rests") })
+}
+
+// refusesWhatNeedsAll asks the only upgraded node for what needs the fourth release on all members.
+func refusesWhatNeedsAll(ctx context.Context, t *testing.T, lab *lab.Lab, upgraded *lab.Node) {
+	t.Helper()
+	site := api.NewJob()
+	site.Name, site.Image, site.Domains = "site", "site:1", []api.Domain{{Name: "site.lan"}}
+	if _, err := upgraded.Service().Submit(ctx, site, api.WriteOptions{}); api.CodeOf(err) != api.NewerRelease ||
+		!regexp.MustCompile(`node n[23] runs an earlier release`).MatchString(err.Error()) {
+		t.Errorf("a job with a domain gets %v, want an error that names a node of the earlier release", err)
+	}
+	says(t, "a rebalance", typist(ctx, t, lab, upgraded)(4, "rebalance").Stderr, "orch on n2, n3 is too old")
 }

@@ -13,8 +13,9 @@ import (
 // the client only call these interfaces.
 const added = ": added"
 
-// comparable is how apidiff reports that two values of a struct cannot be compared with == any more.
-const comparable = ": old is comparable, new is not"
+// volumeNotComparable is the one break that cannot be mended: programs could compare values of api.Volume with == in a3dea1c, and the
+// releases after it promise a field that forbids that.
+const volumeNotComparable = "Volume: old is comparable, new is not"
 
 // TestGoClientStays compares the exported names of the packages that programs use as a Go client.
 func TestGoClientStays(t *testing.T) {
@@ -45,8 +46,9 @@ func TestGoClientStays(t *testing.T) {
 			then := filepath.Join(t.TempDir(), "api.export")
 			apidiff(t, tree, "-w", then, pkg)
 			for line := range strings.Lines(apidiff(t, root, "-incompatible", then, pkg)) {
-				if line = strings.TrimSpace(line); !strings.HasSuffix(line, added) {
-					t.Errorf("package %s: %s", pkg, strings.TrimPrefix(line, "- "))
+				change := strings.TrimPrefix(strings.TrimSpace(line), "- ")
+				if !strings.HasSuffix(change, added) && change != volumeNotComparable {
+					t.Errorf("package %s: %s", pkg, change)
 				}
 			}
 		}

@@ -43,7 +43,7 @@ Each flag of orch start and orch join is also a variable: ORCH_DATA_DIR for --da
 
 const formatsText = `Output formats of orch:
 
-  -o table    for people; columns may be added (on a terminal long texts are cut: --no-trunc)
+  -o table    for people; new columns go to the end (on a terminal long texts are cut: --no-trunc)
   -o wide     a table with all columns
   -o json     the answer of the API as it is; errors are problems (RFC 9457) on stderr
   -o ndjson   the same, with one item a line

@@ -1,0 +1,47 @@
+package scenarios_test
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// TestNewColumnsGoToTheEnd compares the headers of lists with those of the fourth release, since scripts take columns by their numbers.
+func TestNewColumnsGoToTheEnd(t *testing.T) {
+	parallel(t)
+	released := buildRelease(t, fourthRelease)
+	current, err := orchBinary()
+	must(t, err)
+	ctx, l := startLab(t, 1, lab.Config{})
+	n := l.Nodes()[0]
+	place(ctx, t, l, n, sleeper("web", 1), 20*time.Second)
+	separator := regexp.MustCompile(`  +|,`)
+	columns := func(program, line string) []string {
+		cmd := exec.CommandContext(ctx, program, strings.Fields(line)...)
+		cmd.Env = append(os.Environ(), "ORCH_API="+n.APIAddr())
+		out, err := cmd.Output()
+		header, _, _ := strings.Cut(string(out), "\n")
+		if err != nil || !separator.MatchString(header) {
+			t.Errorf("%s %s: got %q, %v; want a header", program, line, out, err)
+		}
+		return separator.Split(header, -1)
+	}
+	for _, list := range []string{
+		"nodes", "jobs", "ps", "projects", "services", "history web", "stats --no-stream",
+		"volume ls", "secret ls", "domain ls", "notify ls", "api-token ls",
+	} {
+		for _, format := range []string{"table", "wide", "csv"} {
+			line := list + " -o " + format
+			want := columns(released, line)
+			if got := columns(current, line); len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
+				t.Errorf("orch %s: got the columns %q, want %q first", line, got, want)
+			}
+		}
+	}
+}
