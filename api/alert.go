@@ -24,6 +24,9 @@ const (
 	AlertTableFull    AlertKind = "table_full"     // the table of a node has refused records
 	AlertJobsSetAside AlertKind = "jobs_set_aside" // a node came back after a long absence with jobs that the others do not know
 	AlertReceiverDown AlertKind = "receiver_down"  // no node can call a receiver of notifications
+
+	AlertAgentCrashed  AlertKind = "agent_crashed"   // the agent of a node has crashed or was killed, and was started again
+	AlertNoMemoryLimit AlertKind = "no_memory_limit" // the engine of a node runs tasks without their limits of memory
 )
 
 // Kinds of alerts about jobs.

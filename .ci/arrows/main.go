@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"cmd/orch":         {"*"},
 	"cmd/orch/compose": {"api", "peer/volume/mounts"},
 	"cmd/orch/internal/agent": {
-		"api", "api/certs", "api/rest", "cmd/orch/internal/exit", "gossip/presence", "peer", "peer/identity", "runtime",
+		"api", "api/certs", "api/rest", "cmd/orch/internal/exit", "gossip/presence", "peer", "peer/crash", "peer/identity", "runtime",
 		"runtime/docker", "runtime/process",
 	},
 	"cmd/orch/internal/auction": {"api", "cmd/orch/internal/output"},
@@ -144,12 +144,13 @@ var arrows = map[string][]string{
 		"api", "bidding", "gossip", "gossip/members", "peer/core/action", "peer/core/index", "peer/core/planted", "peer/core/reason",
 		"peer/core/record", "peer/internal/rights", "runtime",
 	},
+	"peer/crash": {},
 	"peer/identity": {
 		"api", "api/certs", "gossip", "gossip/presence", "gossip/replica", "peer/core/record", "peer/volume/mounts", "runtime/atomicfile",
 	},
 	"peer/internal/alerting": {
 		"api", "peer/core", "peer/core/alerts", "peer/core/reason", "peer/core/record", "peer/core/world", "peer/internal/rpc",
-		"peer/internal/state", "runtime", "runtime/atomicfile", "runtime/disk",
+		"peer/crash", "peer/internal/state", "runtime", "runtime/atomicfile", "runtime/disk",
 	},
 	"peer/internal/events": {
 		"api", "gossip", "peer/core", "peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/status",

@@ -44,7 +44,7 @@ func run() int {
 		},
 		Now: time.Now,
 	}
-	return execute(ctx, env, os.Args[1:])
+	return statusForUnit(env, execute(ctx, env, os.Args[1:]))
 }
 
 // execute runs a command line and returns its exit code.

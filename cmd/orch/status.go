@@ -38,7 +38,8 @@ that helps. Formats other than the table have only the alerts.
 An alert ends when its cause does. One about a past event, such as an update that went back,
 ends with the next good update or run, or with --dismiss: for all jobs, or for those named.
 An alert about data is dismissed only by the name of their volume, which stays. That a
-node is the only relay is dismissed by its name, until another machine joins.
+node is the only relay is dismissed by its name, until another machine joins, and so is
+the crash of its agent, until the next one.
 
 The exit code is 0 if nothing needs attention, and 6 if something does. Any other code means
 that the node could not tell.`,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,15 @@ const (
 	packageBinary = "/usr/bin/orch"
 	packageUnit   = "/usr/lib/systemd/system/orch.service"
 )
+
+// statusForUnit returns the exit status of the process for the exit code of its command. The unit asks for a status of its own after a
+// wrong flag, since Go's runtime exits with 2 as well if it gets no memory or thread before main begins.
+func statusForUnit(env *cli.Env, code int) int {
+	if status, err := strconv.Atoi(env.Getenv("WRONG_FLAG_STATUS")); err == nil && code == exit.Usage {
+		return status
+	}
+	return code
+}
 
 // isPackaged reports whether a package has installed this program, and so its unit too.
 func isPackaged() bool {

@@ -5,6 +5,7 @@ import (
 	"debug/elf"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path"
 	"strings"
@@ -21,7 +22,15 @@ func libraries(ctx context.Context, program string) (map[string]string, error) {
 	if err != nil || loader == "" {
 		return nil, err
 	}
-	out, err := exec.CommandContext(ctx, loader, "--list", program).Output() // as ldd does
+	// The loader gets the open file, since /proc/PID/exe of an agent without root is closed to other processes.
+	f, err := os.Open(program)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	list := exec.CommandContext(ctx, loader, "--list", "/proc/self/fd/3") // as ldd does
+	list.ExtraFiles = []*os.File{f}
+	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s --list: %w", loader, err)
 	}

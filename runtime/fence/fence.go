@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"syscall"
 	"time"
@@ -139,8 +138,8 @@ func (w *Fence) running() (*process, error) {
 			return w.process, nil
 		}
 	}
-	program := fmt.Sprintf("/proc/%d/exe", os.Getpid()) // also after an upgrade
-	cmd := exec.Command(program, Command, w.folder)
+	// The child's own link still leads to this program after an upgrade. That of an agent without root is closed to it.
+	cmd := exec.Command("/proc/self/exe", Command, w.folder)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // what a terminal sends to the agent is not for it
 	in, err := cmd.StdinPipe()
 	if err != nil {

@@ -136,6 +136,9 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			if number, _ := strconv.Atoi(port); j.HasDomainPort(number) {
 				a.Command = reason.RunDomains
 			}
+		case api.AlertNoMemoryLimit:
+			message = reason.New(reason.MemoryUnlimited, a.Node, c.Detail)
+			a.Command = reason.ShowTasksOn + argument(w, n)
 		case api.AlertTableFull:
 			message, a.Command = reason.New(reason.TableRefuses, a.Node), reason.ShowJobs
 		case api.AlertJobsSetAside:

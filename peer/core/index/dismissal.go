@@ -1,6 +1,7 @@
 package index
 
 import (
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -19,9 +20,12 @@ func (x *Index) applyDismissal(r gossip.Record) (changed bool, err error) {
 	return true, nil
 }
 
-// IsDismissed reports whether a user has dismissed the alert about that event. The event of an alert about a node is the latest
+// IsDismissed reports whether a user has dismissed the alert about that event. The event of the alert about an only relay is the latest
 // join of a member, which goes back when that member is forgotten.
 func (x *Index) IsDismissed(k record.DismissalKey, event int64) bool {
 	d := x.Dismissals[k]
-	return d != nil && !d.Removed && (d.Event == event || k.OfNode() && d.Event > event)
+	if d == nil || d.Removed {
+		return false
+	}
+	return d.Event == event || k.Kind == api.AlertOnlyRelay && d.Event > event
 }

@@ -23,6 +23,17 @@ const (
 	Quarantines  Code = "node %s was away for long, and has set aside jobs that the others do not know: %s"
 )
 
+// How the agent of a node has died. The facts are the node, the time, and the path of the trace if there is one.
+const (
+	AgentCrashed Code = "the agent of node %s crashed at %s, and was started again: the trace is in %s on that machine"
+	AgentKilled  Code = "the agent of node %s was killed at %s, and was started again: there is no trace, but the kernel's log on that " +
+		"machine says if memory ran out"
+)
+
+// MemoryUnlimited is the alert about an engine that drops limits of memory. The facts are the node and the jobs.
+const MemoryUnlimited Code = "Docker on node %s has no memory cgroup, and ignores the limit of %s: add cgroup_enable=memory to the " +
+	"kernel's command line (on a Raspberry Pi in /boot/firmware/cmdline.txt), and reboot"
+
 // RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
 const RelayRestarts Code = "reached through %s, which restarts"
 
@@ -59,6 +70,7 @@ const (
 	ShowService   = "orch services "
 	ShowJobs      = "orch jobs"
 	ForgetNode    = "orch node rm "
+	ShowKernelLog = "journalctl --dmesg --priority err"
 	SetClock      = "timedatectl set-ntp true"
 )
 

@@ -25,7 +25,9 @@ func (k DismissalKey) OfVolume() bool {
 }
 
 // OfNode reports whether k.Name is the id of a node.
-func (k DismissalKey) OfNode() bool { return k.Kind == api.AlertOnlyRelay }
+func (k DismissalKey) OfNode() bool {
+	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
+}
 
 // Record returns the key of the dismissal in the table.
 func (k DismissalKey) Record() string {
@@ -45,7 +47,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	case api.AlertDataFound:
 		k.Name, k.Engine, _ = strings.Cut(name, "/")
 		ok = ok && api.ValidVolumeName(k.Name) && ValidEngine(k.Engine)
-	case api.AlertOnlyRelay:
+	case api.AlertOnlyRelay, api.AlertAgentCrashed:
 		ok = ok && memberKey.MatchString(MemberKey(api.NodeID(name)))
 	default:
 		ok = false

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
@@ -53,6 +54,12 @@ func (m *machine) look(ctx context.Context, w *world.World) []alerts.Condition {
 	}
 	if since := m.state.Table.FullSince(); !since.IsZero() {
 		found = append(found, alerts.Condition{Kind: api.AlertTableFull, Since: since})
+	}
+	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
+		found = append(found, alerts.Crashed(c.At, c.Trace, w.Now)...)
+	}
+	if d := state.DriverWith[runtime.LimitDriver](m.state); d != nil && d.DropsMemoryLimits() {
+		found = append(found, alerts.NoMemoryLimit(w)...)
 	}
 	m.last = alerts.Continue(m.last, found, w.Now)
 	return m.last

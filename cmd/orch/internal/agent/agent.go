@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -105,6 +106,8 @@ func (to membership) limit(ctx context.Context) (context.Context, context.Cancel
 func Run(ctx context.Context, cfg Config) error {
 	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1),
 		restarts: make(chan struct{}, 1), freed: newFreed()}
+	ctx, stop := a.catchSignals(ctx)
+	defer stop()
 	err := a.checkPublishOn()
 	if err != nil {
 		return err
@@ -112,10 +115,21 @@ func Run(ctx context.Context, cfg Config) error {
 	if a.nice, err = raisePriority(); err != nil {
 		a.Log.WithError(err).Debug("this agent has no higher priority than other processes")
 	}
+	if err := crash.Abort(); err != nil { // after raisePriority, which writes to /proc/self
+		a.Log.WithError(err).Warn("a crash of this agent may dump a core with the secrets of the cluster")
+	}
 	if a.dir, err = identity.Open(a.DataDir); err != nil {
 		return err
 	}
 	defer func() { _ = a.dir.Close() }() // the process ends with it
+	watcher := a.watchForCrash(ctx)
+	err = a.run(ctx)
+	watcher.Close()
+	return err
+}
+
+// run is Run, once the data directory is locked.
+func (a *agent) run(ctx context.Context) error {
 	if err := a.dir.CheckTable(a.Log); err != nil {
 		return err
 	}

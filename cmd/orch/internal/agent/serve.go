@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 
@@ -52,12 +53,16 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 	if errors.Is(err, peer.ErrLeft) {
 		a.removeFiles()
 		a.Log.Info("left the cluster; this machine's key is kept")
-		return a.dir.Forget()
+		return errors.Join(crash.Forget(a.dir.Path), a.dir.Forget())
 	}
-	if err == nil {
-		a.Log.Info("stopped; tasks go on running, and are adopted by the next agent or replaced by the other nodes in 60s")
+	if err != nil {
+		return err
 	}
-	return err
+	a.Log.Info("stopped; tasks go on running, and are adopted by the next agent or replaced by the other nodes in 60s")
+	if errors.Is(context.Cause(ctx), errHangup) {
+		return errHangup
+	}
+	return nil
 }
 
 // wait is the agent's main loop. It handles changes of the address, the secret and the cluster, and returns when ctx ends, the node

@@ -6,9 +6,12 @@ import (
 	"time"
 )
 
+// notifySocket returns where systemd listens to this agent, or "" if no unit runs it.
+func notifySocket() string { return os.Getenv("NOTIFY_SOCKET") }
+
 // tellSystemd tells systemd that the API answers, which a unit of Type=notify waits for. See sd_notify(3).
 func (a *agent) tellSystemd() {
-	socket := os.Getenv("NOTIFY_SOCKET") // package net takes a leading @ for an abstract socket, as systemd means it
+	socket := notifySocket() // package net takes a leading @ for an abstract socket, as systemd means it
 	if socket == "" {
 		return
 	}

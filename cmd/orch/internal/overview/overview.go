@@ -99,10 +99,14 @@ func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Dismissible && a.Kind == api.AlertOnlyRelay }); i >= 0 {
 		lines = append(lines, output.Clean("If one relay is as intended, orch status --dismiss "+alerts[i].Node+" ends its alert."))
 	}
+	if i := slices.IndexFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }); i >= 0 {
+		lines = append(lines, output.Clean("orch status --dismiss "+alerts[i].ID+" ends the alert about the crash on "+alerts[i].Node+"."))
+	}
 	return lines
 }
 
 // IsPastOfJob reports whether a is about a past update or run, so that it is dismissed without being named.
 func IsPastOfJob(a api.Alert) bool {
-	return a.Dismissible && a.Volume == "" && a.Kind != api.AlertOnlyRelay
+	ofNode := a.Kind == api.AlertOnlyRelay || a.Kind == api.AlertAgentCrashed
+	return a.Dismissible && a.Volume == "" && !ofNode
 }

@@ -1,0 +1,50 @@
+package agent
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/crash"
+)
+
+// errHangup ends an agent after SIGHUP, with the exit code that a shell reports for that signal.
+const errHangup = exit.Status(128 + syscall.SIGHUP)
+
+// catchSignals keeps the agent from dying of SIGHUP or SIGPIPE, which systemd takes for a clean end that needs no restart. SIGHUP ends
+// the context with the cause errHangup. SIGPIPE, which comes when nobody reads the log any more, does nothing.
+func (a *agent) catchSignals(ctx context.Context) (_ context.Context, stop func()) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // tasks would inherit signal.Ignore
+	hangups := make(chan os.Signal, 1)
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		signal.Notify(hangups, syscall.SIGHUP)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-hangups:
+			a.Log.Info("got SIGHUP, and stops")
+			cancel(errHangup)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// watchForCrash has a crash of this agent recorded in its data directory. If that fails, as on a full disk, the agent runs all the same.
+//
+// To be killed counts only under systemd, which would start the next agent unnoticed, and only until ctx ends: whoever stops an agent
+// may lose patience.
+func (a *agent) watchForCrash(ctx context.Context) *crash.Watcher {
+	w, err := crash.Watch(a.dir.Path, "orch "+a.Version.Version+" "+a.Version.Commit)
+	if err == nil && notifySocket() != "" {
+		err = w.CountKill()
+		context.AfterFunc(ctx, w.IgnoreKill)
+	}
+	if err != nil {
+		a.Log.WithError(err).Warn("a crash of this agent would show only in this log")
+	}
+	return w
+}

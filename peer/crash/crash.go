@@ -1,0 +1,147 @@
+// Package crash says how the process of an agent dies, and lets the next agent find out that it has.
+//
+// [Abort] makes a crash look like one to the service manager. [Watch] keeps its trace in the data directory, and [Latest] reads what is
+// there, for an alert.
+package crash
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"time"
+)
+
+// folder has the files of this package in the data directory.
+const folder = "crash"
+
+// The files in folder. The first two are those of the agent that runs, and the others are what its successor makes of them.
+const (
+	outputFile  = "output"  // a line with the version, to which the runtime appends the trace of a crash
+	runningFile = "running" // the boot ID of the kernel, for as long as nobody should kill the agent
+	traceFile   = "trace"   // the output of the latest agent that has crashed
+	killedFile  = "killed"  // its modification time is when the latest killed agent was succeeded
+)
+
+// Abort makes this process die of SIGABRT, without a core dump, when it panics or the runtime fails. By default Go exits with 2, which
+// the units of release 0.4.0 take for a wrong flag, and after which they start no agent. A core would hold the secrets of the cluster.
+func Abort() error {
+	err := forbidCore()
+	debug.SetTraceback("crash") // even if a core may be dumped: an agent that stays dead is worse
+	return err
+}
+
+// A Watcher records the end of this process. A nil Watcher records nothing.
+type Watcher struct{ dir string }
+
+// Watch notes how the previous agent of a data directory has ended, and has the trace of this one's crash written there. The caller
+// holds the lock of the directory.
+func Watch(dataDir, version string) (*Watcher, error) {
+	w := &Watcher{filepath.Join(dataDir, folder)}
+	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := w.notePrevious(); err != nil {
+		return nil, err
+	}
+	output, err := os.OpenFile(w.path(outputFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer output.Close() // the runtime keeps a descriptor of its own
+	// The line also allocates a block, in which a trace can begin when the disk has become full.
+	if _, err := fmt.Fprintln(output, version); err != nil {
+		return nil, err
+	}
+	return w, debug.SetCrashOutput(output, debug.CrashOptions{})
+}
+
+func (w *Watcher) path(name string) string { return filepath.Join(w.dir, name) }
+
+// notePrevious turns the files of the previous agent into those that Latest reads. It renames them, which needs no room on the disk.
+func (w *Watcher) notePrevious() error {
+	running := w.path(runningFile)
+	if hasTrace(w.path(outputFile)) {
+		return errors.Join(os.RemoveAll(running), os.Rename(w.path(outputFile), w.path(traceFile)))
+	}
+	boot, err := os.ReadFile(running)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if len(boot) == 0 || !bytes.Equal(boot, bootID()) { // the whole machine went down
+		return os.Remove(running)
+	}
+	now := time.Now()
+	return errors.Join(os.Chtimes(running, now, now), os.Rename(running, w.path(killedFile)))
+}
+
+// hasTrace reports whether an output file has more than its first line.
+func hasTrace(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, 4096)) // what cannot be read is no trace
+	_, trace, _ := bytes.Cut(head, []byte("\n"))
+	return len(trace) > 0
+}
+
+// bootID returns what tells this boot of the machine from others, or nothing if the system does not say.
+func bootID() []byte {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return id
+}
+
+// CountKill makes it count as a crash if this process is killed before IgnoreKill or Close, as by a kernel that has run out of memory.
+func (w *Watcher) CountKill() error {
+	if w == nil {
+		return nil
+	}
+	return os.WriteFile(w.path(runningFile), bootID(), 0o600)
+}
+
+// IgnoreKill undoes CountKill.
+func (w *Watcher) IgnoreKill() {
+	if w != nil {
+		_ = os.Remove(w.path(runningFile)) // if it stays, there is one alert too many
+	}
+}
+
+// Close says that the agent ends in order. It must not be deferred, since a panic runs deferred calls before it writes its trace.
+func (w *Watcher) Close() {
+	if w == nil {
+		return
+	}
+	w.IgnoreKill()
+	_ = os.Remove(w.path(outputFile)) // without a trace it does no harm
+	_ = os.Remove(w.dir)              // fails if an earlier agent has crashed
+}
+
+// Forget deletes all that a data directory has about crashes.
+func Forget(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, folder)) }
+
+// A Crash is an end of an agent that nobody has asked for.
+type Crash struct {
+	At    time.Time
+	Trace string // the path of its trace; "" if the agent was killed
+}
+
+// Latest returns the latest crash of an agent with that data directory, if there was one.
+func Latest(dataDir string) (c Crash, ok bool) {
+	trace := filepath.Join(dataDir, folder, traceFile)
+	if info, err := os.Stat(trace); err == nil {
+		c = Crash{At: info.ModTime(), Trace: trace}
+	}
+	if info, err := os.Stat(filepath.Join(dataDir, folder, killedFile)); err == nil && info.ModTime().After(c.At) {
+		c = Crash{At: info.ModTime()}
+	}
+	return c, !c.At.IsZero()
+}
