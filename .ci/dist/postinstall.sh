@@ -2,22 +2,22 @@
 # Runs after an installation or upgrade. It enables and restarts nothing, and says what is left to do.
 set -e
 
-other=
-if [ -e /usr/local/bin/orch ] && [ "$(readlink -f /usr/local/bin/orch)" != /usr/bin/orch ]; then
-	other=/usr/local/bin/orch
-fi
-own=/etc/systemd/system/orch.service
+is_other() { [ -e "$1" ] && [ "$(readlink -f "$1")" != /usr/bin/orch ]; }
+# A link in the place of a program leaves the unit as it is, with all its settings.
+advise() { echo "  mv -n $1 $1.unpackaged && ln -s /usr/bin/orch $1$2"; }
 
+runs=
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
-	if [ -f $own ] && [ ! -L $own ]; then
-		echo "orch: $own hides the unit of this package. To use the package's:"
-		echo "  mv $own $own.old"
-		[ -z "$other" ] || echo "  mv $other $other.old && hash -r"
-		# The link that enables the unit still leads to the old file.
-		echo "  systemctl reenable orch && systemctl restart orch"
-		echo "Tasks go on meanwhile. If you have changed that unit, first repeat the changes with systemctl edit orch."
-		exit 0
+	runs=$(systemctl show --property ExecStart orch | sed -n 's/.*{ path=\([^ ]*\) .*/\1/p' | tail -n 1)
+	if is_other "$runs"; then
+		echo "orch: $(systemctl show --property FragmentPath --value orch) runs $runs, and not the program of this package."
+		if [ "${runs##*/}" = orch ]; then
+			echo "To use that with the same settings, while the tasks go on:"
+			advise "$runs" " && systemctl restart orch"
+		else # it may be a wrapper, such as env
+			echo "To use that, have the unit run /usr/bin/orch with the same flags."
+		fi
 	elif systemctl is-active --quiet orch; then
 		echo "orch: the agent runs the old program until it is restarted."
 		echo "Do that on one machine after the other, with orch upgrade or systemctl restart orch."
@@ -25,7 +25,7 @@ if [ -d /run/systemd/system ]; then
 		echo "orch: to make this machine a node: systemctl enable --now orch"
 	fi
 fi
-if [ -n "$other" ]; then
-	echo "orch: $other hides the program of this package. To use the package's:"
-	echo "  mv $other $other.old && hash -r"
+if [ "$runs" != /usr/local/bin/orch ] && is_other /usr/local/bin/orch; then
+	echo "orch: /usr/local/bin/orch hides the program of this package. To use the package's:"
+	advise /usr/local/bin/orch ""
 fi

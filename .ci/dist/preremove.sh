@@ -7,7 +7,10 @@ case $1 in remove | 0) ;; *) exit 0 ;; esac
 [ -d /run/systemd/system ] || exit 0
 case $(systemctl show --property FragmentPath --value orch) in
 /usr/lib/* | /lib/*) ;;
-*) exit 0 ;; # the agent has a unit of its own
+*) # a unit of the user's goes on, unless it runs the program of this package
+	runs=$(systemctl show --property ExecStart orch | sed -n 's/.*{ path=\([^ ]*\) .*/\1/p' | tail -n 1)
+	[ "$(readlink -f "$runs")" = /usr/bin/orch ] || exit 0
+	;;
 esac
 
 if systemctl is-active --quiet orch; then

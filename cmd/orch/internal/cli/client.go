@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,22 +46,36 @@ func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
 // Dial returns a client for the addresses in --api or ORCH_API, or else for the agent on this machine, with the token from the
 // environment. It sends no request. The caller releases the client with [CloseClient].
 func Dial(env *Env, cmd *cobra.Command) (Client, error) {
+	endpoints, from := NamedAPI(env, cmd)
+	if len(endpoints) == 0 {
+		endpoints = strings.Split(nearestAPI(env, cmd), ",")
+	}
+	if cmd.Name() == "leave" { // falling back to another address would take the wrong machine out of the cluster
+		endpoints = endpoints[:1]
+	}
+	return DialAddresses(env, endpoints, from)
+}
+
+// NamedAPI returns the addresses in --api or else in ORCH_API, and which of the two has them. It returns none if both are empty.
+func NamedAPI(env *Env, cmd *cobra.Command) (addresses []string, from string) {
 	list, from := env.Getenv("ORCH_API"), "ORCH_API"
 	if given, _ := cmd.Flags().GetString("api"); given != "" {
 		list, from = given, "--api"
 	}
-	if list == "" {
-		list = nearestAPI(env, cmd)
-	}
-	var endpoints []string
 	for one := range strings.SplitSeq(list, ",") {
-		if one = strings.TrimSpace(one); one != "" {
-			endpoints = append(endpoints, one)
+		if address := strings.TrimSpace(one); address != "" {
+			addresses = append(addresses, address)
 		}
 	}
-	if cmd.Name() == "leave" { // falling back to another address would take the wrong machine out of the cluster
-		endpoints = endpoints[:min(1, len(endpoints))]
+	if len(addresses) == 0 && list != "" { // "$A,$B" of unset variables does not mean this machine, and cannot be dialled
+		return []string{""}, from
 	}
+	return addresses, from
+}
+
+// DialAddresses is like [Dial] for these addresses. Its errors say where they are from.
+func DialAddresses(env *Env, endpoints []string, from string) (Client, error) {
+	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(address string) bool { return address == "" })
 	secret, err := token.ForAPI(env.Getenv)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os/exec"
 	"strings"
+	"sync"
 
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -21,20 +22,47 @@ const DialCommand = "dial-stdio"
 func dialScript(hasToken bool) string {
 	script := `o=$(PATH=$PATH:/usr/local/bin command -v orch) || exit 127; `
 	if !hasToken {
-		script += `[ "$(id -u)" = 0 ] || ! sudo -n "$o" version >/dev/null 2>&1 || exec sudo -n "$o" ` + DialCommand + `; `
+		script += `[ "$(id -u)" -ne 0 ] && sudo -n "$o" version >/dev/null 2>&1 && exec sudo -n "$o" ` + DialCommand + `; `
 	}
 	return script + `exec "$o" ` + DialCommand
 }
 
-// An sshClient is a client with addresses that are reached through ssh.
-type sshClient struct {
-	*rest.Client
-	dialers []*ssh.Dialer
+// logins has the connections of this program through ssh. Its clients share them, since a command may make several, one after the other.
+var logins struct {
+	mu      sync.Mutex
+	dialers map[loginKey]*ssh.Dialer
+}
+
+type loginKey struct {
+	target   ssh.Target
+	hasToken bool
+}
+
+func sharedDialer(target ssh.Target, hasToken bool) *ssh.Dialer {
+	logins.mu.Lock()
+	defer logins.mu.Unlock()
+	if logins.dialers == nil {
+		logins.dialers = map[loginKey]*ssh.Dialer{}
+	}
+	key := loginKey{target, hasToken}
+	if logins.dialers[key] == nil {
+		logins.dialers[key] = ssh.NewDialer(target, dialScript(hasToken))
+	}
+	return logins.dialers[key]
+}
+
+// Logout ends the ssh processes of all clients. Without it, they end a moment after this program.
+func Logout() {
+	logins.mu.Lock()
+	defer logins.mu.Unlock()
+	for _, d := range logins.dialers {
+		d.Close()
+	}
+	clear(logins.dialers)
 }
 
 // newHTTPClient returns a client for endpoints, of which some may begin with ssh://.
 func newHTTPClient(endpoints []string, token string) (Client, error) {
-	var c sshClient
 	dial := map[string]rest.DialFunc{}
 	for _, address := range endpoints {
 		if !strings.HasPrefix(address, ssh.Scheme) {
@@ -44,19 +72,15 @@ func newHTTPClient(endpoints []string, token string) (Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		d := ssh.NewDialer(target, dialScript(token != ""))
-		c.dialers = append(c.dialers, d)
+		d := sharedDialer(target, token != "")
 		dial[address] = func(ctx context.Context) (net.Conn, error) {
 			conn, err := d.Dial(ctx)
 			return conn, explainDial(target, err)
 		}
 	}
-	var err error
-	if c.Client, err = rest.NewClientWithDialers(endpoints, token, dial); err != nil {
+	c, err := rest.NewClientWithDialers(endpoints, token, dial)
+	if err != nil {
 		return nil, err
-	}
-	if len(c.dialers) == 0 {
-		return c.Client, nil
 	}
 	return c, nil
 }
@@ -74,16 +98,8 @@ func explainDial(target ssh.Target, err error) error {
 	return err
 }
 
-// Close closes the connections of c, and ends its ssh processes.
-func (c sshClient) Close() {
-	c.Client.Close()
-	for _, d := range c.dialers {
-		d.Close()
-	}
-}
-
 // OverSSH reports whether the node that answered c last is reached through ssh, and so is taken for another machine.
 func OverSSH(c Client) bool {
-	over, ok := c.(sshClient)
+	over, ok := c.(*rest.Client)
 	return ok && strings.HasPrefix(over.Address(), ssh.Scheme)
 }

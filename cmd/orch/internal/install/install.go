@@ -1,13 +1,11 @@
 // Package install is the command orch install, which makes machines the nodes of a cluster over ssh.
 //
 // It reads the facts of all machines, and decides from them (plan.go) before it changes any. Then each machine gets what it lacks of
-// program, unit and a running agent, and joins the seed: a member of the cluster in which the command runs, or else the first machine.
+// program, unit and a running agent, and joins the seed: a member of the cluster that is named or local, or else the first machine.
 // Each step is complete or absent, and shows in the facts, so the command can be run again after a break.
 package install
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -59,8 +57,9 @@ func NewCommand(env *cli.Env, version api.Version) *cobra.Command {
 cluster. It logs in with the ssh of this machine: as root, or as a user who may use sudo
 without a password.
 
-The machines join the cluster of this machine, or that of ORCH_API=ssh://USER@HOST. Without
+The machines join the cluster of --api or ORCH_API, or else that of this machine. Without
 either they join the first one, which starts a new cluster unless it is a member of one.
+Unless the address is ssh://USER@HOST, this machine or one that you name has to be a member.
 Machines behind NAT need a server with a public address: name one, new or a member.
 
 First it checks processor, systemd, Docker, clock and ports of all machines, and changes
@@ -81,8 +80,10 @@ package orch is installed, its program and unit are used.`,
 			if c.machines, err = machine.Parse(args, c.log); err != nil {
 				return err
 			}
-			address, _ := cmd.Flags().GetString("api")
-			if err := c.check(cmd.Context(), cmp.Or(address, env.Getenv("ORCH_API")), isNew); err != nil {
+			defer machine.CloseAll(c.machines)
+			named := machine.NewNamedAPI(env, cmd, c.log)
+			defer named.Close()
+			if err := c.check(cmd.Context(), named, isNew); err != nil {
 				return c.log.Unchanged(err)
 			}
 			if dryRun {
@@ -125,14 +126,13 @@ func parseSettings(cmd *cobra.Command, list []string, machines int) (machine.Set
 	return settings, nil
 }
 
-// check finds the seed and makes the plans, or returns all that is wrong. It changes nothing. Address is that of the API, if the user
-// has set one.
-func (c *command) check(ctx context.Context, address string, isNew bool) (err error) {
+// check finds the seed and makes the plans, or returns all that is wrong. It changes nothing.
+func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool) (err error) {
 	if err := machine.InspectAll(ctx, c.machines); err != nil {
 		return err
 	}
 	if c.seed = c.machines[0]; !isNew {
-		if c.seed, err = c.findSeed(ctx, address); err != nil {
+		if c.seed, err = c.findSeed(ctx, named); err != nil {
 			return err
 		}
 	}
@@ -142,6 +142,9 @@ func (c *command) check(ctx context.Context, address string, isNew bool) (err er
 		cand, err := c.count(ctx, m)
 		if err != nil {
 			return m.Fail(fmt.Errorf("cannot find out what its cluster has: %w", err), "journalctl -u orch, there, says more")
+		}
+		for _, warning := range warnings(m.Facts, c.settings) {
+			m.Say("%s", warning)
 		}
 		p, wrong := decide(cand, c.seed.Facts, c.settings)
 		if p.Send {
@@ -171,37 +174,38 @@ func (c *command) check(ctx context.Context, address string, isNew bool) (err er
 	})
 }
 
-// findSeed returns the inspected machine whose cluster the others join: the one that address reaches by ssh, or this one if it is a
-// member, or else the first.
-func (c *command) findSeed(ctx context.Context, address string) (*machine.Machine, error) {
-	seed := machine.Local(c.log)
-	if address, _, _ = strings.Cut(address, ","); strings.HasPrefix(address, ssh.Scheme) {
-		named, err := machine.Parse([]string{address}, c.log)
-		if err != nil {
-			return nil, err
+// findSeed returns the inspected machine whose cluster the others join: a member of the cluster that the user has named, or this
+// machine if it is a node, or else the first.
+func (c *command) findSeed(ctx context.Context, named *machine.NamedAPI) (*machine.Machine, error) {
+	if len(named.Addresses) == 0 {
+		if !isNodeHere(ctx) {
+			return c.machines[0], nil
 		}
-		seed = named[0]
-	} else if _, err := os.Stat(machine.DataDir + "/secret"); err != nil &&
-		exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() != nil {
-		return c.machines[0], nil //nolint:nilerr // the errors say that this machine is no node
+		return machine.Local(c.log).AsMember(ctx, c.machines)
 	}
-	if err := seed.Inspect(ctx); err != nil {
+	cluster, err := named.Find(ctx, c.machines)
+	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(c.machines, func(m *machine.Machine) bool { return m.IsSame(seed.Facts) }); i >= 0 {
+	if cluster.Machine != nil {
+		return cluster.Machine, nil
+	}
+	if i := slices.IndexFunc(c.machines, cluster.Has); i >= 0 {
 		return c.machines[i], nil
 	}
-	if seed.PID == 0 && seed.Cluster != "" { // its agent may run without systemd
-		if seed.Name == machine.Here {
-			seed.Program = c.source.Self
+	if isNodeHere(ctx) {
+		if here, err := machine.Local(c.log).AsMember(ctx, c.machines); err == nil && cluster.Has(here) {
+			return here, nil
 		}
-		_ = seed.AskAgent(ctx) // the facts have the error
 	}
-	if seed.Agent == nil || seed.Cluster == "" {
-		return nil, machine.Refuse(seed.Name, "start its agent, or add --new for the cluster of "+c.machines[0].Name,
-			"the machines are to join its cluster, but no agent answers there")
-	}
-	return seed, nil
+	return nil, machine.Refuse(named.From, machine.HintForSSH(cluster.Address),
+		"the machines are to join the cluster of %s, but its API never passes the token for that", cluster.Address)
+}
+
+// isNodeHere reports whether the machine on which this program runs is a node.
+func isNodeHere(ctx context.Context) bool {
+	_, err := os.Stat(machine.DataDir + "/secret")
+	return err == nil || exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "orch").Run() == nil
 }
 
 // count returns m as a candidate. If its agent is alone in another cluster, it asks what that cluster has.
@@ -301,7 +305,8 @@ func (c *command) install(ctx context.Context) error {
 	return c.printResult()
 }
 
-// startScript gives a machine its unit and the settings in $lines, and starts the agent.
+// startScript gives a machine its unit and the settings in $lines, and starts the agent. If /var/lib/orch is a link to $linked,
+// systemd would fail to set it up as the unit's state directory, and would not wait for the disk behind it.
 const startScript = `set -e
 if [ -n "$unit" ]; then
 	"$orch" systemd >"$unit.new"
@@ -314,6 +319,10 @@ if [ -n "$lines" ]; then
 	sync "$file.new"
 	mv -f "$file.new" "$file"
 fi
+if [ -n "$linked" ]; then
+	mkdir -p /etc/systemd/system/orch.service.d
+	printf '[Unit]\nRequiresMountsFor="%s"\n[Service]\nStateDirectory=\n' "$linked" >/etc/systemd/system/orch.service.d/linked-data.conf
+fi
 systemctl daemon-reload
 systemctl enable --quiet orch
 systemctl reset-failed orch 2>/dev/null || true
@@ -324,9 +333,6 @@ timeout 90 systemctl start orch
 func (c *command) start(ctx context.Context, m *machine.Machine) error {
 	const again = "mend that, and run orch install again"
 	p := c.plans[m]
-	if warning := m.HidesPackage(); warning != "" {
-		m.Say("%s", warning)
-	}
 	if p.Send {
 		if err := m.Send(ctx, c.programs[m], machine.ProgramPath); err != nil {
 			return m.Fail(err, again)
@@ -349,7 +355,8 @@ func (c *command) start(ctx context.Context, m *machine.Machine) error {
 	if m.Settings = effective(m.Facts, c.settings); p.Start {
 		m.Say("starting the agent")
 	}
-	variables := machine.Assign("unit", unit, "file", machine.SettingsPath, "keys", strings.Join(keys, "|"), "lines", lines)
+	variables := machine.Assign("unit", unit, "file", machine.SettingsPath, "keys", strings.Join(keys, "|"), "lines", lines,
+		"linked", m.LinkedDir)
 	_, err := m.Run(ctx, m.Shell()+variables+startScript, nil)
 	if err == nil {
 		err = m.AwaitUp(ctx, readyTimeout)
@@ -390,7 +397,7 @@ func (c *command) join(ctx context.Context, m, through *machine.Machine) error {
 	var failures []error
 	for _, peer := range peersOf(through.Facts, m.Facts, c.settings) {
 		m.Say("joining %s at %s", through.Agent.Self.Name, peer)
-		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, bytes.NewReader(token)); err == nil {
+		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, token); err == nil {
 			return nil
 		}
 		if failures = append(failures, err); ctx.Err() != nil || errors.Is(err, ssh.ErrConnection) {

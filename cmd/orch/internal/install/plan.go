@@ -48,7 +48,7 @@ func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, c
 		Join:  c.Name != seed.Name && !isMember(c.Facts, seed),
 	}
 	settings = effective(c.Facts, settings)
-	problems := slices.Concat(checkSystem(c.Facts), checkDocker(c.Facts, settings), checkCluster(c, seed, settings))
+	problems := slices.Concat(checkSystem(c.Facts), c.CheckDirs(), checkDocker(c.Facts, settings), checkCluster(c, seed, settings))
 	if skew := c.Ahead - seed.Ahead; p.Join && skew.Abs() > maxSkew {
 		way := "ahead of"
 		if skew < 0 {
@@ -102,8 +102,8 @@ func checkDocker(f machine.Facts, settings machine.Settings) cli.ErrorList {
 	refuse := func(hint, format string, args ...any) cli.ErrorList {
 		return cli.ErrorList{machine.Refuse(f.Name, hint, format, args...)}
 	}
-	switch drivers := settings["ORCH_DRIVERS"]; {
-	case drivers != "" && !strings.Contains(drivers, "docker"):
+	switch {
+	case !settings.UsesDocker():
 		return nil
 	case f.Docker == nil:
 		return refuse(get, "Docker is not installed")
@@ -113,8 +113,29 @@ func checkDocker(f machine.Facts, settings machine.Settings) cli.ErrorList {
 		return refuse(get, "Docker is from snap, in which tasks do not start")
 	case machine.CompareVersions(f.Docker.Version, "20.10") < 0:
 		return refuse(get, "Docker %s is too old", f.Docker.Version)
+	case f.Docker.Arch != "" && f.Docker.Arch != f.Arch:
+		return refuse("install a 64-bit system there, with Docker for "+f.Arch+": a 64-bit kernel is not enough",
+			"its kernel is for %s, but its Docker is for %s, and cannot run the containers of orch itself", f.Arch, f.Docker.Arch)
 	}
 	return nil
+}
+
+// warnings returns what a machine will not do as a node, although it can be one.
+func warnings(f machine.Facts, given machine.Settings) (all []string) {
+	if hides := f.HidesPackage(); hides != "" {
+		all = append(all, hides)
+	}
+	if f.Docker == nil || f.Docker.Version == "" || !effective(f, given).UsesDocker() {
+		return all
+	}
+	if f.Docker.NoMemoryLimit {
+		all = append(all, "warning: its kernel has no memory cgroup, so Docker ignores --memory there. Add cgroup_enable=memory "+
+			"to the kernel's command line (on Raspberry Pi OS, in /boot/firmware/cmdline.txt), and reboot")
+	}
+	if f.Docker.NoCPULimit {
+		all = append(all, "warning: Docker cannot limit the CPU of tasks there: its kernel needs the cpu cgroup, with CONFIG_CFS_BANDWIDTH")
+	}
+	return all
 }
 
 // checkCluster refuses a candidate that would lose anything by joining the seed, or of which that is not known.

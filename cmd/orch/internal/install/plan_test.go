@@ -67,6 +67,8 @@ func TestDecide(t *testing.T) {
 			says: "does not exist"},
 		{name: "no Docker", change: func(c *candidate) { c.Docker = nil }, says: "Docker is not installed"},
 		{name: "old Docker", change: func(c *candidate) { c.Docker.Version = "19.03.9" }, says: "too old"},
+		{name: "a 32-bit system", change: func(c *candidate) { c.Docker.Arch = "386" }, says: "its Docker is for 386"},
+		{name: "a link to nowhere", change: func(c *candidate) { c.BrokenDirs = []string{machine.DataDir} }, says: "symbolic link"},
 		{name: "snap", change: func(c *candidate) { c.Docker.Snap = true }, says: "snap"},
 		{name: "clock", change: func(c *candidate) { c.Ahead = -40 * time.Second }, says: "40s behind that of seed"},
 		{name: "port", change: func(c *candidate) { c.Listens = []machine.Port{{Number: 7071, Protocol: "udp"}} },

@@ -96,7 +96,7 @@ type Question struct {
 	Answer  any
 }
 
-// Ask asks the agent of m the questions, through one connection.
+// Ask asks the agent of m the questions, in one script.
 func (m *Machine) Ask(ctx context.Context, questions ...Question) error {
 	script := m.Shell()
 	for _, q := range questions {
@@ -169,8 +169,9 @@ func Indent(text string) (indented string) {
 }
 
 // Backup returns the content of a backup that the program on m has made of its cluster. It is not encrypted. The warnings of that
-// program go to the log; the rest of its report is about a file that the user does not get.
+// program go to the log; the rest of its report is about a file that the user does not get. It closes m.
 func (m *Machine) Backup(ctx context.Context) ([]byte, error) {
+	defer m.Close()
 	m.Say("checking")
 	if err := m.Inspect(ctx); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,6 +51,9 @@ type Facts struct {
 	DataDir  string
 	Cluster  string // a hash of the secret in DataDir, and so the same on all members; "" if there is none
 
+	LinkedDir  string   // where /var/lib/orch leads if it is a symbolic link, or ""
+	BrokenDirs []string // the directories of orch in whose place is a file, or a link that leads to no directory
+
 	PID     int    // of the agent that systemd runs, or 0
 	Agent   *Agent // nil if no agent runs, or it does not answer
 	Silence string // why the agent does not answer
@@ -59,6 +63,9 @@ type Facts struct {
 type Docker struct {
 	Version string // "" if the engine does not answer
 	Snap    bool
+	Arch    string // for which the engine was built, as Go calls it; "" if it does not say
+
+	NoMemoryLimit, NoCPULimit bool // the kernel lacks the cgroup for it
 }
 
 // A Port is a port of TCP or UDP.
@@ -85,6 +92,11 @@ func (s Settings) GossipPort() int { return s.port("ORCH_GOSSIP_PORT", 1) }
 // PeerPort returns the agent's port for all other traffic between nodes.
 func (s Settings) PeerPort() int { return s.port("ORCH_PEER_PORT", 2) }
 
+// UsesDocker reports whether the agent has the driver docker.
+func (s Settings) UsesDocker() bool {
+	return s["ORCH_DRIVERS"] == "" || strings.Contains(s["ORCH_DRIVERS"], "docker")
+}
+
 // API returns the address at which commands on the machine reach the agent.
 func (s Settings) API() string {
 	address := cmp.Or(s["ORCH_API"], fmt.Sprint("127.0.0.1:", s.port("", 0)))
@@ -105,14 +117,29 @@ func (s Settings) Ports() []Port {
 	return ports
 }
 
-// HidesPackage returns a warning if the package is installed, but a unit of an earlier installation runs another program.
-// Otherwise it returns "".
+// HidesPackage returns a warning if the package is installed, but the unit runs another program. Otherwise it returns "".
+//
+// Its advice touches neither the unit, which may have settings such as the data directory, nor orch.old, the way back from an upgrade.
 func (f Facts) HidesPackage() string {
-	if f.Package == "" || f.Packaged || f.Unit != UnitPath {
+	if f.Package == "" || f.Packaged || f.Unit == "" {
 		return ""
 	}
-	return fmt.Sprintf("warning: %s hides the unit of the package, and runs %s. To use the package: mv %[1]s %[1]s.old && "+
-		"mv %[2]s %[2]s.old && systemctl reenable orch && systemctl restart orch", UnitPath, cmp.Or(f.Program, ProgramPath))
+	program := cmp.Or(f.Program, ProgramPath)
+	warning := fmt.Sprintf("warning: %s runs %s, and not the program of the package. ", f.Unit, program)
+	if path.Base(program) != "orch" { // it may be a wrapper, such as env
+		return warning + "To use that, have the unit run /usr/bin/orch with the same flags"
+	}
+	return warning + fmt.Sprintf("To use that with the same settings, as root there: "+
+		"mv -n %s %[1]s.unpackaged && ln -s /usr/bin/orch %[1]s && systemctl restart orch", program)
+}
+
+// CheckDirs returns an error for each of f.BrokenDirs. Such a machine may be a member whose disk is not mounted.
+func (f Facts) CheckDirs() (problems cli.ErrorList) {
+	for _, dir := range f.BrokenDirs {
+		problems = append(problems, Refuse(f.Name, "if it leads to a disk, mount that; otherwise make the directory, or move it away",
+			"%s is a file, or a symbolic link that leads to no directory", dir))
+	}
+	return problems
 }
 
 // IsSame reports whether f and o are of one machine. Containers that run systemd may share the boot of their kernel.
@@ -198,6 +225,8 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 	f.Hostname, f.Boot, f.Lacks, f.Systemd = one("hostname"), one("boot"), lines["lacks"], lines["systemd"] != nil
 	f.Package, f.Program, f.Packaged, f.Command = one("package"), one("program"), lines["packaged"] != nil, one("command")
 	f.Unit, f.Masked, f.DataDir, f.Cluster = one("unit"), one("load") == "masked", one("dir"), one("cluster")
+	f.LinkedDir = one("link")
+	f.BrokenDirs = lines["broken"]
 	f.PID, _ = strconv.Atoi(one("pid"))
 	if lines["docker"] != nil {
 		version, rest, _ := strings.Cut(one("docker"), " ")
@@ -205,6 +234,9 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 			version = ""
 		}
 		f.Docker = &Docker{Version: version, Snap: strings.HasPrefix(rest, "/var/snap/") || strings.Contains(rest, " Ubuntu Core")}
+		f.Docker.Arch = one("engine")
+		f.Docker.NoMemoryLimit = slices.Contains(lines["ignores"], "memory")
+		f.Docker.NoCPULimit = slices.Contains(lines["ignores"], "cpu")
 	}
 	f.Settings = parseSettings(lines["setting"], strings.Fields(f.Command))
 	f.parseNetwork(lines)

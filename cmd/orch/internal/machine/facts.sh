@@ -46,13 +46,23 @@ dir=$(echo "$command" | sed -n 's/.* --data-dir[ =]\([^ ]*\).*/\1/p')
 dir=${dir:-$(setting ORCH_DATA_DIR)}
 dir=${dir:-/var/lib/orch}
 echo "dir $dir"
+[ ! -L /var/lib/orch ] || echo "link $(readlink -m /var/lib/orch)"
+for path in "$dir" /etc/orch; do
+	if [ -L "$path" ] || [ -e "$path" ]; then
+		[ -d "$path" ] || echo "broken $path"
+	fi
+done
 [ ! -f "$dir/secret" ] || echo "cluster $(sha256sum <"$dir/secret" | cut -d ' ' -f 1)"
 
 if command -v docker >/dev/null; then
 	host=$(setting DOCKER_HOST)
-	format='{{.ServerVersion}} {{.DockerRootDir}} {{.OperatingSystem}}'
-	if said=$(DOCKER_HOST=${host:-unix:///var/run/docker.sock} timeout 20 docker info --format "$format" 2>/dev/null); then
+	export DOCKER_HOST="${host:-unix:///var/run/docker.sock}"
+	format='{{.ServerVersion}} {{.DockerRootDir}} {{.OperatingSystem}}
+{{if not .MemoryLimit}}ignores memory{{end}}
+{{if not .CPUCfsQuota}}ignores cpu{{end}}'
+	if said=$(timeout 20 docker info --format "$format" 2>/dev/null); then
 		echo "docker $said"
+		echo "engine $(timeout 20 docker version --format '{{.Server.Arch}}' 2>/dev/null)" # docker info has that of the kernel
 	else
 		echo docker
 	fi

@@ -29,7 +29,8 @@ import (
 type Machine struct {
 	Facts // only Name is set before [Machine.Inspect]
 
-	target *ssh.Target // nil for this machine
+	target ssh.Target
+	shell  *ssh.Shell // nil for this machine
 	log    *Log
 }
 
@@ -69,7 +70,8 @@ func SomeMachines(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// Parse returns the machines that the arguments of a command name, in their order. The error is a usage error.
+// Parse returns the machines that the arguments of a command name, in their order. The error is a usage error. Each machine
+// keeps one connection from its first script until it is closed.
 func Parse(args []string, log *Log) ([]*Machine, error) {
 	var all []*Machine
 	seen := map[ssh.Target]bool{}
@@ -82,18 +84,31 @@ func Parse(args []string, log *Log) ([]*Machine, error) {
 			return nil, exit.Usagef("%s is given twice", t)
 		}
 		seen[t] = true
-		all = append(all, &Machine{Facts: Facts{Name: t.String()}, target: &t, log: log})
+		all = append(all, &Machine{Facts: Facts{Name: t.String()}, target: t, shell: ssh.NewShell(t), log: log})
 	}
 	return all, nil
+}
+
+// Close ends the connection to m, if there is one.
+func (m *Machine) Close() {
+	if m.shell != nil {
+		m.shell.Close()
+	}
+}
+
+// CloseAll closes all machines.
+func CloseAll(all []*Machine) {
+	var closing sync.WaitGroup
+	for _, m := range all {
+		closing.Go(m.Close)
+	}
+	closing.Wait()
 }
 
 // Say prints a line of progress after the name of m.
 func (m *Machine) Say(format string, args ...any) {
 	m.log.Say("%s: %s", m.Name, fmt.Sprintf(format, args...))
 }
-
-// begin is the line after which the output of a script begins. The files that a shell reads at login may print others before it.
-const begin = "-- orch --\n"
 
 // prelude makes a script independent of the user's settings.
 const prelude = `export LC_ALL=C PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin"
@@ -104,7 +119,7 @@ umask 022
 // Run runs script as root with stdin, which may be nil, and returns its standard output. Every user of the machine can see the
 // script, so secrets go by standard input. The error has the last lines of standard error. If it wraps [ssh.ErrConnection], the
 // script may have run, or may still run.
-func (m *Machine) Run(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
+func (m *Machine) Run(ctx context.Context, script string, stdin []byte) ([]byte, error) {
 	out, err := m.runAsUser(ctx, asRoot(script), stdin)
 	return out.Stdout, err
 }
@@ -112,20 +127,18 @@ func (m *Machine) Run(ctx context.Context, script string, stdin io.Reader) ([]by
 func asRoot(script string) string { return ssh.AsRoot(prelude + script) }
 
 // runAsUser is like Run for a script of the user who logs in.
-func (m *Machine) runAsUser(ctx context.Context, script string, stdin io.Reader) (out ssh.Output, err error) {
-	script = "printf %s " + ssh.Quote(begin) + "; " + script
-	if m.target != nil {
-		out, err = m.target.Run(ctx, script, stdin)
-	} else {
-		out.Stdout, err = runHere(ctx, script, stdin)
+func (m *Machine) runAsUser(ctx context.Context, script string, stdin []byte) (ssh.Output, error) {
+	if m.shell != nil {
+		return m.shell.Run(ctx, script, stdin)
 	}
-	_, out.Stdout, _ = bytes.Cut(out.Stdout, []byte(begin))
-	return out, err
+	stdout, err := runHere(ctx, script, stdin)
+	return ssh.Output{Stdout: stdout}, err
 }
 
-func runHere(ctx context.Context, script string, stdin io.Reader) ([]byte, error) {
+func runHere(ctx context.Context, script string, stdin []byte) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
-	cmd.Stdin, cmd.WaitDelay = stdin, time.Second
+	cmd.Stdin = bytes.NewReader(stdin)
+	cmd.WaitDelay = time.Second
 	out, err := cmd.Output()
 	var failed *exec.ExitError
 	switch {

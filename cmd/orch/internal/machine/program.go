@@ -40,8 +40,13 @@ type Source struct {
 
 // NewSource returns the source of this program, which has that version, and of the archives in dir, which may be "".
 func NewSource(version api.Version, dir string) Source {
+	return Source{Version: version, Self: thisProgram(), Dir: dir}
+}
+
+// thisProgram returns the file of this program.
+func thisProgram() string {
 	self, _ := os.Executable() // without it, reading the program fails
-	return Source{Version: version, Self: self, Dir: dir}
+	return self
 }
 
 // For returns the program for Linux on a processor: from the archive in s.Dir if that is there, or else this program if it is static
@@ -192,7 +197,7 @@ mv -f "$part" "$to"
 // Send stores p on m under the path to, and tries whether it runs there. The file is replaced in one step, or not at all.
 func (m *Machine) Send(ctx context.Context, p *Program, to string) error {
 	m.Say("sending the program (%d MB)", (len(p.packed)+1e6-1)/1e6)
-	if _, err := m.Run(ctx, Assign("to", to, "digest", p.Digest)+sendScript, bytes.NewReader(p.packed)); err != nil {
+	if _, err := m.Run(ctx, Assign("to", to, "digest", p.Digest)+sendScript, p.packed); err != nil {
 		return fmt.Errorf("cannot send the program: %w", err)
 	}
 	return nil

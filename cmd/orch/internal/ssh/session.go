@@ -1,15 +1,12 @@
 package ssh
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"time"
@@ -20,33 +17,30 @@ import (
 // A session carries many connections over the standard streams of one ssh, so that a command logs in once: sshd turns away
 // clients that log in many times at once, and a key may need a touch for each login. The server writes greeting, and then both
 // speak yamux. Each stream begins with a line from the server, which is empty if it has connected, and otherwise says why not.
-const (
-	greeting    = "orch-session 1\n"
-	maxPreamble = 1 << 20 // bytes that the login scripts of a user may print before the greeting
-	maxRefusal  = 4 << 10 // bytes of the first line of a stream
-)
+
+// maxRefusal is how many bytes the first line of a stream may have.
+const maxRefusal = 4 << 10
 
 // A Dialer makes connections through a program on another machine, which calls [Serve]. It logs in at the first call of Dial, and
 // again if the session has broken. It is safe for concurrent use.
 type Dialer struct {
-	target Target
-	script string
 	life   context.Context // ends with Close, and with it a login that is under way
 	cancel context.CancelFunc
 
 	turn    chan struct{} // held while the following are used; unlike a mutex, a caller can stop waiting for it
+	login   login
 	session *yamux.Session
-	end     func() // ends the ssh of session, and waits for it
+	ssh     *process // that of session
 }
 
-// NewDialer returns a Dialer that runs script on t. The caller has to close it.
+// NewDialer returns a Dialer that runs script, which is one line without ', \ and !, on t. The caller has to close it.
 func NewDialer(t Target, script string) *Dialer {
 	life, cancel := context.WithCancel(context.Background())
-	return &Dialer{target: t, script: script, life: life, cancel: cancel, turn: make(chan struct{}, 1)}
+	return &Dialer{login: login{target: t, script: script}, life: life, cancel: cancel, turn: make(chan struct{}, 1)}
 }
 
 // Dial returns a connection to what the program on the other machine dials. The connection outlives ctx. If the program cannot be
-// started, the error is like that of [Target.Run].
+// started, the error wraps [ErrConnection], or else the *exec.ExitError of the script.
 func (d *Dialer) Dial(ctx context.Context) (net.Conn, error) {
 	session, err := d.open(ctx)
 	if err != nil {
@@ -83,7 +77,7 @@ func (d *Dialer) Close() {
 func (d *Dialer) closeSession() {
 	if d.session != nil {
 		_ = d.session.Close() // it only closes pipes
-		d.end()
+		d.ssh.end()
 		d.session = nil
 	}
 }
@@ -100,66 +94,23 @@ func (d *Dialer) open(ctx context.Context) (*yamux.Session, error) {
 		return d.session, nil
 	}
 	d.closeSession()
-	if _, err := exec.LookPath("ssh"); err != nil {
-		return nil, explain(err, "")
-	}
-	// Ssh ignores Ctrl-C, after which a command may still have to remove what it has started.
-	life, cancel := context.WithCancel(d.life)
-	defer context.AfterFunc(ctx, cancel)()
-	cmd := endGently(exec.CommandContext(life, "sh",
-		append([]string{"-c", `trap "" INT; exec ssh "$@"`, "sh"}, d.target.args(d.script)...)...))
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	conn, err := startPiped(cmd)
-	if err != nil {
-		cancel()
-		return nil, explain(err, "")
-	}
-	if err := awaitGreeting(conn); err != nil {
-		_ = conn.Close() // the exit of ssh says more
-		timer := time.AfterFunc(cmd.WaitDelay, cancel)
-		if exit := cmd.Wait(); exit != nil {
-			err = explain(exit, stderr.String())
-		}
-		timer.Stop()
-		cancel()
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
+	if err := d.life.Err(); err != nil {
 		return nil, err
 	}
-	d.end = func() { cancel(); _ = cmd.Wait() } // its error is that of the signal
-	if d.session, err = yamux.Client(conn, sessionConfig(), nil); err != nil {
-		d.end()
-	}
-	return d.session, err
-}
-
-// startPiped starts cmd, and returns its standard input and output as one connection.
-func startPiped(cmd *exec.Cmd) (*stdio, error) {
-	in, err := cmd.StdinPipe()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(d.life, cancel)()
+	p, err := d.login.start(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out, err := cmd.StdoutPipe()
+	d.session, err = yamux.Client(p, sessionConfig(), nil)
 	if err != nil {
+		p.end()
 		return nil, err
 	}
-	return &stdio{Reader: bufio.NewReader(out), Writer: in, closers: []io.Closer{in, out}}, cmd.Start()
-}
-
-// awaitGreeting reads r up to the end of the greeting.
-func awaitGreeting(r io.Reader) error {
-	var seen []byte
-	for b := make([]byte, 1); len(seen) < maxPreamble; {
-		if _, err := io.ReadFull(r, b); err != nil {
-			break
-		}
-		if seen = append(seen, b[0]); bytes.HasSuffix(seen, []byte(greeting)) {
-			return nil
-		}
-	}
-	return fmt.Errorf("the program there did not answer as orch does, but %.200q", seen)
+	d.ssh = p
+	return d.session, nil
 }
 
 // readLine reads one line from r and nothing after it, and returns it without its end.

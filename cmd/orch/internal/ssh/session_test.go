@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -32,11 +31,10 @@ func TestMain(m *testing.M) {
 // dialer returns a Dialer whose ssh runs script on this machine after a banner, and a function that counts its logins.
 func dialer(t *testing.T, script string) (*Dialer, func() int) {
 	t.Helper()
-	log := filepath.Join(t.TempDir(), "logins")
-	fakeSSH(t, `echo >>`+Quote(log)+`; echo "Welcome to orch-session"; exec sh -c "$remote"`)
+	logins := fakeSSH(t, `exec sh -c "$remote"`)
 	d := NewDialer(Target{Host: "first"}, script)
 	t.Cleanup(d.Close)
-	return d, func() int { b, _ := os.ReadFile(log); return len(b) }
+	return d, logins
 }
 
 // echo checks that a new connection of d returns what is sent to it.
@@ -65,7 +63,7 @@ func TestConnectionsShareOneLogin(t *testing.T) {
 		t.Errorf("got %d logins, want 1", got)
 	}
 
-	d.end()
+	d.ssh.interrupt()
 	<-d.session.CloseChan()
 	echo(t, d, []byte("again"))
 	if got := logins(); got != 2 {

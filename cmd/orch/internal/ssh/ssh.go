@@ -2,17 +2,12 @@
 package ssh
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
-	"time"
 	"unicode"
 )
 
@@ -96,6 +91,8 @@ func AsRoot(script string) string {
 
 // args returns the arguments with which ssh runs script in the POSIX shell of t. A machine that stops answering ends ssh within
 // about half a minute.
+//
+// The script passes through the login shell. Fish and csh leave it as it is only if it is one line without ', \ and !.
 func (t Target) args(script string) []string {
 	args := []string{"-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3",
 		"-o", "RemoteCommand=none", "-o", "ClearAllForwardings=yes"}
@@ -108,43 +105,9 @@ func (t Target) args(script string) []string {
 	return append(args, "--", t.Host, "sh -c "+Quote(script))
 }
 
-// Command returns the command that runs script in the POSIX shell of t. Every user of both machines can see the script, so secrets
-// go by standard input. When ctx ends, ssh does; the script may go on.
-func (t Target) Command(ctx context.Context, script string) *exec.Cmd {
-	return endGently(exec.CommandContext(ctx, "ssh", t.args(script)...))
-}
-
-// endGently makes cmd end with SIGTERM, on which an ssh that asks for a password restores the terminal.
-func endGently(cmd *exec.Cmd) *exec.Cmd {
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = 2 * time.Second // a shared connection of ssh can keep the pipes open
-	return cmd
-}
-
-// Output is what a script has printed.
-type Output struct{ Stdout, Stderr []byte }
-
-// Run runs script on t with stdin, which may be nil, and returns its output, also if it fails. The error has the last lines
-// of its standard error. It wraps [ErrConnection], or else the *exec.ExitError of the script.
-func (t Target) Run(ctx context.Context, script string, stdin io.Reader) (Output, error) {
-	var stdout, stderr bytes.Buffer
-	cmd := t.Command(ctx, script)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr
-	err := cmd.Run()
-	out := Output{stdout.Bytes(), stderr.Bytes()}
-	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
-		return out, nil
-	}
-	if ctx.Err() != nil {
-		return out, ctx.Err()
-	}
-	return out, explain(err, stderr.String())
-}
-
 // explain returns the error of ssh together with the last lines of its standard error.
 func explain(err error, stderr string) error {
-	lines := strings.FieldsFunc(stderr, func(r rune) bool { return r == '\n' || r == '\r' })
-	said := strings.Join(lines[max(0, len(lines)-3):], "; ")
+	said := lastLines(stderr)
 	var exit *exec.ExitError
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
@@ -153,8 +116,19 @@ func explain(err error, stderr string) error {
 		return fmt.Errorf("%w: %s", ErrConnection, said)
 	case exit == nil || exit.ExitCode() == 255 || !exit.Exited():
 		return fmt.Errorf("%w: %w", ErrConnection, err)
-	case said == "":
-		return err
 	}
-	return fmt.Errorf("%s (%w)", said, err)
+	return withLastLines(err, stderr)
+}
+
+// withLastLines returns the error of a script after the last lines of its standard error, if there are any.
+func withLastLines(err error, stderr string) error {
+	if said := lastLines(stderr); said != "" {
+		return fmt.Errorf("%s (%w)", said, err)
+	}
+	return err
+}
+
+func lastLines(text string) string {
+	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
+	return strings.Join(lines[max(0, len(lines)-3):], "; ")
 }

@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,33 +32,15 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// fakeSSH puts an ssh in the PATH that runs body, with the remote command in $remote.
-func fakeSSH(t *testing.T, body string) {
+// fakeSSH puts an ssh in the PATH that prints a banner and runs body, with the remote command in $remote.
+func fakeSSH(t *testing.T, body string) (logins func() int) {
 	t.Helper()
 	dir := t.TempDir()
+	log := filepath.Join(dir, "logins")
+	body = "echo >>" + Quote(log) + "; echo Welcome to orch-session; " + body
 	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte("#!/bin/sh\nfor remote; do :; done\n"+body+"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-}
-
-func TestRun(t *testing.T) {
-	fakeSSH(t, `exec sh -c "$remote"`)
-	const word = `it's "$HOME" \n`
-	got, err := Target{Host: "first"}.Run(t.Context(), "cat; printf %s "+Quote(word), strings.NewReader("in "))
-	if want := "in " + word; string(got.Stdout) != want || err != nil {
-		t.Errorf("got %q, %v; want %q", got, err, want)
-	}
-	_, err = Target{Host: "first"}.Run(t.Context(), "echo no room >&2; exit 3", nil)
-	if want := "no room (exit status 3)"; err == nil || err.Error() != want || errors.Is(err, ErrConnection) {
-		t.Errorf("got the error %v, want %s", err, want)
-	}
-}
-
-func TestRunWithoutLogin(t *testing.T) {
-	fakeSSH(t, `echo "Permission denied (publickey)." >&2; exit 255`)
-	_, err := Target{Host: "first"}.Run(t.Context(), "true", nil)
-	if !errors.Is(err, ErrConnection) || !strings.Contains(err.Error(), "Permission denied") {
-		t.Errorf("got the error %v, want ErrConnection with the words of ssh", err)
-	}
+	return func() int { b, _ := os.ReadFile(log); return len(b) }
 }

@@ -22,6 +22,8 @@ func check(all []machine.Facts) cli.ErrorList {
 		switch {
 		case f.OS != "linux":
 			refuse("orch leave takes it out of its cluster; then delete the program", "it runs %s, and not Linux", f.OS)
+		case slices.Contains(f.BrokenDirs, f.DataDir):
+			problems = append(problems, f.CheckDirs()...)
 		case f.Cluster == "" && f.PID != 0 && f.Agent == nil:
 			refuse("systemctl stop orch there, and run this again", "its agent does not answer: %s", f.Silence)
 		case f.Cluster == "":
@@ -88,7 +90,7 @@ func (e *ending) advice() string {
 
 // A leftover is something that stays on a machine.
 type leftover struct {
-	Kind  string // "volume", "copy", "file", or the kind of an object of Docker
+	Kind  string // "volume", "copy", "file", "link", or the kind of an object of Docker
 	Name  string
 	Where string // the directory with the data of a volume or a copy; for others, a remark
 }

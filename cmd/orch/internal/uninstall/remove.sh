@@ -4,6 +4,11 @@
 set -e
 keep() { printf '%s\t%s\t%s\n' "$1" "$2" "$3"; }
 fail() { echo "$1" >&2; exit 1; }
+# prune removes a directory if it is empty, and otherwise lists its files. A link is the user's, and so is the directory behind it.
+prune() {
+	[ ! -L "$1" ] || keep link "$1" "(to $(readlink "$1"))"
+	rmdir "$1" 2>/dev/null || for file in "$1"/* "$1"/.[!.]*; do [ ! -e "$file" ] || keep file "$file" ""; done
+}
 
 # An agent that has left deletes the secret last, a moment after its API has closed.
 tries=0
@@ -64,19 +69,21 @@ if [ -n "$docker" ]; then
 fi
 
 if [ -d "$dir" ]; then
-	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden copies carried versions.vary orch-api.sock lock)
-	rmdir "$dir" 2>/dev/null || for file in "$dir"/* "$dir"/.[!.]*; do [ ! -e "$file" ] || keep file "$file" ""; done
+	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden crash copies carried versions.vary orch-api.sock lock)
+	prune "$dir"
 fi
+rmdir /var/lib/orch 2>/dev/null || true # systemd makes it also for an agent that has another directory
 rm -f /etc/orch/env /etc/orch/env.new
 rm -rf /run/orch-upgrade
 for program in "$program" /usr/local/bin/orch; do
-	[ -z "$program" ] || rm -f "$program" "$program.old" "$program.old.part" "$program.new" "$program".part-* "$program".new.part-*
+	[ -n "$program" ] || continue
+	rm -f "$program" "$program.unpackaged" "$program.old" "$program.old.part" "$program.new" "$program".part-* "$program".new.part-*
 done
 case $package in
 dpkg) dpkg --purge orch >&2 ;;
 rpm) rpm --erase orch >&2 ;;
 esac
-[ ! -d /etc/orch ] || rmdir /etc/orch 2>/dev/null || for file in /etc/orch/*; do keep file "$file" ""; done
+prune /etc/orch
 rm -rf /etc/systemd/system/orch.service.d /etc/systemd/system/orch.service.new
 rm -f /etc/systemd/system/orch.service
 if [ -d /run/systemd/system ]; then

@@ -44,7 +44,8 @@ func NewCommand(env *cli.Env) *cobra.Command {
 		Short: "Take machines out of their cluster, and orch off them",
 		Long: `Take orch off this machine, or off the given ones over ssh. Each first leaves its cluster as
 with orch leave: its tasks move to other nodes, with their named volumes. If that fails,
-the command stops, and removes nothing there.
+the command stops, and removes nothing there. It refuses machines that are in another
+cluster than that of --api or ORCH_API.
 
 With the last member, the jobs, secrets and tokens of the cluster are gone, so the command
 asks. orch cluster backup FILE keeps them.
@@ -65,13 +66,16 @@ settings, the node's key, and its network. The command can be run again.`,
 			if c.timeout < 0 {
 				return exit.Usagef("--timeout %s: want 0 or more", c.timeout)
 			}
-			if address, _ := cmd.Flags().GetString("api"); len(machines) == 0 && address+env.Getenv("ORCH_API") != "" {
+			defer machine.CloseAll(machines)
+			named := machine.NewNamedAPI(env, cmd, c.log)
+			defer named.Close()
+			if len(machines) == 0 && len(named.Addresses) > 0 {
 				return &exit.UsageError{Text: "ORCH_API or --api names a node, so it is not clear which machine is meant",
 					Hint: "name the machine, as in orch uninstall root@HOST; for this one, run ORCH_API= orch uninstall"}
 			} else if len(machines) == 0 {
 				machines = append(machines, machine.Local(c.log))
 			}
-			end, err := c.check(cmd.Context(), machines)
+			end, err := c.check(cmd.Context(), machines, named)
 			if err != nil {
 				return c.log.Unchanged(err)
 			}
@@ -84,12 +88,15 @@ settings, the node's key, and its network. The command can be run again.`,
 }
 
 // check inspects the machines, and asks the user if the cluster ends with them. It changes nothing.
-func (c *command) check(ctx context.Context, machines []*machine.Machine) (*ending, error) {
+func (c *command) check(ctx context.Context, machines []*machine.Machine, named *machine.NamedAPI) (*ending, error) {
 	if err := machine.InspectAll(ctx, machines); err != nil {
 		return nil, err
 	}
 	if problems := check(machine.FactsOf(machines)); len(problems) > 0 {
 		return nil, problems
+	}
+	if err := named.CheckMembers(ctx, machines); err != nil {
+		return nil, err
 	}
 	c.listed = map[*machine.Machine][]api.VolumeCopy{}
 	for _, m := range machines {
@@ -195,7 +202,7 @@ func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) er
 // remove takes orch off m, which is no member any more, and prints what stays. Ends says that the cluster has ended.
 func (c *command) remove(ctx context.Context, m *machine.Machine, ends bool) error {
 	var docker, program, unit string
-	if drivers := m.Settings["ORCH_DRIVERS"]; m.Docker != nil && (drivers == "" || strings.Contains(drivers, "docker")) {
+	if m.Docker != nil && m.Settings.UsesDocker() {
 		docker = cmp.Or(m.Settings["DOCKER_HOST"], "unix:///var/run/docker.sock")
 	}
 	if !m.Packaged && strings.HasPrefix(path.Base(m.Program), "orch") { // a unit may run a wrapper, such as env

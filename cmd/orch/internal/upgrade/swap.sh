@@ -59,7 +59,9 @@ lasts() {
 finish() {
 	echo "$1 $gap" | tee "$result.new"
 	if [ -n "$2" ]; then
-		journalctl _SYSTEMD_UNIT=orch.service --since "@$since" --until "@$2" --output cat --no-pager --quiet | tail -n 6 >>"$result.new"
+		log=$(journalctl _SYSTEMD_UNIT=orch.service --since "@$since" --until "@$2" --output cat --no-pager --quiet)
+		# Of a crash, the first lines say why.
+		{ printf '%s\n' "$log" | grep -E -m 1 -A 5 '^(panic|fatal error): ' || printf '%s\n' "$log" | tail -n 6; } >>"$result.new"
 	fi
 	mv -f "$result.new" "$result"
 	exit 0

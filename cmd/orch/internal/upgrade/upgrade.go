@@ -52,7 +52,7 @@ func NewCommand(env *cli.Env, version api.Version) *cobra.Command {
 		Short: "Give nodes this version of orch, one after the other, over ssh",
 		Long: `Give the nodes of a cluster the version of this program, one after the other. Their tasks go
 on running. It logs in as orch install does, and names the members that were not given or
-are away.
+are away. It refuses machines that are not in the cluster of --api or ORCH_API.
 
 On each machine it tries the new program, keeps the old one as orch.old beside it, and
 restarts the agent. If that is not ready in time, the machine goes back to the old program
@@ -69,7 +69,10 @@ this command restarts the agents in turn. Units and settings stay as they are.`,
 			if c.machines, err = machine.Parse(args, c.log); err != nil {
 				return err
 			}
-			if err := c.check(cmd.Context()); err != nil {
+			defer machine.CloseAll(c.machines)
+			named := machine.NewNamedAPI(env, cmd, c.log)
+			defer named.Close()
+			if err := c.check(cmd.Context(), named); err != nil {
 				return c.log.Unchanged(err)
 			}
 			return c.upgradeAll(cmd.Context())
@@ -82,13 +85,16 @@ this command restarts the agents in turn. Units and settings stay as they are.`,
 }
 
 // check inspects the machines and finds their programs, or returns all that is wrong. It changes nothing.
-func (c *command) check(ctx context.Context) error {
+func (c *command) check(ctx context.Context, named *machine.NamedAPI) error {
 	if err := machine.InspectAll(ctx, c.machines); err != nil {
 		return err
 	}
 	problems := check(machine.FactsOf(c.machines))
 	if len(problems) > 0 {
 		return problems
+	}
+	if err := named.CheckMembers(ctx, c.machines); err != nil {
+		return err
 	}
 	c.programs = map[*machine.Machine]*machine.Program{}
 	for _, m := range c.machines {
@@ -271,7 +277,7 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	result := machine.Assign("result", fmt.Sprintf("%s/result-%d", workDir, time.Now().UnixNano()))
 	script := variables + result + swapScript
 	names := machine.Assign("work", workDir, "unit", unit, "size", fmt.Sprint(len(script))) + result
-	out, err := m.Run(ctx, names+beginScript+"set +e\n"+awaitScript, strings.NewReader(script))
+	out, err := m.Run(ctx, names+beginScript+"set +e\n"+awaitScript, []byte(script))
 	if errors.Is(err, ssh.ErrConnection) {
 		m.Say("the connection broke; the machine goes on by itself")
 		err = machine.Retry(ctx, patience, func() (err error) {
