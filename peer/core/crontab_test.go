@@ -23,6 +23,9 @@ func TestScheduleIsChecked(t *testing.T) {
 		{"*/10 * * * * *", "", api.BatchJob, `#/schedule "*/10 * * * * *" is no schedule: write five fields`},
 		{"CRON_TZ=UTC 0 3 * * *", "", api.BatchJob, "#/schedule the time zone is a field of its own"},
 		{"@every 1s", "", api.BatchJob, "#/schedule @every is not known"},
+		{"0 3 28-3 * *", "", api.BatchJob, `#/schedule "0 3 28-3 * *" is no schedule: beginning of range (28) beyond end`},
+		{"0 3 * * 8-1", "", api.BatchJob, `#/schedule "0 3 * * 8-1" is no schedule`},
+		{"0 3 * * fri-sun/0", "", api.BatchJob, `#/schedule "0 3 * * fri-sun/0" is no schedule`},
 		{"0 0 30 2 *", "", api.BatchJob, `#/schedule "0 0 30 2 *" never comes`},
 	} {
 		job := api.NewJob()
@@ -52,6 +55,31 @@ func TestSevenIsSunday(t *testing.T) {
 		next, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now)
 		if err != nil || next.Spec.Schedule != "0 3 * * "+want {
 			t.Errorf("the days %s: got %+v, %v; want them stored as %s", days, next, err, want)
+		}
+	}
+}
+
+// TestRangesWrapAround wants each schedule stored as nodes of earlier releases parse it, in a format that they read.
+func TestRangesWrapAround(t *testing.T) {
+	s := newSafe(t)
+	for schedule, want := range map[string]string{
+		"0 3 * * fri-sun":     "0 3 * * 5,6,0",
+		"0 3 * * wed,SAT-Sun": "0 3 * * wed,6,0",
+		"0 3 * * 5-0":         "0 3 * * 5,6,0",
+		"0 3 * * mon-sun/2":   "0 3 * * 1,3,5,0",
+		"0 3 * * fri-mon":     "0 3 * * 5,6,0,1",
+		"0 3 * * 7-2":         "0 3 * * 0,1,2",
+		"0 3 * * sun-sun":     "0 3 * * sun-sun",
+		"0 22-4/2 * * *":      "0 22,0,2,4 * * *",
+		"0 3 1 nov-feb *":     "0 3 1 11,12,1,2 *",
+		"0  3 * * mon-fri":    "0  3 * * mon-fri",
+	} {
+		j := jobOf("", "nightly")
+		j.Type = api.BatchJob
+		j.Schedule = schedule
+		next, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.now)
+		if err != nil || next.Spec.Schedule != want || next.Format != api.FormatThree {
+			t.Errorf("%s: got %+v, %v; want it stored as %s in format 3", schedule, next, err, want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (ch Change) asked(old *record.Job) *api.Job {
 		return ch.wants
 	}
 	spec := ch.Options.Replacing(old.Spec, *ch.wants)
-	spec.Digest, spec.Schedule = old.Spec.Digest, record.SundayAsZero(spec.Schedule)
+	spec.Digest, spec.Schedule = old.Spec.Digest, record.NormalizeSchedule(spec.Schedule)
 	return &spec
 }
 

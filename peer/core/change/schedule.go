@@ -16,7 +16,7 @@ import (
 // settleSchedule normalizes the schedule of spec for storing. Old is the specification that spec replaces, or nil. The time zone
 // "localtime", which differs between nodes, is refused unless the job has it already.
 func settleSchedule(spec, old *api.Job) error {
-	spec.Schedule = record.SundayAsZero(spec.Schedule)
+	spec.Schedule = record.NormalizeSchedule(spec.Schedule)
 	if strings.EqualFold(path.Base(spec.TimeZone), "localtime") && (old == nil || old.TimeZone != spec.TimeZone) {
 		return &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: []api.FieldError{
 			{Pointer: "#/time_zone", Detail: "localtime can be another zone on each node: write one such as Europe/Berlin"},

@@ -38,7 +38,7 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 		fields := []api.FieldError{{Pointer: "#/" + field, Detail: fmt.Sprintf(format, args...)}}
 		return Schedule{}, &api.Error{Code: api.Invalid, Detail: "the job is not valid", Fields: fields}
 	}
-	text := SundayAsZero(job.Schedule)
+	text := NormalizeSchedule(job.Schedule)
 	loc, err := zones(job.TimeZone) // "" is UTC
 	if err != nil || job.TimeZone == "Local" {
 		return invalid("time_zone", "%.80q is no time zone: write one such as Europe/Berlin", job.TimeZone)
@@ -51,6 +51,9 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	}
 	read, err := crontab.Parse(text)
 	fields, ok := read.(*cron.SpecSchedule)
+	if err != nil && len(strings.Fields(text)) == 5 {
+		return invalid("schedule", "%.80q is no schedule: %.200v", job.Schedule, err)
+	}
 	if err != nil || !ok {
 		return invalid("schedule", `%.80q is no schedule: write five fields (minute, hour, day of the month, month, day of the week), `+
 			`such as "0 3 * * *", or @daily`, text)
@@ -63,38 +66,81 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	return s, nil
 }
 
-// SundayAsZero returns the cron expression with each 7 among the days of the week written as 0. Both mean Sunday in crontab(5),
-// but package cron accepts only 0, and so do nodes of earlier releases.
-func SundayAsZero(schedule string) string {
+// A cycle is a field of a cron expression whose values begin again after the last one.
+type cycle struct {
+	field       int      // its index in the expression
+	first, last int      // the values that package cron accepts
+	limit       int      // the highest value that users may write
+	names       []string // of the values, from the first
+}
+
+// cycles has the hours, the months and the days of the week. Among the days, both 0 and 7 are Sunday, as in crontab(5).
+var cycles = []cycle{
+	{field: 1, first: 0, last: 23, limit: 23},
+	{field: 3, first: 1, last: 12, limit: 12, names: strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec")},
+	{field: 4, first: 0, last: 6, limit: 7, names: strings.Fields("sun mon tue wed thu fri sat")},
+}
+
+// NormalizeSchedule returns the cron expression in a form that package cron accepts: Sunday is not 7, and a range that wraps
+// around, such as fri-sun, is a list. Jobs are stored so, and nodes of earlier releases therefore run them at the same times.
+func NormalizeSchedule(schedule string) string {
 	fields := strings.Fields(schedule)
 	if len(fields) != 5 {
 		return schedule
 	}
-	items := strings.Split(fields[4], ",")
-	for i, item := range items {
-		span, by, stepped := strings.Cut(item, "/")
-		from, isRange := strings.CutSuffix(span, "-7")
-		first, err := strconv.Atoi(from)
-		if err != nil {
-			first = slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, strings.ToLower(from))
+	for _, c := range cycles {
+		items := strings.Split(fields[c.field], ",")
+		for i, item := range items {
+			items[i] = c.unwrap(item)
 		}
-		step := 1
-		if stepped {
-			step, _ = strconv.Atoi(by) // 0 if it is no number, and then package cron refuses it
-		}
-		if first < 0 || first > 7 || step < 1 || !isRange && first != 7 {
-			continue
-		}
-		var days []string
-		for day := first; day <= 7; day += min(step, 8) {
-			days = append(days, strconv.Itoa(day%7))
-		}
-		items[i] = strings.Join(days, ",")
+		fields[c.field] = strings.Join(items, ",")
 	}
-	if days := strings.Join(items, ","); days != fields[4] {
-		return strings.Join(append(fields[:4], days), " ")
+	if slices.Equal(fields, strings.Fields(schedule)) {
+		return schedule
 	}
-	return schedule
+	return strings.Join(fields, " ")
+}
+
+// unwrap returns the list of the values of an item that goes past the end of the cycle. It returns other items as they are, also
+// wrong ones, which package cron refuses.
+func (c cycle) unwrap(item string) string {
+	span, by, hasStep := strings.Cut(item, "/")
+	if !hasStep {
+		by = "1"
+	}
+	from, to, isRange := strings.Cut(span, "-")
+	if !isRange {
+		to = from
+	}
+	start, startOK := c.parse(from)
+	end, endOK := c.parse(to)
+	step, err := strconv.Atoi(by)
+	if !startOK || !endOK || err != nil || step < 1 {
+		return item
+	}
+	length := c.last - c.first + 1
+	if end < start {
+		end += length
+	}
+	if end <= c.last {
+		return item
+	}
+	var values []string
+	for v := start; v <= end; v++ {
+		if (v-start)%step == 0 {
+			values = append(values, strconv.Itoa(c.first+(v-c.first)%length))
+		}
+	}
+	return strings.Join(values, ",")
+}
+
+// parse returns the value of a number or a name, and whether the cycle has it.
+func (c cycle) parse(text string) (int, bool) {
+	if i := slices.Index(c.names, strings.ToLower(text)); i >= 0 {
+		return c.first + i, true
+	}
+	v, err := strconv.Atoi(text)
+	return v, err == nil && v >= c.first && v <= c.limit
 }
 
 // Next returns the first time of the schedule after t, in UTC, or the zero time if there is none.
