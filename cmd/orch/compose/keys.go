@@ -25,6 +25,8 @@ type key struct {
 	set     func(part) // see [key.sets]
 	fields  []string   // see [key.becomes]
 	selinux bool       // see [key.ifSELinux]
+
+	places func(*Project) [][]string // see [key.onlyAt]
 }
 
 func honoured(path, note string) key { return key{path: path, verdict: isHonoured, note: note} }
@@ -54,6 +56,12 @@ func (k key) ifSELinux() key {
 	return k
 }
 
+// onlyAt marks an ignored key that needs a warning only for some values. Places returns the paths of those.
+func (k key) onlyAt(places func(*Project) [][]string) key {
+	k.places = places
+	return k
+}
+
 // keys has a row for every key that a Compose file can have. A test writes the page for users from it, in this order.
 var keys = []key{
 	honoured("name", ""),
@@ -79,7 +87,8 @@ var keys = []key{
 	honoured("services.depends_on", "while `orch deploy` runs. When a machine fails, its tasks start again in any order"),
 	honoured("services.depends_on.condition", ""),
 	honoured("services.depends_on.required", ""),
-	needless("services.depends_on.restart", "a service that moves keeps its name and address, so nobody has to restart"),
+	ignored("services.depends_on.restart", "the service goes on when the other one is updated or restarted: use `orch restart`").
+		onlyAt((*Project).restartDependencies),
 
 	honoured("services.ports", "open on every machine, and lead to a task that is ready"),
 	honoured("services.ports.target", ""),
@@ -87,16 +96,16 @@ var keys = []key{
 	honoured("services.ports.protocol", "a UDP port is open only on the machine of the task. Other services reach it on any machine"),
 	honoured("services.ports.host_ip", "`127.0.0.1` is open on every machine, and another address only on the machine of the task"),
 	honoured("services.ports.mode", "`host` opens the port only on the machine of the task"),
-	needless("services.ports.name", ""),
-	needless("services.ports.app_protocol", ""),
+	needless("services.ports.name", "it only describes the port"),
+	needless("services.ports.app_protocol", "it only describes the port"),
 	honoured("services.expose", "services reach the UDP ports that are named here or in ports, such as `8125/udp`, and all TCP ports"),
 	honoured("services.networks",
 		"services on a network reach each other by short names, also those of other projects. Networks separate nothing: all services reach each other by full names").
 		sets(part.networks),
 	honoured("services.networks.aliases", ""),
-	needless("services.networks.priority", ""),
-	needless("services.networks.gw_priority", ""),
-	needless("services.networks.use_service_name_alias", ""),
+	ignored("services.networks.priority", "orch has one network for all"),
+	ignored("services.networks.gw_priority", "orch has one network for all"),
+	ignored("services.networks.use_service_name_alias", "the name of a service always leads to it").onlyAt((*Project).hiddenNames),
 	ignored("services.networks.driver_opts", "orch has one network for all"),
 	ignored("services.networks.interface_name", "orch has one network for all"),
 	ignored("services.networks.ipv4_address", "a task gets its address from its machine: use the name of the service"),
@@ -126,7 +135,7 @@ var keys = []key{
 		"files are copied to all machines, and so are relative directories that are mounted read-only, up to 1 GiB each. If one has private files, such as keys, they are copied as secrets, up to 16 of them. Other directories keep the service on this machine. So does a file that tasks can change, if it looks like data: it is empty, is not text, has more than 500 KiB, or only its owner can read it"),
 	honoured("services.volumes.target", ""),
 	honoured("services.volumes.read_only", ""),
-	needless("services.volumes.consistency", ""),
+	needless("services.volumes.consistency", "Docker on Linux ignores it too"),
 	honoured("services.volumes.bind", ""),
 	honoured("services.volumes.bind.create_host_path", "`orch deploy` makes the directory"),
 	ignored("services.volumes.bind.propagation", "tasks do not see what is mounted there later"),
@@ -187,8 +196,8 @@ var keys = []key{
 	honoured("services.build.network", ""),
 	honoured("services.build.extra_hosts", ""),
 	honoured("services.build.shm_size", ""),
-	needless("services.build.cache_from", "only the speed depends on it"),
-	needless("services.build.cache_to", "only the speed depends on it"),
+	ignored("services.build.cache_from", "a build uses only the cache of its engine"),
+	ignored("services.build.cache_to", "a build exports no cache"),
 	honoured("services.build.no_cache_filter", "Docker needs its plugin buildx for this"),
 	ignored("services.build.provenance", "the image gets none"),
 	ignored("services.build.sbom", "the image gets none"),
@@ -284,8 +293,8 @@ var keys = []key{
 	honoured("services.logging.options", ""),
 	refused("services.log_driver", "write logging"),
 	refused("services.log_opt", "write logging"),
-	needless("services.attach", ""),
-	needless("services.develop", ""),
+	needless("services.attach", "`orch deploy` follows no logs, like `docker compose up --detach`"),
+	needless("services.develop", "only `docker compose watch` reads it"),
 
 	honoured("services.cpus", "").becomes("limits/cpus"),
 	honoured("services.mem_limit", "").becomes("limits/memory"),
@@ -348,16 +357,16 @@ var keys = []key{
 	honoured("services.deploy.update_config.order",
 		"`start-first` unless the file says something else, both would write to the same data, or the service uses the network of another one or, on the same machine, that of the machine"),
 	ignored("services.deploy.update_config.delay", "the next task is replaced when the new one has run for as long as monitor says"),
-	needless("services.deploy.rollback_config", "a rollback works like an update"),
+	ignored("services.deploy.rollback_config", "a rollback works like an update: set update_config"),
 
 	honoured("networks", ""),
 	honoured("networks.name", "services on networks of the same name reach each other by short names, also those of other projects"),
 	honoured("networks.driver", "`bridge` and `overlay`; others are refused if a service uses them"),
 	honoured("networks.external", "the name does not get the project as a prefix, so projects can share the network. "+
 		"It need not exist in Docker. `host` and `none` set the network mode"),
-	needless("networks.attachable", ""),
-	needless("networks.labels", ""),
-	needless("networks.enable_ipv4", ""),
+	ignored("networks.attachable", "Docker gets no network of this name: other containers reach a service by its published ports"),
+	ignored("networks.labels", "orch has one network for all"),
+	ignored("networks.enable_ipv4", "tasks always have IPv4").onlyAt((*Project).networksWithoutIPv4),
 	ignored("networks.internal", "its services can reach the Internet: if they must not, forbid that in the firewall of the machines"),
 	ignored("networks.driver_opts", "orch has one network for all"),
 	ignored("networks.enable_ipv6", "tasks have IPv6 if the engine of their machine has it: set ipv6 in its daemon.json"),
@@ -372,7 +381,7 @@ var keys = []key{
 		"`network` if every machine finds the data of the volume, or `node` if only the one that made it does. Without it, orch goes by the driver and its options: NFS, sshfs or rclone are on the network, and local-persist is not"),
 	honoured("volumes.x-orch-copies",
 		"on how many other machines copies are kept, up to a minute old, in case the machine with the volume is lost. All volumes of a service have as many as the one with most"),
-	needless("volumes.labels", "volumes get no labels"),
+	ignored("volumes.labels", "volumes get no labels"),
 
 	honoured("secrets", ""),
 	honoured("secrets.name", ""),
@@ -380,7 +389,7 @@ var keys = []key{
 	honoured("secrets.environment", ""),
 	honoured("secrets.content", ""),
 	honoured("secrets.external", ""),
-	needless("secrets.labels", ""),
+	ignored("secrets.labels", "secrets get no labels"),
 	refused("secrets.driver", "the cluster keeps secrets itself"),
 	refused("secrets.driver_opts", "the cluster keeps secrets itself"),
 	refused("secrets.template_driver", "the value is used as it is"),
@@ -390,7 +399,7 @@ var keys = []key{
 	honoured("configs.environment", ""),
 	honoured("configs.content", ""),
 	honoured("configs.external", ""),
-	needless("configs.labels", ""),
+	ignored("configs.labels", "configs get no labels"),
 	refused("configs.driver", "the cluster keeps configs itself"),
 	refused("configs.driver_opts", "the cluster keeps configs itself"),
 	refused("configs.template_driver", "the value is used as it is"),

@@ -156,13 +156,21 @@ func (m *maker) checkKeys() {
 		switch {
 		case !known:
 			m.refuse(path, "orch does not know this key")
-		case k.verdict == isIgnored:
+		case k.verdict == isIgnored && k.places == nil:
 			m.add(path, Finding{Text: "ignored: " + k.note, selinux: k.selinux})
 		case k.verdict == isRefused:
 			m.refuse(path, "not supported: %s", k.note)
 		}
 		return known && k.verdict == isHonoured
 	})
+	for _, k := range keys {
+		if k.places == nil {
+			continue
+		}
+		for _, path := range k.places(m.Project) {
+			m.warn(path, "ignored: %s", k.note)
+		}
+	}
 }
 
 // order returns the names of the services, each after those that it depends on or is built from. Compose-go
