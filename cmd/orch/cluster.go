@@ -5,16 +5,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 	"github.com/exitae337/orchestergo/peer/backup"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -66,20 +65,21 @@ func (f *backupFlags) passphrase(env *cli.Env) (saved string, err error) {
 	return saved, nil
 }
 
-// staleAfter is the time since a node's last sync from which its backup comes with a warning.
-const staleAfter = time.Hour
-
 func newBackupCommand(env *cli.Env) *cobra.Command {
 	var f backupFlags
-	return f.register(env, &cobra.Command{
+	var force bool
+	cmd := f.register(env, &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save the jobs, secrets and key of the cluster in one file",
 		Long: `Save the jobs, the secrets and the key of the cluster in one file that only you can read.
 
 Run it as root on any node, whether its agent runs or not, or anywhere with ORCH_API=ssh://HOST.
 It reads the file back, and names what is not in it: volumes, directories, and images without
-a registry. An earlier FILE is replaced only then, and only if it is a backup of this cluster.
-- is standard output.
+a registry. An earlier FILE is replaced only then, and only if it is a backup of this cluster
+without changes that the node has missed. - is standard output.
+
+The addresses in ORCH_API are tried in turn. One without ssh:// works only on a node of that
+cluster. --data-dir overrides ORCH_API.
 
 Whoever has the file can read all secrets and join the cluster, unless it is encrypted.`,
 		Example: `  orch cluster backup /root/cluster.orch
@@ -92,9 +92,13 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 			if err != nil {
 				return err
 			}
-			b, synced, err := f.take(cmd, env)
+			b, err := takeBackup(env, cmd, f.dataDir)
 			if err == nil {
-				b, err = saveBackup(env, args[0], b, passphrase)
+				b, err = saveBackup(env, args[0], b, passphrase, force)
+			}
+			if errors.As(err, new(*backup.NewerError)) {
+				err = api.Errorf(api.Stale, "%v", err).
+					WithHint("make the backup through another node, or choose another name; --force replaces the file")
 			}
 			if err != nil {
 				return fmt.Errorf("cannot back up the cluster: %w", err)
@@ -104,46 +108,17 @@ Whoever has the file can read all secrets and join the cluster, unless it is enc
 				return fmt.Errorf("the backup is saved, but this release could not restore it: %w", err)
 			}
 			printBackup(env.Stderr, b.Cluster(), report, passphrase != "")
-			if age := env.Now().Sub(synced); !synced.IsZero() && age > staleAfter {
-				fmt.Fprintf(env.Stderr, "warning: this node last synced with another member %s ago, and lacks what has changed since\n",
-					output.Span(age))
-			}
 			return nil
 		},
 	}, "encrypt the backup")
-}
-
-// overSSH returns the first address in --api or ORCH_API if that is a machine for ssh and no data directory is given, or else "".
-func (f *backupFlags) overSSH(cmd *cobra.Command, env *cli.Env) string {
-	address, _ := cmd.Flags().GetString("api")
-	address, _, _ = strings.Cut(cmp.Or(address, env.Getenv("ORCH_API")), ",")
-	if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
-		return ""
-	}
-	return strings.TrimSpace(address)
-}
-
-// take returns a backup of the node that the flags name, and when that last synced. Over ssh, the time is zero.
-func (f *backupFlags) take(cmd *cobra.Command, env *cli.Env) (b *backup.Backup, synced time.Time, err error) {
-	address := f.overSSH(cmd, env)
-	if address == "" {
-		return backup.Take(cmd.Context(), f.dataDir, buildVersion().Version, env.Now())
-	}
-	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Stderr))
-	if err != nil {
-		return nil, synced, err
-	}
-	content, err := machines[0].Backup(cmd.Context())
-	if err == nil {
-		b, err = backup.Decode(bytes.NewReader(content), "")
-	}
-	return b, synced, err
+	cmd.Flags().BoolVar(&force, "force", false, "replace FILE even if it has changes that the node has missed")
+	return cmd
 }
 
 // saveBackup writes b to the file at path, or to standard output for "-", and returns what it has read back.
-func saveBackup(env *cli.Env, path string, b *backup.Backup, passphrase string) (*backup.Backup, error) {
+func saveBackup(env *cli.Env, path string, b *backup.Backup, passphrase string, force bool) (*backup.Backup, error) {
 	if path != "-" {
-		return backup.Save(path, b, passphrase)
+		return backup.Save(path, b, passphrase, force)
 	}
 	content, err := backup.Encode(b, passphrase)
 	if err == nil {
@@ -170,9 +145,9 @@ volume that lies there, or for orch move TASK NODE --without-data. - is standard
 An old machine joins only after its old containers have stopped.`,
 		Example: `  orch cluster restore cluster.orch && systemctl enable --now orch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if address := f.overSSH(cmd, env); address != "" {
-				return &exit.UsageError{Text: "a restore works on the machine that runs the command, and not on " + output.Clean(address),
-					Hint: "run it there, as in ssh HOST orch cluster restore - < FILE; or name a directory of this machine with --data-dir"}
+			if named := namedAddresses(env, cmd); len(named) > 0 && !slices.ContainsFunc(named, isOnThisMachine) {
+				return &exit.UsageError{Text: "a restore works on the machine that runs the command, and not on " + output.Clean(named[0]),
+					Hint: "run it there, as in ssh HOST orch cluster restore - < FILE; or give --data-dir in place of the address"}
 			}
 			if args[0] == "-" && f.passphraseFile == "-" {
 				return exit.Usagef("only one of the backup and its passphrase can come on standard input")

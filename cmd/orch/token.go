@@ -2,16 +2,14 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
 
 // newTokenCommand returns the command orch token. It reads the token from the data directory and not from the API, so that only
@@ -22,19 +20,21 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
 		Short: "Print the token that lets a machine join",
+		Long: `Print the token that lets a machine join. It comes from the data directory of this machine.
+If ORCH_API names another cluster, the command refuses, unless you give --data-dir.`,
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
   orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
 		Args: cli.NoArguments,
-		RunE: func(*cobra.Command, []string) error {
-			secret, ok, err := identity.ReadSecret(dataDir)
-			if errors.Is(err, fs.ErrPermission) {
-				return fmt.Errorf("%w: only the user of the agent may read it, so try sudo orch token", err)
-			}
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := tryInTurn(env, namedAddresses(env, cmd), func(address string) error {
+				return checkSameCluster(cmd.Context(), env, address, dataDir, tokenAdvice(address))
+			})
 			if err != nil {
 				return err
 			}
-			if target, overSSH := strings.CutPrefix(env.Getenv("ORCH_API"), "ssh://"); !ok && overSSH {
-				return fmt.Errorf("the token never passes the API, and this machine is no node: run ssh %s orch token", target)
+			secret, ok, err := readSecret(dataDir)
+			if err != nil {
+				return err
 			}
 			if !ok {
 				return fmt.Errorf("there is no cluster in %s: orch start makes one; --data-dir names another directory", dataDir)
@@ -63,6 +63,18 @@ func newTokenCommand(env *cli.Env) *cobra.Command {
 		"print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
 	cmd.MarkFlagsMutuallyExclusive("api", "ca")
 	return cmd
+}
+
+// tokenAdvice says how to get the token of the cluster at address.
+func tokenAdvice(address string) string {
+	target, overSSH := strings.CutPrefix(address, ssh.Scheme)
+	if !overSSH {
+		return "run orch token on a node of that cluster"
+	}
+	if strings.Contains(target, ":") { // ssh takes a port only in a URL
+		target = address
+	}
+	return "run ssh " + target + " orch token"
 }
 
 // joinFlagValues returns args with "--api ADDRESS" and the like joined into "--api=ADDRESS", if the command is orch token rotate.

@@ -126,7 +126,7 @@ func TestSaveReplacesOnlyABackupOfItsCluster(t *testing.T) {
 		path := filepath.Join(dir, "file")
 		testkit.Write(t, path, c.old)
 		testkit.Must(t, os.Chmod(path, 0o644))
-		_, err := Save(path, b, "sesame")
+		_, err := Save(path, b, "sesame", true)
 		info, _ := os.Stat(path)
 		switch kept := testkit.Read(t, path) == c.old; {
 		case !strings.Contains(fmt.Sprint(err), c.want), kept != (err != nil):
@@ -135,7 +135,7 @@ func TestSaveReplacesOnlyABackupOfItsCluster(t *testing.T) {
 			t.Errorf("got mode %v and the files %q, want 0600 and one file", info.Mode(), testkit.Names(t, dir))
 		}
 	}
-	if _, err := Save(testkit.MemoryDir(t), b, ""); !strings.Contains(fmt.Sprint(err), "not a regular file") {
+	if _, err := Save(testkit.MemoryDir(t), b, "", true); !strings.Contains(fmt.Sprint(err), "not a regular file") {
 		t.Errorf("over a directory: got %v, want a refusal", err)
 	}
 }

@@ -31,12 +31,17 @@ func withoutPath(err error) error {
 
 // Save writes b to the file at path, with mode 0600, and returns what it has read back. The file that was there stays until then. Save
 // replaces only a backup of the same cluster: a machine that was installed anew must not overwrite the last backup of its predecessor.
-func Save(path string, b *Backup, passphrase string) (_ *Backup, err error) {
+// Unless force is set, it fails with a [NewerError] if that backup has changes that b lacks.
+func Save(path string, b *Backup, passphrase string, force bool) (_ *Backup, err error) {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	if err := checkReplaceable(path, b.Cluster(), passphrase); err != nil {
+	old, err := loadReplaceable(path, b.Cluster(), passphrase)
+	if err != nil {
 		return nil, fmt.Errorf("%s exists, and stays as it is: %w; choose another name, or move that file away", path, err)
+	}
+	if missed := b.missed(old); len(missed) > 0 && !force {
+		return nil, &NewerError{Path: path, Missed: missed}
 	}
 	content, err := Encode(b, passphrase)
 	if err != nil {
@@ -68,23 +73,24 @@ func Save(path string, b *Backup, passphrase string) (_ *Backup, err error) {
 	return b, errors.Join(parent.Sync(), parent.Close())
 }
 
-// checkReplaceable returns nil if there is no file at path, an empty one, or a backup of the cluster that is whole or beyond use.
-func checkReplaceable(path, cluster, passphrase string) error {
+// loadReplaceable returns the backup of the cluster at path, or an empty backup if there is no file, an empty one, or a backup that
+// is beyond use. Anything else at path is an error.
+func loadReplaceable(path, cluster, passphrase string) (*Backup, error) {
 	info, err := os.Lstat(path)
 	switch {
 	case err != nil:
-		return nil //nolint:nilerr // it does not exist, or writing fails too and says why
+		return &Backup{}, nil //nolint:nilerr // it does not exist, or writing fails too and says why
 	case !info.Mode().IsRegular():
-		return errors.New("it is not a regular file")
+		return nil, errors.New("it is not a regular file")
 	case info.Size() == 0:
-		return nil
+		return &Backup{}, nil
 	}
 	old, err := Load(path, passphrase)
 	switch {
 	case errors.Is(err, ErrDamaged):
-		return nil
+		return &Backup{}, nil
 	case err == nil && old.Cluster() != cluster:
-		return fmt.Errorf("it is the backup of another cluster, %s", old.Cluster())
+		return nil, fmt.Errorf("it is the backup of another cluster, %s", old.Cluster())
 	}
-	return err
+	return old, err
 }

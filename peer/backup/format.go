@@ -26,6 +26,8 @@ type Backup struct {
 	// Tokens has the join token of the cluster, and then those of a rotation that is under way. Each secret is sealed with one of them.
 	Tokens  []string        `json:"tokens"`
 	Records []gossip.Record `json:"records"` // the whole table
+	// Floor is [gossip.Meta.Floor] of the table: no removal after that time is forgotten. Version 0.4.0 leaves it out.
+	Floor *int64 `json:"floor,omitempty"`
 }
 
 // Cluster returns the id of the cluster.

@@ -52,7 +52,7 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 			after = append(after, token)
 		}
 	}
-	b = &Backup{Time: now.UTC().Truncate(time.Second), Release: release, Tokens: after, Records: recs}
+	b = &Backup{Time: now.UTC().Truncate(time.Second), Release: release, Tokens: after, Records: recs, Floor: &meta.Floor}
 	if slices.ContainsFunc(b.keys(), func(key identity.Secret) bool { return key.ClusterID() != b.Cluster() }) {
 		return nil, synced, errors.New("this node has changed its cluster meanwhile: try again")
 	}
