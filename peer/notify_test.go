@@ -79,16 +79,7 @@ func (h *hook) hears(t *testing.T, d time.Duration, want ...string) {
 // addHook restarts the agents with a way to a new hook, and adds that as the receiver json. It returns the nodes by rank too.
 func (c *cluster) addHook() (h *hook, ranked []*node) {
 	h = &hook{}
-	for _, n := range c.nodes {
-		flags := n.flags
-		n.flags = func(cfg *peer.Config) {
-			if cfg.Webhooks = (hookLink{h, n}); flags != nil {
-				flags(cfg)
-			}
-		}
-	}
-	c.restart(c.nodes...)
-	c.settle(time.Minute, c.nodes...)
+	c.reconfigure(func(n *node, cfg *peer.Config) { cfg.Webhooks = hookLink{h, n} })
 	c.did(c.nodes[0].agent.AddReceiver(c.t.Context(), api.ReceiverRequest{URL: hookURL}))
 	for _, id := range notify.Ranks(c.nodes[0].agent.State().View()) {
 		ranked = append(ranked, c.byID(id))

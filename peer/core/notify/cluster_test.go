@@ -29,7 +29,9 @@ type cluster struct {
 	nodes    []*node // by rank
 	alerts   []api.Alert
 	receiver record.Receiver
-	down     bool // the receiver takes nothing
+	down     bool                     // the receiver takes nothing
+	rejects  func([]notify.Item) bool // says which messages it rejects; may be nil
+	pause    time.Duration            // what it asks for while it is down
 	calls    int
 	heard    []message
 }
@@ -164,7 +166,12 @@ func (c *cluster) poll(rank int, n *node) {
 	for _, send := range sends {
 		c.calls++
 		result := notify.Result{Node: fmt.Sprint("n", rank), Error: "it is down"}
-		if !c.down {
+		switch {
+		case c.down:
+			result.Pause = c.pause
+		case c.rejects != nil && c.rejects(send.Items):
+			result.Rejected = true
+		default:
 			result.Error, c.heard = "", append(c.heard, message{c.now.Sub(start), rank, send.Items, send.Others})
 			if n.doomed {
 				n.doomed = false

@@ -15,6 +15,9 @@
 //     is too young to be said: the fault may only have changed its kind. An unhealthy task has to pass a check.
 //   - The beginning of an alert is said once in Quiet. If it has begun again meanwhile, that is said when Quiet has passed.
 //   - If two senders have spoken, as in a partition, and their last words differ, the present state is said again.
+//   - No sender calls a receiver during a pause that it has asked for.
+//   - A message that a receiver rejects waits until it has taken another one. Then it is sent in ever smaller parts, and an alert that
+//     is rejected alone counts as said.
 package notify
 
 import "time"

@@ -32,6 +32,7 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 			out.WrittenAt, out.Sender, out.FailingSince, out.Error = d.WrittenAt, d.Sender, d.FailingSince, d.Error
 		}
 		out.SentAt = later(out.SentAt, d.SentAt)
+		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
 		for _, n := range d.Notices {
 			if n.Told {
 				told[n.Alert.ID]++

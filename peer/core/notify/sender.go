@@ -29,10 +29,11 @@ type Sender struct {
 
 // An attempt is what a sender remembers of its calls of one receiver.
 type attempt struct {
-	of       uint64    // the incarnation of the receiver
-	busy     bool      // a Send is under way
-	next     time.Time // no Send begins before this
-	failures int       // in a row
+	of        uint64    // the incarnation of the receiver
+	busy      bool      // a Send is under way
+	next      time.Time // no Send begins before this
+	failures  int       // in a row
+	rejection rejection
 }
 
 // A Send asks for one call of a receiver.
@@ -46,9 +47,14 @@ type Send struct {
 
 // A Result says what became of a Send.
 type Result struct {
-	Node  string // the name of the node from which the receiver took it, or else of the first that tried
-	Error string // why it failed; it must have no part of the URL
+	Node     string        // the name of the node from which the receiver took it, or else of the first that tried
+	Error    string        // why it failed; it must have no part of the URL
+	Rejected bool          // the receiver objects to this message, and may take others
+	Pause    time.Duration // for how long it wants no call; may be 0
 }
+
+// maxPause is the longest pause that a receiver can ask for.
+const maxPause = 24 * time.Hour
 
 // NewSender returns the sender of the boot that writes as writer.
 func NewSender(times Times, writer record.Writer) *Sender {
@@ -80,13 +86,14 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 		}
 		var items []Item
 		others := 0
+		a := s.attempt(r)
+		all := s.deliveries(w, r)
+		d := merge(all)
 		if r.Format != api.ReceiverHeartbeat {
-			all := s.deliveries(w, r)
-			d := merge(all)
 			if acts && s.Readiness(w.Now) == Warm && s.watch.looked.Equal(w.Now) {
 				d.Notices = s.watch.update(w, d.Notices)
 				s.write(w, r, all, d)
-				items = s.times.due(d.Notices, w.Now)
+				items = a.rejection.choose(s.times.due(d.Notices, w.Now), w.Now)
 			}
 			open := openIDs(d.Notices)
 			if opens = append(opens, open); len(items) == 0 {
@@ -94,18 +101,24 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 			}
 			others = len(open)
 			for _, item := range items {
-				if !item.Over {
+				if open[item.Alert.ID] {
 					others--
 				}
 			}
 		}
-		if a := s.attempt(r); acts && !a.busy && !w.Now.Before(a.next) {
+		if acts && !a.busy && !w.Now.Before(a.next) && !isPaused(d, w.Now) {
 			a.busy = true
 			sends = append(sends, Send{Receiver: r, Items: s.current(items), Others: others, Failures: a.failures, began: w.Now})
 		}
 	}
 	s.watch.noteOpen(opens)
 	return sends
+}
+
+// isPaused reports whether the receiver of d wants no call now. A pause beyond maxPause was written by a clock that was ahead.
+func isPaused(d record.Delivery, now time.Time) bool {
+	left := d.PausedUntil.Sub(now)
+	return left > 0 && left <= maxPause+record.ClockLimit
 }
 
 // current gives the items of alerts that last their present sentence and command, since a message may have waited for long.
@@ -134,7 +147,21 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	}
 	a, all := s.attempt(r), s.deliveries(w, r)
 	d := merge(all)
-	d.Sender, d.Error, a.busy = result.Node, result.Error, false
+	a.busy = false
+	if result.Rejected && send.Items != nil && a.rejection.rejected(send.Items) { // the message is at fault, and not the receiver
+		if len(send.Items) == 1 {
+			d.Notices = said(d.Notices, send.Items, w.Now)
+		}
+		d.Error = ""
+		d.FailingSince = time.Time{}
+		s.write(w, r, all, d)
+		return
+	}
+	d.Sender, d.Error = result.Node, result.Error
+	d.PausedUntil = time.Time{}
+	if result.Pause > 0 {
+		d.PausedUntil = w.Now.Add(min(result.Pause, maxPause)).UTC()
+	}
 	var wait time.Duration
 	if result.Error != "" {
 		wait = min(s.times.Poll<<min(a.failures, 10), s.times.Retry)
@@ -149,6 +176,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 		wait = min(wait, s.times.Heartbeat)
 	case result.Error == "":
 		d.Notices, d.SentAt = said(d.Notices, send.Items, w.Now), wall(w.Now)
+		a.rejection.taken(send.Items)
 	}
 	a.next = send.began.Add(wait - s.times.Poll/2) // the step that is nearest to that time
 	s.write(w, r, all, d)

@@ -42,6 +42,7 @@ type Delivery struct {
 	Sender       string    `json:"sender,omitempty"`       // the name of the node that last reached the receiver, or tried to
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero if the last attempt worked
 	Error        string    `json:"error,omitempty"`        // of the last attempt; it has no part of the URL
+	PausedUntil  time.Time `json:"paused_until,omitzero"`  // the receiver wants no call before
 
 	Key       DeliveryKey  `json:"-"`
 	Stamp     gossip.Stamp `json:"-"` // Major is that of the receiver

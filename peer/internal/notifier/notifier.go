@@ -139,6 +139,8 @@ func (n *Notifier) send(ctx context.Context, send notify.Send) {
 	switch {
 	case result.Error != "" && ctx.Err() != nil:
 		return // the node stops, and the receiver is not at fault
+	case result.Rejected && send.Failures == 0:
+		log.WithField("error", result.Error).WithField("alerts", len(send.Items)).Warn("a receiver has rejected a notification")
 	case result.Error != "" && send.Failures == 0:
 		log.WithField("error", result.Error).Warn("a receiver of notifications fails: trying again until it works")
 	case result.Error == "" && (send.Items != nil || send.Failures > 0):
@@ -166,10 +168,14 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notify.Send) (
 		if resp.Failure == "" {
 			return notify.Result{Node: w.NameOf(id)}
 		}
-		if callers++; callers == 1 {
+		if resp.TooMany {
+			return notify.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause}
+		}
+		callers++
+		if callers == 1 {
 			result = notify.Result{Node: w.NameOf(id), Error: resp.Failure}
 		}
-		if callers == maxCallers || resp.TooMany {
+		if callers == maxCallers {
 			break
 		}
 	}
@@ -189,7 +195,12 @@ func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (
 		err = n.client.Send(ctx, url, r.Format, m)
 	}
 	if err != nil {
-		resp.Failure, resp.TooMany = err.Error(), errors.Is(err, webhook.ErrTooMany)
+		resp.Failure = err.Error()
+	}
+	if final, ok := errors.AsType[*webhook.FinalError](err); ok {
+		resp.TooMany = true
+		resp.Rejected = final.Rejected
+		resp.Pause = final.Pause
 	}
 	return resp, nil
 }

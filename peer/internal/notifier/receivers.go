@@ -36,9 +36,11 @@ func (n *Notifier) Receivers(context.Context) ([]api.Receiver, error) {
 // show returns r as users see it. A URL that cannot be read shows at once, and not only when a message is due.
 func (n *Notifier) show(w *world.World, r *record.Receiver) api.Receiver {
 	shown := notify.Show(w, r, n.times)
-	if _, err := n.state.ReceiverURL(r); err != nil {
+	rawURL, err := n.state.ReceiverURL(r)
+	if err != nil {
 		shown.Error = err.Error()
 	}
+	_, shown.Format = webhook.Native(rawURL, r.Format)
 	return shown
 }
 
@@ -77,21 +79,29 @@ func (n *Notifier) AddReceiver(ctx context.Context, req api.ReceiverRequest) (ap
 		return api.Receiver{}, err
 	}
 	u, _ := url.Parse(req.URL) // it is valid
+	format := cmp.Or(req.Format, webhook.FormatOf(u))
+	nativeURL, nativeFormat := webhook.Native(req.URL, format) // nodes of earlier releases call what is stored
 	var name string
+	sealedURL := func() []byte { return n.state.Config.Secret.Seal(record.ReceiverSeal(name), []byte(nativeURL)).Sealed }
 	err := n.write(ctx, func(e *change.Editor, now time.Time) (*gossip.Record, error) {
 		for _, r := range e.Index.SortedReceivers() {
-			if has, _ := n.state.ReceiverURL(r); has == req.URL && cmp.Or(req.Name, r.Name) == r.Name {
+			stored, _ := n.state.ReceiverURL(r) // it is "" after an error
+			if has, _ := webhook.Native(stored, format); has == nativeURL && cmp.Or(req.Name, r.Name) == r.Name {
 				name = r.Name
-				return e.EditReceiver(name, func(r *record.Receiver) { r.Off, r.Format = false, cmp.Or(req.Format, r.Format) }, now)
+				return e.EditReceiver(name, func(r *record.Receiver) {
+					r.Off = false
+					if stored != nativeURL {
+						r.URL = sealedURL()
+					}
+					_, r.Format = webhook.Native(nativeURL, cmp.Or(req.Format, r.Format))
+				}, now)
 			}
 		}
-		format := cmp.Or(req.Format, webhook.FormatOf(u))
 		name = cmp.Or(req.Name, string(format))
 		for i := 2; req.Name == "" && e.Index.Receiver(name) != nil; i++ {
 			name = fmt.Sprintf("%s-%d", format, i)
 		}
-		sealed := n.state.Config.Secret.Seal(record.ReceiverSeal(name), []byte(req.URL))
-		return e.AddReceiver(record.Receiver{Name: name, Format: format, Host: webhook.ShownHost(u), URL: sealed.Sealed}, now)
+		return e.AddReceiver(record.Receiver{Name: name, Format: nativeFormat, Host: webhook.ShownHost(u), URL: sealedURL()}, now)
 	})
 	if err != nil {
 		return api.Receiver{}, err

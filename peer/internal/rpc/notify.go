@@ -1,6 +1,10 @@
 package rpc
 
-import "github.com/exitae337/orchestergo/peer/core/notify"
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/notify"
+)
 
 // Operations for notifications.
 var (
@@ -25,6 +29,8 @@ type CallReceiverRequest struct {
 
 // CallReceiverResponse is the response to CallReceiver.
 type CallReceiverResponse struct {
-	Failure string `json:"failure,omitempty"`  // why the receiver has not taken the message
-	TooMany bool   `json:"too_many,omitempty"` // it asks for fewer requests
+	Failure  string        `json:"failure,omitempty"`  // why the receiver has not taken the message
+	TooMany  bool          `json:"too_many,omitempty"` // a call from another node would be one too many
+	Rejected bool          `json:"rejected,omitempty"` // see [notify.Result]
+	Pause    time.Duration `json:"pause,omitempty"`    // see [notify.Result]
 }

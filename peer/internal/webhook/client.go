@@ -18,9 +18,6 @@ import (
 // Timeout is how long a receiver has to answer.
 const Timeout = 8 * time.Second
 
-// ErrTooMany says that the receiver asks for fewer requests, so that no other node should try at once.
-var ErrTooMany = errors.New("it answered 429 Too Many Requests")
-
 // A Client calls webhooks. It is safe for concurrent use.
 type Client struct {
 	http  http.Client
@@ -38,10 +35,11 @@ func NewClient(version string, transport http.RoundTripper) *Client {
 	return &Client{http: http.Client{Transport: transport, CheckRedirect: stay}, agent: strings.TrimSuffix("orch/"+version, "/")}
 }
 
-// Send tells the receiver at rawURL of m, and returns nil if it answers with a status of success within Timeout. A heartbeat ignores m.
+// Send tells the receiver at rawURL of m, and returns nil if it takes that within Timeout. A heartbeat ignores m.
 func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFormat, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
+	rawURL, format = Native(rawURL, format)
 	req, err := newRequest(ctx, rawURL, format, m)
 	if err != nil {
 		return err
@@ -51,17 +49,8 @@ func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFor
 	if err != nil {
 		return withoutURL(err)
 	}
-	_ = res.Body.Close() // the status says all
-	answered := strings.TrimSpace(fmt.Sprintf("it answered %d %s", res.StatusCode, http.StatusText(res.StatusCode)))
-	switch {
-	case res.StatusCode/100 == 2:
-		return nil
-	case res.StatusCode/100 == 3:
-		return fmt.Errorf("%s, and orch follows no redirect: add the URL that it leads to", answered)
-	case res.StatusCode == http.StatusTooManyRequests:
-		return ErrTooMany
-	}
-	return errors.New(answered)
+	defer res.Body.Close()
+	return checkResponse(res, format)
 }
 
 // withoutURL returns an error that says in its own words why a request has failed. Those of net/http have the URL or its host.

@@ -78,7 +78,7 @@ func jsonValue(format api.ReceiverFormat, m Message) any {
 	type object = map[string]any
 	switch format {
 	case api.ReceiverSlack:
-		text := m.title() + "\n" + slackEscaper.Replace(m.text(maxText))
+		text := m.title() + "\n" + m.escapedText(maxText, slackEscaper)
 		return object{"text": text, "mrkdwn": false, "link_names": false, "unfurl_links": false, "unfurl_media": false}
 	case api.ReceiverDiscord: // it has no plain text, but shows a fenced block as it is
 		content := m.title() + "\n```\n" + strings.ReplaceAll(m.text(maxDiscordText), "`", "'") + "\n```"

@@ -57,8 +57,11 @@ func (m Message) title() string {
 }
 
 // text returns the plain text of m in at most limit bytes. It counts the alerts that do not fit.
-func (m Message) text(limit int) string {
-	footer := fmt.Sprintf("From node %s of cluster %s", oneLine(m.Node, 64), oneLine(m.Cluster, 16))
+func (m Message) text(limit int) string { return m.escapedText(limit, strings.NewReplacer()) }
+
+// escapedText is like text, with the replacements of escaper, which count toward the limit.
+func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
+	footer := escaper.Replace(fmt.Sprintf("From node %s of cluster %s", oneLine(m.Node, 64), oneLine(m.Cluster, 16)))
 	if len(m.Items) == 0 {
 		return "This is a test. Alerts will arrive here.\n" + footer
 	}
@@ -68,7 +71,7 @@ func (m Message) text(limit int) string {
 	const more = "and %d more: orch status\n"
 	var b strings.Builder
 	for i, item := range m.Items {
-		lines := describe(item)
+		lines := escaper.Replace(describe(item))
 		if b.Len()+len(lines)+len(more)+len("10000")+len(footer) > limit {
 			fmt.Fprintf(&b, more, len(m.Items)-i)
 			break

@@ -13,8 +13,7 @@ import (
 // FormatOf returns the format that a URL tells, or JSON.
 func FormatOf(u *url.URL) api.ReceiverFormat {
 	host, path := strings.ToLower(u.Hostname()), strings.TrimSuffix(u.Path, "/")
-	within := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
-	discord := within("discord.com") || within("discordapp.com")
+	discord := isDiscord(u)
 	switch {
 	case host == "hooks.slack.com", host == "hooks.slack-gov.com", discord && strings.HasSuffix(path, "/slack"):
 		return api.ReceiverSlack
@@ -26,6 +25,24 @@ func FormatOf(u *url.URL) api.ReceiverFormat {
 		return api.ReceiverNtfy
 	}
 	return api.ReceiverJSON
+}
+
+func isDiscord(u *url.URL) bool {
+	host := "." + strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	return strings.HasSuffix(host, ".discord.com") || strings.HasSuffix(host, ".discordapp.com")
+}
+
+// Native returns the URL and the format with which a receiver is called. These are the given ones, except that a webhook of Discord gets
+// Discord's own format: where it imitates Slack, it takes only half of Slack's text, and where it imitates GitHub, none.
+func Native(rawURL string, format api.ReceiverFormat) (string, api.ReceiverFormat) {
+	u, err := url.Parse(rawURL)
+	if err != nil || !isDiscord(u) || format == api.ReceiverHeartbeat {
+		return rawURL, format
+	}
+	for _, suffix := range []string{"/", "/slack", "/github"} {
+		u.Path = strings.TrimSuffix(u.Path, suffix)
+	}
+	return u.String(), api.ReceiverDiscord
 }
 
 // ShownHost returns what users may see of a URL: its host. If the URL has nothing else, the first label of the host is left out,
