@@ -54,6 +54,7 @@ const (
 const (
 	AlertCertificateMissing AlertKind = "certificate_missing" // a domain of a running job has no valid certificate
 	AlertCertificateLate    AlertKind = "certificate_late"    // a certificate is not renewed in time
+	AlertCertificateStaging AlertKind = "certificate_staging" // a certificate, or the next one, is from an authority for tests
 )
 
 // An Alert is something that needs a person's attention.

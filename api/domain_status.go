@@ -21,6 +21,7 @@ const (
 	DomainOrdering    DomainState = "ordering"    // its certificate is on its way
 	DomainUncertified DomainState = "uncertified" // it has no valid certificate, and a person has to act
 	DomainExpiring    DomainState = "expiring"    // its certificate is still valid, but is not renewed in time
+	DomainStaging     DomainState = "staging"     // its certificate, or the next one, is from an authority for tests, which no browser trusts
 	DomainIdle        DomainState = "idle"        // none of its jobs runs, so no certificate is ordered
 )
 
@@ -41,6 +42,8 @@ type DomainStatus struct {
 	State   DomainState       `json:"state"`
 	Source  CertificateSource `json:"source"`
 	Issuer  string            `json:"issuer,omitempty"` // who has signed the certificate
+	// Authority is the URL of the ACME directory from which the certificate was ordered.
+	Authority string `json:"authority,omitempty"`
 
 	ExpiresAt *time.Time `json:"expires_at,omitempty"` // of the certificate
 	Order     OrderState `json:"order,omitempty"`      // "" while no certificate is due
@@ -72,6 +75,8 @@ type DomainSettings struct {
 	TrustedProxies []string `json:"trusted_proxies,omitempty"`
 	// ClusterRoot is the certificate in PEM that signs those of private names. The cluster sets it.
 	ClusterRoot string `json:"cluster_root,omitempty"`
+	// Force changes Authority although valid certificates would be replaced by ones that clients may not trust. It is not stored.
+	Force bool `json:"force,omitempty"`
 }
 
 // Limits of DomainSettings.
@@ -126,5 +131,6 @@ type DomainServer interface {
 	// DomainSettings returns the settings of all domains.
 	DomainSettings(ctx context.Context) (DomainSettings, error)
 	// SetDomainSettings replaces them. With another authority, all certificates of the earlier one are replaced.
+	// Without Force, it fails with Invalid if the new ones may be worse.
 	SetDomainSettings(ctx context.Context, s DomainSettings) (DomainSettings, error)
 }

@@ -48,5 +48,12 @@ func TestClusterKeepsAGoodCertificate(t *testing.T) {
 		c.refused(api.Invalid, "blog.example.org")(set(ownCertificate(t, "blog.example.org", year)))
 		c.refused(api.Invalid, "has expired")(set(ownCertificate(t, "shop.example.org", -time.Hour)))
 		c.did(set(ownCertificate(t, "*.example.org", year)))
+
+		job.Domains = []api.Domain{{Name: "shop.example.org", Cert: "next"}}
+		c.refused(api.SecretNotFound)(n.agent.Put(t.Context(), job, api.WriteOptions{}))
+		testkit.Must(t, n.agent.SetSecret(t.Context(), "next", []byte(cert)))
+		c.refused(api.Invalid, "keeps its certificate")(n.agent.Put(t.Context(), job, api.WriteOptions{}))
+		testkit.Must(t, n.agent.SetSecret(t.Context(), "next", []byte(cert+key)))
+		c.did(n.agent.Put(t.Context(), job, api.WriteOptions{}))
 	})
 }

@@ -154,6 +154,18 @@ func TestDockerDomainCertificates(t *testing.T) {
 	serial := n.awaitCertificate(ctx, shopURL, "", all...)
 	b.shows(ctx, "orch status", "Nothing needs attention")
 
+	// Staging needs a flag, and shows. These machines have no way to it, so the good certificate stays.
+	const toStaging = "orch domain config --authority letsencrypt-staging"
+	refusal := a.types(ctx, toStaging).stderr
+	says(t, "the way to staging", refusal, "would replace the valid certificates of "+shopName)
+	a.must(toStaging + " " + regexp.MustCompile(`--\w+`).FindString(refusal))
+	a.shows(ctx, "orch domain ls", ` staging +authority`)
+	a.shows(ctx, "orch status || true", "orch domain config")
+	a.must(regexp.MustCompile(`orch domain config.*`).FindString(a.types(ctx, "orch status").stdout))
+	a.shows(ctx, "orch domain config", "https://acme-v02")
+	n.useAuthority()
+	b.shows(ctx, "orch status", "Nothing needs attention")
+
 	renew := func(at *machine, with ...*machine) {
 		t.Helper()
 		at.must("orch domain renew " + shopName)

@@ -56,8 +56,13 @@ func newInternet(ctx context.Context, t *testing.T, lifetime time.Duration) *int
 	}
 	n.outside.shows(ctx, "cat "+n.dir+"/server.pem", "END CERTIFICATE")
 	n.roots.AppendCertsFromPEM([]byte(testkit.Read(t, filepath.Join(n.dir, "root.pem"))))
-	n.machines[0].must("orch domain config --authority https://" + outsideAddress + "/dir --authority-root " + n.dir + "/server.pem")
+	n.useAuthority()
 	return n
+}
+
+// useAuthority has the cluster order from the authority outside.
+func (n *internet) useAuthority() {
+	n.machines[0].must("orch domain config --authority https://" + outsideAddress + "/dir --authority-root " + n.dir + "/server.pem")
 }
 
 // address returns that of the machine m.

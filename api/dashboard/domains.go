@@ -23,7 +23,9 @@ func (d domain) Link() string {
 }
 
 // Bad reports whether the certificate of d needs a person.
-func (d domain) Bad() bool { return d.State == api.DomainUncertified || d.State == api.DomainExpiring }
+func (d domain) Bad() bool {
+	return d.State == api.DomainUncertified || d.State == api.DomainExpiring || d.State == api.DomainStaging
+}
 
 // domainsOf returns the domains of a job, or none if the node does not tell them in time.
 func (p *Page) domainsOf(ctx context.Context, job api.Job) (out []domain) {

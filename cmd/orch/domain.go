@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 )
 
 func newDomainCommand(env *cli.Env) *cobra.Command {
@@ -150,12 +151,15 @@ var authorities = map[string]string{
 func newDomainConfigCommand(env *cli.Env) *cobra.Command {
 	var authority, rootFile string
 	var proxies []string
+	var force bool
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Show or change the certificate authority and the trusted proxies",
 		Long: `Show the settings of all domains, or change those that the flags name.
 
 With another authority, all certificates are ordered anew, and the present ones serve until then.
+If that would replace valid certificates, any authority but letsencrypt needs --force.
+No browser trusts those of letsencrypt-staging, and leaving it needs no flag.
 By using an authority you agree to its terms.`,
 		Example: `  orch domain config --authority letsencrypt-staging
   orch domain config --authority https://ca.example.org/acme/directory --authority-root root.pem
@@ -166,6 +170,7 @@ By using an authority you agree to its terms.`,
 	f.StringVar(&authority, "authority", "", "`URL` of an ACME directory, or letsencrypt (the default) or letsencrypt-staging")
 	f.StringVar(&rootFile, "authority-root", "", "`FILE` with the certificate in PEM by which nodes check the server of a private authority")
 	f.StringSliceVar(&proxies, "trusted-proxy", nil, "believe the X-Forwarded headers from these `NETWORKS`; \"\" is none")
+	f.BoolVar(&force, "force", false, "change the authority although clients may not trust the certificates that replace the valid ones")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		root := ""
 		if rootFile != "" {
@@ -178,6 +183,7 @@ By using an authority you agree to its terms.`,
 			if err != nil {
 				return fmt.Errorf("cannot read the settings: %w", err)
 			}
+			before := s.Authority
 			if url, known := authorities[authority]; known {
 				authority = url
 			}
@@ -191,7 +197,9 @@ By using an authority you agree to its terms.`,
 				s.TrustedProxies = slices.DeleteFunc(cli.Texts(proxies, strings.TrimSpace), func(p string) bool { return p == "" })
 			}
 			if f.Changed("authority") || f.Changed("authority-root") || f.Changed("trusted-proxy") {
-				if s, err = d.SetDomainSettings(ctx, s); err != nil {
+				s.Force = force
+				s, err = setDomainSettings(ctx, env, d, before, s)
+				if err != nil {
 					return fmt.Errorf("cannot change the settings: %w", err)
 				}
 			}
@@ -199,6 +207,29 @@ By using an authority you agree to its terms.`,
 		})
 	}
 	return cmd
+}
+
+// setDomainSettings stores s in a cluster that had the authority before. A node of 0.4.0 takes any authority and refuses the field Force,
+// so the check is also made here, and Force is sent only to a node that needs it.
+func setDomainSettings(
+	ctx context.Context, env *cli.Env, d api.DomainServer, before string, s api.DomainSettings,
+) (api.DomainSettings, error) {
+	if !s.Force && s.Authority != before {
+		all, err := d.Domains(ctx)
+		if err != nil {
+			return s, err
+		}
+		if err := cmp.Or(s.Validate(), domains.CheckAuthority(before, s.Authority, all, env.Now())); err != nil {
+			return s, err
+		}
+	}
+	unforced := s
+	unforced.Force = false
+	stored, err := d.SetDomainSettings(ctx, unforced)
+	if s.Force && api.CodeOf(err) == api.Invalid && s.Validate() == nil {
+		return d.SetDomainSettings(ctx, s)
+	}
+	return stored, err
 }
 
 func printDomainSettings(env *cli.Env, s api.DomainSettings) error {

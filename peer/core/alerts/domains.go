@@ -7,7 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// aboutDomains returns an alert for each name whose certificate is missing or not renewed in time.
+// aboutDomains returns an alert for each name whose certificate is missing, not renewed in time, or from a staging authority.
 func aboutDomains(in Input) (out []api.Alert) {
 	for _, d := range in.Domains {
 		a := api.Alert{About: "domain " + d.Name, Project: d.Project, Command: reason.RunDomains}
@@ -16,6 +16,11 @@ func aboutDomains(in Input) (out []api.Alert) {
 			a.Kind, a.Message = api.AlertCertificateMissing, reason.New(reason.DomainUncertified, d.Name, d.Reason).String()
 		case api.DomainExpiring:
 			a.Kind, a.Message = api.AlertCertificateLate, reason.New(reason.DomainExpiring, d.Name, d.Reason).String()
+		case api.DomainStaging:
+			a.Kind, a.Message = api.AlertCertificateStaging, reason.New(reason.DomainStaging, d.Name, d.Reason).String()
+			if d.Source == api.SourceAuthority && domains.IsStaging(domains.Authority(in.World)) {
+				a.Command = reason.RunLeaveStaging
+			}
 		default:
 			continue
 		}

@@ -169,12 +169,12 @@ func TestFailuresPassTheTurn(t *testing.T) {
 	c.is("at first", api.DomainOrdering, "")
 	var pauses []time.Duration
 	var by []api.NodeID
-	for range 8 {
+	for range 6 {
 		id, took := c.next(time.Minute)
 		c.fails(id, domains.Failure{Error: "refused", Fault: "no DNS record"})
 		pauses, by = append(pauses, took), append(by, id)
 	}
-	if got, want := fmt.Sprint(pauses), "[0s 15m0s 30m0s 1h0m0s 2h0m0s 4h0m0s 6h0m0s 6h0m0s]"; got != want {
+	if got, want := fmt.Sprint(pauses), "[0s 1m0s 10m0s 1h40m0s 24h0m0s 24h0m0s]"; got != want {
 		t.Errorf("the pauses are %s, want %s", got, want)
 	}
 	if first := slices.Sorted(slices.Values(by[:3])); !slices.Equal(first, ids) {
@@ -225,9 +225,8 @@ func TestRenewal(t *testing.T) {
 	id, _ = c.next(time.Second)
 	c.issues(id)
 	at := c.now.Add(10 * day)
-	c.put(domains.Advised(c.x.Certificate(shop), at, at.Add(day), at, writer("a")).Record)
-	if again := domains.Advised(c.x.Certificate(shop), at, at.Add(day), at.Add(time.Hour), writer("a")); again != nil {
-		t.Error("the same advice changes the record again")
+	for _, a := range []domains.Advice{{Start: at, End: at.Add(day), At: at}, {Start: at, End: at.Add(day), At: at.Add(time.Hour)}, {}} {
+		c.put(c.name("a").Advised(a, writer("a")).Record) // neither the same window again nor no advice moves the time
 	}
 	if _, took := c.next(time.Hour); took != 10*day {
 		t.Errorf("it is renewed after %s, want when the authority says", took)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -19,13 +18,15 @@ const (
 	// TryTime is the longest that one try may take.
 	TryTime = 2 * time.Minute
 
-	firstPause   = 15 * time.Minute // after the first failure; it doubles with each
-	longestPause = 6 * time.Hour
+	longestPause = 24 * time.Hour
 	triesPerHour = 4
 	stepIn       = 30 * time.Second // how long each rank waits for the one before
 	longestRest  = 24 * time.Hour   // how long a new certificate is not due, whatever a clock or the authority says
 	maxError     = 600              // bytes
 )
+
+// pauses are the times from one failed try to the next that Let's Encrypt suggests. The last one repeats.
+var pauses = [...]time.Duration{time.Minute, 10 * time.Minute, 100 * time.Minute, longestPause}
 
 // A Name is what decides about the certificate of one site that has it from the authority.
 type Name struct {
@@ -40,13 +41,11 @@ type Name struct {
 // Certificate returns the present certificate, which may have expired, or nil.
 func (n Name) Certificate() *record.Certificate { return n.World.Index.Certificate(n.Name) }
 
-// Authority returns the URL of the directory from which certificates are ordered.
-func Authority(w *world.World) string {
-	return cmp.Or(w.Index.DomainSettings.Authority, api.DefaultAuthority)
+// hasValid reports whether the name has a certificate that can be served and has not expired.
+func (n Name) hasValid() bool {
+	c := n.Certificate()
+	return c != nil && n.World.Now.Before(c.NotAfter) && !n.Unreadable
 }
-
-// IsPublic reports whether the authority is known to be on the internet, and so reaches no private address.
-func IsPublic(w *world.World) bool { return strings.Contains(Authority(w), ".letsencrypt.org/") }
 
 // exposure names the latest time at which a member was put out, or is "". That counts only once the cluster has its next secret, or the
 // member could open the new certificates too.
@@ -126,9 +125,12 @@ func (n Name) Turn() int {
 }
 
 // MayBegin reports whether this node should order now, given since when it has seen that an order is due.
-func (n Name) MayBegin(dueSince time.Time) bool {
+func (n Name) MayBegin(dueSince time.Time) bool { return n.IsDue() && n.hasTurn(dueSince) }
+
+// hasTurn reports whether the nodes before this one have had their time for something that has been due since then.
+func (n Name) hasTurn(since time.Time) bool {
 	turn := n.Turn()
-	return n.IsDue() && turn >= 0 && n.World.Now.Sub(dueSince) >= time.Duration(turn)*stepIn
+	return turn >= 0 && n.World.Now.Sub(since) >= time.Duration(turn)*stepIn
 }
 
 // isUrgent reports whether the present certificate is in the last sixth of its lifetime.
@@ -169,6 +171,8 @@ type Failure struct {
 	Error string
 	Fault string    // why the name does not lead to the cluster, or ""
 	Hold  time.Time // before which the authority wants no try; may be zero
+	// Outage says that the authority was unavailable, and has not refused the name.
+	Outage bool
 }
 
 // maxHold is the longest wait that an authority can ask for.
@@ -181,11 +185,26 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 		return nil
 	}
 	o.By, o.Error, o.Fault = "", reason.Cut(f.Error, maxError), reason.Cut(f.Fault, maxError)
-	o.Next, o.Hold = now.Add(min(firstPause<<min(o.Tries-1, 8), longestPause)), f.Hold.UTC()
+	o.Outages++
+	if !f.Outage {
+		o.Outages = 0
+	}
+	o.Next = now.Add(n.pause(o))
+	o.Hold = f.Hold.UTC()
 	if o.Hold.Sub(now) > maxHold {
 		o.Hold = now.Add(maxHold)
 	}
 	return n.stamped(o, by)
+}
+
+// pause returns the time from the failure of o to the next try. An outage begins with the shortest pause, whatever has failed before it.
+func (n Name) pause(o record.Order) time.Duration {
+	failures := max(cmp.Or(o.Outages, o.Tries), 1)
+	pause := pauses[min(failures, len(pauses))-1]
+	if c := n.Certificate(); c != nil { // one that lasts a day gets ten tries in its last third
+		return min(pause, max(c.Lifetime()/30, pauses[0]))
+	}
+	return pause
 }
 
 // Waits reports whether a try has failed, and the next one is not due yet.
@@ -210,7 +229,7 @@ func (n Name) Checked(fault string, by record.Writer) *record.Order {
 // isFresh reports whether Let's Encrypt has issued the present certificate so recently that another one each time would exceed its limit.
 func (n Name) isFresh() bool {
 	c, now := n.Certificate(), n.World.Now
-	return c != nil && c.Authority == api.DefaultAuthority && now.Before(n.dueAt()) && now.Sub(c.OrderedAt).Abs() < 48*time.Hour
+	return c != nil && isProduction(c.Authority) && now.Before(n.dueAt()) && now.Sub(c.OrderedAt).Abs() < 48*time.Hour
 }
 
 // Renew returns the record that a user wants a new certificate now, or nil if a try is under way.
@@ -235,28 +254,18 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 }
 
 // Issued returns the record of the certificate c, which has Sealed, its times, Issuer and Authority. It is due after two thirds of its
-// lifetime, until the authority names another time.
+// lifetime, until the authority names another time. It returns nil if the cluster has left the authority of c during the order, and has a
+// valid certificate.
 func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate {
+	if c.Authority != Authority(n.World) && n.hasValid() {
+		return nil
+	}
 	c.Name, c.Exposure, c.OrderedAt = n.Name, n.exposure(), n.World.Now.UTC()
 	c.RenewAt, c.Stamp = c.NotBefore.Add(c.Lifetime()/3*2), by.First(uint64(max(c.NotBefore.UnixMilli(), 1)))
 	if old := n.World.Index.Certificates[n.Name]; old != nil {
 		c.Stamp.Major = max(c.Stamp.Major, old.Stamp.Major+1)
 	}
 	return &c
-}
-
-// Advised returns the record of the certificate c after the authority has suggested a window for its renewal, or nil if the time that it
-// has lies in that. At is a random time in the window.
-func Advised(c *record.Certificate, start, end, at time.Time, by record.Writer) *record.Certificate {
-	if last := c.NotAfter.Add(-c.Lifetime() / 6); at.After(last) {
-		at, start = last, last
-	}
-	if !c.RenewAt.Before(start) && !c.RenewAt.After(end) {
-		return nil
-	}
-	next := *c
-	next.RenewAt, next.Stamp = at.UTC(), by.Next(c.Stamp)
-	return &next
 }
 
 // Unused returns the tombstones of the records about names that no job has, once their certificates have expired. Only one node
@@ -299,6 +308,7 @@ func Find(sites []Site, name string) (Site, bool) {
 func Settings(w *world.World, edit func(*record.DomainSettings), by record.Writer) *record.DomainSettings {
 	s := w.Index.DomainSettings
 	edit(&s)
+	s.Force = false
 	s.ClusterRoot, s.Stamp = "", by.First(max(uint64(w.Now.UnixMilli()), s.Stamp.Major+1))
 	return &s
 }

@@ -19,6 +19,21 @@ type Own struct {
 	Fault               string // why it cannot be used for the site, or ""
 }
 
+// WhyBad says why no browser would accept the certificate now, or returns "".
+func (o Own) WhyBad(now time.Time) string {
+	switch {
+	case o.Fault != "":
+		return o.Fault
+	case !now.Before(o.NotAfter):
+		return "it has expired at " + timestamp(o.NotAfter)
+	case o.NotBefore.Sub(now) > record.ClockLimit:
+		return "it is not valid before " + timestamp(o.NotBefore)
+	case isStagingIssuer(o.Issuer):
+		return "it is from a staging authority"
+	}
+	return ""
+}
+
 // Status returns the site of n as users see it, with only what is wrong with its certificate as the reason. Own counts if a secret is
 // the source.
 func (n Name) Status(own Own) api.DomainStatus {
@@ -32,10 +47,26 @@ func (n Name) Status(own Own) api.DomainStatus {
 	case api.SourceSecret:
 		n.describeOwn(&s, own)
 	}
+	n.describeStaging(&s)
 	if !n.Runs {
 		s.State, s.Order, s.OrderAt, s.Reason = api.DomainIdle, "", nil, reason.New(reason.DomainStopped).String()
 	}
 	return s
+}
+
+// describeStaging adds to s that its certificate, or the next one, is for tests.
+func (n Name) describeStaging(s *api.DomainStatus) {
+	switch {
+	case hasStaging(*s):
+		s.Reason = reason.Join(reason.New(reason.StagingCertificate).String(), s.Reason)
+	case n.Source == api.SourceAuthority && IsStaging(Authority(n.World)):
+		s.Reason = reason.Join(reason.New(reason.StagingAuthority).String(), s.Reason)
+	default:
+		return
+	}
+	if s.State == api.DomainReady || s.State == api.DomainExpiring {
+		s.State = api.DomainStaging
+	}
 }
 
 func (n Name) describeOwn(s *api.DomainStatus, own Own) {
@@ -60,10 +91,11 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 	}
 	if c != nil {
 		s.Issuer, s.ExpiresAt = c.Issuer, record.TimeOrNil(c.NotAfter)
+		s.Authority = c.Authority
 	}
 	why := n.whyNoNext(o)
-	switch valid := c != nil && now.Before(c.NotAfter) && !n.Unreadable; {
-	case !valid:
+	switch {
+	case !n.hasValid():
 		if s.State = api.DomainUncertified; o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
 			s.State = api.DomainOrdering
 		}

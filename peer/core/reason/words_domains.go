@@ -14,6 +14,14 @@ const (
 	OwnEnded       Code = "the certificate in secret %s has expired at %s: orch secret create %[1]s FILE stores the next one"
 )
 
+// What an authority cannot do for a name.
+const (
+	StagingCertificate Code = "its certificate is from a staging authority, which no browser trusts"
+	StagingAuthority   Code = "its next certificate comes from a staging authority, which no browser trusts"
+	WeeklyLimit        Code = "Let's Encrypt issues %d new certificates a week below %s, and %d names have or need one this week: " +
+		"some may wait for days, unless a wildcard with cert=SECRET serves them"
+)
+
 // Why a job does not get the requests for one of its domains.
 const (
 	RouteShadowed    Code = "%s gets no requests for %s, since the older job %s has that too"
@@ -31,15 +39,18 @@ const (
 const (
 	TaskDeafToDomain  Code = "%s runs, but does not listen on port %d, to which the domain %s leads"
 	DomainUncertified Code = "domain %s has no valid certificate: %s"
+	DomainStaging     Code = "domain %s is not for visitors: %s"
 	DomainExpiring    Code = "the certificate of domain %s is not renewed in time: %s"
 )
 
 // Hints and commands about domains.
 const (
-	TryOtherDomain   = "a name belongs to one project: choose another one, or take it from %s first"
-	TryFreePort      = "give %s a domain in place of that port, or stop it first: orch stop %[1]s"
-	TryDomainInstead = "give the job a domain too, or choose another port"
-	TryUpgrade       = "orch upgrade brings all machines to this release; orch node rm %s forgets one that is gone for good"
-	TryDomains       = "orch domain ls lists the domains"
-	RunDomains       = "orch domain ls --no-trunc"
+	TryOtherDomain    = "a name belongs to one project: choose another one, or take it from %s first"
+	TryFreePort       = "give %s a domain in place of that port, or stop it first: orch stop %[1]s"
+	TryDomainInstead  = "give the job a domain too, or choose another port"
+	TryUpgrade        = "orch upgrade brings all machines to this release; orch node rm %s forgets one that is gone for good"
+	TryDomains        = "orch domain ls lists the domains"
+	TryForceAuthority = "try that authority in a cluster without live sites; to replace them all the same, add --force"
+	RunLeaveStaging   = "orch domain config --authority letsencrypt"
+	RunDomains        = "orch domain ls --no-trunc"
 )

@@ -29,6 +29,7 @@ type Certificate struct {
 	Exposure  string    `json:"exposure,omitempty"`  // the DomainSettings.Exposed after which it was ordered
 	OrderedAt time.Time `json:"ordered_at,omitzero"` // by the clock of the node that ordered it
 	RenewAt   time.Time `json:"renew_at,omitzero"`
+	AskAt     time.Time `json:"ask_at,omitzero"` // when to ask the authority again for RenewAt
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is NotBefore in Unix ms, and above that of the certificate before. Lifetimes may shrink
@@ -68,6 +69,8 @@ type Order struct {
 	Asked  bool        `json:"asked,omitempty"`  // a user wants a new certificate, although the present one is not due
 	Error  string      `json:"error,omitempty"`  // why the last try that has ended failed
 	Fault  string      `json:"fault,omitempty"`  // why the name does not lead to the cluster, as a node last found; "" if it does
+	// Outages counts the latest tries in a row that have failed because the authority was unavailable.
+	Outages int `json:"outages,omitempty"`
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`

@@ -16,16 +16,18 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/exitae337/orchestergo/peer/internal/retryafter"
 )
 
 const (
 	requestTime = 30 * time.Second // for one request to the authority
+	shortHold   = 15 * time.Second // the longest pause that a request waits out
 	maxResponse = 1 << 20          // bytes
 )
 
@@ -92,12 +94,10 @@ type Client struct {
 }
 
 // NewClient returns a client of the authority with that directory. Roots, if not empty, has the only certificates in PEM by which it
-// checks the server.
-func NewClient(a Account, directory, roots, version string) *Client {
-	base := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 5 * time.Second}
-	if roots != "" {
-		base.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
-		base.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(roots))
+// checks the server. If base is nil, it uses the network.
+func NewClient(a Account, directory, roots, version string, base http.RoundTripper) *Client {
+	if base == nil {
+		base = network(roots)
 	}
 	t := &transport{base: base}
 	return &Client{a, &acme.Client{
@@ -105,20 +105,33 @@ func NewClient(a Account, directory, roots, version string) *Client {
 	}, t}
 }
 
-// transport limits the size of responses, and notes when the authority asks for a pause, which package acme does not pass on.
+// network returns a transport that trusts only roots, or without them what the machine does.
+func network(roots string) *http.Transport {
+	t := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 5 * time.Second}
+	if roots != "" {
+		t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+		t.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(roots))
+	}
+	return t
+}
+
+// transport limits the size of responses, and keeps the pauses that the authority asks for. Package acme repeats requests at once.
 type transport struct {
 	base http.RoundTripper
-	hold atomic.Int64 // in Unix seconds
+	hold atomic.Int64 // in Unix ms
 }
 
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := t.awaitHold(r.Context()); err != nil {
+		return nil, err
+	}
 	resp, err := t.base.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode == http.StatusServiceUnavailable {
-		if at := retryAfter(resp.Header.Get("Retry-After"), time.Now()); !at.IsZero() {
-			t.hold.Store(at.Unix())
+		if pause := retryafter.Parse(resp.Header.Get("Retry-After"), time.Now()); pause > 0 {
+			t.hold.Store(time.Now().Add(pause).UnixMilli())
 		}
 	}
 	resp.Body = struct {
@@ -128,19 +141,27 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// retryAfter returns the time that the header Retry-After names, or the zero time.
-func retryAfter(header string, now time.Time) time.Time {
-	if seconds, err := strconv.ParseUint(header, 10, 31); err == nil {
-		return now.Add(time.Duration(seconds) * time.Second)
+// awaitHold waits until a short pause is over, and fails during a long one.
+func (t *transport) awaitHold(ctx context.Context) error {
+	left := time.Until(time.UnixMilli(t.hold.Load()))
+	if left <= 0 {
+		return nil
 	}
-	at, _ := http.ParseTime(header) // it is zero after an error
-	return at
+	if left > shortHold {
+		return errors.New("the authority is unavailable, and asks for a pause")
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(left):
+		return nil
+	}
 }
 
 // Hold returns the time before which the authority has asked this client for no more requests, or the zero time.
 func (c *Client) Hold() time.Time {
 	if at := c.transport.hold.Load(); at != 0 {
-		return time.Unix(at, 0)
+		return time.UnixMilli(at)
 	}
 	return time.Time{}
 }
@@ -151,9 +172,22 @@ func (c *Client) Order(ctx context.Context, name string, replaces *Bundle) (*Bun
 	b, err := c.order(ctx, name, replaces)
 	var problem acme.Problem
 	if errors.As(err, &problem) {
-		return nil, fmt.Errorf("the authority says: %s (%s)", problem.Detail, strings.TrimPrefix(problem.Type, acme.ProblemTypeNamespace))
+		return nil, problemError(problem)
 	}
 	return b, err
+}
+
+// A problemError is an error that the authority has sent.
+type problemError acme.Problem
+
+func (p problemError) Error() string {
+	return fmt.Sprintf("the authority says: %s (%s)", p.Detail, strings.TrimPrefix(p.Type, acme.ProblemTypeNamespace))
+}
+
+// IsOutage reports whether an error of [Client.Order] is anything but the authority's refusal of that order.
+func IsOutage(err error) bool {
+	p, ok := errors.AsType[problemError](err)
+	return !ok || p.Status >= http.StatusInternalServerError || p.Type == acme.ProblemTypeServerInternal
 }
 
 func (c *Client) order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
@@ -253,9 +287,12 @@ type Advice struct {
 	AskAt      time.Time // when to ask again; may be zero
 }
 
-// Advice asks when b should be renewed. It fails if the authority does not say.
+// Advice asks when b should be renewed. The result is zero if the authority has no such service.
 func (c *Client) Advice(ctx context.Context, b *Bundle) (Advice, error) {
 	info, err := c.acme.GetRenewalInfo(ctx, b.Leaf)
+	if errors.Is(err, acme.ErrUnsupported) {
+		return Advice{}, nil
+	}
 	a := Advice{Start: info.SuggestedWindow.Start, End: info.SuggestedWindow.End, At: info.SelectedTime}
 	if info.RetryAfter != nil {
 		a.AskAt = *info.RetryAfter

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api/certs"
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -47,17 +46,6 @@ func FuzzParseBundle(f *testing.F) {
 			t.Error("a bundle has no leaf")
 		}
 	})
-}
-
-func TestRetryAfter(t *testing.T) {
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for header, want := range map[string]time.Time{
-		"3600": now.Add(time.Hour), "Fri, 02 Jan 2026 00:00:00 GMT": now.Add(24 * time.Hour), "": {}, "-1": {}, "99999999999999": {},
-	} {
-		if got := retryAfter(header, now); !got.Equal(want) {
-			t.Errorf("%q: got %s, want %s", header, got, want)
-		}
-	}
 }
 
 func TestCheck(t *testing.T) {

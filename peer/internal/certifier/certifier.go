@@ -79,6 +79,9 @@ func New(s *state.State) (*Certifier, error) {
 			return nobody.Certificate(&tls.ClientHelloInfo{ServerName: "no-certificate-yet.internal"})
 		}),
 	}
+	if s.Config.LookupIP != nil {
+		c.checker.Lookup = s.Config.LookupIP
+	}
 	c.current.Store(&snapshot{})
 	c.private, err = s.Config.Secret.DomainIssuer()
 	return c, err
@@ -196,6 +199,7 @@ func (c *Certifier) Statuses(w *world.World, sites []domains.Site) []api.DomainS
 		}
 		all = append(all, c.name(w, s).Status(own))
 	}
+	domains.WarnOfLimit(w, all)
 	return all
 }
 

@@ -22,7 +22,7 @@ const (
 	lookEvery  = time.Second      // between two looks at the sites, while there are some
 	tidyEvery  = time.Hour        // between two looks for records that nobody needs
 	checkEvery = time.Minute      // between two checks of a name whose order has failed; the profile fast takes a tenth
-	adviceTime = 6 * time.Hour    // between two questions when to renew, unless the authority names a time
+	askTime    = 30 * time.Second // for one question when to renew
 	spreadTime = 5 * time.Second  // how long a try waits for all addresses of a name to answer, since nodes hear of it one by one
 	storeTime  = 15 * time.Second // for storing the result of a try
 	atOnce     = 4                // names for which this node talks to others
@@ -33,7 +33,8 @@ type progress struct {
 	busy     bool      // a goroutine works for it
 	dueSince time.Time // since when an order has been due; zero while none is
 	checkAt  time.Time // when to check it next
-	askAt    time.Time // when to ask next when to renew it
+	askSince time.Time // since when a question when to renew it has been due; zero while none is
+	askAt    time.Time // before which this node does not repeat a question that has failed
 }
 
 // Run orders and renews the certificates for which it is this node's turn. It returns nil when ctx has ended, and its work too.
@@ -89,6 +90,11 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 	} else if p.dueSince.IsZero() {
 		p.dueSince = now
 	}
+	if !n.NeedsAdvice() {
+		p.askSince = time.Time{}
+	} else if p.askSince.IsZero() {
+		p.askSince = now
+	}
 	switch {
 	case n.Order().By == n.World.Self: // an earlier agent has ended during a try
 		return func(ctx context.Context) { c.writeOrder(ctx, n.Site, domains.Name.Abandon) }
@@ -101,9 +107,12 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 		if n.Turn() == 0 {
 			return func(ctx context.Context) { c.checkAgain(ctx, n) }
 		}
-	case n.Runs && n.Certificate() != nil && !now.Before(p.askAt):
-		if p.askAt = now.Add(min(adviceTime, n.Certificate().Lifetime()/10)); n.Turn() == 0 {
-			return func(ctx context.Context) { c.askWhen(ctx, n, p) }
+	case n.MayAsk(p.askSince) && !now.Before(p.askAt):
+		return func(ctx context.Context) {
+			if err := c.askWhen(ctx, n); err != nil {
+				p.askAt = now.Add(domains.AskEvery(n.Certificate()))
+				c.state.Log.WithField("domain", n.Name).WithError(err).Debug("the authority does not say when to renew")
+			}
 		}
 	}
 	return nil
@@ -111,12 +120,13 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 
 // client returns a client of the authority that w names.
 func (c *Certifier) client(w *world.World) *authority.Client {
-	return authority.NewClient(c.checker.Account, domains.Authority(w), w.Index.DomainSettings.AuthorityRoot, c.state.Config.Version.Version)
+	cfg := &c.state.Config
+	return authority.NewClient(c.checker.Account, domains.Authority(w), w.Index.DomainSettings.AuthorityRoot, cfg.Version.Version, cfg.Authority)
 }
 
 // check says why a name does not lead to the cluster, or returns "".
 func (c *Certifier) check(ctx context.Context, n domains.Name) string {
-	return c.checker.Check(ctx, n.Name, domains.IsPublic(n.World))
+	return c.checker.Check(ctx, n.Name, domains.IsPublic(domains.Authority(n.World)))
 }
 
 // checkAgain records what a check finds of a name whose order has failed.
@@ -157,12 +167,20 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	switch {
 	case err == nil:
 		log.WithField("expires", got.Leaf.NotAfter).Info("a certificate was issued")
+	case errors.Is(err, errOtherAuthority):
+		log.WithError(err).Info("the present certificate stays")
+		return
 	case ctx.Err() != nil: // the next agent abandons the try
 		return
 	default:
 		log.WithError(err).Warn("no certificate was issued")
-		f := domains.Failure{Error: err.Error(), Fault: fault, Hold: client.Hold()}
-		c.writeOrder(storing, n.Site, func(n domains.Name, by record.Writer) *record.Order { return n.Fail(f, by) })
+		f := domains.Failure{Error: err.Error(), Fault: fault, Hold: client.Hold(), Outage: authority.IsOutage(err)}
+		c.writeOrder(storing, n.Site, func(now domains.Name, by record.Writer) *record.Order {
+			if now.Order().Goal != n.Order().Goal {
+				return nil // the failure says nothing about the order from another authority
+			}
+			return now.Fail(f, by)
+		})
 		return
 	}
 	if n.Exposed() && ofSame {
@@ -187,39 +205,49 @@ func (c *Certifier) awaitReach(ctx context.Context, n domains.Name) string {
 	}
 }
 
+var errOtherAuthority = errors.New("the cluster has got another authority during the order")
+
 // store puts a certificate into the table that was ordered when the node knew n.
 func (c *Certifier) store(ctx context.Context, n domains.Name, b *authority.Bundle) error {
 	issued := record.Certificate{
-		Sealed: c.state.Config.Secret.Seal(record.CertificateSeal(n.Name), b.PEM).Sealed, Issuer: issuerOf(b.Leaf),
+		Sealed: c.seal(n.Name, b), Issuer: issuerOf(b.Leaf),
 		NotBefore: b.Leaf.NotBefore, NotAfter: b.Leaf.NotAfter, Authority: domains.Authority(n.World),
 	}
-	_, err := c.write(ctx, n.Site, func(n domains.Name) (encoder, error) { return n.Issued(issued, c.writer).Record, nil })
+	_, err := c.write(ctx, n.Site, func(n domains.Name) (encoder, error) {
+		if next := n.Issued(issued, c.writer); next != nil {
+			return next.Record, nil
+		}
+		return nil, errOtherAuthority
+	})
 	return err
 }
 
-// askWhen asks the authority when to renew the certificate of a name, and records a new answer.
-func (c *Certifier) askWhen(ctx context.Context, n domains.Name, p *progress) {
+// askWhen asks the authority when to renew the certificate of a name, and records the answer.
+func (c *Certifier) askWhen(ctx context.Context, n domains.Name) error {
 	b, err := c.bundleOf(n.World, n.Site)
-	if err != nil || n.Certificate().Authority != domains.Authority(n.World) {
-		return
-	}
-	a, err := c.client(n.World).Advice(ctx, b)
-	if err == nil {
-		if wait := time.Until(a.AskAt); wait > time.Minute && wait < n.Certificate().Lifetime()/10 {
-			p.askAt = a.AskAt
-		}
-		_, err = c.write(ctx, n.Site, func(now domains.Name) (encoder, error) {
-			if has := now.Certificate(); has != nil && has.Stamp.Major == n.Certificate().Stamp.Major {
-				if next := domains.Advised(has, a.Start, a.End, a.At, c.writer); next != nil {
-					return next.Record, nil
-				}
-			}
-			return nil, nil
-		})
-	}
 	if err != nil {
-		c.state.Log.WithField("domain", n.Name).WithError(err).Debug("the authority does not say when to renew")
+		return err
 	}
+	asking, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	a, err := c.client(n.World).Advice(asking, b)
+	if err != nil {
+		return err
+	}
+	_, err = c.write(ctx, n.Site, func(now domains.Name) (encoder, error) {
+		if has := now.Certificate(); has == nil || has.Stamp.Major != n.Certificate().Stamp.Major {
+			return nil, nil
+		}
+		next := now.Advised(domains.Advice(a), c.writer)
+		next.Sealed = c.seal(n.Name, b) // this write may beat the one that seals it with the cluster's next secret
+		return next.Record, nil
+	})
+	return err
+}
+
+// seal returns b as the record of the certificate of a name has it.
+func (c *Certifier) seal(name string, b *authority.Bundle) []byte {
+	return c.state.Config.Secret.Seal(record.CertificateSeal(name), b.PEM).Sealed
 }
 
 // An encoder is the method Record of a record.

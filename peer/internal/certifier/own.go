@@ -1,18 +1,22 @@
 package certifier
 
 import (
+	"bytes"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/authority"
 )
 
-// ownOf returns what the secret of a site has.
+// ownOf returns what the certificate is worth that the table has for a site.
 func (c *Certifier) ownOf(w *world.World, s domains.Site) domains.Own {
 	b, err := c.bundleOf(w, s)
 	return describeOwn(s.Name, b, err)
@@ -33,26 +37,69 @@ func describeOwn(site string, b *authority.Bundle, err error) domains.Own {
 	return own
 }
 
-// whyUnusable says why clients would not accept own now, or returns "".
-func whyUnusable(own domains.Own, now time.Time) string {
-	if own.Fault == "" && !now.Before(own.NotAfter) {
-		return "it has expired at " + own.NotAfter.UTC().Format(time.RFC3339)
-	}
-	return own.Fault
-}
-
-// CheckSecret returns an Invalid error if a site has a good certificate in the named secret, and would have none with that value. Nobody
-// can read a secret back, so the good one would be lost.
+// CheckSecret returns an Invalid error if a site has a good certificate in the named secret, and would have a worse one with that value.
+// Nobody can read a secret back, so the good one would be lost.
 func (c *Certifier) CheckSecret(w *world.World, name string, value []byte) error {
 	for _, s := range domains.Sites(w) {
-		if s.Secret != name || whyUnusable(c.ownOf(w, s), w.Now) != "" {
+		if s.Secret != name {
 			continue
 		}
-		b, err := authority.ParseBundle(plainText(value))
-		if why := whyUnusable(describeOwn(s.Name, b, err), w.Now); why != "" {
+		old, err := c.bundleOf(w, s)
+		if describeOwn(s.Name, old, err).WhyBad(w.Now) != "" {
+			continue
+		}
+		next, err := authority.ParseBundle(plainText(value))
+		if why := describeOwn(s.Name, next, err).WhyBad(w.Now); why != "" {
 			return api.Errorf(api.Invalid, "secret %s keeps its value, since the new one is no certificate for the domain %s: %s", name, s.Name, why).
 				WithHint("store one that fits, or first take the option cert from that domain of %s", s.Routes[0].Job)
 		}
+		if why := whyLessTrusted(old, next, nil); why != "" {
+			return api.Errorf(api.Invalid, "secret %s keeps its value, since clients of %s may not trust the new certificate: %s", name, s.Name, why).
+				WithHint("to use it all the same, store it in another secret, and name that in the option cert of %s", s.Routes[0].Job)
+		}
 	}
 	return nil
+}
+
+// CheckJob returns an Invalid error if spec gives a site that has a good certificate a secret that has none.
+func (c *Certifier) CheckJob(w *world.World, spec api.Job) error {
+	old := w.Job(spec.Name)
+	if old == nil || old.Removed || len(spec.Domains) == 0 {
+		return nil
+	}
+	sites := domains.Sites(w)
+	for _, d := range spec.Domains {
+		had := slices.ContainsFunc(old.Spec.Domains, func(o api.Domain) bool { return o.Name == d.Name && o.Cert == d.Cert })
+		site, found := domains.Find(sites, d.Name)
+		if d.Cert == "" || had || !found || c.ownOf(w, site).WhyBad(w.Now) != "" {
+			continue
+		}
+		next := domains.Site{Name: d.Name, Source: api.SourceSecret, Secret: d.Cert}
+		if why := c.ownOf(w, next).WhyBad(w.Now); why != "" {
+			return api.Errorf(api.Invalid, "domain %s keeps its certificate, since secret %s has none for it: %s", d.Name, d.Cert, why).
+				WithHint("first store one that fits in that secret")
+		}
+	}
+	return nil
+}
+
+// whyLessTrusted says why clients that accept old may refuse next, or returns "". If roots is nil, they trust what this machine does.
+func whyLessTrusted(old, next *authority.Bundle, roots *x509.CertPool) string {
+	switch {
+	case isSelfSigned(next) && !isSelfSigned(old):
+		return "it is self-signed"
+	case isTrusted(old, roots) && !isTrusted(next, roots):
+		return "its chain is missing, or leads to an authority that this node does not know"
+	}
+	return ""
+}
+
+func isSelfSigned(b *authority.Bundle) bool { return bytes.Equal(b.Leaf.RawIssuer, b.Leaf.RawSubject) }
+
+// isTrusted reports whether the chain of b leads to one of roots.
+func isTrusted(b *authority.Bundle, roots *x509.CertPool) bool {
+	chain := x509.NewCertPool()
+	chain.AppendCertsFromPEM(b.PEM)
+	_, err := b.Leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: chain, CurrentTime: time.Now().Add(record.ClockLimit)})
+	return err == nil
 }

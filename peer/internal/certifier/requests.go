@@ -38,8 +38,14 @@ func (c *Certifier) Settings() api.DomainSettings {
 	return s
 }
 
-// SetSettings replaces the settings of all domains with s, which is valid.
+// SetSettings replaces the settings of all domains with s, which is valid. See [domains.CheckAuthority] for what it refuses.
 func (c *Certifier) SetSettings(ctx context.Context, s api.DomainSettings) error {
+	if !s.Force {
+		w := c.state.View()
+		if err := domains.CheckAuthority(domains.Authority(w), s.Authority, c.Statuses(w, domains.Sites(w)), w.Now); err != nil {
+			return err
+		}
+	}
 	return c.editSettings(ctx, func(next *record.DomainSettings) { next.DomainSettings = s })
 }
 

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -82,6 +83,16 @@ func (rq *Requests) closedForDomains(ctx context.Context, w *world.World, ports 
 		}
 	}
 	return why
+}
+
+// checkCertificates returns an error if putting spec would cost a domain its good certificate.
+func (rq *Requests) checkCertificates(ctx context.Context, spec api.Job, o api.WriteOptions) error {
+	refusal := rq.certifier.CheckJob(rq.state.View(), spec.Spec())
+	if refusal == nil {
+		return nil
+	}
+	_, err := rq.Plan(ctx, spec, false, o) // its errors come first, since the refusal tells of a secret that may be another project's
+	return cmp.Or(err, refusal)
 }
 
 // RenewDomain has a new certificate ordered, see api.DomainServer.

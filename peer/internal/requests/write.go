@@ -41,6 +41,9 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
+	if err := rq.checkCertificates(ctx, spec, o); err != nil {
+		return api.Written{}, err
+	}
 	return rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
 }
 

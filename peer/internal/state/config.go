@@ -63,4 +63,7 @@ type Config struct {
 	Transport  memberlist.Transport
 	Dial       presence.DialFunc
 	Webhooks   http.RoundTripper // carries notifications
+	Authority  http.RoundTripper // carries the requests to the certificate authority
+	// LookupIP resolves the names of domains.
+	LookupIP func(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
