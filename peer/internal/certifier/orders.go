@@ -121,7 +121,8 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 // client returns a client of the authority that w names.
 func (c *Certifier) client(w *world.World) *authority.Client {
 	cfg := &c.state.Config
-	return authority.NewClient(c.checker.Account, domains.Authority(w), w.Index.DomainSettings.AuthorityRoot, cfg.Version.Version, cfg.Authority)
+	roots := w.Index.DomainSettings.AuthorityRoot
+	return authority.NewClient(c.checker.Account, domains.Authority(w), roots, cfg.Version.Version, cfg.Authority)
 }
 
 // check says why a name does not lead to the cluster, or returns "".

@@ -103,7 +103,7 @@ func samples() []sample {
 		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notify.Warm}),
 		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7, Others: 3,
 			Items: []notify.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true}}},
-			rpc.CallReceiverResponse{Failure: "no", TooMany: true}),
+			rpc.CallReceiverResponse{Failure: "no", TooMany: true, Rejected: true, Pause: 5}),
 		of(rpc.Rebalance, rpc.RebalanceRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, To: "n", Why: "better"},
 			rpc.RebalanceResponse{Refusal: "no room"}),
 		of(rpc.Logs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Tail: -1, Follow: true}}, line),
