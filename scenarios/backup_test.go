@@ -2,9 +2,13 @@ package scenarios_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
@@ -48,4 +52,102 @@ func TestBackupOfLastRelease(t *testing.T) {
 	if len(nodes) != 3 || len(after) != 2 || after[0].Attempt != before[0].Attempt || after[1].Attempt != before[1].Attempt {
 		t.Errorf("the live cluster has %d nodes and the tasks %v, want 3 and %v", len(nodes), after, before)
 	}
+}
+
+// TestBackupByFourthRelease restores a file that version 0.4.0 has written, and then replaces it as a nightly backup does.
+func TestBackupByFourthRelease(t *testing.T) {
+	parallel(t)
+	release := buildRelease(t, fourthRelease)
+	ctx, old, upgrade := startOld(t, release)
+	upgraded := old.Nodes()[0]
+	live := old.Nodes()[1]
+	upgrade(upgraded, specifications(ctx, t, live))
+
+	weekend := sleeper("weekend", 1)
+	weekend.Type = api.BatchJob
+	weekend.Schedule = "0 3 * * fri-sun"
+	submit(ctx, t, upgraded, weekend)
+	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
+	place(ctx, t, old, live, sleeper("web", 2), patience)
+	says(t, "the schedule on a node of 0.4.0", typist(ctx, t, old, live)(0, "inspect", "weekend").Stdout, "0 3 * * 5,6,0")
+	file := filepath.Join(t.TempDir(), "cluster.orch")
+	if out, err := exec.CommandContext(ctx, release, "cluster", "backup", file, "--data-dir", live.DataDir).CombinedOutput(); err != nil {
+		t.Fatalf("the backup by 0.4.0: %v\n%s", err, out)
+	}
+
+	_, restored := startLab(t, 1, lab.Config{})
+	n := restored.Nodes()[0]
+	types := typist(ctx, t, restored, n)
+	must(t, restored.Terminate(ctx, n))
+	must(t, os.RemoveAll(n.DataDir))
+	if got := types(0, "cluster", "restore", file, "--data-dir", n.DataDir).Stderr; got != "" {
+		t.Errorf("the restore: got %q, want nothing left out", got)
+	}
+	must(t, restored.Restart(ctx, n))
+	for _, name := range []string{"web", "weekend"} {
+		want, err := live.Service().Job(ctx, name)
+		must(t, err)
+		got, err := n.Service().Job(ctx, name)
+		must(t, err)
+		if fields := got.Differs(want); len(fields) > 0 {
+			t.Errorf("the restored job %s differs in %v, want it as it was", name, fields)
+		}
+	}
+	says(t, "the restored secrets", types(0, "secret", "ls").Stdout, "password")
+	types(0, "restart", "web")
+	says(t, "a backup with two clusters named", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, "is a node of cluster")
+
+	types = typist(ctx, t, old, upgraded)
+	types(0, "secret", "rm", "password")
+	types(0, "rm", "web")
+	says(t, "the next backup", types(0, "cluster", "backup", file, "--data-dir", upgraded.DataDir).Stderr, "1 job, 0 secrets")
+}
+
+// actOnNamedCluster names the cluster of the servers to commands that read a data directory: on a member, on a laptop that is no node,
+// and on one that has a cluster of its own.
+func (f *fleet) actOnNamedCluster(t *testing.T) {
+	const https = "ORCH_API=https://first:7070 "
+	token := f.first.Must(t, "orch token")
+	exitsWith(t, f.second, https+"orch token", 0, token)
+	exitsWith(t, f.second, https+"orch cluster backup own.orch", 0, "Saved")
+	exitsWith(t, f.second, "ORCH_API=127.0.0.1:7170 orch cluster backup own.orch", 7, "cannot tell")
+
+	exitsWith(t, f.laptop, https+"orch cluster backup named.orch", 1, "ORCH_API=ssh://")
+	exitsWith(t, f.laptop, "ORCH_API=ssh://root@first:2222,ssh://root@second:2222 orch cluster backup named.orch", 7)
+	exitsWith(t, f.laptop, "ORCH_API=https://first:7070,ssh://root@first:2222,ssh://admin@second orch cluster backup named.orch", 0, "Saved")
+	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "not on https://first:7070")
+
+	f.laptop.Must(t, "orch cluster restore named.orch")
+	for _, command := range []string{"orch token", "orch token --api", "orch token --ca", "orch cluster backup wrong.orch"} {
+		exitsWith(t, f.laptop, https+command, 4, "does not show that it is of the cluster")
+		exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" "+command, 4, "is a node of cluster")
+	}
+	exitsWith(t, f.laptop, https+"orch join second", 2, "not an address of this machine")
+	refusal := exitsWith(t, f.laptop, "ORCH_API=ssh://root@first orch token", 4)
+	exitsWith(t, f.laptop, regexp.MustCompile(`ssh \S+ orch token`).FindString(refusal), 0, token)
+	exitsWith(t, f.laptop, https+"orch token --data-dir /var/lib/orch", 0, f.laptop.Must(t, "orch token"))
+	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7070 orch cluster backup stopped.orch", 0, "stopped agent", "Saved")
+	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7170 orch cluster backup stopped.orch", 7, "cannot tell")
+}
+
+// backUpCutOff makes backups through a node that has missed a secret, with the programs of this release and of 0.4.0 there.
+func (f *fleet) backUpCutOff(t *testing.T) {
+	const warning = "warning: this node is cut off from 2 of the 3 members"
+	through := func(node string) string { return "ORCH_API=ssh://root@" + node + " orch cluster backup nightly.orch" }
+	others := f.first.Addr + "," + f.second.Addr
+	f.third.Must(t, "iptables -I INPUT -s "+others+" -j DROP && iptables -I OUTPUT -d "+others+" -j DROP")
+	f.third.Await(t, "orch nodes --format '{{.Status}}'", `(?s)failed.*failed`)
+	f.first.Must(t, "echo hunter2 | orch secret create late -")
+	if got := exitsWith(t, f.laptop, through("first"), 0, "1 secret"); strings.Contains(got, "warning") {
+		t.Errorf("a backup through the majority: got %s, want no warning", got)
+	}
+	want := f.laptop.Must(t, "cksum nightly.orch")
+
+	exitsWith(t, f.third, "orch cluster backup local.orch", 0, warning)
+	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late", "--force")
+	f.third.Copy(t, buildRelease(t, fourthRelease), "/usr/local/bin/orch")
+	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late")
+	exitsWith(t, f.laptop, "cksum nightly.orch", 0, want)
+	exitsWith(t, f.laptop, through("third")+" --force", 0, warning, "0 secrets")
+	exitsWith(t, f.laptop, through("first"), 0, "1 secret")
 }
