@@ -95,7 +95,7 @@ func TestBackupByFourthRelease(t *testing.T) {
 	}
 	says(t, "the restored secrets", types(0, "secret", "ls").Stdout, "password")
 	types(0, "restart", "web")
-	says(t, "a backup with two clusters named", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, "is a node of cluster")
+	says(t, "a backup of two clusters", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, "is a node of cluster")
 
 	types = typist(ctx, t, old, upgraded)
 	types(0, "secret", "rm", "password")
@@ -114,7 +114,8 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 
 	exitsWith(t, f.laptop, https+"orch cluster backup named.orch", 1, "ORCH_API=ssh://")
 	exitsWith(t, f.laptop, "ORCH_API=ssh://root@first:2222,ssh://root@second:2222 orch cluster backup named.orch", 7)
-	exitsWith(t, f.laptop, "ORCH_API=https://first:7070,ssh://root@first:2222,ssh://admin@second orch cluster backup named.orch", 0, "Saved")
+	const lastWorks = "ORCH_API=https://first:7070,ssh://root@first:2222,ssh://admin@second "
+	exitsWith(t, f.laptop, lastWorks+"orch cluster backup named.orch", 0, "Saved")
 	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "not on https://first:7070")
 
 	f.laptop.Must(t, "orch cluster restore named.orch")

@@ -27,7 +27,7 @@ import (
 // namedAddresses returns the addresses by which the user has named a cluster to a command that works on a data directory. As a flag,
 // --data-dir overrides ORCH_API.
 func namedAddresses(env *cli.Env, cmd *cobra.Command) []string {
-	addresses, from := namedAPI(env, cmd)
+	addresses, from := cli.NamedAPI(env, cmd)
 	if from == "ORCH_API" && cmd.Flags().Changed("data-dir") {
 		return nil
 	}
@@ -87,7 +87,8 @@ func checkSameCluster(ctx context.Context, env *cli.Env, address, dataDir, advic
 		return api.Errorf(api.OtherCluster, "%s is a node of cluster %s, but this command reads %s, which has cluster %s",
 			address, named.ID, dataDir, secret.ClusterID()).WithHint("%s", advice)
 	case isUnreachable && mayServe(env, address, dataDir) && isStopped(dataDir):
-		fmt.Fprintf(env.Stderr, "warning: nothing answers at %s, which is taken for the stopped agent of %s\n", output.Clean(address), dataDir)
+		fmt.Fprintf(env.Stderr, "warning: nothing answers at %s, which is taken for the stopped agent of %s\n",
+			output.Clean(address), dataDir)
 		return nil
 	case isUnreachable:
 		return fmt.Errorf("cannot tell whether %s is of the cluster in %s (to use that anyway, give --data-dir in its place): %w",
@@ -153,13 +154,4 @@ func hasKeyOf(ctx context.Context, address string, secret identity.Secret) bool 
 	defer conn.Close()
 	secure, ok := conn.(*tls.Conn)
 	return ok && certs.Fingerprint(secure.ConnectionState().PeerCertificates[0]) == issuer.Fingerprint()
-}
-
-// namedAPI returns the addresses in --api or ORCH_API, and which of the two has them.
-func namedAPI(env *cli.Env, cmd *cobra.Command) (addresses []string, from string) {
-	split := func(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
-	if given, _ := cmd.Flags().GetString("api"); given != "" {
-		return split(given), "--api"
-	}
-	return split(env.Getenv("ORCH_API")), "ORCH_API"
 }

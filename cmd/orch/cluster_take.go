@@ -58,7 +58,7 @@ func agentAddress(env *cli.Env, cmd *cobra.Command, dataDir string) string {
 	if socket := cli.AgentSocket(env, dataDir); socket != "" {
 		return socket
 	}
-	named, _ := namedAPI(env, cmd)
+	named, _ := cli.NamedAPI(env, cmd)
 	if i := slices.IndexFunc(named, isOnThisMachine); i >= 0 {
 		return named[i]
 	}
