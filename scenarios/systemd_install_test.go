@@ -139,7 +139,7 @@ func TestInstallAndUninstall(t *testing.T) {
 		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 		f.runDatabase(t)
 		gone = time.Now()
-		exitsWith(t, f.laptop, "orch uninstall root@third", 0, "root@third: orch is removed", "kept: copy of volume data")
+		exitsWith(t, f.laptop, recipe(t, "install.md", "Uninstall", 1), 0, "root@third: orch is removed", "kept: copy of volume data")
 		f.third.Await(t, tracesOfOrch+"; docker volume ls -q --filter name=orch", `^orch-engine\n$`)
 		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes --format '{{.Name}}'",
 			`^running\nrunning\nrunning\nfirst\nsecond\n$`)
@@ -248,16 +248,18 @@ func BenchmarkInstall(b *testing.B) {
 	b.ReportMetric(took.Seconds()/float64(b.N), "s/cluster")
 }
 
-// TestUpgradeOverSSH upgrades three servers from the third release, while a task writes to a volume with copies and a client asks a
+// TestUpgradeOverSSH upgrades three servers from the fourth release, while a task writes to a volume with copies and a client asks a
 // service. No task stops, also if the new agent does not come up or the connection breaks.
 func TestUpgradeOverSSH(t *testing.T) {
 	parallelLong(t)
-	old := buildRelease(t, thirdRelease)
+	old := buildRelease(t, fourthRelease)
 	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
 	f.installByHand(t, old)
+	setLoginShell(t, f.second, "fish")
+	setLoginShell(t, f.third, "tcsh")
 	f.packProgram(t, "old", old)
 	f.packFailing(t)
-	f.laptop.Must(t, "ssh first mkdir shop && scp shop/compose.yaml first:shop/ && ssh first 'cd shop && orch deploy'")
+	f.laptop.Must(t, "export ORCH_API=ssh://admin@second && cd shop && orch deploy && orch cluster backup ../cluster.orch")
 	f.runDatabase(t)
 	f.first.Await(t, "ls /var/lib/orch/warden", "[0-9a-f]{64}") // the task has a lease
 	answers := f.keepAsking(t)
@@ -271,15 +273,20 @@ func TestUpgradeOverSSH(t *testing.T) {
 		steps.run("an agent that exits with 2 is taken back", func(t *testing.T) {
 			f.takeBack(t, "exit", "", "the new agent has ended", "failing on purpose")
 		})
+		steps.run("an agent that systemd would restart is taken back", func(t *testing.T) {
+			f.takeBack(t, "panic", "", "the new agent has ended", "panic: on purpose")
+		})
 		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
 			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "the connection broke")
 		})
 		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
-		steps.run("the third release starts on what this one has stored", func(t *testing.T) {
+		steps.run("the fourth release starts on what this one has stored", func(t *testing.T) {
 			f.awaitCopies(t)
-			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.1.0-dev")
-			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade root@first admin@second", 0,
-				"first runs orch 0.1.0-dev", "second runs orch 0.1.0-dev", "these members were not given, and keep their version: third")
+			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.4.0")
+			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
+				"second runs orch 0.4.0", "these members were not given, and keep their version: first, third")
+			f.first.Must(t, recipe(t, "install.md", "Going back", 1))
+			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, "0.4.0")
 			f.awaitCopies(t)
 		})
 	})
@@ -295,15 +302,20 @@ func TestUpgradeOverSSH(t *testing.T) {
 	steps.run("a program of a package is only restarted", f.restartPackaged)
 }
 
-// installByHand makes a cluster of the servers with a program, as the manual of the third release says.
+// installByHand makes a cluster of the servers with a program, as the manual of the fourth release says. The unit of third
+// has a data directory of its own.
 func (f *fleet) installByHand(t *testing.T, program string) {
 	t.Helper()
 	for _, m := range f.servers {
 		m.Copy(t, program, "/usr/local/bin/orch")
-		m.Must(t, "orch systemd >/etc/systemd/system/orch.service && systemctl enable --now orch")
+		dir := "/var/lib/orch"
+		if m == f.third {
+			dir = "/var/lib/orch-data"
+		}
+		m.Must(t, "orch systemd | sed 's|/var/lib/orch|"+dir+"|' >/etc/systemd/system/orch.service && systemctl enable --now orch")
 		m.Await(t, "orch nodes", "ready")
 		if m != f.first {
-			m.Must(t, "ssh first orch token | orch join first --token-file - --join-timeout 1m")
+			m.Must(t, "ssh first orch token | orch join first --token-file - --join-timeout 1m --data-dir "+dir)
 		}
 	}
 	// The agent of third is asked with a token, at another port.
@@ -379,8 +391,9 @@ func (f *fleet) upgradeTwice(t *testing.T) {
 	old := f.first.Must(t, "sha256sum </usr/local/bin/orch")
 	exitsWith(t, f.laptop, duringSwap(allServers, killSSH+" $upgrade"), 128+9)
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
-	out := exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (")
-	const want = `(?m)^first runs .* already\nsecond runs .*, and ran 0.1.0-dev.*\nthird runs .*, and ran`
+	var out string
+	connectsOnce(t, func() { out = exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (") }, f.servers...)
+	const want = `(?m)^first runs .* already\nsecond runs .*, and ran 0.4.0.*\nthird runs .*, and ran`
 	if !regexp.MustCompile(want).MatchString(out) {
 		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
 	}
@@ -388,7 +401,7 @@ func (f *fleet) upgradeTwice(t *testing.T) {
 	if got, want := f.onAll(t, "sha256sum </usr/local/bin/orch.old"), old+"\n"; strings.Count(got, want) != 3 {
 		t.Errorf("the old programs: got\n%swant each %s", got, want)
 	}
-	f.stays(t, agentProcess, func() { f.laptop.Must(t, "orch upgrade "+allServers) })
+	f.stays(t, agentProcess, func() { f.laptop.Must(t, recipe(t, "install.md", "Upgrade", 1)) })
 }
 
 // makePackage installs a package orch with a version ($1), whose program differs from /opt/orch by that version at its end.
@@ -402,7 +415,13 @@ dpkg-deb -Znone --build p orch.deb && dpkg --install orch.deb && systemctl daemo
 func (f *fleet) restartPackaged(t *testing.T) {
 	f.laptop.Must(t, "scp /usr/local/bin/orch third:/opt/orch")
 	f.third.Must(t, "set -- 1; "+makePackage)
-	exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "/etc/systemd/system/orch.service hides the unit of the package")
+	out := exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "and not the program of the package")
+	f.stays(t, "orch nodes -q && sha256sum /usr/local/bin/orch.old; true", func() {
+		f.third.Must(t, adviceIn(t, out, "as root there: (.*)"))
+		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^(ready\n)+$`)
+	})
+	f.third.Must(t, "cmp /opt/orch /usr/local/bin/orch.unpackaged")
+	exitsWith(t, f.laptop, "orch upgrade --api ssh://root@first root@third", 0, "that of its package, already")
 	f.laptop.Must(t, "orch uninstall root@third")
 	f.third.Await(t, tracesOfOrch+"; dpkg-query -W orch 2>/dev/null; true", `^$`)
 

@@ -69,6 +69,19 @@ func wantText(t *testing.T, text string, parts ...string) {
 	}
 }
 
+// blocksBelow returns the blocks of commands in packages.md, from a heading on.
+func blocksBelow(t *testing.T, heading string) (blocks []string) {
+	t.Helper()
+	_, text, found := strings.Cut(testkit.Read(t, "../../.github/docs/packages.md"), "## "+heading+"\n")
+	if !found {
+		t.Fatalf("packages.md has no heading %q", heading)
+	}
+	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
 func TestDist(t *testing.T) {
 	t.Parallel()
 	need(t, "make", "dpkg", "rpm", "perl")
@@ -140,17 +153,24 @@ func TestDist(t *testing.T) {
 		m.Copy(t, filepath.Join(dist, fileName(version, "tar.gz")), "/root/orch.tar.gz")
 		m.Copy(t, laterDeb, "/root/later.deb")
 		m.Must(t, "tar -xf orch.tar.gz -C /usr/local/bin orch")
-		m.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch")
+		m.Must(t, "orch systemd | sed 's|/var/lib/orch|/srv/orch|' > /etc/systemd/system/orch.service && systemctl enable --now orch")
+		node := m.Must(t, "orch nodes -q")
 		db := m.serve(t)
 
 		said := m.Must(t, "dpkg -i later.deb")
-		wantText(t, said, "/etc/systemd/system/orch.service hides the unit of this package")
+		wantText(t, said, "/etc/systemd/system/orch.service runs /usr/local/bin/orch, and not the program of this package")
 		m.wantAgent(t, version, commit)
-		m.Must(t, "set -e\n"+strings.Join(regexp.MustCompile(`(?m)^  \S.*$`).FindAllString(said, -1), "\n")) // the way out, to the letter
-		m.wantAgent(t, later, commit)
-		m.want(t, "orch version --format '{{.Client.Version}}'", later)
-		m.want(t, "readlink -e /etc/systemd/system/multi-user.target.wants/orch.service", "/usr/lib/systemd/system/orch.service")
-		m.want(t, containers, strings.TrimSpace(db))
+		hint := strings.Join(regexp.MustCompile(`(?m)^  \S.*$`).FindAllString(said, -1), "\n")
+		blocks := blocksBelow(t, "A unit that hides the package's")
+		for _, step := range []struct{ commands, version string }{{hint, later}, {blocks[1], version}, {blocks[0], later}} {
+			m.Must(t, "set -e\n"+step.commands)
+			m.wantAgent(t, step.version, commit)
+			m.want(t, "orch version --format '{{.Client.Version}}'", step.version)
+			m.want(t, "orch nodes -q", node)
+			m.want(t, containers, strings.TrimSpace(db))
+		}
+		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old program until it is restarted")
+		wantText(t, m.Must(t, "dpkg --remove orch"), "stopping the agent")
 	})
 }
 

@@ -51,8 +51,8 @@ cp /root/.ssh/id_ed25519.pub /etc/ssh/authorized_keys
 echo "* $(cat /etc/ssh/host_key.pub)" >/etc/ssh/ssh_known_hosts
 tar -c -C / root/.ssh etc/ssh`
 
-// New returns a network that has only the laptop, and ends with the test. It needs Linux, root, systemd, sshd, sudo and dockerd.
-// Without them the test is skipped, or fails if the variable CI is true.
+// New returns a network that has only the laptop, and ends with the test. It needs Linux, root, systemd, sshd, sudo, dockerd,
+// fish and tcsh. Without them the test is skipped, or fails if the variable CI is true.
 func New(t testing.TB) *Network {
 	t.Helper()
 	if testing.Short() {
@@ -125,7 +125,8 @@ func cannot() string {
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
 		return "it takes root on linux"
 	}
-	for _, program := range []string{systemd, "dbus-daemon", "sshd", "ssh", "sudo", "dockerd", "docker", "ip", "unshare", "setpriv"} {
+	programs := []string{systemd, "dbus-daemon", "sshd", "ssh", "sudo", "dockerd", "docker", "ip", "unshare", "setpriv", "fish", "tcsh"}
+	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
 			return err.Error()
 		}

@@ -1,7 +1,8 @@
 // Command failing stands for a release of orch whose agent does not come up. Its other commands are those of /opt/orch.
 //
 // The file /opt/failure says how it fails: "exit" ends the agent with code 2, "hang" makes it ignore SIGTERM and never answer,
-// "crash" kills it a moment after it has become ready, and "always" ends every command with code 2.
+// "panic" has it print a long trace and die by a signal, "crash" kills it a moment after it has become ready,
+// and "always" ends every command with code 2.
 package main
 
 import (
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -19,6 +21,9 @@ func main() {
 	case string(how) == "always", string(how) == "exit" && start:
 		fmt.Fprintln(os.Stderr, "failing on purpose")
 		os.Exit(2)
+	case string(how) == "panic" && start:
+		fmt.Fprint(os.Stderr, "panic: on purpose\n", strings.Repeat("goroutine\n", 50))
+		panic(syscall.Kill(os.Getpid(), syscall.SIGKILL))
 	case string(how) == "crash" && start:
 		const script = `until /opt/orch nodes --format '{{.Self}} {{.Status}}' | grep -q 'true ready'; do sleep 0.1; done
 sleep 0.5; echo crashing on purpose >&2; kill -9 $PPID`
