@@ -128,8 +128,8 @@ func TestInstallAndUninstall(t *testing.T) {
 	})
 	steps.run("a machine that cannot leave keeps all", func(t *testing.T) {
 		f.third.Must(t, "orch run --name only --constraint node.name==third tiny sleep")
-		exitsWith(t, f.laptop, "orch uninstall --timeout 1s root@third", 1, "it has not left its cluster", "only.0")
-		f.third.Must(t, "test -f /var/lib/orch/secret && orch node resume self && orch rm only")
+		out := exitsWith(t, f.laptop, "orch uninstall --timeout 1s root@third", 1, "it has not left its cluster", "only.0")
+		f.third.Must(t, "test -f /var/lib/orch/secret && "+adviceIn(t, out, "and (orch .*) calls the leave off")+" && orch rm only")
 		f.third.Must(t, "systemctl stop orch")
 		exitsWith(t, f.laptop, "orch uninstall root@third", 4, "its agent does not run", "nothing was changed")
 		exitsWith(t, f.laptop, "orch install "+allServers, 0, "root@third: starting the agent")
@@ -171,12 +171,13 @@ func (f *fleet) failChecks(t *testing.T) {
 		f.first.Copy(t, dockertest.Program(t), "/opt/tiny")
 		f.first.Must(t, "systemd-run --unit squatter /opt/tiny listen 7072")
 		f.first.Await(t, "ss -Hltn 'sport = 7072'", "7072")
-		f.second.Must(t, "mv /run/docker.sock /run/away.sock")
+		f.second.Must(t, "systemctl stop docker")
 		f.third.Must(t, `printf '#!/bin/sh\nexec /usr/bin/date -d "+5 minutes" "$@"\n' | install /dev/stdin /usr/local/sbin/date`)
-		exitsWith(t, f.laptop, "orch install "+allServers, 4, "nothing was changed",
+		out := exitsWith(t, f.laptop, "orch install "+allServers, 4, "nothing was changed",
 			"root@first: port 7072/tcp is in use", "admin@second: Docker does not answer", "ahead of that of root@first")
+		exitsWith(t, f.first, adviceIn(t, out, "hint: (ss .*) there names"), 0, "tiny")
 		f.first.Must(t, "systemctl stop squatter")
-		f.second.Must(t, "mv /run/away.sock /run/docker.sock")
+		f.second.Must(t, adviceIn(t, out, "hint: (systemctl .*), there"))
 		f.third.Must(t, "rm /usr/local/sbin/date")
 
 		const rule = " INPUT -p tcp --dport 7071 -j REJECT --reject-with icmp-host-prohibited"
@@ -196,7 +197,9 @@ func (f *fleet) refuseOtherCluster(t *testing.T) {
 	f.third.Await(t, "orch logs notes", "1")
 	f.stays(t, agentProcess, func() {
 		exitsWith(t, f.laptop, "orch install root@first root@third", 4, "it is a cluster of its own, with 1 job")
-		exitsWith(t, f.third, "orch uninstall", 2, "third is the last member", "orch cluster backup FILE", "--yes")
+		out := exitsWith(t, f.third, "ORCH_API=first:7070 orch uninstall", 2, "not clear which machine")
+		out = exitsWith(t, f.third, adviceIn(t, out, "for this one, run (.*)"), 2, "third is the last member", "--yes")
+		exitsWith(t, f.third, adviceIn(t, out, "first run (.*) as root"), 0, "1 job")
 		exitsWith(t, f.third, "echo n | script -qec 'orch uninstall' /dev/null", 4, "orch cluster backup FILE", "[y/N]")
 	})
 	f.third.Write(t, "/var/lib/orch/backup", "of a person")
@@ -389,7 +392,7 @@ func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...strin
 
 func (f *fleet) upgradeTwice(t *testing.T) {
 	old := f.first.Must(t, "sha256sum </usr/local/bin/orch")
-	exitsWith(t, f.laptop, duringSwap(allServers, killSSH+" $upgrade"), 128+9)
+	exitsWith(t, f.laptop, duringSwap(allServers, "kill -STOP $upgrade; "+killSSH+" $upgrade"), 128+9)
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
 	var out string
 	connectsOnce(t, func() { out = exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (") }, f.servers...)

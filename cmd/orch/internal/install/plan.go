@@ -92,7 +92,9 @@ func checkSystem(f machine.Facts) (problems cli.ErrorList) {
 	case f.Masked:
 		refuse("systemctl unmask orch, there", "the unit orch is masked")
 	case f.Unit != "" && f.Program == "" && !strings.HasPrefix(f.Command, machine.ProgramPath+" "):
-		refuse("remove that file and run systemctl daemon-reload, there", "%s runs a program that does not exist", f.Unit)
+		program, _, _ := strings.Cut(f.Command, " ")
+		refuse("copy orch to "+cmp.Or(program, "the path in its ExecStart")+" there. The unit may have settings that the node needs",
+			"%s runs a program that does not exist", f.Unit)
 	}
 	return problems
 }

@@ -61,7 +61,8 @@ func TestParseFacts(t *testing.T) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 	for line, want := range map[string]*Docker{
-		"": nil, "docker": {}, "docker  ": {}, "docker 27.2.0 /var/snap/docker/common/var-lib-docker Ubuntu Core 22": {Version: "27.2.0", Snap: true},
+		"": nil, "docker": {}, "docker  ": {},
+		"docker 27.2.0 /var/snap/docker/common/var-lib-docker Ubuntu Core 22":  {Version: "27.2.0", Snap: true},
 		"docker 28.0.1 /var/lib/docker Raspbian\nignores memory\n\nengine arm": {Version: "28.0.1", Arch: "arm", NoMemoryLimit: true},
 	} {
 		if got, _ := parseFacts("", "system Linux x86_64\nclock 1\n"+line, time.Time{}); !reflect.DeepEqual(got.Docker, want) {
