@@ -32,6 +32,7 @@ func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
+	defer cli.Logout()
 	env := &cli.Env{
 		Stdin:   os.Stdin,
 		Stdout:  os.Stdout,
