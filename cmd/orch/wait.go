@@ -25,8 +25,11 @@ func newWaitCommand(env *cli.Env) *cobra.Command {
 		Short: "Wait until jobs run, are complete or are gone",
 		Long: `Wait until jobs run, are complete or are gone, and print the name of each that is.
 It ends with exit code 5 if a job does not get there in time, and with 6 if a batch job
-whose tasks run at most once has failed.`,
-		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete import
+whose tasks run at most once has failed.
+
+By default it waits only until a job runs, and for ten minutes. A step that needs the result
+of a batch job has to follow --for complete --timeout 0.`,
+		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete --timeout 0 import
   orch wait --for gone --timeout 30s web`,
 		Args: cli.JobNames,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -59,6 +62,9 @@ func waitForJobs(ctx context.Context, env *cli.Env, c cli.Client, names []string
 		case err != nil:
 			return fmt.Errorf("cannot wait for %s: %w", name, err)
 		case reached:
+			if merelyRuns(job, goal) {
+				fmt.Fprintf(env.Stderr, "warning: %s runs, and is not complete yet. To wait for its end: orch wait --for complete --timeout 0 %[1]s\n", name)
+			}
 			if _, err := fmt.Fprintln(env.Stdout, name); err != nil {
 				return err
 			}
@@ -83,4 +89,9 @@ func waitForJobs(ctx context.Context, env *cli.Env, c cli.Client, names []string
 		return exit.Status(exit.Failed)
 	}
 	return exit.Status(exit.Waiting)
+}
+
+// merelyRuns reports whether job, which has reached goal, is a batch job whose work is not done.
+func merelyRuns(job api.Job, goal api.Goal) bool {
+	return goal == api.GoalRunning && job.Type == api.BatchJob && job.Status != nil && job.Status.State != api.JobComplete
 }

@@ -76,6 +76,10 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		j.clear()
 		j.say("%s goes on without being watched. orch ps %s · orch rm %s", name, name, name)
 		return ctx.Err()
+	case errors.Is(err, ErrTimeout) && s.Job.Type == api.BatchJob:
+		j.end(s, "Not complete after %s; the job goes on without being watched. orch ps %s · orch wait --for complete --timeout 0 %s",
+			j.Timeout, name, name)
+		return exit.Status(exit.Waiting)
 	case errors.Is(err, ErrTimeout):
 		j.end(s, "Not as asked after %s; the job goes on without being watched. orch ps %s · orch explain %s", j.Timeout, name, name)
 		return exit.Status(exit.Waiting)
