@@ -119,6 +119,7 @@ type Service interface {
 	Volume(ctx context.Context, name string) ([]VolumeCopy, error)
 	// CreateVolume makes a named volume on a node, or has tasks use the one that its engine has already. Tasks that mount it
 	// run there. It returns the copies of the volume, and fails with VolumeDiffers if tasks use that of another node.
+	// A volume that is lost with all its copies is replaced, but by an empty one only while the jobs that mount it are stopped.
 	CreateVolume(ctx context.Context, v VolumeCreation) ([]VolumeCopy, error)
 	// RemoveVolume removes a named volume with its data, from one node or, if node is "", from all.
 	// It returns the copies that it removed. A node that is away deletes the data when it is back.

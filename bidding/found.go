@@ -27,6 +27,18 @@ func (f Found) Age() string {
 	return " (as of " + f.Changed.UTC().Format(time.RFC3339) + ")"
 }
 
+// NewestFirst orders what engines have of one volume. Replicas come last: the time of one is that of its snapshot, which is later than
+// the last change of the very data that it follows.
+func NewestFirst(a, b Found) int {
+	switch {
+	case a.Replica == b.Replica:
+		return b.Changed.Compare(a.Changed)
+	case a.Replica:
+		return 1
+	}
+	return -1
+}
+
 // foundRetry is the pause before a slot that waits for a person's choice is offered again.
 const foundRetry = 5 * time.Second
 
@@ -46,6 +58,7 @@ func (a *Auction) barByFound() {
 	if len(finders) == 0 {
 		return
 	}
+	slices.SortStableFunc(finders, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
 	for _, slot := range a.open {
 		s, names := a.slots[slot], a.lot.Call.Job.BindingVolumes(slot)
 		var found []Found

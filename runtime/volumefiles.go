@@ -28,7 +28,8 @@ type VolumeFiles struct {
 	// Dir is the directory with the data, and is no symbolic link. If it is called _data, its parent belongs to this volume alone, and
 	// is removed with the volume.
 	Dir string
-	// Writers are the names of the running containers that may write to the volume, sorted.
+	// Writers are the names of the running containers that may write to the volume, sorted. Those of other clusters count even if
+	// they only read it, so that nothing fills, replaces or removes it under them.
 	Writers []string
 }
 

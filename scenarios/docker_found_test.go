@@ -47,4 +47,17 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	a.shows(ctx, "orch logs --raw beside.0", `run 2`)
 	a.shows(ctx, "orch logs --raw moved.0", `run 3`)
 	a.shows(ctx, "orch status", `Nothing needs attention`)
+
+	// A container of another cluster reaches the volume by a link. The task does not start again beside it, not even in place.
+	const other = "docker run -d --label orch.cluster=other --name "
+	b.must("ln -s $(docker volume inspect -f '{{.Mountpoint}}' own) /var/lib/link && " + other + "writer -v /var/lib/link:/data tiny:1 sleep")
+	a.must("orch restart -d beside.0")
+	a.shows(ctx, "orch ps --no-trunc beside", `container writer of cluster other runs with own`)
+	b.must(cutOut(t, a.types(ctx, "orch ps --all --no-trunc beside").stdout, `docker stop \w+`))
+	a.shows(ctx, "orch logs --raw beside.0", `run 3`)
+
+	// Nor does a copy become the volume under one that only reads.
+	a.must(other + "reader -v copied:/data:ro tiny:1 sleep")
+	a.must("orch move -d copied.0 a")
+	a.shows(ctx, "orch ps --no-trunc copied", `container reader uses volume copied`)
 }

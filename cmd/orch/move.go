@@ -129,7 +129,7 @@ func warnOfNewVolumes(ctx context.Context, env *cli.Env, c cli.Client, t api.Tas
 		}
 		for _, v := range volumesOf(ctx, c, t.ID) {
 			if v.Name == old.Name && v.Used && v.Engine != old.Engine && !v.Adopted {
-				fmt.Fprintf(env.Stderr, "warning: %s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, put them into that volume, and orch restart %[4]s\n",
+				fmt.Fprintf(env.Stderr, "warning: %s had no volume %s, so %s has started with a new one. If you have the data: orch stop %s, replace the files of that volume with them, and only when all are there, orch restart %[4]s\n",
 					output.Clean(v.NodeName), v.Name, t.ID, t.Job)
 			}
 		}

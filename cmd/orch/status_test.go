@@ -128,3 +128,14 @@ func TestCheckListsAlerts(t *testing.T) {
 		t.Errorf("got\n%swant the row %s", got, want)
 	}
 }
+
+func TestStatusCutsNoFoundData(t *testing.T) {
+	a := troubled()
+	const want = 2 * screenAlerts
+	for range want {
+		a.list = append(a.list, api.Alert{Kind: api.AlertDataFound, Command: "orch volume create"})
+	}
+	if got := strings.Count(a.run(t, "status").out, "orch volume create"); got != want {
+		t.Errorf("got %d alerts about found data, want %d", got, want)
+	}
+}

@@ -125,8 +125,14 @@ func newVolumeCreateCommand(env *cli.Env) *cobra.Command {
 mount it run there. Without this command, a volume is made where the first of them runs.
 
 After orch cluster restore, tasks wait for this command. It takes the volume that lies on NODE.
-If that has no data, it makes an empty one, but only while the jobs that mount it are stopped.`,
-		Example: `  orch volume create pgdata --node vps2`,
+If that has no data, it makes an empty one, but only while the jobs that mount it are stopped.
+
+The same goes for a volume without copies whose node was removed, or has lost it. Fill the new
+one from a backup, and start its jobs only when that has succeeded, as in the second example.`,
+		Example: `  orch volume create pgdata --node vps2
+  orch stop pg && orch volume create pgdata --node vps2 &&
+    orch run --name fetch --type batch --restart no --wait --timeout 0 -v pgdata:/data fetch:1 &&
+    orch rm fetch && orch restart pg`,
 	}
 	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` that has the volume (default the one that answers)")
 	cmd.Flags().StringVarP(&v.Driver, "driver", "d", "", "volume `DRIVER` of Docker (default local)")

@@ -41,10 +41,8 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 	}
 	c.noteCall(from, call, now)
 	b := c.bidder(c.view(now), call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	b.Misfit = cmp.Or(b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here), c.notFilled(call, here.Unfilled))
-	if here.InUse != nil {
-		b.Misfit = &api.Refusal{Code: bidding.CodeDataFound, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: here.InUse.String()}
-	}
+	b.Misfit = cmp.Or(RefuseInUse(here.InUse), b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here),
+		refuseForNow(bidding.CodeDataLost, c.Volumes().WhyStillFilled(call)), c.notFilled(call, here.Unfilled))
 	for _, f := range here.Found {
 		f.Engine = cmp.Or(c.engine, string(c.cfg.ID))
 		b.Found = append(b.Found, f)
@@ -258,6 +256,17 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 // dataPause is the pause before a node is asked again whose replica is not complete, or whose volume is not filled.
 const dataPause = 5 * time.Second
 
+// refuseForNow returns a refusal after which the node is asked again in dataPause, or nil if why is nil.
+func refuseForNow(code string, why *reason.Reason) *api.Refusal {
+	if why == nil {
+		return nil
+	}
+	return &api.Refusal{Code: code, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: why.String()}
+}
+
+// RefuseInUse returns the refusal of tasks whose data another cluster uses for the reason why, or nil if why is nil.
+func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.CodeDataFound, why) }
+
 // notFilled returns the refusal of a call whose task had data in the named volume before a restore, while that is empty here. It returns
 // nil if name is "".
 func (c *Core) notFilled(call bidding.Call, name string) *api.Refusal {
@@ -266,10 +275,7 @@ func (c *Core) notFilled(call bidding.Call, name string) *api.Refusal {
 	}
 	at := slices.IndexFunc(call.Slots, func(i int) bool { return slices.Contains(call.Job.BindingVolumes(i), name) })
 	k := record.SlotKey{Job: call.Job.Name, Slot: call.Slots[max(at, 0)]}
-	return &api.Refusal{
-		Code: bidding.CodeDataLost, Retry: bidding.RetryAfter, After: api.Duration(dataPause),
-		Reason: reason.New(reason.StillEmpty, name, k, c.cfg.Name).String(),
-	}
+	return refuseForNow(bidding.CodeDataLost, reason.New(reason.StillEmpty, name, k.Job, k, c.cfg.Name))
 }
 
 // notWhole returns the refusal of a task that reads the replica of the named volume, which is not complete here yet. It returns nil if
@@ -278,8 +284,5 @@ func notWhole(name string) *api.Refusal {
 	if name == "" {
 		return nil
 	}
-	return &api.Refusal{
-		Code: bidding.CodeDataElsewhere, Retry: bidding.RetryAfter, After: api.Duration(dataPause),
-		Reason: reason.New(reason.ReplicaNotWhole, name).String(),
-	}
+	return refuseForNow(bidding.CodeDataElsewhere, reason.New(reason.ReplicaNotWhole, name))
 }

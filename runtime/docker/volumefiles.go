@@ -49,9 +49,9 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return runtime.HiddenError("volume " + name + " was made with a driver or options of its own")
 		}
-		writers, err := runningWriters(ctx, conn, name, out.BoundDir())
+		writers, err := runningUsers(ctx, conn, name, out.BoundDir(), d.isOfOther)
 		for _, c := range writers {
-			out.Writers = append(out.Writers, strings.TrimPrefix(strings.Join(c.Names[:min(1, len(c.Names))], ""), "/"))
+			out.Writers = append(out.Writers, shownName(c))
 		}
 		slices.Sort(out.Writers)
 		return err
@@ -61,7 +61,14 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 
 // runningWriters lists the running containers that mount the named volume writable. If the volume is bound to the host directory dir,
 // writable bind mounts that overlap dir count too. Otherwise dir is "".
-func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (out []container.Summary, err error) {
+func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) ([]container.Summary, error) {
+	return runningUsers(ctx, conn, name, dir, func(container.Summary) bool { return false })
+}
+
+// runningUsers is like runningWriters, but adds the containers that only read the named volume if readerCounts says so.
+func runningUsers(
+	ctx context.Context, conn *engine.Conn, name, dir string, readerCounts func(container.Summary) bool,
+) (out []container.Summary, err error) {
 	using := filters.NewArgs(filters.Arg("volume", name))
 	if dir != "" { // containers can mount that directory itself, too
 		using = filters.NewArgs()
@@ -69,7 +76,10 @@ func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) (o
 	users, err := conn.ContainerList(ctx, container.ListOptions{Filters: using})
 	for _, c := range users {
 		if slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
-			return m.RW && (m.Name == name || dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir))
+			if m.Name == name {
+				return m.RW || readerCounts(c)
+			}
+			return m.RW && dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir)
 		}) {
 			out = append(out, c)
 		}

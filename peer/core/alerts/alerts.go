@@ -50,7 +50,10 @@ func List(in Input) []api.Alert {
 		}
 		a.Since = a.Since.UTC().Truncate(time.Second)
 	}
-	slices.SortFunc(all, func(a, b api.Alert) int {
+	slices.SortStableFunc(all, func(a, b api.Alert) int {
+		if a.Kind == api.AlertDataFound && b.Kind == a.Kind { // the newest data of a volume stay first
+			return cmp.Compare(a.About, b.About)
+		}
 		return cmp.Or(cmp.Compare(section(a.Kind), section(b.Kind)), cmp.Compare(a.About, b.About), cmp.Compare(a.ID, b.ID))
 	})
 	return all

@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -38,34 +39,94 @@ func DataFound(name string, incarnation int64, replica bool, changed time.Time) 
 	return Condition{Kind: api.AlertDataFound, Subject: name, Detail: fmt.Sprintf(foundDetail, incarnation, replica, max(changed.Unix(), 0))}
 }
 
-// foundData returns an event for each volume and engine with such a condition, dismissed or not.
-func foundData(in Input) (out []Event) {
+// A finding is such a condition, decoded.
+type finding struct {
+	bidding.Found
+	node        *world.Node
+	incarnation int64
+	since       time.Time
+}
+
+// findings returns one finding for each volume and engine, by the name of the volume.
+func findings(in Input) map[string][]finding {
 	w := in.World
+	out := map[string][]finding{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
 		for _, c := range in.Reports[id] {
 			if c.Kind != api.AlertDataFound || !isElsewhere(w, c.Subject, w.Node(id).Engine()) || w.Index.OnEachNode(c.Subject) {
 				continue
 			}
-			n := w.Node(id)
-			key := record.DismissalKey{Kind: c.Kind, Name: c.Subject, Engine: n.Engine()}
-			if slices.ContainsFunc(out, func(e Event) bool { return e.Key == key }) { // nodes share the engine
+			f := finding{Found: bidding.Found{Volume: c.Subject, Engine: w.Node(id).Engine()}, node: w.Node(id), since: c.Since}
+			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) { // nodes share the engine
 				continue
 			}
-			var incarnation, changed int64
-			found := bidding.Found{Volume: c.Subject}
-			_, _ = fmt.Sscanf(c.Detail, foundDetail, &incarnation, &found.Replica, &changed) // the alert does without them
+			var changed int64
+			_, _ = fmt.Sscanf(c.Detail, foundDetail, &f.incarnation, &f.Replica, &changed) // the alert does without them
 			if changed > 0 {
-				found.Changed = time.Unix(changed, 0)
+				f.Changed = time.Unix(changed, 0)
 			}
-			if found.Replica && w.Index.HasReplica(c.Subject, n.Engine()) {
-				continue
+			if !f.Replica || !w.Index.HasReplica(f.Volume, f.Engine) {
+				out[f.Volume] = append(out[f.Volume], f)
 			}
-			a := ofFound(w, n, found)
-			a.Since = c.Since
-			out = append(out, Event{a, key, incarnation})
 		}
 	}
 	return out
+}
+
+// foundData returns an event for each finding, dismissed or not. Of those of one volume, the newest comes first.
+func foundData(in Input) (out []Event) {
+	w := in.World
+	byVolume := findings(in)
+	for _, name := range slices.Sorted(maps.Keys(byVolume)) {
+		all := byVolume[name]
+		slices.SortStableFunc(all, func(a, b finding) int { // a move keeps the times of files, but its target was made later
+			return cmp.Or(bidding.NewestFirst(a.Found, b.Found), cmp.Compare(b.incarnation, a.incarnation))
+		})
+		for i, f := range all {
+			a := ofFound(w, f.node, f.Found)
+			a.Since = f.since
+			if len(all) > 1 && w.PrimaryOf(name).Awaited() { // else the newest data may be those that tasks use
+				a.Message = ranked(w, all, i, a.Message)
+			}
+			if w.PrimaryOf(name).Awaited() && someStillLook(w, all) {
+				a.Message = reason.New(reason.FoundSoFar, a.Message).String()
+			}
+			out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name, Engine: f.Engine}, f.incarnation})
+		}
+	}
+	return out
+}
+
+// someStillLook reports whether a node without a finding among all has come so lately that it may not have looked yet.
+func someStillLook(w *world.World, all []finding) bool {
+	for _, n := range w.Nodes {
+		reported := slices.ContainsFunc(all, func(f finding) bool { return f.Engine == n.Engine() })
+		if n.Up() && !reported && !hasLasted(w, n.Since, lookTime) {
+			return true
+		}
+	}
+	return false
+}
+
+// ranked adds to the message about all[i] how its age compares. All has the findings of one volume, the newest first.
+func ranked(w *world.World, all []finding, i int, message string) string {
+	first := all[0]
+	isLevel := func(f finding) bool { return bidding.NewestFirst(first.Found, f.Found) == 0 }
+	isLater := func(f finding) bool { return !f.Changed.Before(first.Changed) && f.Replica != first.Replica }
+	undated := slices.ContainsFunc(all, func(f finding) bool { return f.Changed.IsZero() })
+	switch {
+	case undated, isLevel(all[1]) && isLevel(all[i]):
+		return reason.New(reason.FoundUnranked, len(all), message).String()
+	case isLater(all[i]):
+		return message
+	case i > 0:
+		return reason.New(reason.FoundOlder, w.NameOf(first.node.ID), message).String()
+	}
+	newest := reason.New(reason.FoundNewest, len(all), message)
+	if at := slices.IndexFunc(all, isLater); at >= 0 {
+		newest = reason.New(reason.FoundLater, newest, w.NameOf(all[at].node.ID))
+	}
+	return newest.String()
 }
 
 // ofFound returns the alert that n has data, or only a replica, in a volume.
@@ -81,7 +142,8 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 		flag = " --without-data"
 	}
 	if primary.Awaited() {
-		a.Message, a.Command = reason.New(reason.FoundAwaited, has).String(), fmt.Sprintf(reason.RunTake, name, argument(w, n))
+		a.Message = reason.New(reason.FoundAwaited, has, primary.NodeName).String()
+		a.Command = fmt.Sprintf(reason.RunTake, name, argument(w, n))
 		return a
 	}
 	task := "TASK"

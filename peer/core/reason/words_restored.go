@@ -11,12 +11,33 @@ const (
 		"and orch update %[3]s -v NAME:%s mounts it"
 	StartsAfresh Code = "orch move %s %s --without-data starts it with what that node has, or empty"
 	NotTakenYet  Code = "of the cluster before the restore: orch volume create %s --node NODE takes the one that lies there"
-	TakenEmpty   Code = "it is empty, since %s had no data under that name: fill it before you start a job that mounts it"
+	TakenEmpty   Code = "it was made empty, since %s had no data under that name: fill it, and start the jobs that mount it " +
+		"only when that has succeeded. orch volume create --help has an example"
 	TakenReplica Code = "%s has only a copy of it: orch volume history %s lists its moments, and orch move TASK %[1]s starts with it"
-	StillEmpty   Code = "its volume %s had data before the restore, and is empty: fill it, or go where they are with " +
-		"orch move %s NODE --without-data; orch move %[2]s %s --without-data starts empty"
+	StillEmpty   Code = "its volume %s had data before, and is empty: run orch stop %s, and fill it as orch volume create --help shows; " +
+		"or go where they are with orch move %s NODE --without-data; orch move %[3]s %s --without-data starts empty"
+	StillFilled Code = "waits until job %s has filled its volume %s: orch ps --all %[1]s says how that goes, " +
+		"and orch restart --timeout 0 %[1]s tries again if it has failed"
 	WouldBeEmpty Code = "it has no data in a volume of that name, and %s would start empty. Name the node that has the data; " +
-		"or run orch stop %[1]s first, to get an empty volume that you can fill"
+		"or run orch stop %s first, to get an empty volume that you can fill"
+)
+
+// What a user can do about a volume that is lost.
+const (
+	FromBackup     Code = "to get the data from a backup, begin with: orch stop %s && orch volume create %s --node %s"
+	ListVolumes    Code = "orch volume ls lists the volumes and their nodes"
+	ReplicaRemains Code = "a member has a copy of it: orch ps --no-trunc says how its tasks go on with that"
+	RemoveFirst    Code = "bring that machine back; or if it is gone for good, run orch node rm %s, and then this command again"
+	OldInTheWay    Code = "that node is gone, but %s has old data under that name: name another node; " +
+		"or if you do not need them, orch volume rm %s --node %[1]s makes way"
+)
+
+// Why a node leaves a volume or a directory to another cluster on its container engine.
+const (
+	OtherRuns Code = "container %s of cluster %s runs with %s: use another machine. " +
+		"Only if that cluster is given up, stop its agent, and run docker stop %[1]s"
+	OtherAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same container engine: use another machine. " +
+		"Only if these data are not that cluster's, stop its agent until this one has taken them"
 )
 
 // Why a node of a restored cluster does not join, or touches no data, while the former cluster uses its container engine.
@@ -33,10 +54,16 @@ const (
 
 // Alerts about data that an earlier cluster has left on a node.
 const (
-	FoundData    Code = "node %s has data in a volume %s of an earlier cluster%s"
-	FoundReplica Code = "node %s has a copy of a volume %s of an earlier cluster%s"
-	FoundAwaited Code = "%s, and no node has taken that volume since the restore"
-	FoundUnused  Code = "%s, while tasks use the one on %s; to go on with those instead, run orch move %s %s"
-	FoundInUse   Code = "container %s still runs with the data that an earlier cluster has left in volume %s: run docker stop %[1]s on %[3]s"
-	DataAwaited  Code = "it waits for the data that it had before the restore"
+	FoundData     Code = "node %s has data in a volume %s of an earlier cluster%s"
+	FoundReplica  Code = "node %s has a copy of a volume %s of an earlier cluster%s"
+	FoundAwaited  Code = "%s, and no node has taken that volume since the restore; at the backup it was on %s"
+	FoundNewest   Code = "newest of %d: %s"
+	FoundOlder    Code = "older than on %s: %s"
+	FoundUnranked Code = "one of %d, and their times do not tell the newest: %s"
+	FoundSoFar    Code = "%s; wait a moment, since a node that has just come may have newer data"
+	FoundLater    Code = "%s; the copy on %s is of a later moment, so it is newer if the task had left this node"
+	FoundUnused   Code = "%s, while tasks use the one on %s; to go on with those instead, run orch move %s %s"
+	FoundInUse    Code = "container %s still runs with the data that an earlier cluster has left in volume %s: " +
+		"if that cluster is given up, run docker stop %[1]s on %[3]s"
+	DataAwaited Code = "it waits for the data that it had before the restore"
 )

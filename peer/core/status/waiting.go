@@ -90,7 +90,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 		return reason.New(reason.OneAndOther, reason.New(reason.DataApart, h.Why, k), warning)
 	}
 	if len(h.Nodes) == 0 {
-		return reason.New(reason.DataApart, h.Why, k)
+		return afterBackup(w, j, k, reason.New(reason.DataApart, h.Why, k))
 	}
 	if h.Fenced {
 		how = reason.New(reason.StartsIfSure, k)
@@ -102,6 +102,7 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if !h.Fenced && advice == nil && !j.Lifecycle().Global {
 		how = reason.New(reason.OneAndOther, adviseRestore(w, j, k, h.Nodes[0]), how)
 	}
+	how = afterBackup(w, j, k, how)
 	if warning != nil {
 		how = reason.New(reason.OneAndOther, warning, how)
 	}
@@ -183,6 +184,16 @@ func adviseRestore(w *world.World, j *record.Job, k record.SlotKey, holder api.N
 	}
 	if deployedOn(j) == holder {
 		advice = reason.New(reason.DeployThere, advice)
+	}
+	return advice
+}
+
+// afterBackup returns advice, and before it the way to a backup of the first volume of slot k of j that is gone, if one is.
+func afterBackup(w *world.World, j *record.Job, k record.SlotKey, advice *reason.Reason) *reason.Reason {
+	for _, name := range j.Spec.BindingVolumes(k.Slot) {
+		if w.IsGone(name) {
+			return reason.New(reason.OneAndOther, w.AdviseBackup(name, "NODE"), advice)
+		}
 	}
 	return advice
 }

@@ -3,6 +3,7 @@ package volumes
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -26,27 +27,30 @@ const (
 	OnlyReplica                 // the volume is empty, and has a complete replica beside it
 )
 
-// Awaited returns the named volume as the former cluster had it, if the cluster waits for it. A driver or options in v win over the
-// former ones.
-func (m *Manager) Awaited(v api.Volume) (_ api.Volume, awaited bool) {
-	former := record.PrimaryOf(m.index.Volumes[v.Source])
-	if !former.Awaited() {
-		return v, false
+// Awaits reports whether the cluster waits for the named volume of the former one.
+func (m *Manager) Awaits(name string) bool { return record.PrimaryOf(m.index.Volumes[name]).Awaited() }
+
+// AsBefore returns the named volume v, which is awaited or lost, with the driver and options that it had, unless v has some.
+func (m *Manager) AsBefore(v api.Volume) api.Volume {
+	if v.Driver != "" || len(v.Options) > 0 {
+		return v
 	}
-	if v.Driver == "" && len(v.Options) == 0 {
-		if v.Options = former.Options; former.Driver != "local" {
-			v.Driver = former.Driver
-		}
+	before := record.PrimaryOf(m.index.Volumes[v.Source])
+	v.Options = before.Options
+	if before.Driver != "local" {
+		v.Driver = before.Driver
 	}
-	return v, true
+	return v
 }
 
-// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited volume.
+// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited or lost volume.
 func (m *Manager) MayTake(name string, has Contents) error {
-	for _, job := range m.index.JobsMounting(name) {
-		if j := m.index.Jobs[job]; has == NoData && j.ShouldRun() && !j.Lifecycle().Global {
-			return reason.New(reason.WouldBeEmpty, job).Err()
-		}
+	starting := slices.DeleteFunc(m.index.JobsMounting(name), func(job string) bool {
+		j := m.index.Jobs[job]
+		return !j.ShouldRun() || j.Lifecycle().Global
+	})
+	if has == NoData && len(starting) > 0 {
+		return reason.New(reason.WouldBeEmpty, strings.Join(starting, ", "), strings.Join(starting, " ")).Err()
 	}
 	return nil
 }
@@ -94,6 +98,32 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 		}
 	}
 	return names
+}
+
+// WhyStillFilled says that the slots in a call for bids wait for a batch job which fills one of their volumes, and has not succeeded. It
+// returns nil if there is none. That the volume has files does not show that it has all.
+func (m *Manager) WhyStillFilled(call bidding.Call) *reason.Reason {
+	for _, name := range m.ToBeFilled(call) {
+		for _, job := range m.index.JobsMounting(name) {
+			j := m.index.Jobs[job]
+			writes := api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(name)
+			fills := writes && j.Lifecycle().Batch && !j.Lifecycle().Scheduled && !slices.Contains(m.OwnRecord(name).FillFor, job)
+			if fills && !m.isComplete(j) {
+				return reason.New(reason.StillFilled, job, name)
+			}
+		}
+	}
+	return nil
+}
+
+// isComplete reports whether all tasks of the batch job j have succeeded.
+func (m *Manager) isComplete(j *record.Job) bool {
+	for i := range j.Spec.Replicas {
+		if a := m.index.Slot(j.Slot(i)); a == nil || a.State != api.Complete {
+			return false
+		}
+	}
+	return true
 }
 
 // noteFilled records that the volumes with which the attempt a has run need not be filled any more. Their tasks may empty them.

@@ -26,10 +26,13 @@ func (w *World) RefuseDataLost(j *record.Job, k record.SlotKey, lost []string) *
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		if slices.Contains(lost, name) {
 			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
+			empty := reason.New(reason.StartsEmpty, k, w.NameOf(w.Self))
 			if advice := w.AdviseReplica(k); advice != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
+				why = reason.New(reason.VolumeLostWithAdvice, name, advice, empty)
 			} else if old := w.AdviseOldData(j, k, w.Self); old != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, old, reason.New(reason.StartsEmpty, k, w.NameOf(w.Self)))
+				why = reason.New(reason.VolumeLostWithAdvice, name, old, empty)
+			} else if w.CanRemake(name) {
+				why = reason.New(reason.VolumeLostWithAdvice, name, w.AdviseBackup(name, w.NameOf(w.Self)), empty)
 			}
 			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
 		}

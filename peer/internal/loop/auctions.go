@@ -182,9 +182,12 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 // award decides an award, writes to disk what it accepts, and answers with this node's records.
 func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (answer bidding.Answer) {
 	job, refusal := l.mergeAward(from, aw)
+	name := strings.TrimPrefix(job.Key, record.JobPrefix)
+	if refusal == nil {
+		refusal = l.refuseTheirs(ctx, name, aw)
+	}
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
-		name := strings.TrimPrefix(job.Key, record.JobPrefix)
 		l.prepareFor(aw, job)
 		if l.hasPorts(name) {
 			l.lookUpAddresses()

@@ -192,6 +192,9 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	}
 	d, tell := w.state.Drivers[e.Driver], w.progress()
 	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
+	if err == nil {
+		err = w.checkOthers(ctx, e.Spec.Access.Volumes...) // only now, since a fetch can take minutes
+	}
 	for _, v := range e.Spec.Access.Volumes {
 		if err == nil && v.Named() {
 			err = w.revive(ctx, v.Source)

@@ -19,8 +19,9 @@ import (
 )
 
 // find returns what an earlier cluster has left on this node under the name of a volume that should have no data here. Volumes that
-// orch has not made are not its business, and neither are those of a cluster that is rehearsed beside.
-func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err error) {
+// orch has not made are not its business, and neither are those of a cluster that is rehearsed beside. It looks at no more than
+// limit files to find out when the data last changed.
+func (l *Loop) find(ctx context.Context, name string, limit int) (none survey.Found, err error) {
 	d := state.DriverWith[runtime.FilesDriver](l.state)
 	if d == nil {
 		return none, nil
@@ -44,7 +45,7 @@ func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err er
 		f.Writer = files.Writers[0]
 	}
 	if !f.Replica {
-		f.Changed = lastChange(files.Dir)
+		f.Changed = lastChange(files.Dir, limit)
 	} else if f.Changed, err = l.replicator.SnapshotTime(ctx, []string{name}); err != nil {
 		return none, err
 	}
@@ -53,24 +54,32 @@ func (l *Loop) find(ctx context.Context, name string) (none survey.Found, err er
 
 // mayAdopt returns an error if a running container may write to what an earlier cluster has left under the name of a volume. The tasks of
 // this cluster would be a second writer. After the loss of its table, a node takes the volumes without a record for this cluster's.
-func (l *Loop) mayAdopt(ctx context.Context, name string) error {
+func (l *Loop) mayAdopt(ctx context.Context, v api.Volume) error {
+	// The next step fails too if the engine does not answer, and has more to say if the other cluster is the former one.
+	if why, _ := l.whyTheirs(ctx, []api.Volume{v}); why != nil && l.checkFormer(ctx) == nil {
+		return why.Err()
+	}
+	name := v.Source
 	if state.Get(l.state, func(c *core.Core) bool { return c.Volumes().OwnRecord(name) != nil || c.TableLoss() != nil }) {
 		return nil
 	}
-	if f, _ := l.find(ctx, name); f.Writer != "" { // an engine that does not answer fails the next step too
+	if f, _ := l.find(ctx, name, 0); f.Writer != "" {
 		return reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name).Err()
 	}
 	return nil
 }
 
-// maxLooked is at how many names lastChange looks. A bid waits for it.
-const maxLooked = 20_000
+// At how many files of a found volume a node looks. A bid cannot wait for long.
+const (
+	lookedForBid    = 20_000
+	lookedForSurvey = 1_000_000
+)
 
-// lastChange returns when a file below dir was last written, or the zero time if there are too many, or one cannot be looked at.
-func lastChange(dir string) (last time.Time) {
+// lastChange returns when a file below dir was last written, or the zero time if there are more than limit, or one is unreadable.
+func lastChange(dir string, limit int) (last time.Time) {
 	looked := 0
 	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if looked++; err != nil || looked > maxLooked {
+		if looked++; err != nil || looked > limit {
 			return cmp.Or(err, errors.ErrUnsupported)
 		}
 		info, err := e.Info()
@@ -95,7 +104,7 @@ func (l *Loop) foundVolumes(ctx context.Context, call bidding.Call) (out []biddi
 	var tableLost bool
 	l.state.Read(func(c *core.Core) { names, tableLost = c.Volumes().Unrecorded(call), c.TableLoss() != nil })
 	for _, name := range names {
-		f, _ := l.find(ctx, name)                            // after an error, the survey asks again
+		f, _ := l.find(ctx, name, lookedForBid)              // after an error, the survey asks again
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
 			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -13,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
-	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -45,7 +43,7 @@ func (l *Loop) checkFormer(ctx context.Context) error {
 			return fmt.Errorf("the engine does not say whether the cluster of the backup still uses it: %w", err)
 		}
 		for _, dir := range use.DataDirs {
-			if lock := filepath.Join(dir, filepath.Base(l.cfg.Dir.LockPath())); dir != l.cfg.Dir.Path && !identity.LockFree(lock) {
+			if l.otherAgentRuns(dir) {
 				return reason.New(reason.FormerAgent, dir).Err()
 			}
 		}
@@ -86,15 +84,16 @@ func (l *Loop) storeMembership(ctx context.Context) error {
 	return l.state.StoreMembership()
 }
 
-// mayTouchData returns an error while the former cluster uses this node's engine: the volumes and directories are still its own.
-func (l *Loop) mayTouchData(ctx context.Context) error {
+// mayTouchData returns an error while the former cluster uses this node's engine: the volumes and directories are still its own. It
+// also does if any other cluster uses the data of one of the mounts.
+func (l *Loop) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
 	if err := l.checkFormer(ctx); err != nil {
 		return reason.New(reason.FormerHasData, l.cfg.Name, err).Err()
 	}
-	return nil
+	return l.checkOthers(ctx, mounts...)
 }
 
-// mayMount is [Loop.mayTouchData] for a task with these mounts. It returns nil if the task writes to none.
+// mayMount returns an error if a task with these mounts writes data, and the former cluster uses this node's engine.
 func (l *Loop) mayMount(ctx context.Context, mounts []api.Volume) error {
 	if !(api.Job{Volumes: mounts}).Writes() {
 		return nil
@@ -123,9 +122,10 @@ func (l *Loop) mayReplace(ctx context.Context, name string) error {
 	return err
 }
 
-// takeVolume records that this node has the awaited volume v. It makes an empty one if there is none and no task would start with that.
-func (l *Loop) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.Volume) error {
-	if err := l.mayTouchData(ctx); err != nil {
+// takeVolume records that this node has the volume v, which is awaited or lost. It makes an empty one if there is none and no task would
+// start with that.
+func (l *Loop) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.Volume, lost bool) error {
+	if err := l.mayTouchData(ctx, v); err != nil {
 		return err
 	}
 	if err := l.noteEngine(ctx, d); err != nil {
@@ -141,6 +141,12 @@ func (l *Loop) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.Vol
 	got, err := d.MakeVolume(ctx, v, time.Now().UnixMilli())
 	if err == nil && v.Directory() != "" {
 		has, err = l.contentsOf(ctx, d, v)
+	}
+	if err == nil && lost {
+		_, err = l.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes().Replace(v.Source, got, has, now)
+		})
+		return err
 	}
 	for more := true; more && err == nil; {
 		_, err = l.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {

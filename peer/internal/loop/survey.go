@@ -27,7 +27,10 @@ func (l *Loop) openSurvey() {
 		}
 	}
 	if d := state.DriverWith[runtime.VolumeDriver](l.state); d != nil {
-		cfg.Lost, cfg.Find = d.LostVolumes, l.find
+		cfg.Lost = d.LostVolumes
+		cfg.Find = func(ctx context.Context, volume string) (survey.Found, error) {
+			return l.find(ctx, volume, lookedForSurvey)
+		}
 	}
 	if d := state.DriverWith[runtime.ImageDriver](l.state); d != nil && l.Images != nil {
 		cfg.Driver = d.Name()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -48,14 +49,14 @@ func (l *Loop) executeVolume(ctx context.Context, e effect.Effect) (err error) {
 	case *effect.FindVolumes:
 		e.Lost, err = d.LostVolumes(ctx, e.Names)
 	case *effect.MakeVolume:
-		if err := l.mayTouchData(ctx); err != nil {
+		if err := l.mayTouchData(ctx, e.Volume); err != nil {
 			return err
 		}
 		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation); err == nil {
 			err = l.revive(ctx, e.Volume.Source)
 		}
 	case effect.DeleteVolume:
-		if err := l.mayTouchData(ctx); err != nil {
+		if err := l.mayTouchData(ctx, api.NamedVolume(e.Name, "")); err != nil {
 			return err
 		}
 		asking, cancel := context.WithTimeout(ctx, state.EngineWait) // the engine goes on with a large one
@@ -74,16 +75,21 @@ func (l *Loop) executeVolume(ctx context.Context, e effect.Effect) (err error) {
 
 // serveCreateVolume makes a named volume on this node, or adopts one that its engine has, and writes its record.
 func (l *Loop) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (none rpc.Empty, err error) {
-	if req.Volume == nil || state.DriverWith[runtime.VolumeDriver](l.state) == nil {
+	d := state.DriverWith[runtime.VolumeDriver](l.state)
+	if req.Volume == nil || d == nil {
 		return none, api.Errorf(api.Invalid, "no driver of node %s has named volumes", l.cfg.Name)
 	}
-	if err := l.mayAdopt(ctx, req.Volume.Source); err != nil {
+	name := req.Volume.Source
+	if err := l.mayAdopt(ctx, *req.Volume); err != nil {
 		return none, api.Errorf(api.VolumeInUse, "%v", err)
 	}
+	missing, _ := d.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
 	var run func(context.Context)
 	l.update(func(c *core.Core) {
-		if v, awaited := c.Volumes().Awaited(*req.Volume); awaited {
-			run = func(ctx context.Context) { err = l.takeVolume(ctx, state.DriverWith[runtime.VolumeDriver](l.state), v) }
+		lost := c.Volumes().Replaces(name, len(missing) > 0, time.Now())
+		if lost || c.Volumes().Awaits(name) {
+			v := c.Volumes().AsBefore(*req.Volume)
+			run = func(ctx context.Context) { err = l.takeVolume(ctx, d, v, lost) }
 			return
 		}
 		run = l.startFlow(c.CreateVolume("docker", *req.Volume, req.Project, func(fault error) { err = fault }))
@@ -93,9 +99,9 @@ func (l *Loop) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReques
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	case errors.As(err, new(action.ElsewhereError)):
-		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("orch volume ls lists the volumes and their nodes")
+		err = api.Errorf(api.VolumeDiffers, "%v", err).WithHint("%s", l.state.View().AdviseNotCreated(name))
 	case err != nil:
-		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", l.cfg.Name, req.Volume.Source, err)
+		err = api.Errorf(api.Invalid, "node %s cannot have volume %s: %v", l.cfg.Name, name, err)
 	}
 	return none, err
 }

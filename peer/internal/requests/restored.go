@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// takenVolume lists a volume of the former cluster that the node on has just taken. The reason of that node's entry warns if tasks do
+// takenVolume lists an awaited or lost volume that the node on has just taken. The reason of that node's entry warns if tasks do
 // not find data there.
 func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node) ([]api.VolumeCopy, error) {
 	key := record.VolumeKey{Name: name, Engine: rq.state.View().Node(on.ID).Engine()}

@@ -63,12 +63,13 @@ func (rq *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]a
 	if err != nil {
 		return nil, err
 	}
-	volume, awaited := v.Volume(), rq.state.View().PrimaryOf(v.Name).Awaited()
+	volume := v.Volume()
+	known := rq.state.View().PrimaryOf(v.Name) != nil
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: v.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, rq.state.RPC, on.ID, req); err != nil {
 		return nil, err
 	}
-	if awaited {
+	if known { // it was awaited or lost, or that node has had it all along
 		return rq.takenVolume(ctx, v.Name, on)
 	}
 	return rq.Volume(ctx, v.Name)

@@ -13,6 +13,9 @@ import (
 // findsPerRound is for how many volumes the engine is asked in one round at most.
 const findsPerRound = 100
 
+// restFactor is how many times as long as a look at a large volume the pause after it lasts.
+const restFactor = 100
+
 // A Found is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
 type Found struct {
 	Incarnation int64     // never 0, since orch has made the volume
@@ -44,8 +47,9 @@ func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[str
 			fresh++
 		}
 		if f.Incarnation != 0 && !time.Now().Before(f.askAt) || !asked && fresh <= findsPerRound {
+			began := time.Now()
 			if now, err := s.cfg.Find(ctx, name); err == nil {
-				f = finding{now, time.Now().Add(askEvery)}
+				f = finding{now, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
 				known[name] = f
 			}
 		}

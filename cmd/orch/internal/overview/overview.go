@@ -66,20 +66,24 @@ func tally(names map[string][]string, usual ...string) string {
 }
 
 // Alerts returns the lines for a list of alerts: a headline, and for each alert its subject, age, sentence and command. Beyond the
-// first limit alerts, it only counts them by kind.
+// first limit alerts, it only counts them by kind. It leaves out none about found data, since a user has to choose among all of these.
 func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 	if len(alerts) == 0 {
 		return []string{"Nothing needs attention."}
 	}
-	shown := min(len(alerts), limit)
+	var rest []api.Alert
 	lines := []string{"Needs attention:"}
-	for _, a := range alerts[:shown] {
+	for i, a := range alerts {
+		if i >= limit && a.Kind != api.AlertDataFound {
+			rest = append(rest, a)
+			continue
+		}
 		lines = append(lines, output.Clean(fmt.Sprintf("  %s (%s): %s", a.About, output.Since(now, a.Since), a.Message)))
 		if a.Command != "" {
 			lines = append(lines, "      "+output.Clean(a.Command))
 		}
 	}
-	if rest := alerts[shown:]; len(rest) > 0 {
+	if len(rest) > 0 {
 		count := map[api.AlertKind]int{}
 		for _, a := range rest {
 			count[a.Kind]++

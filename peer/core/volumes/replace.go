@@ -1,0 +1,51 @@
+package volumes
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A volume that is lost with all its replicas comes back from a backup outside the cluster. For that, a node takes it as it would take an
+// awaited one: with what a user has put there, or empty and to be filled.
+
+// Replaces reports whether the named volume is lost, and a user who creates it on this node gets one in its place. Missing says that
+// this node's engine has no volume of that name.
+func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
+	w := m.host.World(now)
+	primary := w.PrimaryOf(name)
+	if primary != nil && primary.Key.Engine == m.engine {
+		return missing && !primary.MayBeEmpty && w.CanRemake(name)
+	}
+	// A restore into old data would mix the two, and a volume that is being deleted would take the new data along.
+	own := m.OwnRecord(name)
+	hasOld := own != nil && (!own.Removed || own.Incarnation != 0)
+	return w.IsGone(name) && !hasOld
+}
+
+// Replace returns the records by which got, a volume of this node's engine, takes the place of a lost one. If the node of that comes
+// back, its data are listed as old ones.
+func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now time.Time) ([]gossip.Record, error) {
+	w := m.host.World(now)
+	primary := w.PrimaryOf(name)
+	if primary == nil || primary.Key.Engine != m.engine && !w.IsGone(name) {
+		return nil, api.Errorf(api.VolumeDiffers, "another node has taken or removed volume %s meanwhile", name)
+	}
+	if err := m.MayTake(name, has); err != nil {
+		return nil, err
+	}
+	next := m.movedVolume(w, name, primary, api.Node{ID: m.self, Name: m.name}, got.Made)
+	own := next[len(next)-1]
+	own.Driver = cmp.Or(got.Driver, "local")
+	own.Options = got.Options
+	own.Shared = got.Shared
+	if has == NoData {
+		own.TakenEmpty = true
+		own.FillFor = m.index.JobsMounting(name)
+	}
+	return record.EncodeVolumes(next, now)
+}
