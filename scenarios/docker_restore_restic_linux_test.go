@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"net"
@@ -34,7 +35,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	ctx := deadline(t, 6*patience)
 	network := newNetwork(t)
 	a, b, fresh := network.machine("a", "203.0.113.7/24"), network.machine("b", "203.0.113.8/24"), network.machine("first", "203.0.113.9/24")
-	serveRepository(t, fresh, "203.0.113.9:8000")
+	repo := serveRepository(t, fresh, "203.0.113.9:8000")
 	for _, m := range []*machine{a, b, fresh} {
 		image, err := dockertest.Client(t).ImageSave(ctx, []string{volumetest.Postgres.Image})
 		must(t, err)
@@ -67,10 +68,10 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 		m.Kill()
 	}
 
-	restore, _, _ := strings.Cut(recipe(t, "backup.md", "Restore the cluster", 1), "\n")
+	restore, _, _ := strings.Cut(recipe(t, "backup.md", "Restore the cluster", 1), "&&") // this machine has no systemd
 	fresh.must("cd /var/lib && base64 -d >cluster.orch && "+restore, file)
 	fresh.agent(ctx, "orch start") // as its unit does
-	fresh.must("set -e; cd /var/lib\n" + recipe(t, "backup.md", "From restic", 1))
+	restoreSlowly(ctx, t, fresh, repo)
 	fresh.shows(ctx, "orch logs --raw -n all pg.0 | grep found", `found \w+`)
 	found := regexp.MustCompile(`found (\w+)`).FindStringSubmatch(fresh.types(ctx, "orch logs --raw -n all pg.0 | grep found").stdout)[1]
 	if rows, err := strconv.Atoi(found); err != nil || rows < 30 {
@@ -78,8 +79,34 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	}
 }
 
+// restoreSlowly follows the manual while the repository stalls. The user loses patience, and comes back later.
+func restoreSlowly(ctx context.Context, t *testing.T, m *machine, repo *repository) {
+	t.Helper()
+	repo.gate.Lock()
+	open := sync.OnceFunc(repo.gate.Unlock)
+	defer open()
+	first := m.shell(ctx, "echo $$ >/run/recipe; cd /var/lib\n"+recipe(t, "backup.md", "From restic", 1))
+	must(t, first.Start())
+	m.shows(ctx, "orch ps", `fetch.0 +first +running`)
+	m.must("kill -INT $(pgrep -P $(cat /run/recipe))")
+	if first.Wait() == nil {
+		t.Error("the interrupted recipe: got exit code 0, want a failure")
+	}
+
+	hint := cutOut(t, m.types(ctx, "orch wait fetch").stderr, `orch wait --for .*`)
+	rest := recipe(t, "backup.md", "From restic", 2)
+	if !strings.HasPrefix(rest, hint+" &&") {
+		t.Errorf("the manual goes on with %q, want the hint %q", rest, hint)
+	}
+	second := m.shell(ctx, rest)
+	must(t, second.Start())
+	m.shows(ctx, "orch jobs", `(?m)^fetch .* running.*\npg .* stopped`)
+	open()
+	must(t, second.Wait())
+}
+
 // serveRepository keeps a repository of restic in memory, and serves it at an address of the machine m until the test ends.
-func serveRepository(t *testing.T, m *machine, address string) {
+func serveRepository(t *testing.T, m *machine, address string) *repository {
 	t.Helper()
 	var listener net.Listener
 	opened := make(chan error)
@@ -96,15 +123,22 @@ func serveRepository(t *testing.T, m *machine, address string) {
 		opened <- err
 	}()
 	must(t, <-opened)
-	server := &http.Server{Handler: &repository{}, ReadHeaderTimeout: engineTime}
+	repo := &repository{}
+	server := &http.Server{Handler: repo, ReadHeaderTimeout: engineTime}
 	go func() { _ = server.Serve(listener) }() // until Close
 	t.Cleanup(func() { must(t, server.Close()) })
+	return repo
 }
 
 // A repository speaks version 1 of restic's REST protocol.
-type repository struct{ files sync.Map }
+type repository struct {
+	files sync.Map
+	gate  sync.RWMutex // requests stall while a test holds it
+}
 
 func (repo *repository) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	repo.gate.RLock()
+	defer repo.gate.RUnlock()
 	switch content, found := repo.files.Load(r.URL.Path); {
 	case r.Method == http.MethodPost:
 		b, err := io.ReadAll(r.Body)

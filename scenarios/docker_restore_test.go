@@ -101,7 +101,7 @@ func TestDockerRestore(t *testing.T) {
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
 	a.must("orch stop mail && orch volume create mail --node a && orch restart -d mail")
-	a.shows(ctx, "orch ps --no-trunc mail", `is empty: fill it.* orch move mail.0 a --without-data starts empty`)
+	a.shows(ctx, "orch ps --no-trunc mail", `is empty: run orch stop mail, and fill it.* orch move mail.0 a --without-data starts empty`)
 	a.must("orch move mail.0 a --without-data")
 	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
 	a.must("orch exec mail.0 /tiny count /data/runs")
@@ -123,7 +123,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 		"grep -v orch-tick | cut -d' ' -f1 >/run/live && cp /run/agent /run/live-agent")
 	before := live.types(ctx, state).stdout
 
-	restore, start, _ := strings.Cut(recipe(t, "backup.md", "Rehearse", 1), "\n")
+	restore, start, _ := strings.Cut(recipe(t, "backup.md", "Rehearse", 1), "&&")
 	made := live.types(ctx, "cd /var/lib && "+restore)
 	says(t, "the restore", made.stdout, "8 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
 		"cache: unnamed volume at /data on a", "tick: constraint node.hostname==a", "orch api-token create ci --role deploy --project shop")

@@ -1,0 +1,165 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+)
+
+// cutOut returns the first match of pattern in what a command has printed.
+func cutOut(t *testing.T, output, pattern string) string {
+	t.Helper()
+	found := regexp.MustCompile(pattern).FindString(output)
+	if found == "" {
+		t.Fatalf("got\n%s\nwant a match of %s", output, pattern)
+	}
+	return found
+}
+
+// awaitHint repeats a line until it prints a match of pattern, and returns that with the name of m in place of NODE.
+func awaitHint(t *testing.T, m *systemdtest.Machine, line, pattern string) string {
+	t.Helper()
+	return strings.ReplaceAll(cutOut(t, m.Await(t, line, pattern), pattern), "NODE", m.Name)
+}
+
+// Lines about the job pg, which adds a line to a file in its volume at each start.
+const (
+	tasksOfPG = "orch ps --no-trunc pg"
+	filesOfPG = "/var/lib/docker/volumes/pgdata/_data"
+	// loseNode ends the agent and its tasks, without a word to the other nodes.
+	loseNode = "systemctl kill -s KILL orch; systemctl disable --now orch && docker ps -aq -f label=orch.cluster | xargs -r docker rm -f"
+)
+
+// awaitRuns waits until one container on m runs with the volume of pg, whose file has so many lines.
+func awaitRuns(t *testing.T, m *systemdtest.Machine, lines int) {
+	t.Helper()
+	m.Await(t, "docker ps -q -f volume=pgdata | wc -l; wc -l <"+filesOfPG+"/runs", fmt.Sprintf(`^1\n%d\n$`, lines))
+}
+
+// TestRecoveryByTheManual takes one database through the recipes of recovery.md and backup.md, in a shell that goes on after errors.
+func TestRecoveryByTheManual(t *testing.T) {
+	parallelLong(t)
+	f := bootFleet(t, systemdtest.New(t))
+	f.laptop.Must(t, "orch install root@first root@second")
+	f.first.Must(t, "orch volume create pgdata --node first && orch run --name pg --pull never -v pgdata:/data tiny count /data/runs sleep")
+	f.first.Must(t, "orch move pg.0 second")
+	steps := inTurn{t}
+	steps.run("a clone becomes a node of its own", f.separateClone)
+	steps.run("a machine is installed anew", f.reinstallSecond)
+	steps.run("a volume comes back after its node is lost", f.replaceLostVolume)
+	steps.run("a volume comes back after it was pruned", f.replacePrunedVolume)
+	steps.run("a restore offers the newest data first", f.restoreOnOldDisks)
+	steps.run("a rehearsal leaves the restored cluster alone", f.rehearseBesideRestored)
+	steps.run("the last node loses its table", f.putTableBack)
+}
+
+func (f *fleet) separateClone(t *testing.T) {
+	f.third.Must(t, `ssh root@first 'systemctl stop orch && tar -cC / usr/local/bin/orch etc/systemd/system/orch.service var/lib/orch &&
+		systemctl start orch' | tar -xC / && systemctl daemon-reload && systemctl enable --now orch`)
+	f.third.Await(t, "ls /var/lib/orch", `(?m)^clone$`)
+	f.third.Must(t, recipe(t, "recovery.md", "A clone of a machine", 1))
+	f.first.Await(t, "orch nodes --format '{{.Name}} {{.Status}}'", `^first ready\nsecond ready\nthird ready\n$`)
+}
+
+func (f *fleet) reinstallSecond(t *testing.T) {
+	f.second.Must(t, loseNode+" && rm -r /var/lib/orch && docker volume rm orch-engine")
+	f.second.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 1))
+	f.first.Await(t, tasksOfPG, "orch move pg.0 second starts it with them")
+	f.first.Await(t, "orch nodes | grep ^second | grep -c -e failed -e ready", `^2`)
+	f.first.Must(t, recipe(t, "recovery.md", "A machine that was installed anew", 2))
+	awaitRuns(t, f.second, 3)
+}
+
+// beginRestore is the pattern of the hint about a lost volume.
+const beginRestore = `orch stop pg && orch volume create [^;]*`
+
+func (f *fleet) replaceLostVolume(t *testing.T) {
+	m := f.first
+	f.second.Must(t, loseNode)
+	// In place of restic, a program writes one line, and then fails unless the test has made the file "mended".
+	m.Must(t, `touch restic.env && echo swordfish | orch secret create restic-password - &&
+		docker commit -c 'ENTRYPOINT ["/tiny", "count", "/data/runs", "cat", "/data/mended", "exit", "0"]' $(docker create tiny) restic/restic`)
+	m.Await(t, "orch nodes", `second .* failed`)
+	const create = "orch volume create pgdata --node first"
+	m.Must(t, cutOut(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
+	m.Must(t, cutOut(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))
+	m.Await(t, "! "+create+" 2>&1", "pg would start empty") // once the old data are deleted
+	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "it was made empty")
+
+	exitsWith(t, m, recipe(t, "backup.md", "From restic", 1), 6)
+	exitsWith(t, m, recipe(t, "backup.md", "From restic", 2), 6)
+	exitsWith(t, m, recipe(t, "backup.md", "From restic", 3), 6)
+	m.Await(t, "orch jobs", `(?m)^pg .* stopped`)
+
+	m.Must(t, "orch restart -d pg") // too early: the volume has files, but not all
+	again := awaitHint(t, m, tasksOfPG, `orch restart --timeout 0 \w+`)
+	m.Must(t, "touch "+filesOfPG+"/mended && "+again)
+	awaitRuns(t, m, 4)
+}
+
+func (f *fleet) replacePrunedVolume(t *testing.T) {
+	m := f.first
+	m.Must(t, "orch rm fetch && orch stop pg")
+	m.Await(t, "docker ps -aq -f volume=pgdata | xargs -r docker rm; docker volume rm pgdata", "pgdata") // the agent removes some too
+	m.Must(t, "orch restart -d pg")
+	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "it was made empty")
+	m.Must(t, "touch "+filesOfPG+"/mended")
+	m.Must(t, recipe(t, "backup.md", "From restic", 1))
+	awaitRuns(t, m, 2)
+}
+
+func (f *fleet) restoreOnOldDisks(t *testing.T) {
+	f.first.Must(t, "echo 'open sesame' >passphrase\n"+recipe(t, "backup.md", "Back up the cluster", 1))
+	f.first.Must(t, "scp cluster.orch passphrase third: && orch move pg.0 third")
+	awaitRuns(t, f.third, 3)
+	for _, m := range []*systemdtest.Machine{f.first, f.third} {
+		m.Must(t, recipe(t, "backup.md", "Old machines", 1))
+	}
+	// Without a trace of the first cluster, nothing on third tells a rehearsal that the restored one has the same jobs.
+	f.third.Must(t, "docker rm -f $(docker ps -aq) && docker network prune -f")
+	restore := recipe(t, "backup.md", "Restore the cluster", 1)
+	exitsWith(t, f.first, "cd /tmp\n"+restore+"systemctl is-active orch", 3, "inactive") // the files are not there
+	f.first.Must(t, restore)
+	f.third.Must(t, "systemctl start orch && ssh root@first orch token | orch join first --token-file -")
+	status := f.first.Await(t, "orch status || true", `(?s)newest of 2: node third .*older than on third: node first `)
+	f.first.Must(t, cutOut(t, status, `orch volume create .*`)+" && orch restart pg")
+	awaitRuns(t, f.third, 4)
+}
+
+func (f *fleet) rehearseBesideRestored(t *testing.T) {
+	m := f.third
+	const there = "export ORCH_API=127.0.0.1:7170; "
+	rehearsal := m.Command(t.Context(), recipe(t, "backup.md", "Rehearse", 1))
+	must(t, rehearsal.Start())
+	m.Await(t, there+"orch nodes", `rehearsal .* ready`)
+	m.Must(t, there+"orch restart -d pg")
+	hints := strings.ReplaceAll(m.Await(t, there+tasksOfPG, "--without-data"), "NODE", "rehearsal")
+	take := cutOut(t, hints, `orch volume create \w+ --node \w+`)
+	exitsWith(t, m, there+take, 1, "runs with pgdata: use another machine")
+	m.Must(t, there+cutOut(t, hints, `orch move \S+ \w+ --without-data`)+" -d")
+	m.Await(t, there+tasksOfPG, `pending .* runs with pgdata: use another machine`)
+
+	m.Must(t, "orch stop pg")
+	exitsWith(t, m, there+take, 1, "pgdata may belong to cluster")
+	m.Await(t, there+tasksOfPG, `pending .* pgdata may belong to cluster`)
+	m.Must(t, "orch restart pg")
+	m.Await(t, there+awaitHint(t, m, there+"orch status || true", `orch explain pg`), "use another machine")
+	m.Must(t, there+"orch rm --volumes pg && orch leave --force")
+	must(t, rehearsal.Wait())
+	awaitRuns(t, m, 5)
+}
+
+func (f *fleet) putTableBack(t *testing.T) {
+	m := f.third
+	f.first.Must(t, loseNode)
+	m.Must(t, "systemctl stop orch && mv /var/lib/orch/table.db . && systemctl start orch")
+	m.Await(t, "orch secret create new passphrase 2>&1 || true", "peers.json")
+	m.Must(t, recipe(t, "recovery.md", "A damaged or missing `table.db`", 1))
+	m.Await(t, "orch nodes", `third .* ready`)
+	m.Must(t, recipe(t, "recovery.md", "A damaged or missing `table.db`", 2))
+	m.Await(t, tasksOfPG, `pg.0 +third +running`)
+	awaitRuns(t, m, 5)
+}
