@@ -65,7 +65,8 @@ func section(kind api.AlertKind) int {
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
-		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate:
+		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
+		api.AlertCertificateStaging:
 		return 2
 	}
 	return 0
