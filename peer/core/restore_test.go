@@ -7,7 +7,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -132,5 +135,22 @@ func TestFoundDataAreInDoubtWhileNodesStillLook(t *testing.T) {
 		if strings.Contains(got, "wait a moment") != want {
 			t.Errorf("got %q, want advice to wait: %t", got, want)
 		}
+	}
+}
+
+func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
+	c := newWatched(t, 0)
+	c.has("n1", "engineofn1", record.Volume{TakenEmpty: true, FillFor: []string{"pg"}})
+	pg := c.Job("db").Spec
+	pg.Name = "pg"
+	pg.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
+	c.add(func(j *api.Job) {
+		j.Type = api.BatchJob
+		j.Restart.Policy = "on-failure"
+		j.Volumes = pg.Volumes
+	})
+	got := c.Bid(nodeID("n2"), bidding.Call{Wire: wire.MaxVersion, Job: pg, Slots: []int{0}}, core.LocalFacts{}, c.now).Refusal
+	if want := "waits until job app has filled"; got == nil || !strings.Contains(got.Reason, want) {
+		t.Errorf("got the refusal %+v, want %q", got, want)
 	}
 }

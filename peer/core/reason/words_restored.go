@@ -26,9 +26,10 @@ const (
 const (
 	FromBackup     Code = "to get the data from a backup, begin with: orch stop %s && orch volume create %s --node %s"
 	ListVolumes    Code = "orch volume ls lists the volumes and their nodes"
-	ReplicaRemains Code = "a member has a copy of it: orch ps --no-trunc says how its tasks go on with that"
-	RemoveFirst    Code = "bring that machine back; or if it is gone for good, run orch node rm %s, and then this command again"
-	OldInTheWay    Code = "that node is gone, but %s has old data under that name: name another node; " +
+	ReplicaRemains Code = "a member has a copy of it: orch ps --no-trunc says how its tasks go on with that. " +
+		"If that machine is gone for good too, remove both with orch node rm"
+	RemoveFirst Code = "bring that machine back; or if it is gone for good, run orch node rm %s, and then this command again"
+	OldInTheWay Code = "that node is gone, but %s has old data under that name: name another node; " +
 		"or if you do not need them, orch volume rm %s --node %[1]s makes way"
 )
 
