@@ -130,8 +130,8 @@ func Forget(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, f
 
 // A Crash is an end of an agent that nobody has asked for.
 type Crash struct {
-	At    time.Time
-	Trace string // the path of its trace; "" if the agent was killed
+	At    time.Time // of the crash or, if the agent was killed, of the next start
+	Trace string    // the path of its trace; "" if the agent was killed
 }
 
 // Latest returns the latest crash of an agent with that data directory, if there was one.
