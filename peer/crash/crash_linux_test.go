@@ -31,7 +31,7 @@ var ends = map[string]func(*Watcher){
 	"kill":  kill,
 	"overflow": func(*Watcher) {
 		debug.SetMaxStack(1 << 20)
-		recurse(0)
+		os.Exit(recurse(0))
 	},
 	"kill while stopping": func(w *Watcher) {
 		w.IgnoreKill()
