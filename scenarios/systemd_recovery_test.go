@@ -53,6 +53,7 @@ func TestRecoveryByTheManual(t *testing.T) {
 	steps.run("a volume comes back after it was pruned", f.replacePrunedVolume)
 	steps.run("a restore offers the newest data first", f.restoreOnOldDisks)
 	steps.run("a rehearsal leaves the restored cluster alone", f.rehearseBesideRestored)
+	steps.run("a volume is pruned with its copy", f.pruneWithCopy)
 	steps.run("the last node loses its table", f.putTableBack)
 }
 
@@ -96,8 +97,12 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 
 	m.Must(t, "orch restart -d pg") // too early: the volume has files, but not all
 	again := awaitHint(t, m, tasksOfPG, `orch restart --timeout 0 \w+`)
-	m.Must(t, "touch "+filesOfPG+"/mended && "+again)
-	awaitRuns(t, m, 4)
+	exitsWith(t, m, "orch move pg.0 first", 4, "waits until job fetch has filled")
+	m.Must(t, "orch rm fetch")
+	m.Await(t, tasksOfPG, "job fetch was removed before it had filled")
+	exitsWith(t, m, recipe(t, "backup.md", "From restic", 1), 6)
+	m.Must(t, "orch restart -d pg && touch "+filesOfPG+"/mended && "+again)
+	awaitRuns(t, m, 5)
 }
 
 func (f *fleet) replacePrunedVolume(t *testing.T) {
@@ -125,7 +130,9 @@ func (f *fleet) restoreOnOldDisks(t *testing.T) {
 	f.first.Must(t, restore)
 	f.third.Must(t, "systemctl start orch && ssh root@first orch token | orch join first --token-file -")
 	status := f.first.Await(t, "orch status || true", `(?s)newest of 2: node third .*older than on third: node first `)
-	f.first.Must(t, cutOut(t, status, `orch volume create .*`)+" && orch restart pg")
+	says(t, "the first advice", cutOut(t, status, `orch volume create .*`), "--node third")
+	warning := exitsWith(t, f.first, "orch volume create pgdata --node first", 0, "third has newer data")
+	f.first.Must(t, strings.Replace(cutOut(t, warning, `orch move .*`), "TASK", "pg.0", 1)+" && orch restart pg")
 	awaitRuns(t, f.third, 4)
 }
 
@@ -145,11 +152,32 @@ func (f *fleet) rehearseBesideRestored(t *testing.T) {
 	m.Must(t, "orch stop pg")
 	exitsWith(t, m, there+take, 1, "pgdata may belong to cluster")
 	m.Await(t, there+tasksOfPG, `pending .* pgdata may belong to cluster`)
+	m.Must(t, "systemctl stop orch")
+	exitsWith(t, m, there+take, 1, "pgdata may belong to cluster")
+	m.Must(t, "systemctl start orch")
+	m.Await(t, "orch nodes", `third .* ready`)
 	m.Must(t, "orch restart pg")
 	m.Await(t, there+awaitHint(t, m, there+"orch status || true", `orch explain pg`), "use another machine")
 	m.Must(t, there+"orch rm --volumes pg && orch leave --force")
 	must(t, rehearsal.Wait())
 	awaitRuns(t, m, 5)
+}
+
+func (f *fleet) pruneWithCopy(t *testing.T) {
+	const create = "orch volume create notes --node first"
+	const prune = "docker ps -aq -f volume=notes | xargs -r docker rm; docker volume rm notes"
+	m := f.first
+	m.Must(t, create+" && orch run --name wiki --pull never --copies 1 -v notes:/data tiny count /data/runs sleep")
+	m.Await(t, "orch volume ls", `notes .*copy, \d+s old`)
+	m.Must(t, "orch stop wiki")
+	m.Await(t, prune, "notes")
+	f.third.Await(t, prune, "notes")
+	refusal := exitsWith(t, m, create, 4, "orch move wiki.0 third", "if the copies are gone too")
+	m.Must(t, cutOut(t, refusal, `orch move \S+ \w+ --without-data`)+" && "+create)
+	m.Must(t, "orch run --name fetch --type batch --restart no --wait --pull never -v notes:/data tiny count /data/runs exit 0")
+	m.Must(t, "orch rm fetch && orch restart wiki")
+	m.Await(t, "wc -l </var/lib/docker/volumes/notes/_data/runs", `^2\n`)
+	m.Must(t, "orch rm wiki")
 }
 
 func (f *fleet) putTableBack(t *testing.T) {

@@ -44,8 +44,15 @@ func takeBackup(env *cli.Env, cmd *cobra.Command, dataDir string) (*backup.Backu
 			output.Span(age))
 		return b, nil
 	}
+	if !synced.IsZero() && isStopped(dataDir) {
+		fmt.Fprintln(env.Stderr, "warning: the agent of this node does not run, so it lacks what has changed on other members since")
+		return b, nil
+	}
 	if address := agentAddress(env, cmd, dataDir); address != "" {
 		c, err := askCluster(cmd.Context(), env, address) // a backup needs no agent
+		if c.Isolated {                                   // it has yet to take the others for dead
+			c.Nodes.Alive = 1
+		}
 		if err == nil && c.ID == b.Cluster() && isCutOff(c.Nodes) {
 			fmt.Fprintln(env.Stderr, cutOffWarning(c.Nodes))
 		}

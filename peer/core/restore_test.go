@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/runtime"
@@ -58,7 +60,7 @@ func TestDataOfOtherClusters(t *testing.T) {
 
 // has records that the node of that name has the volume pgdata. Only n1 to n4 are members.
 func (c *watched) has(node, engine string, v record.Volume) {
-	v.Node = api.NodeID(node)
+	v.Node = cmp.Or(v.Node, api.NodeID(node))
 	v.NodeName = node
 	v.Key = record.VolumeKey{Name: "pgdata", Engine: engine}
 	v.Stamp = gossip.Stamp{Major: 5, Minor: 1, Writer: "w"}
@@ -140,7 +142,7 @@ func TestFoundDataAreInDoubtWhileNodesStillLook(t *testing.T) {
 
 func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 	c := newWatched(t, 0)
-	c.has("n1", "engineofn1", record.Volume{TakenEmpty: true, FillFor: []string{"pg"}})
+	c.has("n1", "engineofn1", record.Volume{Filling: record.Filling{TakenEmpty: true, FillFor: []string{"pg"}}})
 	pg := c.Job("db").Spec
 	pg.Name = "pg"
 	pg.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}
@@ -152,5 +154,19 @@ func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 	got := c.Bid(nodeID("n2"), bidding.Call{Wire: wire.MaxVersion, Job: pg, Slots: []int{0}}, core.LocalFacts{}, c.now).Refusal
 	if want := "waits until job app has filled"; got == nil || !strings.Contains(got.Reason, want) {
 		t.Errorf("got the refusal %+v, want %q", got, want)
+	}
+}
+
+func TestVolumesOfATaskAreFilledOnOneNode(t *testing.T) {
+	for node, refused := range map[string]bool{"n1": false, "n2": true, "removed": false} {
+		c := newWatched(t, 0)
+		c.has(node, "engineof"+node, record.Volume{Node: nodeID(node), Filling: record.Filling{TakenEmpty: true}})
+		c.add(func(j *api.Job) {
+			j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}, {Type: "volume", Source: "wal", Target: "/wal"}}
+		})
+		c.write(change.Stop("app", api.WriteOptions{}))
+		if err := c.Volumes().MayTake("wal", volumes.NoData); (err != nil) != refused {
+			t.Errorf("with the other volume on %s: got %v, want a refusal: %t", node, err, refused)
+		}
 	}
 }

@@ -97,6 +97,21 @@ func foundData(in Input) (out []Event) {
 	return out
 }
 
+// NewerFound returns the name of the node that has the newest data of an earlier cluster in the named volume, if these are newer than
+// those on engine. Otherwise it returns "".
+func NewerFound(in Input, name, engine string) string {
+	all := findings(in)[name]
+	i := slices.IndexFunc(all, func(f finding) bool { return f.Engine == engine })
+	if i < 0 || all[i].Changed.IsZero() {
+		return ""
+	}
+	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.Found, b.Found) })
+	if newest.Replica || !newest.Changed.After(all[i].Changed) {
+		return ""
+	}
+	return in.World.NameOf(newest.node.ID)
+}
+
 // someStillLook reports whether a node without a finding among all has come so lately that it may not have looked yet.
 func someStillLook(w *world.World, all []finding) bool {
 	for _, n := range w.Nodes {

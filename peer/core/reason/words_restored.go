@@ -18,6 +18,10 @@ const (
 		"or go where they are with orch move %s NODE --without-data; orch move %[3]s %s --without-data starts empty"
 	StillFilled Code = "waits until job %s has filled its volume %s: orch ps --all %[1]s says how that goes, " +
 		"and orch restart --timeout 0 %[1]s tries again if it has failed"
+	HalfFilled Code = "waits for its volume %s, since job %s was removed before it had filled that: run such a job again; " +
+		"or orch move %s %s --without-data starts it with what is there"
+	FilledApart  Code = "%s also needs volume %s, which is on %s: run orch volume create %s --node %[3]s"
+	TakenOlder   Code = "%s has newer data under that name: to go on with those, run orch move TASK %[1]s"
 	WouldBeEmpty Code = "it has no data in a volume of that name, and %s would start empty. Name the node that has the data; " +
 		"or run orch stop %s first, to get an empty volume that you can fill"
 )
@@ -33,12 +37,15 @@ const (
 		"or if you do not need them, orch volume rm %s --node %[1]s makes way"
 )
 
+// TryBackupInstead follows the advice about a lost volume whose replicas are listed.
+const TryBackupInstead = "if the copies are gone too, or you want a backup: stop the jobs, move with --without-data, and run this again"
+
 // Why a node leaves a volume or a directory to another cluster on its container engine.
 const (
 	OtherRuns Code = "container %s of cluster %s runs with %s: use another machine. " +
 		"Only if that cluster is given up, stop its agent, and run docker stop %[1]s"
 	OtherAgent Code = "%s may belong to cluster %s, whose agent (%s) uses the same container engine: use another machine. " +
-		"Only if these data are not that cluster's, stop its agent until this one has taken them"
+		"Only if that cluster is given up, stop its agent, and move %[3]s away"
 )
 
 // Why a node of a restored cluster does not join, or touches no data, while the former cluster uses its container engine.

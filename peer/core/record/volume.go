@@ -54,10 +54,7 @@ type Volume struct {
 	Shared     bool `json:"shared,omitempty"` // the data are on network storage, and tie no task to this engine
 	// Unused says that no task has started with the volume yet or, of a removed volume, that no task used it by then.
 	Unused bool `json:"unused,omitempty"`
-	// TakenEmpty says that the volume had no data when it took the place of an awaited one, see [Volume.Awaited].
-	TakenEmpty bool `json:"taken_empty,omitempty"`
-	// FillFor has the jobs that mounted the volume then. They do not start while it is empty. A job made later may fill it.
-	FillFor []string `json:"fill_for,omitempty"`
+	Filling
 	// LeftAt is when the tasks were moved away from this volume. It is zero if they use it, or never did.
 	LeftAt time.Time `json:"until,omitzero"`
 	// Incarnation is the number that the engine has stored with the volume, which tells it from others of that name. It is 0 if
@@ -251,4 +248,14 @@ func DecodeVolume(r gossip.Record) (*Volume, error) {
 		v.Key, v.Stamp, v.Removed, v.By = key, r.Stamp, r.Removed, SignerOf(r)
 	}
 	return v, err
+}
+
+// Filling is the part of a [Volume] that says how far it was filled from a backup. It is zero once a job of FillFor has run with it.
+type Filling struct {
+	// TakenEmpty says that the volume had no data when it took the place of an awaited or lost one, see [Volume.Awaited].
+	TakenEmpty bool `json:"taken_empty,omitempty"`
+	// FillFor has the jobs that mounted the volume then. They do not start while it is empty. A job made later may fill it.
+	FillFor []string `json:"fill_for,omitempty"`
+	// Filler is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
+	Filler string `json:"filler,omitempty"`
 }

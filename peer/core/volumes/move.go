@@ -193,6 +193,7 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 	}
 	if made != notMigrated && primary != nil {
 		chosen.Options, chosen.Demand = primary.Options, primary.Demand
+		chosen.Filling = primary.Filling
 	}
 	return append(next, chosen)
 }
@@ -239,7 +240,9 @@ func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, n
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	next.Priority, next.MayBeEmpty, next.TakenEmpty, next.FillFor = chosen, true, false, nil
+	next.Priority = chosen
+	next.MayBeEmpty = true
+	next.Filling = record.Filling{}
 	next.Replica, next.Shared, next.Unused, next.Damaged, next.Diverged, next.Lost = false, false, false, false, false, false
 	next.SnapshotTime, next.LeftAt = time.Time{}, time.Time{}
 	next.MigrateTo, next.AcceptDamaged, next.AwaitsDemotion = "", false, false

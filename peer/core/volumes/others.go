@@ -12,8 +12,8 @@ import (
 // Others is what other clusters have on this node's engine. The names of volumes and directories are common to all of them.
 type Others struct {
 	Containers []runtime.OtherContainer
-	// Agents has the nodes whose agents run. Only a restored cluster looks for them: it may be a rehearsal beside a cluster with the
-	// very same jobs, whose data stay its own while a task restarts or is stopped.
+	// Agents has the nodes whose agents run, or may start again. Only a restored cluster looks for them: it may be a rehearsal beside
+	// a cluster with the very same jobs, whose data stay its own while a task restarts or is stopped.
 	Agents []runtime.OtherNode
 }
 

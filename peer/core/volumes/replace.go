@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -27,6 +28,22 @@ func (m *Manager) Replaces(name string, missing bool, now time.Time) bool {
 	return w.IsGone(name) && !hasOld
 }
 
+// RefuseBesideReplicas returns an error for a user who creates the named volume, which this node's engine lacks, if this node is its
+// primary and others have replicas. An empty volume does not take their place unasked.
+func (m *Manager) RefuseBesideReplicas(name string, now time.Time) error {
+	w := m.host.World(now)
+	primary := w.PrimaryOf(name)
+	if primary == nil || primary.Key.Engine != m.engine {
+		return nil
+	}
+	hadData := !primary.MayBeEmpty && len(primary.Options) == 0 // with options, the data lie outside the engine
+	slots := m.slotsMounting(name)
+	if !hadData || w.CanRemake(name) || len(slots) == 0 {
+		return nil
+	}
+	return api.Errorf(api.VolumeDiffers, "%s", w.WhyVolumeLost(slots[0], m.name, name)).WithHint(reason.TryBackupInstead)
+}
+
 // Replace returns the records by which got, a volume of this node's engine, takes the place of a lost one. If the node of that comes
 // back, its data are listed as old ones.
 func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now time.Time) ([]gossip.Record, error) {
@@ -43,9 +60,9 @@ func (m *Manager) Replace(name string, got runtime.Volume, has Contents, now tim
 	own.Driver = cmp.Or(got.Driver, "local")
 	own.Options = got.Options
 	own.Shared = got.Shared
+	own.Filling = record.Filling{}
 	if has == NoData {
-		own.TakenEmpty = true
-		own.FillFor = m.index.JobsMounting(name)
+		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
 	}
 	return record.EncodeVolumes(next, now)
 }

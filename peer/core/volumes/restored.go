@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -43,16 +42,20 @@ func (m *Manager) AsBefore(v api.Volume) api.Volume {
 	return v
 }
 
-// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited or lost volume.
+// MayTake returns an error if a job that is not stopped would start empty once this node takes the awaited or lost volume, or
+// if the empty one belongs on another node.
 func (m *Manager) MayTake(name string, has Contents) error {
+	if has != NoData {
+		return nil
+	}
 	starting := slices.DeleteFunc(m.index.JobsMounting(name), func(job string) bool {
 		j := m.index.Jobs[job]
 		return !j.ShouldRun() || j.Lifecycle().Global
 	})
-	if has == NoData && len(starting) > 0 {
+	if len(starting) > 0 {
 		return reason.New(reason.WouldBeEmpty, strings.Join(starting, ", "), strings.Join(starting, " ")).Err()
 	}
-	return nil
+	return m.refuseApart(name)
 }
 
 // Take returns the next record to store, so that got, a volume of this node's engine, takes the place of an awaited one, or nil when
@@ -76,67 +79,16 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	}
 	own = &record.Volume{
 		Node: m.self, NodeName: m.name, Priority: former.Priority + 1, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
-		Driver: cmp.Or(got.Driver, "local"), Options: got.Options, TakenEmpty: has == NoData,
+		Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	switch has {
 	case NoData:
-		own.FillFor = m.index.JobsMounting(name)
+		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
 	case OnlyReplica:
 		own.Replica, own.Priority = true, record.GivenUp
 	}
 	return own, nil
-}
-
-// ToBeFilled lists the volumes of this node that were taken empty, and must have data before the slots in a call for bids start.
-func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
-	for _, i := range call.Slots {
-		for _, name := range call.Job.BindingVolumes(i) {
-			if v := m.OwnRecord(name); v != nil && !v.Removed && slices.Contains(v.FillFor, call.Job.Name) && !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-		}
-	}
-	return names
-}
-
-// WhyStillFilled says that the slots in a call for bids wait for a batch job which fills one of their volumes, and has not succeeded. It
-// returns nil if there is none. That the volume has files does not show that it has all.
-func (m *Manager) WhyStillFilled(call bidding.Call) *reason.Reason {
-	for _, name := range m.ToBeFilled(call) {
-		for _, job := range m.index.JobsMounting(name) {
-			j := m.index.Jobs[job]
-			writes := api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(name)
-			fills := writes && j.Lifecycle().Batch && !j.Lifecycle().Scheduled && !slices.Contains(m.OwnRecord(name).FillFor, job)
-			if fills && !m.isComplete(j) {
-				return reason.New(reason.StillFilled, job, name)
-			}
-		}
-	}
-	return nil
-}
-
-// isComplete reports whether all tasks of the batch job j have succeeded.
-func (m *Manager) isComplete(j *record.Job) bool {
-	for i := range j.Spec.Replicas {
-		if a := m.index.Slot(j.Slot(i)); a == nil || a.State != api.Complete {
-			return false
-		}
-	}
-	return true
-}
-
-// noteFilled records that the volumes with which the attempt a has run need not be filled any more. Their tasks may empty them.
-func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
-	j := m.index.Jobs[a.Key.Job]
-	if j == nil || len(j.Spec.Volumes) == 0 {
-		return
-	}
-	for _, name := range m.ToBeFilled(bidding.Call{Job: *j.SpecFor(a), Slots: []int{a.Key.Slot}}) {
-		next := *m.OwnRecord(name)
-		next.TakenEmpty, next.FillFor, next.Stamp = false, nil, m.writer.Next(next.Stamp)
-		m.host.Put(next.Record, now)
-	}
 }
 
 // TargetOfAwaited returns the node to which a user's move takes slot k, which waits for the data a of the former cluster. To is the node

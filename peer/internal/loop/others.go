@@ -50,8 +50,14 @@ func (l *Loop) findOthers(ctx context.Context, d runtime.SharedDriver) (others v
 		return others, err
 	}
 	nodes, err := d.OtherNodes(ctx)
-	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !l.otherAgentRuns(n.DataDir) })
+	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !l.otherAgentRuns(n.DataDir) && !isStillMember(n) })
 	return others, err
+}
+
+// isStillMember reports whether the data directory of n belongs to its cluster, so that its agent may start again.
+func isStillMember(n runtime.OtherNode) bool {
+	secret, isMember, _ := identity.ReadSecret(n.DataDir) // one that cannot be read counts by its lock
+	return isMember && secret.ClusterID() == n.Cluster
 }
 
 // otherAgentRuns reports whether an agent other than this one runs with that data directory.

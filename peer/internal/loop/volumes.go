@@ -84,6 +84,11 @@ func (l *Loop) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReques
 		return none, api.Errorf(api.VolumeInUse, "%v", err)
 	}
 	missing, _ := d.LostVolumes(ctx, []string{name}) // if the engine does not answer, nothing counts as lost
+	if len(missing) > 0 {
+		if err := state.Get(l.state, func(c *core.Core) error { return c.Volumes().RefuseBesideReplicas(name, time.Now()) }); err != nil {
+			return none, err
+		}
+	}
 	var run func(context.Context)
 	l.update(func(c *core.Core) {
 		lost := c.Volumes().Replaces(name, len(missing) > 0, time.Now())

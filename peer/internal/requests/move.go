@@ -66,6 +66,9 @@ type move struct {
 // run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
 func (m *move) run(ctx context.Context) error {
 	w := m.state.View()
+	if err := volumes.RefuseHalfFilled(w, m.slot); err != nil && !m.withoutData {
+		return err
+	}
 	replicas := w.ReplicasOf(m.slot)
 	if a := w.Awaited(w.Job(m.slot.Job), m.slot); a != nil {
 		id, err := volumes.TargetOfAwaited(w, m.slot, a, m.to.ID, m.withoutData)

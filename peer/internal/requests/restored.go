@@ -12,8 +12,8 @@ import (
 )
 
 // takenVolume lists an awaited or lost volume that the node on has just taken. The reason of that node's entry warns if tasks do
-// not find data there.
-func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node) ([]api.VolumeCopy, error) {
+// not find data there, or if newer names a node with newer data.
+func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node, newer string) ([]api.VolumeCopy, error) {
 	key := record.VolumeKey{Name: name, Engine: rq.state.View().Node(on.ID).Engine()}
 	limited, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
@@ -33,6 +33,8 @@ func (rq *Requests) takenVolume(ctx context.Context, name string, on api.Node) (
 		case taken == nil || all[i].Engine != key.Engine:
 		case taken.Replica:
 			all[i].Reason = reason.New(reason.TakenReplica, on.Name, name).String()
+		case newer != "":
+			all[i].Reason = reason.New(reason.TakenOlder, newer).String()
 		case taken.TakenEmpty:
 			all[i].Reason = reason.New(reason.TakenEmpty, on.Name).String()
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -65,12 +66,13 @@ func (rq *Requests) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]a
 	}
 	volume := v.Volume()
 	known := rq.state.View().PrimaryOf(v.Name) != nil
+	newer := alerts.NewerFound(rq.watcher.Input(), v.Name, rq.state.View().Node(on.ID).Engine())
 	req := rpc.CreateVolumeRequest{Volume: &volume, Project: v.Project}
 	if _, err := rpc.CreateVolume.Allow(state.EngineWait).Call(ctx, rq.state.RPC, on.ID, req); err != nil {
 		return nil, err
 	}
 	if known { // it was awaited or lost, or that node has had it all along
-		return rq.takenVolume(ctx, v.Name, on)
+		return rq.takenVolume(ctx, v.Name, on, newer)
 	}
 	return rq.Volume(ctx, v.Name)
 }
