@@ -275,6 +275,14 @@ func upgradeFrom(t *testing.T, release string, format int) {
 	}
 	if format < api.FormatFour {
 		refusesWhatNeedsAll(ctx, t, lab, first)
+	} else {
+		eventually(ctx, t, "the old node knows its alerts", 40*time.Second, func(ctx context.Context) error {
+			_, err := old.Service().(api.Alerter).Alerts(ctx)
+			return err
+		})
+		status, err := lab.Orch(ctx, "status", "--api", old.APIAddr())
+		must(t, err)
+		says(t, "the status of an old node", status.Stderr, "n1 runs a later release")
 	}
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
 )
@@ -138,6 +139,10 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 	if err != nil {
 		return fmt.Errorf("cannot list jobs: %w", err)
 	}
+	if newer := newerThanSelf(nodes); newer != "" {
+		fmt.Fprintf(s.env.Stderr, "warning: %s runs a later release than the node that answers, and may have more alerts: ask it with --api\n",
+			output.Clean(newer))
+	}
 	limit := screenAlerts
 	if s.all {
 		limit = len(alerts)
@@ -148,6 +153,20 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 		_, err = fmt.Fprint(s.env.Stdout, suggestRebalance(ctx, c, nodes))
 	}
 	return err
+}
+
+// newerThanSelf returns the name of a live node with a later release than the one that has listed the nodes, or "".
+func newerThanSelf(nodes []api.Node) string {
+	self := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Self })
+	if self < 0 {
+		return ""
+	}
+	for _, n := range nodes {
+		if machine.IsUp(n) && machine.CompareVersions(n.Version, nodes[self].Version) > 0 {
+			return n.Name
+		}
+	}
+	return ""
 }
 
 // alertPrinter prints alerts in the formats other than the table.

@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -36,7 +37,7 @@ func crashes(in Input) (out []Event) {
 			a.Command = reason.ShowKernelLog
 		} else {
 			a.Message = reason.New(reason.AgentCrashed, a.Node, when, c.Detail).String()
-			a.Command = reason.ShowNode + argument(in.World, n)
+			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Detail, "'", `'\''`) + "'"
 		}
 		out = append(out, Event{a, record.DismissalKey{Kind: c.Kind, Name: string(n.ID)}, at})
 	}

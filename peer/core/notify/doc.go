@@ -9,7 +9,8 @@
 //
 // # Rules
 //
-//   - An alert is said when it has lasted for Hold without a break. It waits for those that began up to Gather later.
+//   - An alert is said when it has lasted for Hold without a break. It waits for those that began up to Gather later. The crash of
+//     an agent is said at once.
 //   - It is over when it has been missing for Clear. The node must have watched for Hold, since one that has just started may not
 //     know of it yet. It is not over while the node that would report it is away, nor while another alert about the same thing
 //     is too young to be said: the fault may only have changed its kind. An unhealthy task has to pass a check.

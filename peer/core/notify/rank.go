@@ -14,7 +14,7 @@ type Readiness int
 // The degrees of readiness. A node that does not answer, or runs a release without notifications, is Idle.
 const (
 	Idle Readiness = iota // the node does not watch the alerts
-	Cold                  // it has watched for less than Hold, so it only sends heartbeats
+	Cold                  // it has watched for less than Hold, so it only sends heartbeats and tells of crashes
 	Warm                  // it knows which alerts have lasted, and which are over
 )
 

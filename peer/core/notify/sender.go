@@ -90,10 +90,16 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 		all := s.deliveries(w, r)
 		d := merge(all)
 		if r.Format != api.ReceiverHeartbeat {
-			if acts && s.Readiness(w.Now) == Warm && s.watch.looked.Equal(w.Now) {
+			switch {
+			case !acts || !s.watch.looked.Equal(w.Now):
+			case s.Readiness(w.Now) == Warm:
 				d.Notices = s.watch.update(w, d.Notices)
 				s.write(w, r, all, d)
 				items = a.rejection.choose(s.times.due(d.Notices, w.Now), w.Now)
+			case s.watch.seesUrgent():
+				d.Notices, _ = s.watch.begin(w, d.Notices)
+				s.write(w, r, all, d)
+				items = slices.DeleteFunc(s.times.due(d.Notices, w.Now), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
 			}
 			open := openIDs(d.Notices)
 			if opens = append(opens, open); len(items) == 0 {

@@ -119,6 +119,15 @@ func TestMessages(t *testing.T) {
 			c.lasts(2 * minute)
 			c.set("a")
 		}, "2m0s n0 +a"},
+		{"all agents keep crashing", func(c *cluster) {
+			c.alerts = []api.Alert{{ID: "crash", Kind: api.AlertAgentCrashed}, {ID: "a"}}
+			for range 6 {
+				for _, n := range c.nodes {
+					n.boot()
+				}
+				c.pass(50 * second)
+			}
+		}, "20s n0 +crash; 6m10s n0 +a"},
 		{"the node that would report it is away", func(c *cluster) {
 			c.alerts = []api.Alert{{ID: "disk", Kind: api.AlertDiskLow, Node: "n2"}}
 			c.pass(3 * minute)

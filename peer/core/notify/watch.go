@@ -98,8 +98,18 @@ func (v *watch) readiness(now time.Time) Readiness {
 	return Warm
 }
 
-// ripe reports whether the last row of looks that saw s has reached Hold.
-func (v *watch) ripe(s *sighting) bool { return s.last.Sub(s.since) >= v.times.Hold }
+// ripe reports whether the last row of looks that saw s has reached Hold, or need not.
+func (v *watch) ripe(s *sighting) bool {
+	return isUrgent(s.alert) || s.last.Sub(s.since) >= v.times.Hold
+}
+
+// isUrgent reports whether a is said without Hold, and by a Cold node too. Agents that keep crashing never become Warm.
+func isUrgent(a api.Alert) bool { return a.Kind == api.AlertAgentCrashed }
+
+// seesUrgent reports whether the node has lately seen an urgent alert.
+func (v *watch) seesUrgent() bool {
+	return slices.ContainsFunc(v.listed, func(s *sighting) bool { return isUrgent(s.alert) })
+}
 
 // present returns the sighting of the alert with that id if the last look saw it, and otherwise nil.
 func (v *watch) present(id string) *sighting {
@@ -109,7 +119,8 @@ func (v *watch) present(id string) *sighting {
 	return nil
 }
 
-// begun returns the alerts that have lasted and are not open. It returns none while others that began with them are too young.
+// begun returns the alerts that have lasted and are not open. Unless one is urgent, it returns none while others that began with them
+// are too young.
 func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 	var oldest time.Time
 	for _, s := range v.listed {
@@ -119,6 +130,9 @@ func (v *watch) begun(open map[string]bool) (alerts []api.Alert) {
 				oldest = s.lasted
 			}
 		}
+	}
+	if slices.ContainsFunc(alerts, isUrgent) {
+		return alerts
 	}
 	for _, s := range v.listed {
 		if s.last.Equal(v.looked) && !v.ripe(s) && !open[s.alert.ID] && s.since.Sub(oldest) <= v.times.Gather {

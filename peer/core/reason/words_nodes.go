@@ -60,7 +60,7 @@ const (
 	ReportsMissing Code = "it has just started, and not all nodes have said how they are"
 )
 
-// The commands of the alerts about nodes. A node or a job follows those that end with a space or "=".
+// The commands of the alerts about nodes. A node, a job or a file follows those that end with a space or "=".
 const (
 	ShowNodes     = "orch nodes"
 	ShowNode      = "orch node inspect "
@@ -70,6 +70,7 @@ const (
 	ShowService   = "orch services "
 	ShowJobs      = "orch jobs"
 	ForgetNode    = "orch node rm "
+	ShowTrace     = "head -n 40 "
 	ShowKernelLog = "journalctl --dmesg --priority err"
 	SetClock      = "timedatectl set-ntp true"
 )

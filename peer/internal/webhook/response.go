@@ -45,6 +45,8 @@ func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 		return &FinalError{text: answered, Rejected: true}
 	case status == http.StatusGone, status == http.StatusNotFound && format == api.ReceiverDiscord:
 		return &FinalError{text: answered + ": remove the receiver, and add a webhook that exists", Pause: gonePause}
+	case status == http.StatusNotFound && format == api.ReceiverHeartbeat: // calls of other nodes would exceed the rate of Healthchecks
+		return &FinalError{text: answered}
 	}
 	return errors.New(answered)
 }

@@ -24,7 +24,7 @@ func TestResponses(t *testing.T) {
 		{api.ReceiverHeartbeat, 200, "", "OK", "taken"},
 		{api.ReceiverHeartbeat, 200, "", "OK (not found)\n", "pause 0s"},
 		{api.ReceiverHeartbeat, 200, "", "OK (rate limited)", "pause 0s"},
-		{api.ReceiverHeartbeat, 404, "", "not found", "failed"},
+		{api.ReceiverHeartbeat, 404, "", "not found", "pause 0s"},
 		{api.ReceiverNtfy, 200, "", `{"message":"OK (not found)"}`, "taken"},
 		{api.ReceiverNtfy, 429, "", "", "pause 0s"},
 		{api.ReceiverSlack, 429, "30", "", "pause 30s"},
