@@ -199,12 +199,15 @@ func (f *fleet) joinByHand(t *testing.T) {
 	f.third.Must(t, "ssh first orch token >token && script -qec 'sh -e recipe' /dev/null <token")
 	f.awaitMembers(t, "first", "second", "third")
 
+	f.third.Must(t, "orch run --name left --pull never --constraint node.name==third tiny sleep")
 	f.third.Must(t, "systemctl kill --signal KILL orch && systemctl stop orch")
 	commands := recipe(t, "install.md", "Uninstall", 2)
 	says(t, "the recipe", commands, adviceIn(t, exitsWith(t, f.laptop, "orch uninstall root@third", 4), "cannot be mended: (.*?),"))
 	f.laptop.Must(t, "set -e; export ORCH_API=ssh://root@first\n"+commands)
 	f.awaitMembers(t, "first", "second")
 	f.third.Must(t, "test -f /var/lib/orch.old/secret && test ! -e /usr/local/bin/orch")
+	f.first.Must(t, "orch rm -d left")
+	f.third.Must(t, "docker rm $(docker ps -aq -f label=orch.task)") // which fails for one that runs
 }
 
 func (f *fleet) joinWithoutAddress(t *testing.T) {

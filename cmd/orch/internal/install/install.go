@@ -321,7 +321,8 @@ if [ -n "$lines" ]; then
 fi
 if [ -n "$linked" ]; then
 	mkdir -p /etc/systemd/system/orch.service.d
-	printf '[Unit]\nRequiresMountsFor="%s"\n[Service]\nStateDirectory=\n' "$linked" >/etc/systemd/system/orch.service.d/linked-data.conf
+	escaped=$(printf %s "$linked" | sed 's/%/%%/g')
+	printf '[Unit]\nRequiresMountsFor="%s"\n[Service]\nStateDirectory=\n' "$escaped" >/etc/systemd/system/orch.service.d/linked-data.conf
 fi
 systemctl daemon-reload
 systemctl enable --quiet orch

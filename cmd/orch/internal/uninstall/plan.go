@@ -18,8 +18,8 @@ func check(all []machine.Facts) cli.ErrorList {
 		refuse := func(hint, format string, args ...any) {
 			problems = append(problems, machine.Refuse(f.Name, hint, format, args...))
 		}
-		aside := fmt.Sprintf("If it cannot be mended: systemctl stop orch; mv %s %[1]s.old, and a minute later orch node rm on a member",
-			f.DataDir)
+		aside := fmt.Sprintf("If it cannot be mended: systemctl stop orch && docker ps -q -f label=orch.lock=%s/lock | xargs -r docker stop && "+
+			"mv -T %[1]s %[1]s.old, and a minute later orch node rm on a member", f.DataDir)
 		switch {
 		case f.OS != "linux":
 			refuse("orch leave takes it out of its cluster; then delete the program", "it runs %s, and not Linux", f.OS)

@@ -30,12 +30,10 @@ if [ -n "$docker" ]; then
 	export DOCKER_HOST="$docker"
 	docker version >/dev/null || fail "Docker does not answer, so the volumes cannot be listed: start it"
 	for id in $(docker ps --all --quiet --filter "label=orch.network.folder=$dir/gateway"); do docker rm --force "$id" >/dev/null; done
-	running=$(docker ps --format ' {{.Names}} ' --filter "label=orch.lock=$dir/lock")
+	# Tasks of a node that could not leave run elsewhere by now, and nothing here would end them.
+	for id in $(docker ps --quiet --filter "label=orch.lock=$dir/lock"); do docker stop "$id" >/dev/null; done
 	for name in $(docker ps --all --format '{{.Names}}' --filter "label=orch.lock=$dir/lock"); do
-		case $running in
-		*" $name "*) keep container "$name" "(it still runs, and may write to its volumes: docker stop ends it)" ;;
-		*) keep container "$name" "(docker rm removes it)" ;;
-		esac
+		keep container "$name" "(docker rm removes it)"
 	done
 	for name in $(docker network ls --format '{{.Name}}' --filter "label=orch.network.folder=$dir/gateway"); do
 		docker network rm "$name" >/dev/null 2>&1 || keep network "$name" "(containers use it)"
