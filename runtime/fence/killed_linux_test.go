@@ -92,6 +92,19 @@ func TestUnitKilled(t *testing.T) {
 	awaitEnd(t, fenceProcessOf(t, folder))
 }
 
+// A person stops the agent, and moves its data directory away.
+func TestLeaseOutlastsItsFolder(t *testing.T) {
+	g := newGroup(t)
+	folder := filepath.Join(t.TempDir(), "leases")
+	agent := startAgent(t, g, folder, 3*time.Second, "")
+	pid := fenceProcessOf(t, folder)
+	testkit.Must(t, agent.Process.Kill())
+	testkit.Await(t, "the fence process resumes the container", func() bool { return !g.frozen(t) })
+	testkit.Must(t, os.Rename(folder, folder+".old"))
+	testkit.Await(t, "the lease ends the container", func() bool { return !g.runs() })
+	awaitEnd(t, pid)
+}
+
 // A machine that shuts down ends the containers first. Then the fence process does not hold it up until their leases are over.
 func TestShutdown(t *testing.T) {
 	g, folder := newGroup(t), t.TempDir()

@@ -32,6 +32,11 @@ type lease struct {
 	Folder    string        `json:"folder,omitempty"` // where it was written; a lease in a copy of that folder kills nothing
 }
 
+// isValid reports whether l was written during that boot, and in that folder.
+func (l lease) isValid(boot, folder string) bool {
+	return l.Boot == boot && (l.Folder == "" || l.Folder == folder)
+}
+
 // Lease has the containers killed at the time until, even if the agent dies, unless a later call extends their leases. Leases do not
 // outlast a restart of the machine, and neither do containers.
 func (w *Fence) Lease(all []Container, until time.Time) error {
@@ -176,7 +181,7 @@ func killExpired(folder string) {
 		return
 	}
 	eachLease(folder, func(path string, l lease) {
-		valid := l.Boot == boot && (l.Folder == "" || l.Folder == folder)
+		valid := l.isValid(boot, folder)
 		if valid && now < l.Until {
 			return
 		}

@@ -34,22 +34,17 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer, leases string) erro
 			requests <- o
 		}
 	}()
-	if err := serveRequests(requests, json.NewEncoder(out), leases); err != nil {
-		return err
-	}
-	for anyWork(leases) && isLast(leases) && (ctx.Err() == nil || anyInReach(leases)) { // the agent has gone
-		<-time.After(checkEvery)
-		enforce(leases)
-	}
-	return nil
-}
-
-// serveRequests executes the agent's requests until there are no more, and enforces the leases meanwhile. Before it returns, it resumes
-// the containers that it has frozen.
-func serveRequests(requests <-chan request, out *json.Encoder, leases string) error {
 	if err := markLast(leases); err != nil {
 		return err
 	}
+	held := serveRequests(requests, json.NewEncoder(out), leases)
+	outliveAgent(ctx, leases, held)
+	return nil
+}
+
+// serveRequests executes the agent's requests until there are no more, and enforces the leases meanwhile. It then resumes the containers
+// that it has frozen, and returns the leases that the agent has left.
+func serveRequests(requests <-chan request, out *json.Encoder, leases string) []lease {
 	done := make(chan struct{})
 	defer close(done)
 	go func() {
@@ -70,7 +65,7 @@ func serveRequests(requests <-chan request, out *json.Encoder, leases string) er
 		select {
 		case o, more := <-requests:
 			if !more {
-				return nil
+				return leasesIn(leases)
 			}
 			if len(o.Freeze) > 0 {
 				err = h.begin(o.Freeze, o.Longest)
@@ -85,7 +80,7 @@ func serveRequests(requests <-chan request, out *json.Encoder, leases string) er
 			a.Error = err.Error()
 		}
 		if err := out.Encode(a); err != nil {
-			return nil // the agent has gone
+			return leasesIn(leases) // the agent has gone
 		}
 	}
 }
