@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
@@ -36,6 +37,9 @@ func newDialStdioCommand(env *cli.Env) *cobra.Command {
 					return nil, errors.New("ORCH_API on that machine names yet another one: ask that one")
 				}
 				conn, err := node.Dial(ctx)
+				if errors.Is(err, rest.ErrWithheld) {
+					return nil, fmt.Errorf("ssh works, but %w; if that is your agent, log in as its user", err)
+				}
 				if err != nil {
 					return nil, fmt.Errorf("ssh works, but no agent answers there (systemctl status orch): %w", err)
 				}
