@@ -63,6 +63,21 @@ func TestClusterExplainsAMove(t *testing.T) {
 	})
 }
 
+// Only the coordinator of a job knows why no node takes a lost task, and the others ask it.
+func TestClusterSaysOnEachNodeWhyALostTaskWaits(t *testing.T) {
+	inCluster(t, 3, eightCPUs, func(t *testing.T, c *cluster) {
+		j := service("big", 3)
+		j.Resources.Memory = 6 << 30
+		c.run(10*time.Second, j)
+		delete(c.want, "big")
+		victim := c.ownerOf("big.0")
+		c.crash(victim)
+		c.within(time.Minute, "each node has the reason once", shows(c.rest(victim), (*agent).Task, "big.0", func(task api.Task) bool {
+			return task.State == api.Lost && strings.Count(task.Reason, "needs 6GiB") == 1
+		}))
+	})
+}
+
 // last returns the record of a task's last auction, from n.
 func last(t *testing.T, n *node, id string) api.Sheet {
 	t.Helper()

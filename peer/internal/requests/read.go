@@ -2,8 +2,10 @@ package requests
 
 import (
 	"context"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -194,6 +196,8 @@ func explain(t *api.Task, known status.Pending) {
 	default:
 		if t.State == api.Pending || t.Reason == "" {
 			t.Reason, t.ReasonCode = known.Why, known.Code
+		} else if t.State == api.Lost && !strings.Contains(t.Reason, known.Why) {
+			t.Reason = reason.Join(t.Reason, known.Why)
 		}
 		t.Auction = known.AuctionID
 	}
