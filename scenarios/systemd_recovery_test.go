@@ -51,6 +51,7 @@ func TestRecoveryByTheManual(t *testing.T) {
 	steps.run("a machine is installed anew", f.reinstallSecond)
 	steps.run("a volume comes back after its node is lost", f.replaceLostVolume)
 	steps.run("a volume comes back after it was pruned", f.replacePrunedVolume)
+	steps.run("a one-off command fills a lost volume", f.fillByOneOff)
 	steps.run("a restore offers the newest data first", f.restoreOnOldDisks)
 	steps.run("a rehearsal leaves the restored cluster alone", f.rehearseBesideRestored)
 	steps.run("a volume is pruned with its copy", f.pruneWithCopy)
@@ -114,6 +115,17 @@ func (f *fleet) replacePrunedVolume(t *testing.T) {
 	m.Must(t, "touch "+filesOfPG+"/mended")
 	m.Must(t, recipe(t, "backup.md", "From restic", 1))
 	awaitRuns(t, m, 2)
+}
+
+func (f *fleet) fillByOneOff(t *testing.T) {
+	const create = "orch volume create pages --node first"
+	m := f.first
+	m.Must(t, create+" && orch run --name blog --pull never -v pages:/data tiny count /data/runs sleep && orch stop blog")
+	m.Await(t, "docker ps -aq -f volume=pages | xargs -r docker rm; docker volume rm pages", "pages")
+	exitsWith(t, m, create, 0, "it was made empty")
+	m.Must(t, "orch run --rm --pull never -v pages:/data tiny count /data/runs exit 0 && orch restart -d blog")
+	m.Await(t, "wc -l </var/lib/docker/volumes/pages/_data/runs", `^2\n`)
+	m.Must(t, "orch rm --volumes blog")
 }
 
 func (f *fleet) restoreOnOldDisks(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A volume that was taken empty, in place of an awaited or lost one, is filled from a backup. Its jobs wait until that has succeeded:
-// that it has files does not show that it has all.
+// a restore that has failed leaves files too.
 
 // ToBeFilled lists the volumes of this node that were taken empty, and must have data before the slots in a call for bids start.
 func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
@@ -87,7 +87,7 @@ func isComplete(x *index.Index, j *record.Job) bool {
 	return true
 }
 
-// noteFilled records what it means for the volumes that were taken empty that the attempt a has run with them.
+// noteFilled updates the [record.Filling] of the volumes with which the attempt a has run.
 func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
 	j := m.index.Jobs[a.Key.Job]
 	if j == nil || len(j.Spec.Volumes) == 0 {
@@ -106,6 +106,8 @@ func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
 		switch {
 		case slices.Contains(v.FillFor, a.Key.Job): // from now on its tasks may empty it
 			next.Filling = record.Filling{}
+		case j.Spec.Attended: // orch run --rm removes its job before the table says how it has ended; the user sees that
+			continue
 		case !j.Removed && fills(j, v) && v.Filler != filler:
 			next.Filler = filler
 		default:
