@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -20,7 +21,7 @@ const composePerFrame = 50
 // NodeCompose lists the containers of docker compose on a node, see api.Service.
 func (rq *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeContainer, error) {
 	list := func(resp rpc.ComposeResponse) []api.ComposeContainer { return resp.Containers }
-	out, err := listFrom(ctx, rq, id, rpc.Compose.Allow(composeWait), list)
+	out, err := state.ListFrom(ctx, rq.state, id, rpc.Compose.Allow(composeWait), list)
 	if api.CodeOf(err) == api.BadRequest { // it does not know the operation
 		return nil, api.Errorf(api.NotSupported, "node %s runs an older orch, which cannot say what docker compose has there", id)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/certifier"
 	"github.com/exitae337/orchestergo/peer/internal/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 var _ api.DomainServer = (*Requests)(nil) // the server of the API looks for it
@@ -70,7 +71,7 @@ func (rq *Requests) closedForDomains(ctx context.Context, w *world.World, ports 
 		return why
 	}
 	nodes := map[int]reason.List{}
-	for _, c := range listFromAll(ctx, rq, rpc.ClosedPorts, req, func(resp rpc.PortsResponse) []api.ClosedPort { return resp.Closed }) {
+	for _, c := range state.ListFromAll(ctx, rq.state, rpc.ClosedPorts, req, func(resp rpc.PortsResponse) []api.ClosedPort { return resp.Closed }) {
 		nodes[c.Port] = append(nodes[c.Port], c.NodeName)
 	}
 	for port, names := range nodes {

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -49,7 +50,7 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 	if err := e.Validate(); err != nil {
 		return api.ExecEnd{}, err
 	}
-	t, epoch, err := rq.taskToExec(ctx, name)
+	t, epoch, err := lookup.TaskToEnter(ctx, rq.state, name)
 	if err != nil {
 		return api.ExecEnd{}, err
 	}
@@ -64,7 +65,7 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 		}
 		node, q.Epoch = serves.Node, id.Epoch
 	default:
-		return api.ExecEnd{}, notRunning(t, epoch)
+		return api.ExecEnd{}, lookup.NotRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
 		if err := rq.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
@@ -79,58 +80,6 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 	}
 	defer rq.commands.Release(rq.state.RPC.Host.ID())
 	return rq.execHere(ctx, q, c)
-}
-
-// taskToExec returns the task that name means, and the epoch of the attempt if it names one. A job
-// stands for the only one of its tasks that runs, or for the only one that it has.
-func (rq *Requests) taskToExec(ctx context.Context, name string) (api.Task, uint64, error) {
-	if !api.ValidJobName(name) {
-		id, err := api.ParseTaskID(name)
-		if err != nil {
-			return api.Task{}, 0, err
-		}
-		t, err := rq.Task(ctx, id.Slot())
-		return t, id.Epoch, err
-	}
-	tasks, err := rq.Tasks(ctx, api.TaskFilter{Job: name})
-	if err != nil {
-		return api.Task{}, 0, err
-	}
-	var running []string
-	one := 0
-	for i, t := range tasks {
-		if t.Runs() {
-			running, one = append(running, t.ID), i
-		}
-	}
-	switch {
-	case len(running) > 1:
-		return api.Task{}, 0, api.Errorf(api.AmbiguousName, "%d tasks of job %s run", len(running), name).
-			WithHint("name one of them: %s", strings.Join(running[:min(len(running), 5)], ", "))
-	case len(running) == 0 && len(tasks) != 1:
-		return api.Task{}, 0, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
-	}
-	return tasks[one], 0, nil
-}
-
-// notRunning says how a task stands in which no command can run, and what to do.
-func notRunning(t api.Task, epoch uint64) error {
-	why := ""
-	if t.Reason != "" {
-		why = ": " + t.Reason
-	}
-	switch {
-	case epoch != 0 && epoch != t.Epoch:
-		return api.Errorf(api.NotRunning, "attempt %s@%d does not run; the last one is %s", t.ID, epoch, t.Attempt)
-	case t.State == api.Lost:
-		return api.Errorf(api.NodeUnreachable, "node %s, which had task %s, cannot be reached", t.NodeName, t.ID).
-			WithHint("orch ps %s says when the task runs elsewhere", t.Job)
-	case t.Desired == "stopped":
-		return api.Errorf(api.NotRunning, "task %s is %s, as it should be", t.ID, t.State).WithHint("orch restart %s starts the job", t.Job)
-	case t.State.Final():
-		return api.Errorf(api.NotRunning, "task %s is %s%s", t.ID, t.State, why).WithHint("orch logs %s shows what it wrote", t.ID)
-	}
-	return api.Errorf(api.NotRunning, "task %s is %s and does not run yet%s", t.ID, t.State, why).WithHint("orch explain %s says why", t.ID)
 }
 
 // execHere runs a command in a task of this node.

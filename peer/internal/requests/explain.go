@@ -15,7 +15,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
+	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Limits of what is explained at once.
@@ -48,9 +50,9 @@ func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, 
 	}
 	e.Service = rq.serviceOf(ctx, id.Job)
 	slices.SortStableFunc(tasks, func(a, b api.Task) int {
-		if waits(a) == waits(b) {
+		if lookup.Waits(a) == lookup.Waits(b) {
 			return 0
-		} else if waits(a) {
+		} else if lookup.Waits(a) {
 			return -1
 		}
 		return 1
@@ -75,7 +77,7 @@ func taskStory(w *world.World, tracker *events.Tracker, t api.Task, sheet *api.S
 	s := api.TaskStory{Task: t, History: tracker.Attempts(w, k, t.State == api.Lost)}
 	a, j := w.Slots(k), w.Job(t.Job)
 	switch {
-	case waits(t) && j != nil && w.Condition(j, k) != world.Spent:
+	case lookup.Waits(t) && j != nil && w.Condition(j, k) != world.Spent:
 		s.Because = w.WhyUnserved(j, a).String()
 	case a != nil:
 		s.Because = a.AuctionReason
@@ -127,7 +129,7 @@ func refusalGroups(tasks []api.Task, sheets map[string]*api.Sheet) []api.Refusal
 	waiting := map[string][]int{} // by auction
 	var order []string
 	for _, t := range tasks {
-		if waits(t) && sheets[t.Auction] != nil {
+		if lookup.Waits(t) && sheets[t.Auction] != nil {
 			if waiting[t.Auction] == nil {
 				order = append(order, t.Auction)
 			}
@@ -230,7 +232,7 @@ func (rq *Requests) serveAuctions(_ context.Context, req rpc.SlotRequest) (resp 
 // those whose records live nodes still have.
 func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back int) (api.Sheet, error) {
 	req := rpc.SlotRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
-	all := listFromAll(ctx, rq, rpc.Auctions, req, func(resp rpc.AuctionsResponse) []rpc.AuctionRef { return resp.Auctions })
+	all := state.ListFromAll(ctx, rq.state, rpc.Auctions, req, func(resp rpc.AuctionsResponse) []rpc.AuctionRef { return resp.Auctions })
 	slices.SortFunc(all, func(a, b rpc.AuctionRef) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID)) })
 	// If the record of the last auction is gone, last is -1, since all others are earlier.
 	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })

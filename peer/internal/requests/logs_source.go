@@ -152,7 +152,7 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 		}
 		return j, status.SlotsToShow(w, j, true), nil
 	}
-	j, k, err := findSlot(w, id, id.String())
+	j, k, err := status.FindSlot(w, id, id.String())
 	if err != nil {
 		return nil, nil, err
 	}

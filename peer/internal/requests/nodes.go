@@ -44,9 +44,7 @@ func (rq *Requests) showNode(w *world.World, n *world.Node, relayed map[api.Node
 	return out
 }
 
-// Node returns one node, see api.Service. An exact name or id wins over the beginning of another
-// node's id, a member over a node that has left or was removed, and a live node over a dead one, as
-// after a machine was installed anew.
+// Node returns one node, see api.Service and [status.FindNode].
 func (rq *Requests) Node(_ context.Context, id string) (api.Node, error) {
 	return rq.findNode(id, func(n *world.Node) bool { return n.Alive })
 }
@@ -57,43 +55,14 @@ func (rq *Requests) onlyNode(id string) (api.Node, error) {
 	return rq.findNode(id, func(*world.Node) bool { return true })
 }
 
-// findNode returns the node that id names. If several members have exactly that name, those for which meant is true are preferred.
+// findNode returns the node that [status.FindNodeFunc] finds, as users see it.
 func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node, error) {
 	w := rq.state.View()
-	var exact, begins []*world.Node
-	for _, n := range w.Nodes {
-		switch {
-		case status.MatchesNodeExactly(id, n.ID, n.Name), id == "self" && n.ID == rq.state.ID:
-			exact = append(exact, n)
-		case status.MatchesNode(id, n.ID, n.Name):
-			begins = append(begins, n)
-		}
+	n, err := status.FindNodeFunc(w, id, meant)
+	if err != nil {
+		return api.Node{}, err
 	}
-	isMember := func(n *world.Node) bool { return !n.Left }
-	if exact = prefer(prefer(exact, isMember), meant); len(exact) == 0 {
-		exact = prefer(begins, isMember)
-	}
-	switch len(exact) {
-	case 0:
-		return api.Node{}, api.Errorf(api.NodeNotFound, "no node is named %.80q", id).WithHint("orch nodes lists them")
-	case 1:
-		return rq.showNode(w, exact[0], rq.watcher.RelayedBy(w)), nil
-	}
-	ids := make([]string, len(exact))
-	for i, n := range exact {
-		ids[i] = n.ID.Short()
-	}
-	slices.Sort(ids)
-	return api.Node{}, api.Errorf(api.AmbiguousName, "%q is the name of %d nodes: %s", id, len(exact), strings.Join(ids, ", ")).
-		WithHint("name it by one of these short ids")
-}
-
-// prefer returns those of nodes that are wanted, or all if none is.
-func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
-	if some := slices.DeleteFunc(slices.Clone(nodes), func(n *world.Node) bool { return !wanted(n) }); len(some) > 0 {
-		return some
-	}
-	return nodes
+	return rq.showNode(w, n, rq.watcher.RelayedBy(w)), nil
 }
 
 // RemoveNode forgets a dead node, see api.Service.

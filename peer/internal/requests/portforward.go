@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 )
 
@@ -85,7 +86,7 @@ func (rq *Requests) forwardTargets(ctx context.Context, name string) (targets []
 	case len(tasks) == 0:
 		return nil, false, api.Errorf(api.NotRunning, "no task of job %s runs", name).WithHint("orch ps %s says how they stand", name)
 	case len(targets) == 0:
-		return nil, soon, notRunning(tasks[0], epoch)
+		return nil, soon, lookup.NotRunning(tasks[0], epoch)
 	}
 	if who, w := api.CallerOf(ctx), rq.state.View(); who.Role != api.AdminRole {
 		targets = slices.DeleteFunc(targets, func(t forwardTarget) bool {
@@ -114,7 +115,7 @@ func (rq *Requests) tasksNamed(ctx context.Context, name string) ([]api.Task, ui
 		tasks, err := rq.Tasks(ctx, api.TaskFilter{Job: name})
 		return tasks, 0, err
 	}
-	t, epoch, err := rq.taskToExec(ctx, name)
+	t, epoch, err := lookup.TaskToEnter(ctx, rq.state, name)
 	return []api.Task{t}, epoch, err
 }
 

@@ -20,7 +20,7 @@ import (
 
 // NodeAsides lists the jobs that a node has quarantined, see api.Service.
 func (rq *Requests) NodeAsides(ctx context.Context, id string) ([]api.Aside, error) {
-	return listFrom(ctx, rq, id, rpc.ListQuarantined, func(resp rpc.QuarantinedResponse) []api.Aside { return resp.Jobs })
+	return state.ListFrom(ctx, rq.state, id, rpc.ListQuarantined, func(resp rpc.QuarantinedResponse) []api.Aside { return resp.Jobs })
 }
 
 // Restore asks a node to create a job again that it has quarantined, see api.Service.

@@ -30,7 +30,7 @@ func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Jo
 		return ch
 	}
 	if names := rq.state.View().UnknownVolumes(spec); len(names) > 0 {
-		for _, v := range listFromAll(ctx, rq, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
+		for _, v := range state.ListFromAll(ctx, rq.state, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
 			ch.Found = append(ch.Found, v.Name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Services lists the services, see api.Service.
@@ -84,7 +85,7 @@ func (rq *Requests) closedPorts(ctx context.Context, services []api.NamedService
 	}
 	for some := range slices.Chunk(ports, portsPerRequest) {
 		list := func(resp rpc.PortsResponse) []api.ClosedPort { return resp.Closed }
-		closed = append(closed, listFromAll(ctx, rq, rpc.ClosedPorts, rpc.PortsRequest{Ports: some}, list)...)
+		closed = append(closed, state.ListFromAll(ctx, rq.state, rpc.ClosedPorts, rpc.PortsRequest{Ports: some}, list)...)
 	}
 	slices.SortFunc(closed, func(a, b api.ClosedPort) int {
 		return cmp.Or(cmp.Compare(a.Port, b.Port), cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Node, b.Node))

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 const (
@@ -22,7 +23,7 @@ func (rq *Requests) addSnapshots(ctx context.Context, name string, all []api.Vol
 	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
 		return
 	}
-	told := listFromAll(ctx, rq, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
+	told := state.ListFromAll(ctx, rq.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
 	for i := range all {
 		for _, t := range told {
 			if v := &all[i]; v.Copy && v.Node == t.Node {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -93,9 +94,9 @@ func jobsNamed(w *world.World, names []string) (jobs []string, err error) {
 	for _, name := range names {
 		id := api.TaskID{Job: name}
 		if api.ValidJobName(name) {
-			_, err = findJob(w, name, false)
+			_, err = status.FindJob(w, name, false)
 		} else if id, err = api.ParseTaskID(name); err == nil {
-			_, _, err = findSlot(w, id, name)
+			_, _, err = status.FindSlot(w, id, name)
 		}
 		if err != nil {
 			return nil, err

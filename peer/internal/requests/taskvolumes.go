@@ -22,7 +22,7 @@ const endWait = time.Minute
 // taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
 // of earlier releases, have none.
 func (rq *Requests) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
-	out := listFromAll(ctx, rq, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
+	out := state.ListFromAll(ctx, rq.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
 		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
 	})
 	slices.SortFunc(out, func(a, b api.VolumeCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // usageWait is how long the nodes have to say what they use. Whoever asks wants to see the others at once.
@@ -21,7 +22,7 @@ const usageWait = 500 * time.Millisecond
 func (rq *Requests) Usage(ctx context.Context) ([]api.Usage, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageWait)
 	defer cancel()
-	all := listFromAll(ctx, rq, rpc.Usage, rpc.Empty{}, func(resp rpc.UsageResponse) []api.Usage {
+	all := state.ListFromAll(ctx, rq.state, rpc.Usage, rpc.Empty{}, func(resp rpc.UsageResponse) []api.Usage {
 		if resp.Usage == nil {
 			return nil
 		}

@@ -123,7 +123,7 @@ func (rq *Requests) addSnapshotTimes(ctx context.Context, all []api.VolumeCopy) 
 	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
 		return
 	}
-	told := listFromAll(ctx, rq, rpc.ListReplicas, rpc.VolumesRequest{}, volumesIn)
+	told := state.ListFromAll(ctx, rq.state, rpc.ListReplicas, rpc.VolumesRequest{}, volumesIn)
 	for i := range all {
 		v := &all[i]
 		if !v.Copy {
@@ -142,7 +142,7 @@ func (rq *Requests) checkDiverged(ctx context.Context, all []api.VolumeCopy) {
 	if w := rq.state.View(); !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return status.IsAside(w, v) }) {
 		return
 	}
-	for _, told := range listFromAll(ctx, rq, rpc.CheckDiverged, rpc.Empty{}, volumesIn) {
+	for _, told := range state.ListFromAll(ctx, rq.state, rpc.CheckDiverged, rpc.Empty{}, volumesIn) {
 		i := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Name == told.Name && v.Node == told.Node })
 		if i >= 0 && len(all[i].Jobs) == 0 {
 			all[i].Reason = told.Reason

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Submit creates a job, see api.Service.
@@ -105,4 +104,4 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 }
 
 // Ready returns nil once this node may act.
-func (rq *Requests) Ready(context.Context) error { return state.Get(rq.state, (*core.Core).Ready) }
+func (rq *Requests) Ready(context.Context) error { return rq.state.Ready() }

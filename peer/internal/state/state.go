@@ -112,6 +112,9 @@ func newBoot() string {
 	return strings.ToLower(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:]))
 }
 
+// Ready returns nil if the node takes requests, and otherwise why not.
+func (s *State) Ready() error { return Get(s, (*core.Core).Ready) }
+
 // Wake has the loop tick at once. It never blocks.
 func (s *State) Wake() { Signal(s.Woken) }
 
