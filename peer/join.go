@@ -38,7 +38,7 @@ func (p *Peer) Join(ctx context.Context, addrs []string) (note string, err error
 			return "", err
 		}
 	}
-	if err := p.loop.CheckJoin(ctx); err != nil {
+	if err := p.CheckJoin(ctx); err != nil {
 		return "", err
 	}
 	p.endProbation()

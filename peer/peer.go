@@ -14,17 +14,19 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/notifier"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/storage"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
 // Config configures a node. Its fields are described in package state.
 type Config = state.Config
 
-// Peer is one node. It implements [api.Service] through the embedded Requests, and [api.Notifier] likewise.
+// Peer is one node. It implements [api.Service] through the embedded Requests and Manager, and [api.Notifier] likewise.
 // Use New, Open and Run, in this order.
 type Peer struct {
 	*requests.Requests
 	*notifier.Notifier
+	*storage.Manager
 
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
@@ -86,7 +88,9 @@ func (p *Peer) Open(ctx context.Context) (err error) {
 		}
 		p.state.RPC.UseTunnel(tunnels, p.state.Membership.CrossesNAT)
 	}
-	p.loop.Open(tunnels)
+	p.Manager = storage.New(p.state, tunnels, p.Watcher())
+	p.loop.Open(tunnels, p.Manager, p.Manager.Survey())
+	p.Manager.OnDamage(p.loop.Survey.Suspect)
 	p.Requests.UseSurvey(p.loop.Survey)
 	p.Requests.UseDomains(p.certifier, p.loop.Proxy)
 	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
@@ -106,7 +110,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
 	members := newLayer(ctx, p.state.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
+	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
 		p.Notify, p.certifier.Run, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {
@@ -169,6 +173,10 @@ func (l *layer) end() error {
 
 // close releases what Open took. It may be called again, and after Run.
 func (p *Peer) close() {
+	p.state.StopFlows()
+	if p.Manager != nil {
+		p.Manager.Close()
+	}
 	p.loop.Close()
 	p.state.Close()
 }

@@ -82,3 +82,8 @@ func prefer(nodes []*world.Node, wanted func(*world.Node) bool) []*world.Node {
 	}
 	return nodes
 }
+
+// IsAway reports whether a node cannot be asked for anything.
+func IsAway(s api.NodeStatus) bool {
+	return s == api.NodeFailed || s == api.NodeLeft || s == api.NodeRestarting
+}

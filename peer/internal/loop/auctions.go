@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -166,11 +167,8 @@ func (l *Loop) bid(ctx context.Context, from api.NodeID, call bidding.Call) (bid
 	d := l.state.Drivers[call.Job.Driver]
 	// These facts may come from the engine, so they are found before the core is locked.
 	lacks := func(image string) bool { return !d.HasImage(image) }
-	here := core.LocalFacts{
-		Image: d != nil && !slices.ContainsFunc(call.Job.Images(), lacks), Volumes: l.hasVolumes(ctx, d, call),
-		Lacks: l.missingReplica(ctx, call), Unfilled: l.unfilledVolume(ctx, call),
-	}
-	here.Found, here.InUse = l.foundVolumes(ctx, call)
+	here := l.storage.BidFacts(ctx, call)
+	here.Image = d != nil && !slices.ContainsFunc(call.Job.Images(), lacks)
 	if len(call.Job.Ports) > 0 {
 		l.lookUpAddresses()
 	}
@@ -184,7 +182,7 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 	job, refusal := l.mergeAward(from, aw)
 	name := strings.TrimPrefix(job.Key, record.JobPrefix)
 	if refusal == nil {
-		refusal = l.refuseTheirs(ctx, name, aw)
+		refusal = l.storage.RefuseAward(ctx, name, aw)
 	}
 	refusals := core.RefuseAll(aw, refusal)
 	if refusal == nil {
@@ -192,7 +190,7 @@ func (l *Loop) award(ctx context.Context, from api.NodeID, aw bidding.Award) (an
 		if l.hasPorts(name) {
 			l.lookUpAddresses()
 		}
-		lost := l.lostVolumes(ctx, name, awardedSlots(aw))
+		lost := l.storage.LostVolumes(ctx, name, awardedSlots(aw))
 		var recs []gossip.Record
 		l.update(func(c *core.Core) { recs, refusals = c.Accept(from, aw, job, lost, time.Now()) })
 		l.storeAccepted(ctx, recs)
@@ -288,4 +286,10 @@ func (l *Loop) prepareFor(aw bidding.Award, job gossip.Record) {
 	case <-over:
 	case <-wait.C:
 	}
+}
+
+// dryAuction holds an auction that awards nothing, to find out which nodes would take slots.
+func (l *Loop) dryAuction(ctx context.Context, e *effect.DryAuction) error {
+	e.Result, _ = l.Auctioneer.Hold(ctx, e.Lot)
+	return ctx.Err()
 }

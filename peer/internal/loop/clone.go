@@ -9,11 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -40,7 +38,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 			noted = l.noteClone(original, acted)
 		}
 		l.stopCloned(ctx)
-		if is == members.Checking && !pause(ctx, checkingEvery) || is != members.Checking && !await(ctx, tick) {
+		if is == members.Checking && !state.Pause(ctx, checkingEvery) || is != members.Checking && !await(ctx, tick) {
 			return nil
 		}
 	}
@@ -73,7 +71,7 @@ func (l *Loop) judgeTwins(ctx context.Context) (is members.Standing, original st
 		if is != was && is == members.Clone {
 			why := c.World(time.Now()).NotReady.String()
 			l.log.Error(why)
-			l.addCloneAlarm(why)
+			l.state.AddCloneAlarm(why)
 		}
 	})
 	return is, original, acted
@@ -122,10 +120,4 @@ func (l *Loop) ofOriginal(h action.Container) bool {
 	}
 	own, err := os.Stat(l.cfg.Dir.LockPath())
 	return err == nil && !os.SameFile(own, theirs)
-}
-
-// addCloneAlarm adds the event that this node, or its container engine, has turned out to be a clone.
-func (l *Loop) addCloneAlarm(what string) {
-	now := time.Now()
-	l.state.EventLog.Add(now, events.Alarm{Kind: api.EventAlarmClone, Node: l.state.ID, Name: l.cfg.Name, Since: now, What: what}.Event())
 }

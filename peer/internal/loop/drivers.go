@@ -24,11 +24,11 @@ const (
 	listPauseMax = 200 * time.Millisecond // but no longer than this
 )
 
-// list updates the list of containers. Lists are made one at a time, so the last one stored is the
+// ListContainers updates the list of containers. Lists are made one at a time, so the last one stored is the
 // newest. Callers that are waiting when a list begins share it, so an engine that hangs delays them
 // all by only one timeout. The pause after each list leaves the engines time for other work, and
 // lets callers that start many containers at once share more lists.
-func (l *Loop) list(ctx context.Context) {
+func (l *Loop) ListContainers(ctx context.Context) {
 	asked := l.listAsked.Add(1)
 	select {
 	case l.listing <- struct{}{}:
@@ -39,7 +39,7 @@ func (l *Loop) list(ctx context.Context) {
 	if l.listBegun >= asked {
 		return
 	}
-	if !pause(ctx, time.Until(l.listNext)) {
+	if !state.Pause(ctx, time.Until(l.listNext)) {
 		return
 	}
 	l.listBegun = l.listAsked.Load()
@@ -87,17 +87,6 @@ func (l *Loop) list(ctx context.Context) {
 	l.state.Wake()
 }
 
-// pause waits for d or until ctx ends, and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
-	}
-	return ctx.Err() == nil
-}
-
 // noteList has the drivers checked at once if the list of one fails although its last check did not, or the other way round.
 func (l *Loop) noteList(driver string, err error) {
 	usable := state.Get(l.state, func(c *core.Core) bool { return c.DriverFault(driver) == "" })
@@ -135,7 +124,7 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 		})
 	}
 	l.checkDrivers(ctx)
-	l.list(ctx)
+	l.ListContainers(ctx)
 	// This has its own goroutine, since an engine that hangs holds up the loop below.
 	watchers.Go(func() { l.keepChecking(ctx) })
 	list := time.NewTicker(relistEvery)
@@ -147,9 +136,9 @@ func (l *Loop) watchContainers(ctx context.Context) error {
 		case err := <-errs:
 			return err
 		case <-l.relist:
-			l.list(ctx)
+			l.ListContainers(ctx)
 		case <-list.C:
-			l.list(ctx)
+			l.ListContainers(ctx)
 		}
 	}
 }
@@ -175,7 +164,7 @@ func (l *Loop) checkDrivers(ctx context.Context) {
 		cctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 		err := d.Check(cctx)
 		if volumes, ok := d.(runtime.VolumeDriver); ok && err == nil {
-			if err := l.noteEngine(cctx, volumes); err != nil && cctx.Err() == nil {
+			if err := l.storage.NoteEngine(cctx, volumes); err != nil && cctx.Err() == nil {
 				l.log.WithError(err).Debug("the engine does not say its id")
 			}
 		}

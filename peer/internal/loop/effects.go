@@ -2,18 +2,15 @@ package loop
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // progressPause is the pause between two reports to a flow about how far an effect is.
@@ -23,8 +20,8 @@ const progressPause = time.Second
 type worker struct {
 	*Loop
 	flow         *flow.Flow
-	hasStartSlot bool       // it has put a value into startSlots
-	migrations   migrations // volumes on their way to another node
+	hasStartSlot bool                                       // it has put a value into startSlots
+	executeData  func(context.Context, effect.Effect) error // executes the effects about data
 }
 
 // startFlow takes the first step of a flow, and returns a function that executes its effects and takes the other steps. It has to be
@@ -39,12 +36,14 @@ func (l *Loop) startFlowIn(parent context.Context, f *flow.Flow) func(context.Co
 	return func(loop context.Context) {
 		defer cancel()
 		w := &worker{Loop: l, flow: f}
+		execute, end := l.storage.BeginFlow(w.progress)
+		w.executeData = execute
 		defer w.releaseStartSlot()
-		defer func() { w.migrations.close() }()
+		defer end()
 		for e != nil {
 			var err error
 			if _, ok := e.(effect.List); ok {
-				l.list(loop) // also if the flow was cancelled
+				l.ListContainers(loop) // also if the flow was cancelled
 			} else {
 				err = w.execute(ctx, e)
 			}
@@ -68,9 +67,6 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case *effect.Unseal:
 		return w.unseal(e)
 	case *effect.Run:
-		if err := w.mayMount(ctx, e.Spec.Access.Volumes); err != nil {
-			return err
-		}
 		return w.run(ctx, e)
 	case effect.End:
 		return w.end(ctx, e)
@@ -91,30 +87,6 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		d := w.state.Drivers[e.Driver]
 		e.Shared = slices.DeleteFunc(slices.Clone(e.Paths), func(path string) bool { return d.Local(ctx, path) })
 		return ctx.Err()
-	case *effect.FindMounts:
-		return w.findMounts(ctx, e)
-	case effect.SaveMounts:
-		return w.saveMounts()
-	case *effect.MigrateVolumes:
-		return w.migrateVolumes(ctx, e)
-	case *effect.RequestLeases:
-		return w.requestLeases(ctx, e)
-	case action.Lease:
-		return w.lease(ctx, e)
-	case *effect.AskReplicas:
-		return w.askReplicas(ctx, e)
-	case *effect.PromoteReplicas:
-		return w.promoteReplicas(ctx, e)
-	case *effect.DemoteVolumes:
-		return w.demote(ctx, e)
-	case effect.VerifyReplicas:
-		return w.verifyReplicas(ctx, e)
-	case *effect.InspectVolumes:
-		return w.inspectVolumes(ctx, e)
-	case *effect.UpdateReplicas:
-		return w.updateReplicas(ctx, e)
-	case *effect.ReadSnapshotTime:
-		return w.readSnapshotTime(ctx, e)
 	case *effect.DryAuction:
 		return w.dryAuction(ctx, e)
 	case *effect.AskCoordinates:
@@ -122,12 +94,10 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case effect.AskRelease:
 		return w.askRelease(ctx, e)
 	case effect.Pause:
-		pause(ctx, e.For)
+		state.Pause(ctx, e.For)
 		return ctx.Err()
-	case effect.AskEngine, *effect.FindVolumes, *effect.MakeVolume, effect.DeleteVolume:
-		return w.executeVolume(ctx, e)
 	}
-	return fmt.Errorf("this node does not know the effect %T", e)
+	return w.executeData(ctx, e)
 }
 
 // askCoordinates asks another node whether it acts as the coordinator of a job.
@@ -187,44 +157,23 @@ func (w *worker) progress() func(api.TaskState, string) {
 // run fetches the images of a task and starts its container.
 func (w *worker) run(ctx context.Context, e *effect.Run) error {
 	defer w.releaseStartSlot()
-	if err := w.dataRecorded(e.Spec); err != nil {
+	if err := w.storage.MayStart(ctx, e.Spec); err != nil {
 		return err
 	}
 	d, tell := w.state.Drivers[e.Driver], w.progress()
-	err := w.fetchImages(ctx, d, e.Job, e.Spec, tell)
-	if err == nil {
-		err = w.checkOthers(ctx, e.Spec.Access.Volumes...) // only now, since a fetch can take minutes
+	if err := w.fetchImages(ctx, d, e.Job, e.Spec, tell); err != nil {
+		return err
 	}
-	for _, v := range e.Spec.Access.Volumes {
-		if err == nil && v.Named() {
-			err = w.revive(ctx, v.Source)
-		}
+	over, err := w.storage.Attach(ctx, &e.Spec) // only after the fetch, which can take minutes
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		view, over := w.view(e.Spec)
-		e.Spec.View, e.Spec.Lease = view, w.firstLease(e.Spec.Labels)
-		e.Container, err = d.Start(ctx, e.Spec, tell)
-		over()
-	}
+	e.Container, err = d.Start(ctx, e.Spec, tell)
+	over()
 	if err == nil {
 		w.state.Metrics.Starts.WithLabelValues(e.Driver).Inc()
 	}
 	return err
-}
-
-// dataRecorded returns an error if the disk is full and lacks a record that says where the data of a task are. The task must not write to
-// them then, since after a restart this node would not know that it has them.
-func (w *worker) dataRecorded(spec runtime.Spec) error {
-	full := w.state.Table.DiskFull()
-	if full == nil || w.state.Table.Unwritten(record.PinKey{Job: spec.Labels.Job, Slot: spec.Labels.Slot}.Record()) {
-		return full
-	}
-	for _, v := range spec.Access.Volumes {
-		if v.Named() && w.state.Table.Unwritten(record.VolumePrefix+v.Source+"/") {
-			return full
-		}
-	}
-	return nil
 }
 
 // end stops a container.

@@ -24,9 +24,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
-	"github.com/exitae337/orchestergo/peer/volume/migrate"
-	"github.com/exitae337/orchestergo/peer/volume/replicate"
-	"github.com/exitae337/orchestergo/peer/volume/scrub"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -46,16 +43,14 @@ type Loop struct {
 	cfg   *state.Config      // that of state
 	log   logrus.FieldLogger // that of state
 
-	certifier  *certifier.Certifier  // has the certificates of the domains
-	migrator   *migrate.Migrator     // moves named volumes from and to other nodes; nil without a driver that shows their files
-	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes; nil if migrator is
-	scrubber   *scrub.Scrubber       // verifies the replicas on this node; nil if replicator is
-	auctions   *p2p.Server           // answers the auctioneers of other nodes
-	tunnels    *tunnel.Tunnel        // for connections between tasks of two nodes; nil in most tests in virtual time
-	ticks      atomic.Uint64         // how often the loop has ticked
-	relist     chan struct{}         // has a value if containers may have changed
-	recheck    chan struct{}         // has a value if a driver may have begun or ceased to work
-	ops        sync.WaitGroup        // goroutines that execute actions
+	storage   Storage              // looks after the data of tasks
+	certifier *certifier.Certifier // has the certificates of the domains
+	auctions  *p2p.Server          // answers the auctioneers of other nodes
+	tunnels   *tunnel.Tunnel       // for connections between tasks of two nodes; nil in most tests in virtual time
+	ticks     atomic.Uint64        // how often the loop has ticked
+	relist    chan struct{}        // has a value if containers may have changed
+	recheck   chan struct{}        // has a value if a driver may have begun or ceased to work
+	ops       sync.WaitGroup       // goroutines that execute actions
 
 	startSlots chan struct{} // has a value for each start of a task that is under way
 	waiting    atomic.Int64  // starts that wait for room in startSlots
@@ -67,17 +62,11 @@ type Loop struct {
 	observedMu sync.Mutex // guards observed; never held for long
 	observed   []func()   // functions for the next tick, see observe
 
-	views    views
-	mounted  atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
-	mountsMu sync.Mutex                              // held while Mounted is written to disk; taken before the core
-	engineMu sync.Mutex                              // held while the id of the container engine is read or written; taken before the core
-
 	// The fields below have no mutex of their own: they are used only inside state.Update, since they change in one step with the core.
 	// So the tick that first sees what a queued flow has done to the core also begins that flow.
 	queued        []func(context.Context) // flows that were started outside a tick, for the next one to run
 	savesReplaced bool                    // earlier versions of jobs are being written to disk
 
-	warnOfFormer sync.Once // see storeMembership
 }
 
 // New returns a loop that does nothing yet.
@@ -92,23 +81,18 @@ func New(s *state.State, certificates *certifier.Certifier) *Loop {
 			r.UseLogins(l.login)
 		}
 	}
-	if state.DriverWith[runtime.EngineRenamer](s) != nil {
-		s.Update((*core.Core).EnableComparisons)
-	}
-	l.loadMounts()
 	return l
 }
 
-// Open opens the mesh and the transfer of images and volumes, registers the loop's RPC handlers, and begins to answer auctions. The table
+// Open opens the mesh and the transfer of images, registers the loop's RPC handlers, and begins to answer auctions. The table
 // has to be open. Tunnels may be nil in virtual time; otherwise Close closes it.
-func (l *Loop) Open(tunnels *tunnel.Tunnel) {
+func (l *Loop) Open(tunnels *tunnel.Tunnel, storage Storage, data survey.Config) {
+	l.storage = storage
 	l.state.Update(l.loadReplaced) // it reads files with the core locked, but nobody else needs the core much yet
 	if l.tunnels = tunnels; tunnels != nil {
 		l.openImages()
-		l.openVolumes()
-		l.openScrub()
 	}
-	l.openSurvey()
+	l.openSurvey(data)
 	l.openProxy()
 	l.openMesh()
 	l.openAuctions()
@@ -119,7 +103,7 @@ func (l *Loop) Open(tunnels *tunnel.Tunnel) {
 func (l *Loop) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	for _, f := range []func(context.Context) error{
-		l.runTicks, l.watchContainers, l.watchSiblings, l.watchClocks, l.watchViews, l.runScrub, l.watchdog, l.watchTwins, l.watchEngine,
+		l.runTicks, l.watchContainers, l.watchSiblings, l.watchClocks, l.watchdog, l.watchTwins, l.runErrands,
 		l.runMesh, l.runSurvey,
 	} {
 		work.Go(func() error { return f(ctx) })
@@ -138,10 +122,6 @@ func (l *Loop) StopAuctions() { l.auctions.Close() }
 
 // Close releases what Open took. It may be called again, and after Run.
 func (l *Loop) Close() {
-	l.state.StopFlows()
-	if l.replicator != nil {
-		l.replicator.Close()
-	}
 	if l.tunnels != nil {
 		if err := l.tunnels.Close(); err != nil {
 			l.log.WithError(err).Warn("the connections between tasks could not be closed")

@@ -97,7 +97,7 @@ func (l *Loop) followServices(ctx context.Context) {
 		services := status.Services(w)
 		l.Mesh.SetDomainPorts(l.setDomains(w, services))
 		l.Mesh.Set(services, slices.Collect(maps.Keys(projects)))
-		if pause(ctx, serviceWait+serviceShare*time.Since(began)+l.crowdPause()) {
+		if state.Pause(ctx, serviceWait+serviceShare*time.Since(began)+l.crowdPause()) {
 			l.state.Revisions.Next(ctx, "", seen)
 		}
 	}

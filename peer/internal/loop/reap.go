@@ -22,7 +22,7 @@ const reapShare = 20
 // The core says which these are.
 func (l *Loop) watchSiblings(ctx context.Context) error {
 	var took time.Duration
-	for pause(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
+	for state.Pause(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
 		took = 0
 		some := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
 		for name, d := range l.state.Drivers {

@@ -39,7 +39,7 @@ func (l *Loop) runTicks(ctx context.Context) error {
 		}
 		took = time.Since(began)
 		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.crowdPause())
-		pause(ctx, max(time.Until(next), tickPauseMin))
+		state.Pause(ctx, max(time.Until(next), tickPauseMin))
 	}
 	return nil
 }
@@ -109,6 +109,14 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	}
 }
 
+// storeMembership makes the data directory belong to the cluster, if this node may join it.
+func (l *Loop) storeMembership(ctx context.Context) error {
+	if err := l.storage.MayJoin(ctx); err != nil {
+		return err
+	}
+	return l.state.StoreMembership()
+}
+
 // begin turns the actions that follow from w into functions that run beside the loop, and tells the core what they work on.
 func (l *Loop) begin(c *core.Core, w *world.World, actions []action.Action) []func(context.Context) {
 	var out []func(context.Context)
@@ -176,7 +184,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 // update is [state.State.Update] for code that ticks, decides an award, or takes a step of a flow, also the first. The core decides
 // these by which disks are mounted, and does no I/O. So update asks the kernel before it locks the core, and tells the core first.
 func (l *Loop) update(f func(*core.Core)) {
-	unmounted := l.unmounted()
+	unmounted := l.storage.Unmounted()
 	l.state.Update(func(c *core.Core) {
 		c.SetUnmounted(unmounted)
 		f(c)

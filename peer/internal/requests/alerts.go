@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/alerting"
 )
 
 // Alerts lists what needs attention, see api.Alerter. It asks no other node, so parts of this node may call it often. The caller owns
@@ -49,3 +50,6 @@ func (rq *Requests) quarantineConditions() []alerts.Condition {
 	}
 	return []alerts.Condition{alerts.JobsSetAside(names)}
 }
+
+// Watcher returns what knows the alerts of this node.
+func (rq *Requests) Watcher() *alerting.Watcher { return rq.watcher }

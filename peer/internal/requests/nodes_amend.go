@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -75,7 +76,7 @@ func (rq *Requests) LabelNode(ctx context.Context, id string, change api.LabelCh
 // with the given advice.
 func (rq *Requests) reachableNode(ctx context.Context, id, advice string) (api.Node, error) {
 	n, err := rq.Node(ctx, id)
-	if err == nil && away(n.Status) {
+	if err == nil && status.IsAway(n.Status) {
 		err = api.Errorf(api.NodeUnreachable, "node %s is %s: %s", n.Name, n.Status, advice)
 	}
 	return n, err

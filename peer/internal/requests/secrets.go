@@ -39,13 +39,13 @@ func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) er
 	if err := api.CheckSecret(name, value); err != nil {
 		return err
 	}
-	if err := may(ctx, rq.state.View, (*rights.Cluster).OwnsSecret, name); err != nil {
+	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return err
 	}
 	if err := rq.certifier.CheckSecret(rq.state.View(), name, value); err != nil {
 		return err
 	}
-	refusal := may(ctx, rq.state.View, (*rights.Cluster).MaySetSecret, name)
+	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)
 	_, err := rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		sealed := rq.cfg.Secret.Seal(name, value)
 		for _, old := range c.SealedValues(name) {
@@ -68,7 +68,7 @@ func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, 
 	if err != nil {
 		return was, err
 	}
-	if err := may(ctx, rq.state.View, (*rights.Cluster).OwnsSecret, name); err != nil {
+	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return api.Secret{}, err
 	}
 	_, err = rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {

@@ -49,10 +49,11 @@ type State struct {
 	Journal    *events.Journal // keeps EventLog on disk
 	Revisions  *events.Revisions
 	Metrics    *Metrics
-	Woken      chan struct{}      // has a value if the loop should tick at once
-	Nudged     chan struct{}      // has a value if the loop should tick soon
-	Ctx        context.Context    // ends when the node begins to stop
-	End        context.CancelFunc // ends Ctx
+	Woken      chan struct{}       // has a value if the loop should tick at once
+	Nudged     chan struct{}       // has a value if the loop should tick soon
+	Errands    chan func(Executor) // carries what AskLoop asks for to the loop
+	Ctx        context.Context     // ends when the node begins to stop
+	End        context.CancelFunc  // ends Ctx
 
 	// Quarantined counts the jobs that this node has quarantined and nobody has restored. Only an alarm reads it, so it need not
 	// change together with the core.
@@ -82,7 +83,7 @@ func New(cfg Config) (*State, error) {
 	now := time.Now()
 	s := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
-		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1),
+		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1), Errands: make(chan func(Executor)),
 	}
 	for _, d := range cfg.Drivers {
 		s.Drivers[d.Name()] = d
@@ -124,4 +125,15 @@ func Signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// Pause waits for d or until ctx ends, and reports whether ctx goes on.
+func Pause(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(d):
+		}
+	}
+	return ctx.Err() == nil
 }

@@ -1,11 +1,10 @@
-package loop
+package storage
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -19,52 +18,33 @@ import (
 
 // This file has replicas of volumes read against their checksums and repaired: see package scrub.
 
-// openScrub makes the scrubber, if this node can have replicas.
-func (l *Loop) openScrub() {
-	if l.replicator == nil {
-		return
-	}
-	l.scrubber = scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Concat(volumes.OwnReplicas(l.state.View())...) },
-		Verify:  l.verifyAndTell, Verified: l.replicator.Verified, Check: l.replicator.Check, Update: l.askForUpdate, Log: l.log,
-	})
-}
-
-// runScrub verifies the replicas on this node in the background, until ctx ends.
-func (l *Loop) runScrub(ctx context.Context) error {
-	if l.scrubber != nil {
-		l.scrubber.Run(ctx)
-	}
-	return nil
-}
-
 // serveVerify reads this node's replica of one volume against its checksums. It sends its progress, and returns what it has found.
-func (l *Loop) serveVerify(
+func (m *Manager) serveVerify(
 	ctx context.Context, req rpc.VerifyRequest, send func(rpc.VerifyResponse) error,
 ) (resp rpc.VerifyResponse, _ error) {
-	if l.scrubber == nil || len(req.Volumes) != 1 || !api.ValidVolumeName(req.Volumes[0]) {
-		return resp, api.Errorf(api.VolumeNotFound, "node %s has no such copy", l.cfg.Name)
+	if !m.canCopy || len(req.Volumes) != 1 || !api.ValidVolumeName(req.Volumes[0]) {
+		return resp, api.Errorf(api.VolumeNotFound, "node %s has no such copy", m.cfg.Name)
 	}
 	progress := func(v api.Verification) error { return send(rpc.VerifyResponse{Verification: &v}) }
-	found, err := l.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
+	found, err := m.scrubber.Verify(ctx, req.Volumes[0], req.Repair, progress)
 	if errors.Is(err, replicate.ErrNoReplica) {
-		if why := l.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
-			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", l.cfg.Name, why)
+		if why := m.replicator.CheckPromotable(ctx, req.Volumes); why != nil {
+			return resp, api.Errorf(api.VolumeNotFound, "node %s: %v", m.cfg.Name, why)
 		}
-		return resp, api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", l.cfg.Name)
+		return resp, api.Errorf(api.VolumeNotFound, "node %s has no whole copy yet", m.cfg.Name)
 	}
-	found.Reason = reason.Join(found.Reason, l.replicator.LostHistory(ctx, req.Volumes[0]))
+	found.Reason = reason.Join(found.Reason, m.replicator.LostHistory(ctx, req.Volumes[0]))
 	return rpc.VerifyResponse{Verification: &found}, nil
 }
 
 // askForUpdate asks the primary of a volume to update this node's replica now, since the scrubber has found damaged files in it.
-func (l *Loop) askForUpdate(ctx context.Context, volume string) (scrub.PrimaryStatus, error) {
-	w := l.state.View()
+func (m *Manager) askForUpdate(ctx context.Context, volume string) (scrub.PrimaryStatus, error) {
+	w := m.state.View()
 	primary := volumes.PrimaryNode(w, volume)
 	if primary == "" {
 		return scrub.PrimaryStatus{}, errors.New("no node has the volume itself, from which they could be fetched")
 	}
-	resp, err := rpc.ReplicateNow.Call(ctx, l.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
+	resp, err := rpc.ReplicateNow.Call(ctx, m.state.RPC, primary, rpc.VolumesRequest{Volumes: []string{volume}})
 	if rpc.IsUnknown(err) {
 		err = fmt.Errorf("%s, which has the volume, runs an earlier release and sends them with its next updates: upgrade orch on %[1]s",
 			w.NameOf(primary))
@@ -73,20 +53,20 @@ func (l *Loop) askForUpdate(ctx context.Context, volume string) (scrub.PrimarySt
 }
 
 // serveReplicateNow has the next tick update the replicas of a volume, since the calling node has found its replica damaged.
-func (l *Loop) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicateNowResponse, error) {
+func (m *Manager) serveReplicateNow(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicateNowResponse, error) {
 	var resp rpc.ReplicateNowResponse
 	if len(req.Volumes) != 1 {
 		return resp, api.Errorf(api.Invalid, "the question is about one volume")
 	}
 	var kept bool
-	l.state.Update(func(c *core.Core) {
+	m.state.Update(func(c *core.Core) {
 		kept, resp.Busy, resp.Fault = c.Volumes().ReplicateNow(req.Volumes[0], rpc.From(ctx), time.Now())
 	})
 	if !kept {
 		return rpc.ReplicateNowResponse{}, api.Errorf(api.NotReady,
-			"%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", l.cfg.Name)
+			"%s, which has the volume, does not update its copies now: that takes a job with --copies that is not being moved", m.cfg.Name)
 	}
-	l.state.Wake()
+	m.state.Wake()
 	return resp, nil
 }
 

@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"context"
@@ -37,91 +37,93 @@ func viewOf(l runtime.Labels) string {
 
 // view returns the function for runtime.Spec.View, which makes the snapshots of the replicas that a task reads, or nil if it reads none.
 // Call over when the start of the task is over.
-func (l *Loop) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), over func()) {
+func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[string]string, error), over func()) {
 	var names []string
 	for _, v := range spec.Access.Volumes {
 		if v.OfCopy() {
 			names = append(names, v.Source)
 		}
 	}
-	if len(names) == 0 || l.replicator == nil {
+	if len(names) == 0 || !m.canCopy {
 		return nil, func() {}
 	}
 	name := viewOf(spec.Labels)
 	note := func(at time.Time) {
-		l.views.mu.Lock()
-		defer l.views.mu.Unlock()
-		if l.views.starts == nil {
-			l.views.starts = map[string]time.Time{}
+		m.views.mu.Lock()
+		defer m.views.mu.Unlock()
+		if m.views.starts == nil {
+			m.views.starts = map[string]time.Time{}
 		}
-		l.views.starts[name], l.views.cleared = at, false
+		m.views.starts[name], m.views.cleared = at, false
 	}
 	note(time.Time{})
 	return func(ctx context.Context) (map[string]string, error) {
 		k := record.SlotKey{Job: spec.Labels.Job, Incarnation: spec.Labels.Incarnation, Slot: spec.Labels.Slot}
-		if err := l.state.View().CheckReplicas(k); err != nil {
+		if err := m.state.View().CheckReplicas(k); err != nil {
 			return nil, err
 		}
-		return l.replicator.View(ctx, name, names)
+		return m.replicator.View(ctx, name, names)
 	}, func() { note(time.Now()) }
 }
 
 // watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
-func (l *Loop) watchViews(ctx context.Context) error {
-	for pause(ctx, viewPause) {
-		l.dropViews(ctx)
+func (m *Manager) watchViews(ctx context.Context) {
+	for state.Pause(ctx, viewPause) {
+		m.DropViews(ctx)
 	}
-	return nil
 }
 
-// dropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
-func (l *Loop) dropViews(ctx context.Context) {
-	list := state.Get(l.state, (*core.Core).Listing)
+// DropViews removes the snapshots of replicas that were made for tasks which have ended, also for those of an earlier agent.
+func (m *Manager) DropViews(ctx context.Context) {
+	list := state.Get(m.state, (*core.Core).Listing)
 	read := map[string]bool{}
 	for _, h := range list.Containers {
 		read[viewOf(h.Labels)] = h.State != runtime.Exited
 	}
-	l.views.mu.Lock()
-	for name, over := range l.views.starts {
+	m.views.mu.Lock()
+	for name, over := range m.views.starts {
 		if read[name] = read[name] || over.IsZero() || !over.Before(list.At); !over.IsZero() && over.Before(list.At) {
-			delete(l.views.starts, name)
+			delete(m.views.starts, name)
 		}
 	}
-	idle := l.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || l.replicator == nil
-	l.views.mu.Unlock()
+	idle := m.views.cleared || list.At.IsZero() || len(list.Unlisted) > 0 || !m.canCopy
+	m.views.mu.Unlock()
 	if idle {
 		return
 	}
-	some, err := l.replicator.DropViews(ctx, func(name string, made time.Time) bool {
-		own := strings.HasPrefix(name, string(l.state.ID)+".")
+	some, err := m.replicator.DropViews(ctx, func(name string, made time.Time) bool {
+		own := strings.HasPrefix(name, string(m.state.ID)+".")
 		return read[name] || !own && time.Since(made) < viewLasts
 	})
 	if err != nil {
-		l.log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
+		m.log.WithError(err).Debug("what ended tasks have read of copies cannot be removed yet")
 	}
-	l.views.mu.Lock()
-	defer l.views.mu.Unlock()
-	l.views.cleared = !some && len(l.views.starts) == 0
+	m.views.mu.Lock()
+	defer m.views.mu.Unlock()
+	m.views.cleared = !some && len(m.views.starts) == 0
 }
 
 // endReaders ends the tasks that read this node's replicas of volumes, which are about to be promoted and written to. If it cannot end
 // one, the volumes get files of their own, apart from that task's view.
-func (l *Loop) endReaders(ctx context.Context, volumes []string) {
+func (m *Manager) endReaders(ctx context.Context, volumes []string) {
 	var ends []action.Container
-	l.state.Update(func(c *core.Core) { ends = c.EndReaders(volumes, time.Now()) })
+	m.state.Update(func(c *core.Core) { ends = c.EndReaders(volumes, time.Now()) })
 	if len(ends) == 0 {
 		return
 	}
 	var ending sync.WaitGroup
 	for _, h := range ends {
 		ending.Go(func() {
-			if err := l.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
-				l.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
+			if err := m.state.Drivers[h.Driver].Stop(ctx, h.ID, readerGrace); err != nil {
+				m.log.WithError(err).WithField("task", h.Labels.Task().String()).Warn(
 					"a task that reads a copy of a volume cannot be ended")
 			}
 		})
 	}
 	ending.Wait()
-	l.list(ctx)
-	l.dropViews(ctx)
+	_ = m.state.AskLoop(ctx, func(loop state.Executor) error { // without a new list, the views only stay longer
+		loop.ListContainers(ctx)
+		return nil
+	})
+	m.DropViews(ctx)
 }

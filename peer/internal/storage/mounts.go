@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 )
 
 // loadMounts reads from disk on which file systems the data of tasks were, and tells the core.
-func (l *Loop) loadMounts() {
-	path := l.cfg.Dir.File(identity.Mounts)
+func (m *Manager) loadMounts() {
+	path := m.cfg.Dir.File(identity.Mounts)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -27,16 +27,16 @@ func (l *Loop) loadMounts() {
 		err = json.Unmarshal(b, &all)
 	}
 	if err != nil {
-		l.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
+		m.log.WithError(err).WithField("file", path).Warn("it is not known on which disks the data of tasks were: none is waited for")
 	}
-	l.state.Update(func(c *core.Core) { c.SetMounted(all) })
-	l.mounted.Store(&all)
+	m.state.Update(func(c *core.Core) { c.SetMounted(all) })
+	m.mounted.Store(&all)
 }
 
 // findMounts asks a driver on which file systems directories are.
-func (l *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
+func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
-	if d, ok := l.state.Drivers[e.Driver].(runtime.MountDriver); ok {
+	if d, ok := m.state.Drivers[e.Driver].(runtime.MountDriver); ok {
 		for _, dir := range e.Dirs {
 			e.At[dir] = d.MountPoint(ctx, dir)
 		}
@@ -45,28 +45,28 @@ func (l *Loop) findMounts(ctx context.Context, e *effect.FindMounts) error {
 }
 
 // saveMounts writes to disk on which file systems the core knows the data of tasks to be.
-func (l *Loop) saveMounts() error {
-	l.mountsMu.Lock()
-	defer l.mountsMu.Unlock()
+func (m *Manager) saveMounts() error {
+	m.mountsMu.Lock()
+	defer m.mountsMu.Unlock()
 	var all map[string]core.Mounted
-	l.state.Read(func(c *core.Core) {
+	m.state.Read(func(c *core.Core) {
 		all = c.Mounted()
-		l.mounted.Store(&all)
+		m.mounted.Store(&all)
 	})
 	b, err := json.Marshal(all)
 	if err == nil {
-		err = atomicfile.Save(l.cfg.Dir.File(identity.Mounts), b)
+		err = atomicfile.Save(m.cfg.Dir.File(identity.Mounts), b)
 	}
 	if err != nil {
-		l.log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
+		m.log.WithError(err).Warn("after a restart it will not be known on which disks the data of tasks are")
 	}
 	return err
 }
 
-// unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
+// Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
 // the core's lock, and reads nothing while all data are on the root file system.
-func (l *Loop) unmounted() []string {
-	noted, d := l.mounted.Load(), state.DriverWith[runtime.MountDriver](l.state)
+func (m *Manager) Unmounted() []string {
+	noted, d := m.mounted.Load(), state.DriverWith[runtime.MountDriver](m.state)
 	if noted == nil || d == nil {
 		return nil
 	}

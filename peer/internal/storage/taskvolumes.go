@@ -1,4 +1,4 @@
-package requests
+package storage
 
 import (
 	"cmp"
@@ -21,8 +21,8 @@ const endWait = time.Minute
 
 // taskVolumes asks all nodes for the anonymous volumes of their tasks, or with a name for that one. Nodes that do not respond, and those
 // of earlier releases, have none.
-func (rq *Requests) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
-	out := state.ListFromAll(ctx, rq.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
+func (m *Manager) taskVolumes(ctx context.Context, name string) []api.VolumeCopy {
+	out := state.ListFromAll(ctx, m.state, rpc.TaskVolumes, rpc.Empty{}, func(resp rpc.VolumesResponse) []api.VolumeCopy {
 		return slices.DeleteFunc(resp.Volumes, func(v api.VolumeCopy) bool { return name != "" && v.Name != name })
 	})
 	slices.SortFunc(out, func(a, b api.VolumeCopy) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
@@ -30,8 +30,8 @@ func (rq *Requests) taskVolumes(ctx context.Context, name string) []api.VolumeCo
 }
 
 // serveTaskVolumes lists the anonymous volumes of this node's own tasks.
-func (rq *Requests) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
-	d := state.DriverWith[runtime.VolumeDriver](rq.state)
+func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.VolumesResponse, _ error) {
+	d := state.DriverWith[runtime.VolumeDriver](m.state)
 	if d == nil {
 		return resp, nil
 	}
@@ -39,7 +39,7 @@ func (rq *Requests) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc
 	if err != nil {
 		return resp, err
 	}
-	w := rq.state.View()
+	w := m.state.View()
 	for _, v := range all {
 		resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
 	}
@@ -48,10 +48,10 @@ func (rq *Requests) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc
 
 // removeTaskVolume has the nodes with an anonymous volume of that name delete it, or only the node from unless that is "". It returns
 // what was deleted.
-func (rq *Requests) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
-	all := slices.DeleteFunc(rq.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
+func (m *Manager) removeTaskVolume(ctx context.Context, name string, from api.NodeID) ([]api.VolumeCopy, error) {
+	all := slices.DeleteFunc(m.taskVolumes(ctx, name), func(v api.VolumeCopy) bool { return from != "" && v.Node != from })
 	for _, v := range all {
-		if _, err := rpc.RemoveTaskVolume.Allow(endWait).Call(ctx, rq.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
+		if _, err := rpc.RemoveTaskVolume.Allow(endWait).Call(ctx, m.state.RPC, v.Node, rpc.RemoveVolumeRequest{Name: name}); err != nil {
 			return nil, err
 		}
 	}
@@ -60,14 +60,14 @@ func (rq *Requests) removeTaskVolume(ctx context.Context, name string, from api.
 
 // serveRemoveTaskVolume deletes an anonymous volume of this node, unless a task uses it. A task that is being stopped may still have it
 // mounted, so it tries for endWait.
-func (rq *Requests) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
-	own, err := rq.serveTaskVolumes(ctx, none)
+func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolumeRequest) (none rpc.Empty, _ error) {
+	own, err := m.serveTaskVolumes(ctx, none)
 	i := slices.IndexFunc(own.Volumes, func(v api.VolumeCopy) bool { return v.Name == req.Name })
 	switch {
 	case err != nil:
 		return none, err
 	case i < 0:
-		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", rq.cfg.Name, req.Name)
+		return none, api.Errorf(api.VolumeNotFound, "node %s has no volume %.80q", m.cfg.Name, req.Name)
 	case own.Volumes[i].Used:
 		return none, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, own.Volumes[i].Jobs[0]).
 			WithHint("orch rm --volumes JOB removes a job with its volumes")
@@ -75,7 +75,7 @@ func (rq *Requests) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVol
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()
 	for {
-		err := state.DriverWith[runtime.VolumeDriver](rq.state).RemoveTaskVolume(ctx, req.Name)
+		err := state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, req.Name)
 		if err == nil {
 			return none, nil
 		}

@@ -1,4 +1,4 @@
-package requests
+package storage
 
 import (
 	"context"
@@ -26,8 +26,8 @@ type migration struct {
 // migrateTask has the node of a task migrate its volumes to another one, where the task goes on then. Nothing is sent if a person has to
 // see to the data, as with nodes of earlier releases. Replicated says that the volumes have replicas, with which the task can go on if
 // the primary has lost them.
-func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.Node, replicated bool) (out migration, err error) {
-	w := rq.state.View()
+func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node, replicated bool) (out migration, err error) {
+	w := m.state.View()
 	s := volumes.MigrationOf(w, k, to.ID)
 	if s == nil {
 		return out, nil
@@ -40,13 +40,13 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 				WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
 		}
 		var lost, mounts []string
-		there, _, err := rq.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
+		there, _, err := m.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
 		if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
 			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
 		}
 		missing := slices.DeleteFunc(slices.Clone(s.All), func(name string) bool { return slices.Contains(there, name) })
 		if err == nil && len(missing) > 0 {
-			lost, mounts, err = rq.checkVolumes(ctx, s.From, rpc.CheckVolumesRequest{Volumes: s.All, Send: true})
+			lost, mounts, err = m.checkVolumes(ctx, s.From, rpc.CheckVolumesRequest{Volumes: s.All, Send: true})
 		}
 		switch {
 		case api.CodeOf(err) == api.NotMovable:
@@ -62,7 +62,7 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
 		case len(lost) > 0:
 			// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
-			if s.Damaged, err = rq.checkReplica(ctx, k, lost, to.ID); err != nil {
+			if s.Damaged, err = m.checkReplica(ctx, k, lost, to.ID); err != nil {
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
@@ -75,7 +75,7 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 				out.note = reason.Join(out.note, "copies "+strings.Join(missing, ", ")+" there")
 			}
 		default:
-			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), rq.notVerified(ctx, s))
+			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), m.notVerified(ctx, s))
 		}
 		if s.Damaged {
 			out.note = reason.Join(out.note, replicaIsDamaged)
@@ -84,7 +84,7 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 			return out, nil
 		}
 	}
-	_, err = rq.state.WriteRecords(ctx, "the volumes of "+k.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	_, err = m.state.WriteRecords(ctx, "the volumes of "+k.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().Migrate(s, now)
 	})
 	out.sent = err == nil
@@ -93,8 +93,8 @@ func (rq *Requests) migrateTask(ctx context.Context, k record.SlotKey, to api.No
 
 // checkVolumes asks a node whether it can receive volumes, or send them. It returns those that a receiver has already or a sender has
 // lost, and the mount points below a sender's volumes.
-func (rq *Requests) checkVolumes(ctx context.Context, node api.NodeID, req rpc.CheckVolumesRequest) (names, mounts []string, err error) {
-	resp, err := rpc.CheckVolumes.Allow(state.EngineWait).Call(ctx, rq.state.RPC, node, req)
+func (m *Manager) checkVolumes(ctx context.Context, node api.NodeID, req rpc.CheckVolumesRequest) (names, mounts []string, err error) {
+	resp, err := rpc.CheckVolumes.Allow(state.EngineWait).Call(ctx, m.state.RPC, node, req)
 	for _, v := range resp.Volumes {
 		names = append(names, v.Name)
 	}

@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"context"
@@ -7,10 +7,8 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -20,13 +18,13 @@ import (
 // This file keeps a node from the volumes and directories that other clusters use on its engine.
 
 // whyTheirs says why the data of one of the mounts have to be left to another cluster, or returns nil.
-func (l *Loop) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
-	d := state.DriverWith[runtime.SharedDriver](l.state)
+func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
+	d := state.DriverWith[runtime.SharedDriver](m.state)
 	mounts = slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool { return !v.Named() && (v.ReadOnly || !v.OfNode()) })
 	if d == nil || len(mounts) == 0 {
 		return nil, nil
 	}
-	others, err := l.findOthers(ctx, d)
+	others, err := m.findOthers(ctx, d)
 	if err != nil || len(others.Containers)+len(others.Agents) == 0 {
 		return nil, err
 	}
@@ -35,7 +33,7 @@ func (l *Loop) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.
 		if err != nil {
 			return nil, err
 		}
-		why = state.Get(l.state, func(c *core.Core) *reason.Reason { return c.Volumes().WhyTheirs(mount, others) })
+		why = state.Get(m.state, func(c *core.Core) *reason.Reason { return c.Volumes().WhyTheirs(mount, others) })
 		if why != nil {
 			break
 		}
@@ -44,13 +42,13 @@ func (l *Loop) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.
 }
 
 // findOthers asks the engine what other clusters have there.
-func (l *Loop) findOthers(ctx context.Context, d runtime.SharedDriver) (others volumes.Others, err error) {
+func (m *Manager) findOthers(ctx context.Context, d runtime.SharedDriver) (others volumes.Others, err error) {
 	others.Containers, err = d.OtherContainers(ctx)
-	if err != nil || !l.isRestored() {
+	if err != nil || !m.isRestored() {
 		return others, err
 	}
 	nodes, err := d.OtherNodes(ctx)
-	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !l.otherAgentRuns(n.DataDir) && !isStillMember(n) })
+	others.Agents = slices.DeleteFunc(nodes, func(n runtime.OtherNode) bool { return !m.otherAgentRuns(n.DataDir) && !isStillMember(n) })
 	return others, err
 }
 
@@ -61,13 +59,13 @@ func isStillMember(n runtime.OtherNode) bool {
 }
 
 // otherAgentRuns reports whether an agent other than this one runs with that data directory.
-func (l *Loop) otherAgentRuns(dir string) bool {
-	return dir != l.cfg.Dir.Path && !identity.LockFree(filepath.Join(dir, filepath.Base(l.cfg.Dir.LockPath())))
+func (m *Manager) otherAgentRuns(dir string) bool {
+	return dir != m.cfg.Dir.Path && !identity.LockFree(filepath.Join(dir, filepath.Base(m.cfg.Dir.LockPath())))
 }
 
 // checkOthers returns an error if the data of one of the mounts have to be left to another cluster, or if that cannot be found out.
-func (l *Loop) checkOthers(ctx context.Context, mounts ...api.Volume) error {
-	why, err := l.whyTheirs(ctx, mounts)
+func (m *Manager) checkOthers(ctx context.Context, mounts ...api.Volume) error {
+	why, err := m.whyTheirs(ctx, mounts)
 	if err != nil {
 		return fmt.Errorf("the engine does not say whether another cluster uses the data: %w", err)
 	}
@@ -75,21 +73,4 @@ func (l *Loop) checkOthers(ctx context.Context, mounts ...api.Volume) error {
 		return why.Err()
 	}
 	return nil
-}
-
-// refuseTheirs returns the refusal of an award whose tasks would mount data of another cluster, or nil. So they wait, and do not fail
-// again and again. A bid has no time to ask the engine.
-func (l *Loop) refuseTheirs(ctx context.Context, job string, aw bidding.Award) *api.Refusal {
-	j := state.Get(l.state, func(c *core.Core) *record.Job { return c.Job(job) })
-	if j == nil || len(j.Spec.Volumes) == 0 {
-		return nil
-	}
-	var mounts []api.Volume
-	for _, s := range aw.Slots {
-		mounts = append(mounts, j.Spec.Access().For(s.Slot).Volumes...)
-	}
-	ctx, cancel := context.WithTimeout(ctx, bidding.AwardTimeout/4)
-	defer cancel()
-	why, _ := l.whyTheirs(ctx, mounts) // the start asks again
-	return core.RefuseInUse(why)
 }

@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -21,8 +20,8 @@ import (
 // find returns what an earlier cluster has left on this node under the name of a volume that should have no data here. Volumes that
 // orch has not made are not its business, and neither are those of a cluster that is rehearsed beside. It looks at no more than
 // limit files to find out when the data last changed.
-func (l *Loop) find(ctx context.Context, name string, limit int) (none survey.Found, err error) {
-	d := state.DriverWith[runtime.FilesDriver](l.state)
+func (m *Manager) find(ctx context.Context, name string, limit int) (none survey.Found, err error) {
+	d := state.DriverWith[runtime.FilesDriver](m.state)
 	if d == nil {
 		return none, nil
 	}
@@ -33,10 +32,10 @@ func (l *Loop) find(ctx context.Context, name string, limit int) (none survey.Fo
 	if err != nil || files.Made == 0 || files.Shared {
 		return none, err
 	}
-	if err := l.checkFormer(ctx); err != nil {
+	if err := m.checkFormer(ctx); err != nil {
 		return none, err
 	}
-	has, err := l.contentsOf(ctx, d, api.NamedVolume(name, ""))
+	has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
 	if err != nil || has == volumes.NoData {
 		return none, err
 	}
@@ -46,7 +45,7 @@ func (l *Loop) find(ctx context.Context, name string, limit int) (none survey.Fo
 	}
 	if !f.Replica {
 		f.Changed = lastChange(files.Dir, limit)
-	} else if f.Changed, err = l.replicator.SnapshotTime(ctx, []string{name}); err != nil {
+	} else if f.Changed, err = m.replicator.SnapshotTime(ctx, []string{name}); err != nil {
 		return none, err
 	}
 	return f, nil
@@ -54,17 +53,17 @@ func (l *Loop) find(ctx context.Context, name string, limit int) (none survey.Fo
 
 // mayAdopt returns an error if a running container may write to what an earlier cluster has left under the name of a volume. The tasks of
 // this cluster would be a second writer. After the loss of its table, a node takes the volumes without a record for this cluster's.
-func (l *Loop) mayAdopt(ctx context.Context, v api.Volume) error {
+func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
 	// The next step fails too if the engine does not answer, and has more to say if the other cluster is the former one.
-	if why, _ := l.whyTheirs(ctx, []api.Volume{v}); why != nil && l.checkFormer(ctx) == nil {
+	if why, _ := m.whyTheirs(ctx, []api.Volume{v}); why != nil && m.checkFormer(ctx) == nil {
 		return why.Err()
 	}
 	name := v.Source
-	if state.Get(l.state, func(c *core.Core) bool { return c.Volumes().OwnRecord(name) != nil || c.TableLoss() != nil }) {
+	if state.Get(m.state, func(c *core.Core) bool { return c.Volumes().OwnRecord(name) != nil || c.TableLoss() != nil }) {
 		return nil
 	}
-	if f, _ := l.find(ctx, name, 0); f.Writer != "" {
-		return reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name).Err()
+	if f, _ := m.find(ctx, name, 0); f.Writer != "" {
+		return reason.New(reason.FoundInUse, f.Writer, name, m.cfg.Name).Err()
 	}
 	return nil
 }
@@ -92,40 +91,4 @@ func lastChange(dir string, limit int) (last time.Time) {
 		return time.Time{}
 	}
 	return last
-}
-
-// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine. InUse
-// says why no task may start with them yet, or is nil.
-func (l *Loop) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, inUse *reason.Reason) {
-	if len(call.Job.Volumes) == 0 {
-		return nil, nil
-	}
-	var names []string
-	var tableLost bool
-	l.state.Read(func(c *core.Core) { names, tableLost = c.Volumes().Unrecorded(call), c.TableLoss() != nil })
-	for _, name := range names {
-		f, _ := l.find(ctx, name, lookedForBid)              // after an error, the survey asks again
-		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
-			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
-		}
-		if f.Writer != "" && !tableLost { // else it is a task of this cluster, which ends when its job is created again
-			inUse = reason.New(reason.FoundInUse, f.Writer, name, l.cfg.Name)
-		}
-	}
-	return out, inUse
-}
-
-// unfilledVolume returns the name of a volume that was taken empty after a restore and still is, although a slot of the call had data in
-// it. It returns "" if there is none.
-func (l *Loop) unfilledVolume(ctx context.Context, call bidding.Call) string {
-	if len(call.Job.Volumes) == 0 {
-		return ""
-	}
-	for _, name := range state.Get(l.state, func(c *core.Core) []string { return c.Volumes().ToBeFilled(call) }) {
-		d := state.DriverWith[runtime.VolumeDriver](l.state)
-		if has, err := l.contentsOf(ctx, d, api.NamedVolume(name, "")); err != nil || has == volumes.NoData {
-			return name
-		}
-	}
-	return ""
 }

@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"context"
@@ -16,22 +16,22 @@ import (
 // This file executes the steps of a failover: a node promotes its replicas, and the old primary is demoted to a replica.
 
 // askReplicas asks other nodes how recent their replicas of volumes are, and whether they could promote them.
-func (l *Loop) askReplicas(ctx context.Context, e *effect.AskReplicas) error {
+func (m *Manager) askReplicas(ctx context.Context, e *effect.AskReplicas) error {
 	e.Found = map[api.NodeID]effect.ReplicaState{}
-	for from, resp := range callEach(ctx, l, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
+	for from, resp := range callEach(ctx, m, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
 		e.Found[from] = resp.Decode()
 	}
 	return ctx.Err()
 }
 
 // readSnapshotTime finds the snapshot time that this node's replicas of volumes have in common, and whether they are damaged.
-func (l *Loop) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) (err error) {
-	if l.replicator == nil {
+func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime) (err error) {
+	if !m.canCopy {
 		return nil
 	}
 	var bad []string
-	if e.SnapshotTime, err = l.replicator.SnapshotTime(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
-		bad, err = l.replicator.Damaged(ctx, e.Volumes)
+	if e.SnapshotTime, err = m.replicator.SnapshotTime(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
+		bad, err = m.replicator.Damaged(ctx, e.Volumes)
 	}
 	if e.Damaged = len(bad) > 0; errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
 		e.SnapshotTime, e.Damaged, err = time.Time{}, true, nil
@@ -40,16 +40,16 @@ func (l *Loop) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTime)
 }
 
 // serveReplicaState says how recent this node's replicas of volumes are, and whether it could promote them or is doing so.
-func (l *Loop) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (resp rpc.ReplicaStateResponse, _ error) {
+func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (resp rpc.ReplicaStateResponse, _ error) {
 	if len(req.Volumes) == 0 {
 		return resp, nil
 	}
 	e := &effect.ReadSnapshotTime{Volumes: req.Volumes}
-	if err := l.readSnapshotTime(ctx, e); err != nil {
+	if err := m.readSnapshotTime(ctx, e); err != nil {
 		return resp, err
 	}
 	found := effect.ReplicaState{SnapshotTime: e.SnapshotTime, Damaged: e.Damaged}
-	l.state.Read(func(c *core.Core) {
+	m.state.Read(func(c *core.Core) {
 		now := time.Now()
 		found.Room, found.Promoting = c.Volumes().HasRoom(req.Volumes, now), c.Volumes().Promoting(req.Volumes, now)
 	})
@@ -57,24 +57,21 @@ func (l *Loop) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (r
 }
 
 // promoteReplicas has this node, or the one that e names, make its replicas of volumes the primaries.
-func (l *Loop) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
+func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
 	if e.On != "" {
-		e.SnapshotTime, err = l.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})
+		e.SnapshotTime, err = m.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})
 		return err
 	}
-	if l.replicator == nil {
+	if !m.canCopy {
 		return errNoVolumes
 	}
-	l.endReaders(ctx, e.Volumes)
-	e.SnapshotTime, err = l.replicator.Promote(ctx, e.Volumes)
+	m.endReaders(ctx, e.Volumes)
+	e.SnapshotTime, err = m.replicator.Promote(ctx, e.Volumes)
 	return err
 }
 
 // demote makes replicas of volumes whose primary this node was before a failover.
-func (l *Loop) demote(ctx context.Context, e *effect.DemoteVolumes) (err error) {
-	if l.replicator == nil {
-		return errNoVolumes
-	}
-	e.Demoted, err = l.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
+func (m *Manager) demote(ctx context.Context, e *effect.DemoteVolumes) (err error) {
+	e.Demoted, err = m.replicator.Demote(ctx, replicate.Demotion{Volumes: e.Volumes, Left: e.Left, Sent: e.Sent})
 	return err
 }

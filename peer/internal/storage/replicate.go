@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"cmp"
@@ -28,24 +28,22 @@ import (
 // movePause is how long a task may be paused while its replica on the node to which it migrates is updated. It is about to stop anyway.
 const movePause = 10 * time.Second
 
-var errNoVolumes = errors.New("no driver of this node has named volumes")
-
 // acceptsReplica reports whether this node takes a replica of a volume from that primary, and returns the incarnation to give it.
-func (l *Loop) acceptsReplica(volume string, primary peer.ID) (incarnation int64, ok bool) {
-	l.state.Update(func(c *core.Core) {
+func (m *Manager) acceptsReplica(volume string, primary peer.ID) (incarnation int64, ok bool) {
+	m.state.Update(func(c *core.Core) {
 		incarnation, ok = c.Volumes().AcceptsReplica(volume, rpc.NodeID(primary), time.Now())
 	})
 	return incarnation, ok
 }
 
 // volumeFacts returns what the table says about a volume on this node, for the packages that replicate and migrate it.
-func (l *Loop) volumeFacts(volume string) replicate.Known {
+func (m *Manager) volumeFacts(volume string) replicate.Known {
 	var restored string
-	if l.isRestored() {
-		restored = l.cfg.Secret.ClusterID() + " "
+	if m.isRestored() {
+		restored = m.cfg.Secret.ClusterID() + " "
 	}
-	return state.Get(l.state, func(c *core.Core) replicate.Known {
-		known := replicate.Known{Node: l.cfg.Name, Tenure: restored + c.Volumes().Term(volume), Restored: restored}
+	return state.Get(m.state, func(c *core.Core) replicate.Known {
+		known := replicate.Known{Node: m.cfg.Name, Tenure: restored + c.Volumes().Term(volume), Restored: restored}
 		if own := c.Volumes().OwnRecord(volume); own != nil {
 			known.Incarnation, known.Left = int64(own.Stamp.Major), own.LeftAt
 		}
@@ -54,13 +52,10 @@ func (l *Loop) volumeFacts(volume string) replicate.Known {
 }
 
 // inspectVolumes finds out which volumes of this node are lost, and which mount points are below the others.
-func (l *Loop) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) (err error) {
-	if l.replicator == nil {
-		return errNoVolumes
-	}
-	e.Lost, e.Mounts, err = l.replicator.Inspect(ctx, e.Volumes)
+func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) (err error) {
+	e.Lost, e.Mounts, err = m.replicator.Inspect(ctx, e.Volumes)
 	for _, name := range e.Volumes {
-		if l.revive(ctx, name) != nil {
+		if m.revive(ctx, name) != nil {
 			e.Lost = append(e.Lost, name)
 		}
 	}
@@ -69,19 +64,16 @@ func (l *Loop) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) (er
 
 // revive is for a primary that was set back to a time when it was a replica, and so has an empty volume with a replica beside it. If
 // this node is the primary of the volume, revive makes such a replica its data.
-func (l *Loop) revive(ctx context.Context, volume string) error {
-	own := state.Get(l.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(volume) })
-	if l.replicator == nil || own == nil || own.Removed || own.Replica || !own.LeftAt.IsZero() {
+func (m *Manager) revive(ctx context.Context, volume string) error {
+	own := state.Get(m.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(volume) })
+	if !m.canCopy || own == nil || own.Removed || own.Replica || !own.LeftAt.IsZero() {
 		return nil
 	}
-	return l.replicator.Revive(ctx, volume, replicate.PromoteOptions{Damaged: own.MayBeEmpty}) // a person has just chosen this node
+	return m.replicator.Revive(ctx, volume, replicate.PromoteOptions{Damaged: own.MayBeEmpty}) // a person has just chosen this node
 }
 
 // updateReplicas sends a new snapshot of volumes to their replicas on other nodes, and notes in e how each has fared.
 func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) error {
-	if w.replicator == nil {
-		return errNoVolumes
-	}
 	u := replicate.Update{Volumes: e.Volumes, Jobs: e.Jobs, MaxPause: e.MaxPause}
 	for _, id := range e.To {
 		to, err := w.state.RPC.PeerID(id)
@@ -152,8 +144,8 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 }
 
 // promoteOn has a node promote its replicas of volumes, and returns their snapshot time.
-func (l *Loop) promoteOn(ctx context.Context, node api.NodeID, req rpc.PromoteRequest) (at time.Time, err error) {
-	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, l.state.RPC, node, req)
+func (m *Manager) promoteOn(ctx context.Context, node api.NodeID, req rpc.PromoteRequest) (at time.Time, err error) {
+	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, m.state.RPC, node, req)
 	for _, v := range resp.Volumes {
 		at = *v.Shows
 	}
@@ -161,33 +153,33 @@ func (l *Loop) promoteOn(ctx context.Context, node api.NodeID, req rpc.PromoteRe
 }
 
 // servePromote makes this node's replicas of volumes the primaries. The tasks that read the replicas end first.
-func (l *Loop) servePromote(ctx context.Context, req rpc.PromoteRequest) (resp rpc.VolumesResponse, err error) {
-	if l.replicator == nil {
+func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (resp rpc.VolumesResponse, err error) {
+	if !m.canCopy {
 		return resp, errNoVolumes
 	}
-	l.endReaders(ctx, req.Volumes)
-	at, err := l.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
+	m.endReaders(ctx, req.Volumes)
+	at, err := m.replicator.PromoteWith(ctx, req.Volumes, replicate.PromoteOptions{Planned: req.Planned, Damaged: req.Damaged})
 	if err != nil {
-		return resp, api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", l.cfg.Name, strings.Join(req.Volumes, ", "), err)
+		return resp, api.Errorf(api.NotMovable, "node %s cannot use its copy of %s: %v", m.cfg.Name, strings.Join(req.Volumes, ", "), err)
 	}
 	return rpc.VolumesResponse{Volumes: []api.VolumeCopy{{Name: req.Volumes[0], Shows: record.TimeOrNil(at)}}}, nil
 }
 
 // serveListReplicas returns the snapshot times of this node's replicas of one volume group or, if no volume is named, of all groups.
-func (l *Loop) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
-	if l.replicator == nil {
+func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
+	if !m.canCopy {
 		return resp, nil
 	}
 	groups := [][]string{req.Volumes}
 	if len(req.Volumes) == 0 {
-		groups = volumes.OwnReplicas(l.state.View())
+		groups = volumes.OwnReplicas(m.state.View())
 	}
 	for _, names := range groups {
-		v := l.describeReplicas(ctx, names)
+		v := m.describeReplicas(ctx, names)
 		for _, name := range slices.Sorted(slices.Values(names)) {
 			one := v
 			if v.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
-				if one = l.describeReplicas(ctx, []string{name}); one.Shows != nil {
+				if one = m.describeReplicas(ctx, []string{name}); one.Shows != nil {
 					one.Reason = reason.Join(one.Reason,
 						"does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
 				}
@@ -201,13 +193,13 @@ func (l *Loop) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (r
 
 // describeReplicas returns the snapshot time that this node's replicas of volumes have in common, or why there is none. The result has
 // no Name.
-func (l *Loop) describeReplicas(ctx context.Context, names []string) api.VolumeCopy {
+func (m *Manager) describeReplicas(ctx context.Context, names []string) api.VolumeCopy {
 	found := &effect.ReadSnapshotTime{Volumes: names}
-	err := l.readSnapshotTime(ctx, found)
+	err := m.readSnapshotTime(ctx, found)
 	if err == nil && found.SnapshotTime.IsZero() {
-		err = l.replicator.CheckPromotable(ctx, names)
+		err = m.replicator.CheckPromotable(ctx, names)
 	}
-	v := api.VolumeCopy{Node: l.state.ID, NodeName: l.cfg.Name, Copy: true}
+	v := api.VolumeCopy{Node: m.state.ID, NodeName: m.cfg.Name, Copy: true}
 	switch {
 	case err != nil:
 		v.Reason = err.Error()

@@ -1,4 +1,4 @@
-package loop
+package storage
 
 import (
 	"context"
@@ -28,43 +28,43 @@ const (
 const probeMade = 1
 
 // watchEngine compares this node's container engine with others of the same id whenever the core wants that, until ctx ends.
-func (l *Loop) watchEngine(ctx context.Context) error {
-	d := state.DriverWith[runtime.EngineRenamer](l.state)
+func (m *Manager) watchEngine(ctx context.Context) {
+	d := state.DriverWith[runtime.EngineRenamer](m.state)
 	if d == nil {
-		return nil
+		return
 	}
 	for {
 		var due *core.Comparison
 		wait := compareEvery
-		l.state.Update(func(c *core.Core) {
+		m.state.Update(func(c *core.Core) {
 			due = c.ToCompare(time.Now())
 			if c.Ready() != nil && time.Since(c.Started()) < time.Minute {
 				wait = compareSoon
 			}
 		})
-		if due != nil && l.state.RPC.Connected(due.With[0]) {
-			if err := l.compareEngines(ctx, d, due); err != nil && ctx.Err() == nil {
-				l.log.WithError(err).Warn("another node has the id of this node's container engine, and the two cannot be told apart yet")
+		if due != nil && m.state.RPC.Connected(due.With[0]) {
+			if err := m.compareEngines(ctx, d, due); err != nil && ctx.Err() == nil {
+				m.log.WithError(err).Warn("another node has the id of this node's container engine, and the two cannot be told apart yet")
 				wait = 5 * compareEvery
 			}
-			l.state.Wake()
+			m.state.Wake()
 		}
-		if !pause(ctx, wait) {
-			return nil
+		if !state.Pause(ctx, wait) {
+			return
 		}
 	}
 }
 
 // compareEngines finds out whether the nodes of c share this node's container engine, and gives the engine a new id if it is a clone.
-func (l *Loop) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison) error {
+func (m *Manager) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*state.EngineWait)
 	defer cancel()
-	if err := l.probe(ctx, d, c); err != nil {
+	if err := m.probe(ctx, d, c); err != nil {
 		return err
 	}
 	var id string
 	var keeper api.NodeID
-	l.state.Update(func(node *core.Core) { id, keeper = node.EvaluateComparison(c) })
+	m.state.Update(func(node *core.Core) { id, keeper = node.EvaluateComparison(c) })
 	if id == "" {
 		return nil
 	}
@@ -82,13 +82,13 @@ func (l *Loop) compareEngines(ctx context.Context, d runtime.EngineRenamer, c *c
 		}
 		c.Here[name] = v.Made
 	}
-	return l.splitEngine(ctx, d, c, id, keeper)
+	return m.splitEngine(ctx, d, c, id, keeper)
 }
 
 // probe makes a temporary volume, and asks the other nodes of a comparison whether their engines have it: those that do share this node's
 // engine. It puts their responses into c, and fails if the first of them has given none.
-func (l *Loop) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Comparison) (err error) {
-	name := "orch-probe-" + l.state.ID.Short()
+func (m *Manager) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Comparison) (err error) {
+	name := "orch-probe-" + m.state.ID.Short()
 	if _, err := d.MakeVolume(ctx, api.Volume{Type: "volume", Source: name}, probeMade); err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (l *Loop) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Compar
 	views, errs := make([]core.EngineView, len(c.With)), make([]error, len(c.With))
 	var asking sync.WaitGroup
 	for i, id := range c.With {
-		asking.Go(func() { views[i], errs[i] = l.askEngine(ctx, id, c, name) })
+		asking.Go(func() { views[i], errs[i] = m.askEngine(ctx, id, c, name) })
 	}
 	asking.Wait()
 	if lost, err := d.LostVolumes(ctx, []string{name}); err != nil || len(lost) > 0 {
@@ -115,9 +115,9 @@ func (l *Loop) probe(ctx context.Context, d runtime.VolumeDriver, c *core.Compar
 }
 
 // askEngine asks a node which of the volumes of a comparison its engine has, and whether it has the volume named probe.
-func (l *Loop) askEngine(ctx context.Context, id api.NodeID, c *core.Comparison, probe string) (view core.EngineView, err error) {
+func (m *Manager) askEngine(ctx context.Context, id api.NodeID, c *core.Comparison, probe string) (view core.EngineView, err error) {
 	req := rpc.EngineRequest{Engine: c.Engine, Volumes: append([]string{probe}, c.Volumes...)}
-	resp, err := rpc.CompareEngine.Allow(state.EngineWait).Call(ctx, l.state.RPC, id, req)
+	resp, err := rpc.CompareEngine.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, req)
 	if api.CodeOf(err) == api.BadRequest {
 		return core.EngineView{Unknown: true}, nil
 	}
@@ -129,14 +129,14 @@ func (l *Loop) askEngine(ctx context.Context, id api.NodeID, c *core.Comparison,
 }
 
 // serveCompareEngine lists those of the named volumes that this node's engine has. It fails if the engine has another id by now.
-func (l *Loop) serveCompareEngine(ctx context.Context, req rpc.EngineRequest) (resp rpc.VolumesResponse, _ error) {
-	d := state.DriverWith[runtime.VolumeDriver](l.state)
+func (m *Manager) serveCompareEngine(ctx context.Context, req rpc.EngineRequest) (resp rpc.VolumesResponse, _ error) {
+	d := state.DriverWith[runtime.VolumeDriver](m.state)
 	if d == nil {
 		return resp, errNoVolumes
 	}
 	invalid := func(name string) bool { return !api.ValidVolumeName(name) }
-	if slices.ContainsFunc(req.Volumes, invalid) || l.cfg.Dir.Engine(l.log) != req.Engine {
-		return resp, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", l.cfg.Name)
+	if slices.ContainsFunc(req.Volumes, invalid) || m.cfg.Dir.Engine(m.log) != req.Engine {
+		return resp, api.Errorf(api.Stale, "node %s has no such engine, or no such volumes", m.cfg.Name)
 	}
 	lost, err := d.LostVolumes(ctx, req.Volumes)
 	if err != nil {
@@ -152,32 +152,32 @@ func (l *Loop) serveCompareEngine(ctx context.Context, req rpc.EngineRequest) (r
 
 // splitEngine gives the container engine a new id, and moves the records of its volumes to that id. Keeper is the node whose engine
 // keeps the old one. If this stops halfway, the next comparison does it again, or volumes are listed twice.
-func (l *Loop) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison, id string, keeper api.NodeID) error {
-	l.engineMu.Lock()
-	defer l.engineMu.Unlock()
+func (m *Manager) splitEngine(ctx context.Context, d runtime.EngineRenamer, c *core.Comparison, id string, keeper api.NodeID) error {
+	m.engineMu.Lock()
+	defer m.engineMu.Unlock()
 	var split core.Split
 	var err error
-	l.state.Update(func(node *core.Core) { split, err = node.SplitEngine(c, id, time.Now()) })
+	m.state.Update(func(node *core.Core) { split, err = node.SplitEngine(c, id, time.Now()) })
 	if err != nil {
 		return err
 	}
-	if _, err := l.state.StoreRecords(ctx, split.Before...); err != nil {
+	if _, err := m.state.StoreRecords(ctx, split.Before...); err != nil {
 		return err
 	}
-	if err := l.cfg.Dir.SetEngine(id); err != nil { // an engine without an id gets this one
+	if err := m.cfg.Dir.SetEngine(id); err != nil { // an engine without an id gets this one
 		return err
 	}
 	if err := d.RenameEngine(ctx, id); err != nil {
 		return err
 	}
-	l.state.Update(func(c *core.Core) { c.SetEngine(id) })
-	l.state.Wake()
-	what := "its container engine had the id of that of " + l.state.NameOf(keeper) + ", as on a cloned machine, and has got one of its own"
+	m.state.Update(func(c *core.Core) { c.SetEngine(id) })
+	m.state.Wake()
+	what := "its container engine had the id of that of " + m.state.NameOf(keeper) + ", as on a cloned machine, and has got one of its own"
 	if len(split.Names) > 0 {
 		what += "; it keeps the volumes " + strings.Join(split.Names, ", ")
 	}
-	l.log.Warn(what)
-	l.addCloneAlarm(what)
-	_, err = l.state.StoreRecords(ctx, split.After...)
+	m.log.Warn(what)
+	m.state.AddCloneAlarm(what)
+	_, err = m.state.StoreRecords(ctx, split.After...)
 	return err
 }

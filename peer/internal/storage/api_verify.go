@@ -1,4 +1,4 @@
-package requests
+package storage
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 )
 
 // VerifyVolume has nodes read their replicas of a volume against the checksums, see api.VolumeVerifier.
-func (rq *Requests) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
-	copies, err := rq.replicasToVerify(ctx, name, node)
+func (m *Manager) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
+	copies, err := m.replicasToVerify(ctx, name, node)
 	if err != nil {
 		return err
 	}
@@ -29,23 +29,23 @@ func (rq *Requests) VerifyVolume(ctx context.Context, name, node string, each fu
 			v.Volume, v.Node, v.NodeName = name, c.Node, c.NodeName
 			return each(v)
 		}
-		work.Go(func() error { return rq.verifyReplica(ctx, c, tell) })
+		work.Go(func() error { return m.verifyReplica(ctx, c, tell) })
 	}
 	return work.Wait()
 }
 
 // replicasToVerify returns the replicas of a volume or, if a node is named, the one there. It fails if there is none.
-func (rq *Requests) replicasToVerify(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
-	if err := rq.Ready(ctx); err != nil {
+func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	if err := m.state.Ready(); err != nil {
 		return nil, err
 	}
 	if !api.ValidVolumeName(name) {
 		return nil, api.Errorf(api.VolumeNotFound, "%.80q is not the name of a volume", name)
 	}
-	if err := may(ctx, rq.state.View, ownsVolume, name); err != nil {
+	if err := m.state.May(ctx, ownsVolume, name); err != nil {
 		return nil, err
 	}
-	all, err := status.Volumes(rq.state.View(), name)
+	all, err := status.Volumes(m.state.View(), name)
 	if err != nil {
 		return nil, err
 	}
@@ -60,11 +60,11 @@ func (rq *Requests) replicasToVerify(ctx context.Context, name, node string) ([]
 	if node == "" {
 		return all, nil
 	}
-	on, err := rq.Node(ctx, node)
+	on, err := m.node(node)
 	if err != nil {
 		return nil, err
 	}
-	engine := rq.state.View().Node(on.ID).Engine()
+	engine := m.state.View().Node(on.ID).Engine()
 	if all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine }); len(all) == 0 {
 		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint("orch volume ls")
 	}
@@ -73,13 +73,13 @@ func (rq *Requests) replicasToVerify(ctx context.Context, name, node string) ([]
 
 // verifyReplica has a node verify and repair its replica, and passes the reports to tell. What goes wrong on that node is in the last
 // report. The error is that of tell.
-func (rq *Requests) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func(api.Verification) error) error {
+func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func(api.Verification) error) error {
 	last := api.Verification{State: api.CopyReading}
 	if err := tell(last); err != nil {
 		return err
 	}
 	req := rpc.VerifyRequest{Volumes: []string{c.Name}, Repair: true}
-	err := rpc.Verify.Stream(ctx, rq.state.RPC, c.Node, req, func(resp rpc.VerifyResponse) error {
+	err := rpc.Verify.Stream(ctx, m.state.RPC, c.Node, req, func(resp rpc.VerifyResponse) error {
 		if resp.Verification == nil {
 			return nil
 		}
@@ -102,14 +102,14 @@ func (rq *Requests) verifyReplica(ctx context.Context, c api.VolumeCopy, tell fu
 
 // notVerified returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
 // two nodes runs an earlier release. Otherwise it returns "".
-func (rq *Requests) notVerified(ctx context.Context, s *volumes.Migration) string {
-	all, _ := status.Volumes(rq.state.View(), s.Volumes[0]) // without the volume, there is no replica either
-	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == rq.state.View().Node(s.To).Engine() }) {
+func (m *Manager) notVerified(ctx context.Context, s *volumes.Migration) string {
+	all, _ := status.Volumes(m.state.View(), s.Volumes[0]) // without the volume, there is no replica either
+	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(s.To).Engine() }) {
 		return ""
 	}
 	for _, id := range []api.NodeID{s.To, s.From} {
-		if _, err := rpc.Verify.Call(ctx, rq.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
-			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", rq.state.View().NameOf(id))
+		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
+			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", m.state.View().NameOf(id))
 		}
 	}
 	return ""

@@ -1,4 +1,4 @@
-package requests
+package storage
 
 import (
 	"context"
@@ -19,11 +19,11 @@ const (
 )
 
 // addSnapshots asks the nodes with replicas of a volume which snapshots they can restore, and adds these to the replicas among all.
-func (rq *Requests) addSnapshots(ctx context.Context, name string, all []api.VolumeCopy) {
+func (m *Manager) addSnapshots(ctx context.Context, name string, all []api.VolumeCopy) {
 	if !slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Copy }) {
 		return
 	}
-	told := state.ListFromAll(ctx, rq.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
+	told := state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn)
 	for i := range all {
 		for _, t := range told {
 			if v := &all[i]; v.Copy && v.Node == t.Node {
@@ -34,19 +34,19 @@ func (rq *Requests) addSnapshots(ctx context.Context, name string, all []api.Vol
 }
 
 // restoreVolume makes a new volume from a snapshot that a replica of another volume keeps.
-func (rq *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
-	copies, err := rq.Volume(ctx, v.From)
+func (m *Manager) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	copies, err := m.Volume(ctx, v.From)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := rq.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
+	if _, err := m.Volume(ctx, v.Name); api.CodeOf(err) != api.VolumeNotFound {
 		if err == nil {
 			err = api.Errorf(api.VolumeDiffers, "there is a volume %s already: choose another name", v.Name)
 		}
 		return nil, err
 	}
 	if v.Node != "" {
-		on, err := rq.Node(ctx, v.Node)
+		on, err := m.node(v.Node)
 		if err != nil {
 			return nil, err
 		}
@@ -57,18 +57,18 @@ func (rq *Requests) restoreVolume(ctx context.Context, v api.VolumeCreation) ([]
 		return nil, noSnapshot(v, copies, oldest)
 	}
 	req := rpc.RestoreVolumeRequest{From: []string{v.From}, Volume: &api.Volume{Source: v.Name}, At: at}
-	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, rq.state.RPC, from, req); err != nil {
+	if _, err := rpc.RestoreVolume.Allow(restoreWait).Call(ctx, m.state.RPC, from, req); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoWait)
 		defer cancel()
-		_, undo := rq.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		_, undo := m.state.WriteRecords(ctx, "volume "+v.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 			return c.Volumes().WithdrawVolume(v.Name, now)
 		})
 		if undo != nil {
-			rq.log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
+			m.log.WithError(undo).WithField("volume", v.Name).Warn("a volume that has not got its data stays: orch volume rm removes it")
 		}
 		return nil, err
 	}
-	made, err := rq.Volume(ctx, v.Name)
+	made, err := m.Volume(ctx, v.Name)
 	for i := range made {
 		made[i].Shows = &at
 	}

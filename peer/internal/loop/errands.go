@@ -1,0 +1,52 @@
+package loop
+
+import (
+	"context"
+	"errors"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// runErrands does what other parts of the node ask for with [state.State.AskLoop], until ctx ends.
+func (l *Loop) runErrands(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case errand := <-l.state.Errands:
+			go errand(l) // who has asked waits for it
+		}
+	}
+}
+
+// RunFlow implements [state.Executor].
+func (l *Loop) RunFlow(ctx context.Context, start func(*core.Core) *flow.Flow) {
+	run := func(context.Context) {}
+	l.update(func(c *core.Core) {
+		if f := start(c); f != nil {
+			run = l.startFlow(f)
+		}
+	})
+	run(ctx)
+}
+
+// PrepareJob implements [state.Executor].
+func (l *Loop) PrepareJob(ctx context.Context, job string) error {
+	err := state.ErrStopping // unless the flow gets to its end
+	var run func(context.Context)
+	var cancel func()
+	l.update(func(c *core.Core) {
+		if f := c.PrepareJob(job, func(result error) { err = result }); f != nil {
+			run = l.startFlow(f)
+			cancel = f.Cancel
+		}
+	})
+	if run == nil {
+		return errors.New("it does not know the job " + job + ", or cannot run it")
+	}
+	defer context.AfterFunc(ctx, cancel)()
+	run(ctx)
+	return err
+}

@@ -1,0 +1,242 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/lookup"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// MoveTask moves a task with data to another node, see api.Service.
+func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.Task, error) {
+	if err := m.state.Ready(); err != nil {
+		return api.Task{}, err
+	}
+	t, err := lookup.Task(ctx, m.state, id)
+	if err != nil {
+		return api.Task{}, err
+	}
+	var to api.Node
+	if how.Node != "" {
+		if to, err = m.node(how.Node); err != nil {
+			return api.Task{}, err
+		}
+		if status.IsAway(to.Status) {
+			return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s is %s: %s cannot run there", to.Name, to.Status, t.ID)
+		}
+	}
+	mv := &move{Manager: m, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: how.WithoutData}
+	if err := mv.run(ctx); err != nil {
+		return api.Task{}, err
+	}
+	if mv.follows {
+		t.Home = to.ID
+	} else {
+		t, err = lookup.Task(ctx, m.state, id)
+	}
+	t.Moves = mv.note
+	return t, err
+}
+
+// replicaIsDamaged is what a person is told who moves a task to a damaged replica.
+const replicaIsDamaged = "files of that copy are damaged or missing, and orch events names them"
+
+// move is the wish of a person that a task with data runs on another node.
+type move struct {
+	*Manager
+	slot        record.SlotKey
+	to          api.Node // the zero Node is any
+	withoutData bool
+
+	follows bool   // the task gets there when its data have
+	note    string // what the person should know about them
+}
+
+// run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
+func (mv *move) run(ctx context.Context) error {
+	w := mv.state.View()
+	if err := volumes.RefuseHalfFilled(w, mv.slot); err != nil && !mv.withoutData {
+		return err
+	}
+	replicas := w.ReplicasOf(mv.slot)
+	if a := w.Awaited(w.Job(mv.slot.Job), mv.slot); a != nil {
+		id, err := volumes.TargetOfAwaited(w, mv.slot, a, mv.to.ID, mv.withoutData)
+		if err != nil {
+			return err
+		}
+		if id != mv.to.ID {
+			mv.to = api.Node{ID: id, Name: w.NameOf(id)}
+		}
+		if replicas == nil || replicas.Primary != "" {
+			mv.note = "starts with what " + mv.to.Name + " has"
+			return mv.record(ctx, mv.to, volumes.Promoted{})
+		}
+	}
+	switch {
+	case w.AwaitsDisk(mv.slot, mv.to.ID), replicas == nil && mv.withoutData, replicas != nil && replicas.Primary != "" && mv.to.ID == "":
+		return mv.record(ctx, mv.to, volumes.Promoted{})
+	case mv.withoutData && (replicas.Primary == "" || !volumes.OnEngineOf(w, mv.to.ID, replicas.Nodes...) || mv.primaryHasLost(ctx, replicas)):
+		return mv.startWithout(ctx, replicas)
+	case replicas != nil && replicas.Primary == "":
+		return mv.startWithReplica(ctx, replicas)
+	}
+	s, err := mv.migrateTask(ctx, mv.slot, mv.to, replicas != nil)
+	switch mv.follows, mv.note = s.sent, s.note; {
+	case err != nil || s.sent:
+		return err
+	case replicas == nil || s.byHand:
+		mv.note = cmp.Or(mv.note, volumes.VolumesLeftBehind(w, mv.slot, mv.to.ID))
+		return mv.record(ctx, mv.to, volumes.Promoted{Group: s.byHand})
+	case volumes.OnEngineOf(w, mv.to.ID, replicas.Primary):
+		return mv.stay(ctx, replicas)
+	}
+	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
+		WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", mv.slot)
+}
+
+// primaryHasLost reports whether the primary of the volumes says that it has lost one of them.
+func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bool {
+	lost, _, err := mv.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
+	return err == nil && len(lost) > 0
+}
+
+// record writes the records that tie the task to the node on, and have it use the volumes that are there.
+func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
+	taken.Written = map[string]int{}
+	_, err := mv.state.WriteRecords(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().MoveToReplica(mv.slot, on, taken, now)
+	})
+	return err
+}
+
+// stay has the task go on with the data that its primary has now, whatever the replicas have.
+func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
+	lost, _, err := mv.checkVolumes(ctx, replicas.Primary, rpc.CheckVolumesRequest{Volumes: replicas.Volumes, Send: true})
+	if err != nil {
+		return err
+	}
+	if len(lost) > 0 {
+		return volumes.LostAtPrimary(mv.state.View(), mv.slot, replicas.Primary, lost)
+	}
+	mv.note = "stays on " + mv.to.Name + " with the data that are there; a copy with other data sets these aside"
+	_, err = mv.state.WriteRecords(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes().KeepPrimary(replicas.Volumes, now)
+	})
+	return err
+}
+
+// startWithReplica has the task go on with the best replica of its volumes, whose primary is away.
+func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) error {
+	found := mv.replicaStates(ctx, replicas.Nodes, replicas.Volumes)
+	w := mv.state.View()
+	id, err := volumes.PickReplica(w, mv.slot, replicas, found, mv.to.ID)
+	if err != nil {
+		return err
+	}
+	on, taken := api.Node{ID: id, Name: w.NameOf(id)}, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	if err := mv.promote(ctx, on, replicas.Volumes, found[id].Damaged, taken); err != nil {
+		return err
+	}
+	if mv.follows = mv.to.ID != "" && id != mv.to.ID; mv.follows {
+		then := "copies them to " + mv.to.Name
+		// An error is ignored here: the new primary reports it if the migration fails.
+		if there, _, _ := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 {
+			then = mv.to.Name + " has a volume " + strings.Join(there, ", ") + " already: there, the task uses that as it is"
+		}
+		taken.Then, mv.note = mv.to.ID, reason.Join(mv.note, then)
+	}
+	if found[id].Damaged {
+		mv.note = reason.Join(mv.note, replicaIsDamaged)
+	}
+	mv.note = reason.Join(mv.note, volumes.MountsLeftOutOf(w, mv.slot))
+	return mv.record(ctx, on, taken)
+}
+
+// startWithout has the task start with those replicas that its new node has, and with empty volumes for the rest.
+func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) error {
+	w, on, taken := mv.state.View(), mv.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	if on.ID == "" {
+		id, err := volumes.NodeWithoutData(w, mv.slot)
+		if err != nil {
+			return err
+		}
+		on = api.Node{ID: id, Name: w.NameOf(id)}
+	}
+	mv.note = "starts with what " + on.Name + " has, or with empty volumes; the data of the copies are set aside"
+	if !volumes.OnEngineOf(w, on.ID, replicas.Nodes...) {
+		return mv.record(ctx, on, taken)
+	}
+	damaged := false
+	for _, name := range replicas.Volumes {
+		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, []string{name})[on.ID]
+		if !answered {
+			return api.Errorf(api.NodeUnreachable, "node %s does not say whether its copy of %s is whole", on.Name, name)
+		}
+		if has.SnapshotTime.IsZero() {
+			continue
+		}
+		if err := mv.promote(ctx, on, []string{name}, true, taken); err != nil {
+			return err
+		}
+		damaged = damaged || has.Damaged
+	}
+	if damaged {
+		mv.note = reason.Join(mv.note, replicaIsDamaged)
+	}
+	return mv.record(ctx, on, taken)
+}
+
+// checkReplica fails if the volumes of slot k have replicas, and none of those of the lost volumes would let the task go on at the node
+// to. It reports whether the best of them is damaged.
+func (m *Manager) checkReplica(ctx context.Context, k record.SlotKey, lost []string, to api.NodeID) (damaged bool, err error) {
+	replicas := m.state.View().ReplicasOf(k)
+	if replicas == nil {
+		return false, nil
+	}
+	replicas.Volumes = lost
+	found := m.replicaStates(ctx, replicas.Nodes, lost)
+	id, err := volumes.PickReplica(m.state.View(), k, replicas, found, to)
+	return found[id].Damaged, err
+}
+
+// replicaStates asks nodes, one after the other, how recent their replicas of volumes are. Those that do not respond are left out.
+func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
+	found, w := map[api.NodeID]effect.ReplicaState{}, m.state.View()
+	for _, id := range nodes {
+		if !w.Node(id).Up() {
+			continue
+		}
+		resp, err := rpc.ReplicaState.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, rpc.VolumesRequest{Volumes: volumes})
+		if err != nil {
+			m.log.WithError(err).WithField("node", id).Debug("a node does not say how good its copies are")
+			continue
+		}
+		found[id] = resp.Decode()
+	}
+	return found
+}
+
+// promote has a node make its replicas of volumes the primaries, and adds their snapshot time to taken.
+func (mv *move) promote(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
+	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, on.ID, rpc.PromoteRequest{Volumes: names, Damaged: damaged})
+	for _, v := range resp.Volumes {
+		for _, name := range names {
+			taken.SnapshotTimes[name] = *v.Shows
+		}
+		mv.note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+	}
+	return err
+}

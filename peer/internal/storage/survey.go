@@ -1,0 +1,48 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/survey"
+	"github.com/exitae337/orchestergo/peer/volume/snapshot"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// Survey returns the configuration of a survey of those replicas and volumes that this node can have.
+func (m *Manager) Survey() survey.Config {
+	cfg := survey.Config{View: m.state.View}
+	if m.canCopy {
+		cfg.SnapshotTime = func(ctx context.Context, volume string) (time.Time, error) {
+			return m.replicator.SnapshotTime(ctx, []string{volume})
+		}
+		cfg.Damaged = func(ctx context.Context, volume string) (bool, error) {
+			bad, err := m.replicator.Damaged(ctx, []string{volume})
+			if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+				return true, nil
+			}
+			return len(bad) > 0, err
+		}
+	}
+	if d := state.DriverWith[runtime.VolumeDriver](m.state); d != nil {
+		cfg.Lost = d.LostVolumes
+		cfg.Find = func(ctx context.Context, volume string) (survey.Found, error) {
+			return m.find(ctx, volume, lookedForSurvey)
+		}
+	}
+	return cfg
+}
+
+// OnDamage has tell called whenever a verification finds this node's replica of a volume damaged.
+func (m *Manager) OnDamage(tell func(volume string)) { m.onDamage.Store(&tell) }
+
+// verifyAndTell reads a replica against its checksums, as [replicate.Replicator.Verify] does, and tells the survey of damage.
+func (m *Manager) verifyAndTell(ctx context.Context, volume string, progress func(read, size int64) error) ([]string, error) {
+	damaged, err := m.replicator.Verify(ctx, volume, progress)
+	if tell := m.onDamage.Load(); tell != nil && len(damaged) > 0 {
+		(*tell)(volume)
+	}
+	return damaged, err
+}
