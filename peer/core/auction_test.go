@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
@@ -19,128 +19,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
-
-// lone is what surrounds a node that no other node talks to: its table, and the members that
-// gossip lists.
-type lone struct {
-	table  *gossip.Table
-	others *[]members.Member
-}
-
-func (l lone) Members() []members.Member            { return *l.others }
-func (l lone) Newest() map[string]members.Member    { return members.Newest(*l.others) }
-func (l lone) Get(key string) (gossip.Record, bool) { return l.table.Get(key) }
-func (l lone) EverSynced() bool                     { return false }
-func (l lone) Address() string                      { return "" }
-func (l lone) Apart() []members.VersionConflict     { return nil }
-
-// Dead reports whether the test gave the node the tag "dead", which real nodes do not have.
-func (l lone) Dead(id string) (bool, string, time.Time) {
-	for _, m := range l.Members() {
-		if m.ID == id && m.Tags["dead"] != "" {
-			return true, m.Tags["dead"], m.Since
-		}
-	}
-	return false, "", time.Time{}
-}
-
-// RouteTo returns the route that the test gave the node with the tags "nat" and "via", which real nodes do not have.
-func (l lone) RouteTo(id string) members.Route {
-	for _, m := range l.Members() {
-		if m.ID == id {
-			return members.Route{Undialable: m.Tags["nat"] != "" || m.Tags["via"] != "", Via: m.Tags["via"]}
-		}
-	}
-	return members.Route{}
-}
-
-// Synced reports whether the test gave the node the tag "synced", which real nodes do not have.
-func (l lone) Synced(id api.NodeID) bool {
-	return slices.ContainsFunc(*l.others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["synced"] != "" })
-}
-
-// aCore returns node a, its table, and the record of the job web, which it has just created.
-func aCore(t testing.TB, now time.Time, others *[]members.Member) (*core.Core, *gossip.Table, gossip.Record) {
-	t.Helper()
-	return coreOf(t, "a", now, others)
-}
-
-// coreOf is aCore for a node with another id. Only ids of real nodes can have member records.
-func coreOf(t testing.TB, id api.NodeID, now time.Time, others *[]members.Member) (*core.Core, *gossip.Table, gossip.Record) {
-	t.Helper()
-	table := gossip.NewTable(record.Rules())
-	c := core.New(core.Config{
-		Zones: time.LoadLocation, ID: id, Boot: "b1", Name: "a", OS: "linux", Arch: "amd64",
-		Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Drivers: []string{"fake"},
-		Allow: api.Allowances(), MaxStarts: 8, Fresh: true, Started: now,
-		Cluster: lone{table, others}, Random: func() float64 { return 0.5 }, NewID: func() string { return "x" }, Log: testkit.Quiet(),
-	})
-	c.SetContainers(nil, nil, now)
-	turn(c, now)
-	spec := api.NewJob()
-	spec.Name, spec.Driver = "web", "fake"
-	return c, table, create(t, c, table, spec, now)
-}
-
-// turn lets the node look at everything once, and returns what it decides to do.
-func turn(c *core.Core, now time.Time) []action.Action {
-	if c.Wake(now) {
-		c.Begin(now, nil)
-	}
-	_, actions := c.Tick(now)
-	return actions
-}
-
-// write returns the record that carries out a change, or nil if there is nothing to change.
-func write(c *core.Core, ch change.Change, now time.Time) (*gossip.Record, error) {
-	j, err := c.Editor().Next(ch, now)
-	if err != nil || j == nil {
-		return nil, err
-	}
-	r, err := j.Record(now)
-	return &r, err
-}
-
-// put carries out a change, which has to succeed, and returns the record of the job. It is empty if nothing changes.
-func put(t testing.TB, c *core.Core, table *gossip.Table, ch change.Change, now time.Time) (r gossip.Record) {
-	t.Helper()
-	next, err := write(c, ch, now)
-	testkit.Must(t, err)
-	if next == nil {
-		return r
-	}
-	m := table.Load(now, *next)
-	if len(m.Refused) > 0 {
-		t.Fatalf("the table refuses %v", m.Refused)
-	}
-	c.Apply(now, m.Changed, nil)
-	return *next
-}
-
-// create creates a job on the node.
-func create(t testing.TB, c *core.Core, table *gossip.Table, spec api.Job, now time.Time) gossip.Record {
-	t.Helper()
-	return put(t, c, table, change.Create(spec, api.WriteOptions{}), now)
-}
-
-// learn tells the node of a record that another one has written.
-func learn(t testing.TB, c *core.Core, table *gossip.Table, v interface {
-	Record(now time.Time) (gossip.Record, error)
-}, now time.Time) {
-	t.Helper()
-	r, err := v.Record(now)
-	testkit.Must(t, err)
-	c.Apply(now, table.Load(now, r).Changed, nil)
-}
 
 // A node may accept an award and die before any other node has its record. The record is still
 // on its disk, so the next award of the slot must have a higher epoch.
 func TestNextAwardIsAboveWhatWasAccepted(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	c, _, r := aCore(t, now, new([]members.Member))
+	c, _, r := nodetest.NewCore(t, now, new([]members.Member))
 	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 	for want := uint64(1); want < 4; want++ {
 		lot, ok := c.BeginAuction(of, now)
@@ -157,7 +45,7 @@ func TestNextAwardIsAboveWhatWasAccepted(t *testing.T) {
 func TestAwardOfOldVersionIsRefused(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, checks := range []bool{true, false} {
-		c, table, old := aCore(t, now, new([]members.Member))
+		c, table, old := nodetest.NewCore(t, now, new([]members.Member))
 		next := old
 		next.Stamp.Minor++
 		next.Value = []byte(`{"spec":{"name":"web","driver":"fake"},"format":99}`)
@@ -184,10 +72,10 @@ func TestFrozenSlotOfAnotherIsLeftAlone(t *testing.T) {
 		unknown  bool // the member record of the owner has not arrived yet
 		unserved bool
 	}{{"replace", false, true}, {"freeze", false, false}, {"freeze", true, false}} {
-		c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: other, Boot: "b2", Status: members.Failed}})
+		c, table, r := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}, {ID: other, Boot: "b2", Status: members.Failed}})
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.OnPartition = "web", "fake", tt.policy
-		if next, err := write(c, change.Replace(spec, api.WriteOptions{}), now); err != nil {
+		if next, err := nodetest.NextRecord(c, change.Replace(spec, api.WriteOptions{}), now); err != nil {
 			t.Fatal(err)
 		} else if next != nil {
 			r = *next
@@ -241,9 +129,9 @@ func TestRoomThatIsLeftIsFound(t *testing.T) {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive,
 			Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": tt.free}}}
-		c, _, r := aCore(t, now, &others)
+		c, _, r := nodetest.NewCore(t, now, &others)
 		auctions := func() (n int) {
-			for _, a := range turn(c, now) {
+			for _, a := range nodetest.Tick(c, now) {
 				if _, ok := a.(action.Auction); ok {
 					n++
 				}
@@ -281,10 +169,10 @@ func TestWhoWasStoppedWaits(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	others := []members.Member{{ID: "a", Boot: "b1"}, {ID: below(), Boot: "b2", Status: members.Alive,
 		Tags: map[string]string{"s": world.StateReady, "d": "fake", "c": "1000/1024", "f": "1000/1024"}}}
-	c, _, _ := aCore(t, now, &others)
+	c, _, _ := nodetest.NewCore(t, now, &others)
 	acts := func(pause time.Duration) bool {
 		now = now.Add(pause)
-		return len(turn(c, now)) > 0
+		return len(nodetest.Tick(c, now)) > 0
 	}
 	for range 10 {
 		acts(time.Second)
@@ -306,7 +194,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	first := ranked(0)
 	tags := map[string]string{"s": world.StateReady, "d": "fake", "synced": "yes"}
-	c, table, r := aCore(t, now,
+	c, table, r := nodetest.NewCore(t, now,
 		&[]members.Member{{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive, Since: now, Tags: tags}})
 	old := gossip.Record{Key: fmt.Sprintf("a/web/%d/0", r.Stamp.Major), Value: []byte(`{"state":"running"}`),
 		Stamp: gossip.Stamp{Major: 1, Mid: first, Minor: 1, Writer: first + ".b2"}, Time: now.UnixMilli()}
@@ -314,7 +202,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 	moves := func(looks int) (after int) {
 		for i := range looks {
 			now = now.Add(time.Second)
-			if slices.ContainsFunc(turn(c, now), func(a action.Action) bool { au, ok := a.(action.Auction); return ok && au.Move }) {
+			if slices.ContainsFunc(nodetest.Tick(c, now), func(a action.Action) bool { au, ok := a.(action.Auction); return ok && au.Move }) {
 				return i + 1
 			}
 		}
@@ -334,7 +222,7 @@ func TestMuteCoordinatorIsPassedOver(t *testing.T) {
 // slot again.
 func TestWhoFailedLastIsNotNext(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	c, table, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+	c, table, r := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	now = now.Add(5 * time.Second)
 	const before = 4
 	recs, refusals := c.Accept("b",
@@ -361,7 +249,7 @@ func TestOneTakesOver(t *testing.T) {
 	for ; world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": {ID: "a", Alive: true, State: world.StateReady},
 		api.NodeID(first): {ID: api.NodeID(first), Alive: true, State: world.StateReady}})[0] == "a"; first += "b" {
 	}
-	c, _, r := aCore(t, now, &[]members.Member{
+	c, _, r := nodetest.NewCore(t, now, &[]members.Member{
 		{ID: "a", Boot: "b1"}, {ID: first, Boot: "b2", Status: members.Alive,
 			Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
 	})
@@ -375,7 +263,7 @@ func TestOneTakesOver(t *testing.T) {
 	for range 30 {
 		takesCare(false, "while the node waits for the coordinator")
 		now = now.Add(time.Second)
-		for _, act := range turn(c, now) {
+		for _, act := range nodetest.Tick(c, now) {
 			if a, ok := act.(action.AskHigher); ok {
 				ask = a
 			}
@@ -404,7 +292,7 @@ func TestOneTakesOver(t *testing.T) {
 func TestWaitForSilentNodeEnds(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	ready := map[string]string{"s": world.StateReady}
-	c, _, _ := aCore(t, now, &[]members.Member{
+	c, _, _ := nodetest.NewCore(t, now, &[]members.Member{
 		{ID: "a", Boot: "b1"},
 		{ID: "b", Boot: "b2", Status: members.Alive, Since: now, Tags: ready},
 		{ID: "c", Boot: "b3", Status: members.Alive, Since: now, Tags: map[string]string{"s": world.StateReady, "synced": "yes"}},
@@ -436,12 +324,12 @@ func TestSilentOwnerLosesBatchTask(t *testing.T) {
 		{world.StateReady, api.Accepted, ""},
 	} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"},
+		c, table, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"},
 			{ID: other, Boot: "b2", Status: members.Alive, Since: now, Tags: map[string]string{"s": tt.owner}}})
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
 		spec.StartTimeout = api.Duration(30 * time.Second)
-		r := create(t, c, table, spec, now)
+		r := nodetest.Create(t, c, table, spec, now)
 		slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", r.Stamp.Major), Value: fmt.Appendf(nil, `{"state":%q}`, tt.task),
 			Stamp: gossip.Stamp{Major: 1, Mid: other, Minor: 1, Writer: other + ".b2"}, Time: now.UnixMilli()}
 		c.Apply(now, table.Load(now, slot).Changed, nil)
@@ -472,11 +360,11 @@ func TestBidsTellWhatIsTaken(t *testing.T) {
 		"service": func(*api.Job) {},
 	} {
 		for state, taken := range owned {
-			c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+			c, table, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 			spec := api.NewJob()
 			spec.Name, spec.Driver = "once", "fake"
 			change(&spec)
-			life := int64(create(t, c, table, spec, now).Stamp.Major)
+			life := int64(nodetest.Create(t, c, table, spec, now).Stamp.Major)
 			slot := gossip.Record{Key: fmt.Sprintf("a/once/%d/0", life), Value: fmt.Appendf(nil, `{"state":%q}`, state),
 				Stamp: gossip.Stamp{Major: 3, Mid: "b", Minor: 1, Writer: "b.b2"}, Time: now.UnixMilli()}
 			c.Apply(now, table.Load(now, slot).Changed, nil)
@@ -507,10 +395,10 @@ func TestRivals(t *testing.T) {
 	for _, dry := range []bool{false, true} {
 		refused := 0
 		for _, from := range []api.NodeID{"b", "d"} {
-			c, table, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+			c, table, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 			spec := api.NewJob()
 			spec.Name, spec.Driver, spec.Type = "once", "fake", api.BatchJob
-			r := create(t, c, table, spec, now)
+			r := nodetest.Create(t, c, table, spec, now)
 			for _, caller := range []api.NodeID{"b", "d"} {
 				c.Bid(caller, bidding.Call{Wire: wire.MaxVersion, Job: spec, Incarnation: int64(r.Stamp.Major), Slots: []int{0}, Dry: dry},
 					core.LocalFacts{}, now)
@@ -532,8 +420,8 @@ func TestRivals(t *testing.T) {
 // could accept the slot from it, and the task would run twice.
 func TestWhoIsOutrankedWaits(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	c, _, r := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
-	turn(c, now)
+	c, _, r := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+	nodetest.Tick(c, now)
 	of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}
 	lot, ok := c.BeginAuction(of, now)
 	if !ok {
@@ -543,9 +431,63 @@ func TestWhoIsOutrankedWaits(t *testing.T) {
 	c.EndAuction(of, lot.ID, bidding.Result{Unplaced: []bidding.UnplacedSlot{{Refusals: []bidding.NodeRefusal{rival}}}}, now)
 	for _, after := range []time.Duration{4 * time.Second, 6 * time.Second} {
 		want := after > 5*time.Second
-		got := slices.ContainsFunc(turn(c, now.Add(after)), func(a action.Action) bool { _, ok := a.(action.Auction); return ok })
+		got := slices.ContainsFunc(nodetest.Tick(c, now.Add(after)), func(a action.Action) bool { _, ok := a.(action.Auction); return ok })
 		if got != want {
 			t.Errorf("%s later: auctions the slot again: %v, want %v", after, got, want)
 		}
+	}
+}
+
+// A node of the second release is not asked for bids for a job that it would run wrongly, and does
+// not coordinate it. Users are told to upgrade that node.
+func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	old := ""
+	for i := 0; old == ""; i++ { // find an id that ranks above node a
+		id := api.NodeID(fmt.Sprintf("b%d", i))
+		alive := func(id api.NodeID) *world.Node { return &world.Node{ID: id, Alive: true, State: world.StateReady} }
+		if world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": alive("a"), id: alive(id)})[0] == id {
+			old = string(id)
+		}
+	}
+	for _, tt := range []struct {
+		name  string
+		reads string
+		asked bool
+	}{{"of the second release", "2", false}, {"of this release", "3", true}} {
+		t.Run(tt.name, func(t *testing.T) {
+			tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.1.0",
+				"c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
+			others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
+				{ID: old, Boot: "b2", Status: members.Alive, Tags: tags}}
+			c, table, _ := nodetest.NewCore(t, now, &others)
+			spec := api.NewJob()
+			spec.Name, spec.Driver, spec.Restart.Policy = "web", "fake", "no"
+			next := nodetest.Put(t, c, table, change.Replace(spec, api.WriteOptions{}), now)
+			now := now.Add(time.Minute) // by now no node counts as new
+			var acts []string
+			for range 3 {
+				now = now.Add(time.Second)
+				for _, a := range nodetest.Tick(c, now) {
+					acts = append(acts, a.String())
+				}
+			}
+			if got := strings.Contains(strings.Join(acts, "\n"), "place web[0]"); got == tt.asked {
+				t.Errorf("node a places the slot: %v, want %v (its actions are %q)", got, !tt.asked, acts)
+			}
+			lot, ok := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
+			if !ok {
+				t.Fatal("node a does not begin an auction")
+			}
+			why := ""
+			for _, n := range lot.NotAsked {
+				if n.Node == api.NodeID(old) {
+					why = n.Reason
+				}
+			}
+			if want := "runs orch 0.1.0, which does not know what this job asks for: upgrade it"; (why == want) == tt.asked {
+				t.Errorf("the other node is not asked, because it %q; want it asked: %v", why, tt.asked)
+			}
+		})
 	}
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 const homeAddress = "192.168.1.10:7071"
 
 // atHome is what surrounds a node that has homeAddress, and has compared tables with others.
-type atHome struct{ lone }
+type atHome struct{ nodetest.Cluster }
 
 func (atHome) Address() string  { return homeAddress }
 func (atHome) EverSynced() bool { return true }
@@ -27,12 +28,13 @@ type boot struct {
 }
 
 func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
-	id, table, at := nodeID("n1"), gossip.NewTable(record.Rules()), netip.MustParseAddrPort(homeAddress)
+	id, table, at := nodetest.ID("n1"), gossip.NewTable(record.Rules()), netip.MustParseAddrPort(homeAddress)
 	b := &boot{Member: members.Member{
 		ID: string(id), Boot: name, Started: now.UnixMilli(), Addr: at.Addr(), GossipPort: int(at.Port()), Status: members.Alive,
 	}}
 	b.Core = core.New(core.Config{
-		ID: id, Boot: name, Name: "n1", Started: now, Cluster: atHome{lone{table, &[]members.Member{b.Member}}}, Log: testkit.Quiet(),
+		ID: id, Boot: name, Name: "n1", Started: now,
+		Cluster: atHome{nodetest.Cluster{Table: table, Others: &[]members.Member{b.Member}}}, Log: testkit.Quiet(),
 	})
 	r, err := (&record.Member{ID: id, Name: "n1", Address: homeAddress, Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}}).Record(now)
 	testkit.Must(t, err)
@@ -71,19 +73,19 @@ func TestCloneWithTheAddressOfTheOriginal(t *testing.T) {
 	} {
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		first := bootAtHome(t, "b1", tt.foreign1, now)
-		turn(first.Core, now)
+		nodetest.Tick(first.Core, now)
 		now = now.Add(time.Hour)
 		second := bootAtHome(t, "b2", tt.foreign2, now)
 		if tt.secondActs {
-			turn(second.Core, now)
+			nodetest.Tick(second.Core, now)
 		}
 		for range 60 {
 			now = now.Add(time.Second)
 			seen1, seen2 := first.asTwin(), second.asTwin()
 			first.JudgeTwins(seen2, nil, now)
 			second.JudgeTwins(seen1, nil, now)
-			turn(first.Core, now)
-			turn(second.Core, now)
+			nodetest.Tick(first.Core, now)
+			nodetest.Tick(second.Core, now)
 			if !tt.secondActs && first.Ready() == nil && second.Ready() == nil {
 				t.Fatalf("%s: the second has begun to act beside the first", tt.what)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -41,7 +42,7 @@ func sharingID(t *testing.T, now time.Time, writer api.NodeID, member bool) (*co
 		{ID: string(firstOfID), Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "first"}}}
 	table := gossip.NewTable(record.Rules())
 	c := core.New(core.Config{Zones: time.LoadLocation, ID: ownOfID, Boot: "b1", Name: "own",
-		Fresh: true, Started: now, Cluster: lone{table, &all}, Log: testkit.Quiet()})
+		Fresh: true, Started: now, Cluster: nodetest.Cluster{Table: table, Others: &all}, Log: testkit.Quiet()})
 	c.Apply(now, table.Load(now, recs...).Changed, nil)
 	c.SetEngine(sharedID)
 	c.SetContainers(nil, nil, now)
@@ -117,7 +118,7 @@ func TestEngineIsSplit(t *testing.T) {
 			c.Apply(now, table.Load(now, split.Before...).Changed, nil)
 			c.SetEngine(id)
 			c.SetRandom(func() float64 { return 0 })
-			turn(c, now)
+			nodetest.Tick(c, now)
 			if got := listed(); got[0] != tt.want[0] {
 				t.Errorf("halfway, tasks use the volume on %s, want on %s", got[0], tt.want[0])
 			}

@@ -6,37 +6,16 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
 // Steps of flows and ticks that tests take one by one.
 
-func (c *Core) Report(r action.Report, now time.Time)     { c.report(r, now) }
-func (c *Core) Starting(s action.Start, now time.Time)    { c.noteStarting(s, now) }
-func (c *Core) Discarded(a action.Discard, now time.Time) { c.volumes.NoteDiscarded(a, now) }
+func (c *Core) Report(r action.Report, now time.Time)  { c.report(r, now) }
+func (c *Core) Starting(s action.Start, now time.Time) { c.noteStarting(s, now) }
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.pinRecord(k, epoch, local, shared, now)
 }
-
-func (c *Core) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
-	return c.volumes.VolumesToMake(k, epoch, now)
-}
-
-func (c *Core) RecordVolumes(made []Made, now time.Time) ([]gossip.Record, error) {
-	return record.EncodeVolumes(c.volumes.RecordVolumes(made), now)
-}
-
-func (c *Core) Withdraw(k record.SlotKey, made []Made, now time.Time) []gossip.Record {
-	recs, _ := record.EncodeVolumes(c.volumes.WithdrawVolumes(k, made), now)
-	return recs
-}
-
-// Types of package volumes that the tests name.
-type (
-	ToMake = volumes.ToMake
-	Made   = volumes.Made
-)
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.
 func ClockOff(others ...time.Duration) time.Duration {

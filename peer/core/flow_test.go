@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -17,11 +18,11 @@ import (
 // end, and the next look stops the task.
 func TestStartWithoutItsJob(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	elsewhere, table, _ := aCore(t, now, &[]members.Member{{ID: "b", Boot: "b1"}})
-	c, _, _ := aCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+	elsewhere, table, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "b", Boot: "b1"}})
+	c, _, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
 	spec := api.NewJob()
 	spec.Name, spec.Driver = "shop", "fake"
-	c.Load(create(t, elsewhere, table, spec, now))
+	c.Load(nodetest.Create(t, elsewhere, table, spec, now))
 	k := c.Job("shop").Slot(0)
 	a := record.Assignment{State: api.Accepted, Hash: c.Job("shop").Hash, Key: k, Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
 	r, err := a.Record(now)

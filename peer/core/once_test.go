@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -22,10 +23,10 @@ import (
 // that task to node to. The node has written its note of the award, but not sent it.
 func onceCore(t *testing.T, now time.Time, room api.Resources, to api.NodeID) (c *core.Core, job gossip.Record, aw bidding.Award) {
 	t.Helper()
-	c, table, _ := aCore(t, now, new([]members.Member))
+	c, table, _ := nodetest.NewCore(t, now, new([]members.Member))
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Restart.Policy, spec.Resources = "import", "fake", api.BatchJob, "no", room
-	job = create(t, c, table, spec, now)
+	job = nodetest.Create(t, c, table, spec, now)
 	value, err := json.Marshal(job)
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +84,7 @@ func TestAwardAtMostOnceIsFinal(t *testing.T) {
 // jobs that forbid restarts, and a task that has failed before is not run again.
 func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	c, table, _ := aCore(t, now, new([]members.Member))
+	c, table, _ := nodetest.NewCore(t, now, new([]members.Member))
 	life := uint64(now.UnixMilli())
 	old := []gossip.Record{
 		{Key: "j/import", Stamp: gossip.Stamp{Major: life, Minor: 1, Writer: "b.1"}, Value: []byte(
@@ -93,19 +94,19 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 	}
 	c.Apply(now, table.Load(now, old...).Changed, nil)
 	now = now.Add(time.Hour)
-	i := slices.IndexFunc(turn(c, now), func(a action.Action) bool { return a.String() == "take over import" })
+	i := slices.IndexFunc(nodetest.Tick(c, now), func(a action.Action) bool { return a.String() == "take over import" })
 	if i < 0 {
 		t.Fatal("the node does not take the job over")
 	}
-	r, err := write(c, change.Of(action.BecomeAwarder{Job: "import", Incarnation: int64(life)}), now)
+	r, err := nodetest.NextRecord(c, change.Of(action.BecomeAwarder{Job: "import", Incarnation: int64(life)}), now)
 	if err != nil || r == nil {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}
 	c.Apply(now, table.Load(now, *r).Changed, nil)
-	if got := formatOf(t, *r); got != api.FormatTwo || int64(r.Stamp.Major) != int64(life) {
+	if got := nodetest.FormatOf(t, *r); got != api.FormatTwo || int64(r.Stamp.Major) != int64(life) {
 		t.Errorf("the job has format %d and life %d, want 2 and %d", got, r.Stamp.Major, life)
 	}
-	for _, a := range turn(c, now.Add(time.Hour)) {
+	for _, a := range nodetest.Tick(c, now.Add(time.Hour)) {
 		if auction, ok := a.(action.Auction); ok && auction.Job == "import" {
 			t.Errorf("the task is run again: %s", a)
 		}

@@ -16,16 +16,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
-)
-
-// Two nodes. The first one coordinates the job web.
-const (
-	here  api.NodeID = "12D3KooWPjceQrSwdWXPyLLeABRXmuqt69Rg3sBYbU1Nft9HyQ6X"
-	there api.NodeID = "12D3KooWH3uVF6wv47WnArKHk5p6cvgCJEb74UTmxztmQDc298L3"
 )
 
 // placed returns the node here, which knows the job web with that placement, and the live node there
@@ -35,14 +30,15 @@ func placed(t *testing.T, now time.Time, ch func(*api.Job)) (*core.Core, gossip.
 	tags := map[string]string{members.TagName: "vps2", "s": world.StateReady, "d": "fake",
 		"r": "2", "c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes"}
 	own := map[string]string{members.TagName: "a", "s": world.StateReady, "d": "fake", "c": "8000/8192", "a": "host-mounts"}
-	c, table, _ := coreOf(t, here, now, &[]members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: own},
-		{ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}})
-	member := gossip.Record{Key: record.MemberKey(there), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`),
+	c, table, _ := nodetest.NewCoreOf(t, nodetest.Here, now,
+		&[]members.Member{{ID: string(nodetest.Here), Boot: "b1", Status: members.Alive, Tags: own},
+			{ID: string(nodetest.There), Boot: "b2", Status: members.Alive, Tags: tags}})
+	member := gossip.Record{Key: record.MemberKey(nodetest.There), Value: []byte(`{"name":"vps2","labels":{"rack":"r2"}}`),
 		Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}, Time: now.UnixMilli()}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Replicas = "web", "fake", 2
 	ch(&spec)
-	next, err := write(c, change.Replace(spec, api.WriteOptions{}), now)
+	next, err := nodetest.NextRecord(c, change.Replace(spec, api.WriteOptions{}), now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,15 +56,15 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 		t.Fatal("no auction begins")
 	}
 	const why = "does not meet the constraint node.labels.rack==r1 (has rack=r2)"
-	if !slices.ContainsFunc(lot.NotAsked, func(n api.NotAsked) bool { return n.Node == there && n.Reason == why }) {
+	if !slices.ContainsFunc(lot.NotAsked, func(n api.NotAsked) bool { return n.Node == nodetest.There && n.Reason == why }) {
 		t.Errorf("not asked are %+v, want one since it %s", lot.NotAsked, why)
 	}
 	const own = "does not meet the constraint node.labels.rack==r1 (has no label rack)"
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
+	if bid := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal == nil || bid.Refusal.Reason != own {
 		t.Errorf("the node bids %v, refusal %+v; want %q", bid.Scores, bid.Refusal, own)
 	}
-	_, refusals := c.Accept(there,
+	_, refusals := c.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now)
 	if refusals[0] == nil || refusals[0].Reason != own {
 		t.Errorf("the answer to the award is %+v, want %q", refusals[0], own)
@@ -79,7 +75,7 @@ func TestConstraintsDecideWhoIsAsked(t *testing.T) {
 func TestAcceptKeepsToTheMaximum(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.MaxPerNode = 1 })
-	accepted, refusals := c.Accept(there,
+	accepted, refusals := c.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}, {Slot: 1, Epoch: 1}}}, r, nil, now)
 	if len(accepted) != 1 || refusals[1] == nil || refusals[1].Code != bidding.CodeMaxPerNode {
 		t.Errorf("%d slots are accepted, refusals %+v; want one of each", len(accepted), refusals)
@@ -90,14 +86,14 @@ func TestCallCountsCopiesByLabel(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	c, r := placed(t, now, func(j *api.Job) { j.SpreadOver = "rack" })
 	slot := gossip.Record{Key: c.Job("web").Slot(1).Record(), Value: []byte(`{"state":"running"}`),
-		Stamp: gossip.Stamp{Major: 1, Mid: string(there), Minor: 1, Writer: string(there) + ".b2"}, Time: now.UnixMilli()}
+		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.There), Minor: 1, Writer: string(nodetest.There) + ".b2"}, Time: now.UnixMilli()}
 	c.Apply(now, []gossip.Record{slot}, nil)
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0}}, now)
 	if got := lot.Call.Zones; len(got) != 2 || got["r2"] != 1 || got[""] != 0 {
 		t.Errorf("copies by rack are %v, want one in r2 and none on nodes without a rack", got)
 	}
 	for _, n := range lot.Candidates {
-		if want := map[bool]string{true: "r2"}[n.ID == there]; n.Zone != want {
+		if want := map[bool]string{true: "r2"}[n.ID == nodetest.There]; n.Zone != want {
 			t.Errorf("node %s is in rack %q, want %q", n.ID, n.Zone, want)
 		}
 	}
@@ -117,7 +113,7 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		t.Fatal(err)
 	}
 	slot := gossip.Record{Key: j.Slot(0).Record(), Value: []byte(`{"state":"running","template_hash":"` + j.Hash + `"}`),
-		Stamp: gossip.Stamp{Major: 1, Mid: string(here), Minor: 1, Writer: string(here) + ".b1"}, Time: now.UnixMilli()}
+		Stamp: gossip.Stamp{Major: 1, Mid: string(nodetest.Here), Minor: 1, Writer: string(nodetest.Here) + ".b1"}, Time: now.UnixMilli()}
 	c.Apply(now, []gossip.Record{home, slot}, nil)
 	w := c.World(now)
 	if status.ShouldReplace(w, j, j.Slot(0)) {
@@ -128,11 +124,11 @@ func TestDataWinsOverConstraints(t *testing.T) {
 		t.Errorf("users are told %q, want %q", got, want)
 	}
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}, Move: true}, now)
-	if len(lot.Candidates) != 1 || lot.Candidates[0].ID != here {
+	if len(lot.Candidates) != 1 || lot.Candidates[0].ID != nodetest.Here {
 		t.Fatalf("asked are %+v, want only a", lot.Candidates)
 	}
 	lot.Call.Wire = wire.MaxVersion
-	if bid := c.Bid(here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
+	if bid := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{Image: true}, now); bid.Refusal != nil {
 		t.Errorf("a refuses: %+v", bid.Refusal)
 	}
 }
@@ -158,7 +154,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 		"the job": func(t *testing.T, c *core.Core) *gossip.Record {
 			spec := c.Job("web").Spec
 			spec.Constraints = nil
-			r, err := write(c, change.Replace(spec, api.WriteOptions{}), now)
+			r, err := nodetest.NextRecord(c, change.Replace(spec, api.WriteOptions{}), now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -170,7 +166,7 @@ func TestPendingTasksFollowLabels(t *testing.T) {
 		of := action.Auction{Job: "web", Incarnation: int64(r.Stamp.Major), Slots: []int{0, 1}}
 		auctions := func() (n int) {
 			now = now.Add(time.Second)
-			for _, a := range turn(c, now) {
+			for _, a := range nodetest.Tick(c, now) {
 				if _, ok := a.(action.Auction); ok {
 					n++
 				}
@@ -204,7 +200,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	c, r := placed(t, now, func(j *api.Job) { j.Image = "web:arm" })
 	j := c.Job("web")
 	k := j.Slot(0)
-	if accepted, refusals := c.Accept(there,
+	if accepted, refusals := c.Accept(nodetest.There,
 		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, r, nil, now); len(accepted) != 1 {
 		t.Fatalf("the node does not accept the slot: %+v", refusals[0])
 	}
@@ -215,7 +211,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	lot, _ := c.BeginAuction(action.Auction{Job: "web", Incarnation: j.Incarnation(), Slots: []int{0}}, now)
 	lot.Call.Wire = wire.MaxVersion
 	bid := func(after time.Duration) string {
-		if refusal := c.Bid(here, lot.Call, core.LocalFacts{}, now.Add(after)).Refusal; refusal != nil {
+		if refusal := c.Bid(nodetest.Here, lot.Call, core.LocalFacts{}, now.Add(after)).Refusal; refusal != nil {
 			return refusal.Code + ": " + refusal.Reason
 		}
 		return ""
@@ -227,7 +223,7 @@ func TestImageForOtherPlatforms(t *testing.T) {
 	if got := bid(time.Hour); got != "" {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
-	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: here, TemplateHash: "old"}
+	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: nodetest.Here, TemplateHash: "old"}
 	c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: old}}},
 		nil, now)
 	f := c.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))

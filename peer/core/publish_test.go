@@ -10,37 +10,38 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // gossiping returns a cluster without tasks whose first node has gossiped its tags a minute ago.
-func gossiping(t *testing.T, nodes int) *fleet {
+func gossiping(t *testing.T, nodes int) *nodetest.Fleet {
 	t.Helper()
-	f := newFleet(t, nodes, 0, 0)
-	f.look()
-	if f.TagsToGossip(f.now) == nil {
+	f := nodetest.NewFleet(t, nodes, 0, 0)
+	look(f)
+	if f.TagsToGossip(f.Now) == nil {
 		t.Fatal("got no first tags")
 	}
-	f.now = f.now.Add(time.Minute)
+	f.Now = f.Now.Add(time.Minute)
 	return f
 }
 
-// run puts a job with one task of that many CPUs into the table, and the record that it runs on the node with the index owner.
-func (f *fleet) run(t *testing.T, name string, cpus api.CPUs, owner int) *record.Assignment {
+// runTask puts a job with one task of that many CPUs into the table, and the record that it runs on the node with the index owner.
+func runTask(t *testing.T, f *nodetest.Fleet, name string, cpus api.CPUs, owner int) *record.Assignment {
 	t.Helper()
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Resources.CPUs = name, "fake", cpus
-	create(t, f.Core, f.table, spec, f.now)
-	j, id := f.Job(name), f.nodes[owner].ID
+	nodetest.Create(t, f.Core, f.Table, spec, f.Now)
+	j, id := f.Job(name), f.Nodes[owner].ID
 	a := &record.Assignment{State: api.Running, Hash: j.Hash, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: id, Minor: 1, Writer: id + ".b1"}}
-	learn(t, f.Core, f.table, a, f.now)
+	nodetest.Learn(t, f.Core, f.Table, a, f.Now)
 	return a
 }
 
-// hold gives the node containers of which the table knows nothing, as if they were being stopped.
-func (f *fleet) hold(cpus ...api.CPUs) {
+// holdTasks gives the node containers of which the table knows nothing, as if they were being stopped.
+func holdTasks(f *nodetest.Fleet, cpus ...api.CPUs) {
 	var all []action.Container
 	for i, c := range cpus {
 		name := fmt.Sprint("gone-", i)
@@ -48,41 +49,41 @@ func (f *fleet) hold(cpus ...api.CPUs) {
 			ID: name, State: runtime.Running, Labels: runtime.Labels{Job: name, Incarnation: 1, Epoch: 1, Resources: api.Resources{CPUs: c}},
 		}})
 	}
-	f.SetContainers(all, nil, f.now)
+	f.SetContainers(all, nil, f.Now)
 }
 
 // gossipsAfter returns after how many seconds the node gossips its tags, or -1 if it does not within a minute.
-func (f *fleet) gossipsAfter() int {
+func gossipsAfter(f *nodetest.Fleet) int {
 	for s := range 60 {
-		if f.TagsToGossip(f.now) != nil {
+		if f.TagsToGossip(f.Now) != nil {
 			return s
 		}
-		f.now = f.now.Add(time.Second)
+		f.Now = f.Now.Add(time.Second)
 	}
 	return -1
 }
 
 func TestNodeThatFillsUpGossipsNothing(t *testing.T) {
 	f := gossiping(t, 3)
-	f.run(t, "big", 4*api.Core, 0)
-	if got := f.gossipsAfter(); got != -1 {
+	runTask(t, f, "big", 4*api.Core, 0)
+	if got := gossipsAfter(f); got != -1 {
 		t.Errorf("it gossips after %d s what the table shows", got)
 	}
 
-	f.nodes[2].Tags = maps.Clone(f.nodes[2].Tags)
-	f.nodes[2].Tags[world.TagReads] = "3"
-	f.look()
-	if got := f.TagsToGossip(f.now)[world.TagTasks]; got != "1" {
+	f.Nodes[2].Tags = maps.Clone(f.Nodes[2].Tags)
+	f.Nodes[2].Tags[world.TagReads] = "3"
+	look(f)
+	if got := f.TagsToGossip(f.Now)[world.TagTasks]; got != "1" {
 		t.Errorf("beside a node of release 0.3.0 it gossips %q tasks, want 1", got)
 	}
 }
 
 func TestTableCorrectsGossipedFigures(t *testing.T) {
 	f := gossiping(t, 3) // the others gossip that they have 1 of 8 CPUs free, and no task
-	f.run(t, "small", api.Core, 1)
-	f.run(t, "large", 7*api.Core+api.Core/2, 2)
+	runTask(t, f, "small", api.Core, 1)
+	runTask(t, f, "large", 7*api.Core+api.Core/2, 2)
 	for i, want := range map[int]api.CPUs{1: api.Core, 2: api.Core / 2} {
-		if n := f.World(f.now).Node(api.NodeID(f.nodes[i].ID)); n.Free.CPUs != want || n.Tasks != 1 {
+		if n := f.World(f.Now).Node(api.NodeID(f.Nodes[i].ID)); n.Free.CPUs != want || n.Tasks != 1 {
 			t.Errorf("node %d has %s CPUs free and %d tasks, want %s and 1", i, n.Free.CPUs, n.Tasks, want)
 		}
 	}
@@ -91,8 +92,8 @@ func TestTableCorrectsGossipedFigures(t *testing.T) {
 func TestGossipOfTasksThatAreBeingStopped(t *testing.T) {
 	for nodes, want := range map[int]int{5: 1, 50: 5, 200: 10} {
 		f := gossiping(t, nodes)
-		f.hold(api.Core, 10, 10)
-		if got := f.gossipsAfter(); got != want {
+		holdTasks(f, api.Core, 10, 10)
+		if got := gossipsAfter(f); got != want {
 			t.Errorf("one of %d nodes gossips them after %d s, want %d", nodes, got, want)
 		}
 		for _, step := range []struct {
@@ -105,7 +106,7 @@ func TestGossipOfTasksThatAreBeingStopped(t *testing.T) {
 			{"the last one has ended", nil, 0},
 			{"nothing has changed", nil, -1},
 		} {
-			if f.hold(step.left...); f.gossipsAfter() != step.want {
+			if holdTasks(f, step.left...); gossipsAfter(f) != step.want {
 				t.Errorf("%d nodes, %s: want gossip after %d s", nodes, step.what, step.want)
 			}
 		}
@@ -115,7 +116,7 @@ func TestGossipOfTasksThatAreBeingStopped(t *testing.T) {
 func TestOtherTagsAreGossipedAtOnce(t *testing.T) {
 	f := gossiping(t, 200)
 	f.SetDriverFault("fake", "it hangs")
-	if got := f.gossipsAfter(); got != 0 {
+	if got := gossipsAfter(f); got != 0 {
 		t.Errorf("a driver that fails is gossiped after %d s, want at once", got)
 	}
 }
@@ -124,13 +125,13 @@ func TestOtherTagsAreGossipedAtOnce(t *testing.T) {
 func TestWhoHasAPart(t *testing.T) {
 	f := gossiping(t, 40)
 	for range 5 { // until no node counts as new
-		f.look()
+		look(f)
 	}
-	self := api.NodeID(f.nodes[0].ID)
+	self := api.NodeID(f.Nodes[0].ID)
 	for i := range 100 {
-		a := f.run(t, fmt.Sprint("new-", i), 10, 1)
+		a := runTask(t, f, fmt.Sprint("new-", i), 10, 1)
 		job, slot := []gossip.Record{{Key: record.JobKey(a.Key.Job)}}, []gossip.Record{{Key: a.Key.Record()}}
-		coordinator := f.World(f.now).Coordinator(f.Job(a.Key.Job))
+		coordinator := f.World(f.Now).Coordinator(f.Job(a.Key.Job))
 		others := func(ids ...api.NodeID) []api.NodeID {
 			slices.Sort(ids)
 			return slices.DeleteFunc(slices.Compact(ids), func(id api.NodeID) bool { return id == self })
@@ -142,10 +143,10 @@ func TestWhoHasAPart(t *testing.T) {
 			t.Errorf("%v await a first attempt, want only the writer of the job, which is this node", got)
 		}
 
-		earlier := api.NodeID(f.nodes[2].ID)
+		earlier := api.NodeID(f.Nodes[2].ID)
 		next := *a
 		next.Stamp.Major, next.Earlier = 2, &record.Earlier{Node: earlier, Epoch: 1, Hash: a.Hash}
-		learn(t, f.Core, f.table, &next, f.now)
+		nodetest.Learn(t, f.Core, f.Table, &next, f.Now)
 		if got, want := f.Awaiting(slot), others(coordinator, earlier); !slices.Equal(got, want) {
 			t.Errorf("%v await a second attempt, want %v", got, want)
 		}

@@ -9,37 +9,38 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// reader makes a job that reads a copy of the volume.
-func (c *copying) reader(volume string) {
-	c.t.Helper()
+// addReader makes a job that reads a copy of the volume.
+func addReader(c *nodetest.Primary, volume string) {
+	c.T.Helper()
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type = "backup", "fake", api.BatchJob
 	spec.Volumes = []api.Volume{{Type: "copy", Source: volume, Target: "/data", ReadOnly: true}}
-	r, err := write(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.now)
+	r, err := nodetest.NextRecord(c.Core, change.Replace(spec.Spec(), api.WriteOptions{}), c.Now)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	c.take(*r)
+	c.Take(*r)
 }
 
-// waits returns why the task that reads a copy is not placed.
-func (c *copying) waits() string {
+// whyReaderWaits returns why the task that reads a copy is not placed.
+func whyReaderWaits(c *nodetest.Primary) string {
 	j := c.Job("backup")
-	return status.WhyWaits(c.World(c.now), j, j.Slot(0)).String()
+	return status.WhyWaits(c.World(c.Now), j, j.Slot(0)).String()
 }
 
-// asks returns which nodes are asked to take that task, and why the others are not.
-func (c *copying) asks() (asked []string, not string) {
-	c.t.Helper()
+// askedForReader returns which nodes are asked to take that task, and why the others are not.
+func askedForReader(c *nodetest.Primary) (asked []string, not string) {
+	c.T.Helper()
 	j := c.Job("backup")
-	lot, ok := c.BeginAuction(action.Auction{Job: "backup", Incarnation: j.Incarnation(), Slots: []int{0}}, c.now)
+	lot, ok := c.BeginAuction(action.Auction{Job: "backup", Incarnation: j.Incarnation(), Slots: []int{0}}, c.Now)
 	if !ok {
-		c.t.Fatal("there is no auction")
+		c.T.Fatal("there is no auction")
 	}
 	for _, n := range lot.Candidates {
 		asked = append(asked, n.Name)
@@ -52,59 +53,59 @@ func (c *copying) asks() (asked []string, not string) {
 }
 
 func TestReaderWaitsForACopy(t *testing.T) {
-	c := newCopying(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, "3", nil)
 	for volume, want := range map[string]string{"data": "no machine has a copy of volume data: orch update db --copies 1 keeps one",
 		"none": "there is no volume none, so there is no copy of it; orch volume ls lists all"} {
-		c.reader(volume)
-		if got := c.waits(); got != want {
+		addReader(c, volume)
+		if got := whyReaderWaits(c); got != want {
 			t.Errorf("it waits, since %q, want %q", got, want)
 		}
 	}
-	if asked := turn(c.Core, c.now.Add(time.Minute)); slices.ContainsFunc(asked,
+	if asked := nodetest.Tick(c.Core, c.Now.Add(time.Minute)); slices.ContainsFunc(asked,
 		func(a action.Action) bool { _, ok := a.(action.Auction); return ok }) {
 		t.Errorf("nodes are asked although there is no copy: %v", asked)
 	}
 
-	c = newCopying(t, 2, "3", nil)
-	c.reader("data")
-	if got, want := c.waits(), "no machine has a copy of volume data yet, which db wants"; got != want {
+	c = nodetest.NewPrimary(t, 2, "3", nil)
+	addReader(c, "data")
+	if got, want := whyReaderWaits(c), "no machine has a copy of volume data yet, which db wants"; got != want {
 		t.Errorf("it waits, since %q, want %q", got, want)
 	}
-	c.pass(time.Minute)
-	if got, not := c.asks(); !slices.Equal(got, []string{"n2", "n3"}) ||
-		!strings.Contains(not, "n1 has no copy of volume data\n") || c.waits() != "" {
-		t.Errorf("asked were %q, want those with copies: n2 n3. Not asked were\n%s\nand it waits, since %q", got, not, c.waits())
+	c.Pass(time.Minute)
+	if got, not := askedForReader(c); !slices.Equal(got, []string{"n2", "n3"}) ||
+		!strings.Contains(not, "n1 has no copy of volume data\n") || whyReaderWaits(c) != "" {
+		t.Errorf("asked were %q, want those with copies: n2 n3. Not asked were\n%s\nand it waits, since %q", got, not, whyReaderWaits(c))
 	}
-	c.away("n2")
-	c.away("n3")
-	if got := c.waits(); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been away since ") {
+	c.SetAway("n2")
+	c.SetAway("n3")
+	if got := whyReaderWaits(c); !strings.HasPrefix(got, "the copy of volume data is on n2, which has been away since ") {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Job("backup").Slot(0)
-	if err := c.World(c.now).CheckReplicas(k); err == nil {
+	if err := c.World(c.Now).CheckReplicas(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
 }
 
 // TestReadersEnd has a node take over with copies that its tasks read.
 func TestReadersEnd(t *testing.T) {
-	c := newCopying(t, 0, "3", nil)
-	own, _ := c.table.Get("v/data/engineofn1")
-	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodeID("n1"))+
+	c := nodetest.NewPrimary(t, 0, "3", nil)
+	own, _ := c.Table.Get("v/data/engineofn1")
+	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodetest.ID("n1"))+
 		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"
-	c.take(own)
-	c.reader("data")
-	job, _ := c.table.Get(record.JobKey("backup"))
-	v := &vault{Core: c.Core, table: c.table, job: job, slot: c.Job("backup").Slot(0), now: c.now}
-	v.award(1)
-	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.now,
-		Labels: runtime.Labels{Job: "backup", Incarnation: v.slot.Incarnation, Epoch: 1, Node: nodeID("n1")}}}
-	c.SetContainers([]action.Container{held}, nil, c.now)
-	if got := c.EndReaders([]string{"other"}, c.now); len(got) != 0 {
+	c.Take(own)
+	addReader(c, "data")
+	job, _ := c.Table.Get(record.JobKey("backup"))
+	v := &nodetest.VolumeNode{Node: c.Node, JobRecord: job, Key: c.Job("backup").Slot(0)}
+	v.Award(1)
+	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.Now,
+		Labels: runtime.Labels{Job: "backup", Incarnation: v.Key.Incarnation, Epoch: 1, Node: nodetest.ID("n1")}}}
+	c.SetContainers([]action.Container{held}, nil, c.Now)
+	if got := c.EndReaders([]string{"other"}, c.Now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)
 	}
-	got := c.EndReaders([]string{"data"}, c.now)
-	if a := c.Slot(v.slot); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
+	got := c.EndReaders([]string{"data"}, c.Now)
+	if a := c.Slot(v.Key); len(got) != 1 || got[0].ID != "r" || a.State != api.Failed ||
 		a.Reason != "node a has begun to use its copy of volume data, so nobody can read that any more" {
 		t.Errorf("%d tasks end, want 1; its record says %s: %s", len(got), a.State, a.Reason)
 	}

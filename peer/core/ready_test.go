@@ -11,13 +11,14 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first
 // release.
-type besideOld struct{ lone }
+type besideOld struct{ nodetest.Cluster }
 
 func (besideOld) EverSynced() bool { return true }
 
@@ -53,7 +54,7 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		table := gossip.NewTable(record.Rules())
 		c := core.New(core.Config{Zones: time.LoadLocation, ID: "a", Boot: "b1", Name: "a",
 			Capacity: api.Resources{CPUs: 1000, Memory: 1 << 30}, Started: now,
-			Cluster: besideOld{lone{table, &tt.others}}, Log: testkit.Quiet()})
+			Cluster: besideOld{nodetest.Cluster{Table: table, Others: &tt.others}}, Log: testkit.Quiet()})
 		c.SetContainers(nil, nil, now)
 		c.Apply(now, table.Load(now, tt.table...).Changed, nil)
 		if ready := c.Wake(now); ready != tt.ready {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -18,7 +19,7 @@ import (
 
 // healing is a node whose task app.0@2 has been replaced on the other side of a partition. Tests change it before the two meet.
 type healing struct {
-	*safe
+	*nodetest.Node
 	spec        api.Job
 	held        action.Container
 	mine, other record.Assignment
@@ -26,24 +27,24 @@ type healing struct {
 }
 
 func newHealing(t *testing.T) *healing {
-	here, there := nodeID("n1"), nodeID("n2")
-	h := &healing{safe: &safe{t: t, now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob(), before: func() {}}
+	here, there := nodetest.ID("n1"), nodetest.ID("n2")
+	h := &healing{Node: &nodetest.Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, spec: api.NewJob(), before: func() {}}
 	var all []members.Member
-	h.Core, h.table, _ = coreOf(t, here, h.now, &all)
+	h.Core, h.Table, _ = nodetest.NewCoreOf(t, here, h.Now, &all)
 	tags := h.Tags()
 	tags["synced"] = "yes"
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
-	h.held = action.Container{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.now}}
-	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
+	h.held = action.Container{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.Now}}
+	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.Now, Since: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
 	h.other = record.Assignment{State: api.Running, ContainerID: "c3", Since: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
 	return h
 }
 
 // heal lets the node hear of the replacement, and reports whether it takes the slot again.
 func (h *healing) heal() bool {
-	h.t.Helper()
-	put(h.t, h.Core, h.table, change.Replace(h.spec, api.WriteOptions{}), h.now)
+	h.T.Helper()
+	nodetest.Put(h.T, h.Core, h.Table, change.Replace(h.spec, api.WriteOptions{}), h.Now)
 	j := h.Job("app")
 	for _, a := range []*record.Assignment{&h.mine, &h.other} {
 		if a.Key = j.Slot(0); a.Hash == "" {
@@ -51,33 +52,33 @@ func (h *healing) heal() bool {
 		}
 	}
 	h.held.Labels = runtime.Labels{Job: "app", Incarnation: j.Incarnation(), Epoch: 2, Node: h.mine.Owner(), Boot: "b1", TemplateHash: h.mine.Hash}
-	h.SetContainers([]action.Container{h.held}, nil, h.now)
-	learn(h.t, h.Core, h.table, &h.mine, h.now)
+	h.SetContainers([]action.Container{h.held}, nil, h.Now)
+	nodetest.Learn(h.T, h.Core, h.Table, &h.mine, h.Now)
 	h.before()
 	return h.displace()
 }
 
 // displace tells the node of h.other, and reports whether it takes the slot again. Then it must leave its task alone.
 func (h *healing) displace() bool {
-	h.t.Helper()
-	learn(h.t, h.Core, h.table, &h.other, h.now)
+	h.T.Helper()
+	nodetest.Learn(h.T, h.Core, h.Table, &h.other, h.Now)
 	var actions []action.Action
 	for range 2 {
-		h.now = h.now.Add(2 * time.Second)
-		actions = append(actions, turn(h.Core, h.now)...)
-		h.Apply(h.now, h.table.Load(h.now, h.Outbox()...).Changed, nil)
+		h.Now = h.Now.Add(2 * time.Second)
+		actions = append(actions, nodetest.Tick(h.Core, h.Now)...)
+		h.Apply(h.Now, h.Table.Load(h.Now, h.Outbox()...).Changed, nil)
 	}
 	a := h.Slot(h.mine.Key)
 	if a.Owner() != h.mine.Owner() {
 		return false
 	}
 	if a.Epoch() != h.other.Epoch()+1 || a.State != api.Running || a.ContainerID != "c2" || a.Since != h.mine.Since {
-		h.t.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
+		h.T.Errorf("the new record is %+v, want the next epoch, with the container and Since as before", a)
 	}
 	for _, act := range actions {
 		switch act.(type) {
 		case action.Start, action.Stop:
-			h.t.Errorf("the node takes the slot again, and does this: %v", act)
+			h.T.Errorf("the node takes the slot again, and does this: %v", act)
 		}
 	}
 	return true
@@ -86,11 +87,11 @@ func (h *healing) displace() bool {
 func TestOlderAttemptStays(t *testing.T) {
 	amend := func(h *healing, change core.Amendment) {
 		h.before = func() {
-			m, _, err := h.Amend(change, h.now)
+			m, _, err := h.Amend(change, h.Now)
 			if err != nil {
-				h.t.Fatal(err)
+				h.T.Fatal(err)
 			}
-			learn(h.t, h.Core, h.table, m, h.now)
+			nodetest.Learn(h.T, h.Core, h.Table, m, h.Now)
 		}
 	}
 	for _, tt := range []struct {
@@ -105,15 +106,15 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"a batch task", func(h *healing) { h.spec.Type, h.spec.Restart.Policy = api.BatchJob, "on-failure" }, true},
 		{"a job that stops first", func(h *healing) { h.spec.Update.Order = api.StopFirst }, true},
 		{"the replacement is in the form before", func(h *healing) {
-			create(h.t, h.Core, h.table, h.spec, h.now)
+			nodetest.Create(h.T, h.Core, h.Table, h.spec, h.Now)
 			h.other.Hash, h.spec.Command = h.Job("app").Hash, []string{"new"}
 		}, true},
 		{"a cordoned node", func(h *healing) { amend(h, core.Cordon()) }, true},
 		{"a directory on the network", func(h *healing) {
 			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 			h.before = func() {
-				r, _ := h.Keep(h.mine.Key, 2, nil, []string{"/srv"}, h.now)
-				h.take(&r)
+				r, _ := h.Keep(h.mine.Key, 2, nil, []string{"/srv"}, h.Now)
+				h.MustTake(&r)
 			}
 		}, true},
 
@@ -125,7 +126,7 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"an earlier form", func(h *healing) { h.mine.Hash = "earlier" }, false},
 		{"an update that the node has yet to hear of", func(h *healing) { h.other.Hash = "later" }, false},
 		{"a stopped job", func(h *healing) {
-			h.before = func() { put(h.t, h.Core, h.table, change.Stop("app", api.WriteOptions{}), h.now) }
+			h.before = func() { nodetest.Put(h.T, h.Core, h.Table, change.Stop("app", api.WriteOptions{}), h.Now) }
 		}, false},
 		{"not healthy yet", func(h *healing) { h.mine.Health = runtime.HealthStarting }, false},
 		{"not healthy any more", func(h *healing) { h.mine.Health, h.held.Health = runtime.Healthy, runtime.Unhealthy }, false},
@@ -140,8 +141,8 @@ func TestOlderAttemptStays(t *testing.T) {
 		{"a directory, before the record of the move", func(h *healing) {
 			h.spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 			h.before = func() {
-				r, _ := h.Keep(h.mine.Key, 2, []string{"/srv"}, nil, h.now)
-				h.take(&r)
+				r, _ := h.Keep(h.mine.Key, 2, []string{"/srv"}, nil, h.Now)
+				h.MustTake(&r)
 			}
 		}, false},
 		{"a volume, before the record of the failover", func(h *healing) {
@@ -164,7 +165,7 @@ func TestRetakesEnd(t *testing.T) {
 		h, got := newHealing(t), 0
 		for again := h.heal(); again && got < 10; again = h.displace() {
 			got++
-			h.now, h.other.Stamp.Major = h.now.Add(pause), h.other.Epoch()+2
+			h.Now, h.other.Stamp.Major = h.Now.Add(pause), h.other.Epoch()+2
 		}
 		if got != want {
 			t.Errorf("replaced every %v, the node takes the slot again %d times, want %d", pause, got, want)

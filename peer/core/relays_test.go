@@ -5,10 +5,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -27,7 +26,7 @@ func newRelayed(t *testing.T) *relayed {
 		{ID: "vps", Boot: "v", Status: members.Alive, Since: started, Tags: map[string]string{members.TagName: "vps1", "synced": "1"}},
 		{ID: "home", Boot: "h", Status: members.Alive, Since: started, Tags: map[string]string{"via": "vps", "synced": "1"}},
 	}
-	c, _, _ := aCore(t, started, &all)
+	c, _, _ := nodetest.NewCore(t, started, &all)
 	return &relayed{core: c, now: started.Add(time.Hour), vps: &all[1], home: &all[2]}
 }
 
@@ -73,13 +72,13 @@ func TestMemberIsAwaitedWhileItsRelayRestarts(t *testing.T) {
 		{"the member is not reached through the relay", steps{0: homeDirect, 1: stops, 6: homeMissed}, 6},
 	} {
 		r, got := newRelayed(t), -1
-		turn(r.core, r.now)
+		nodetest.Tick(r.core, r.now)
 		for second := range 700 {
 			r.now = r.now.Add(time.Second)
 			if do := tt.steps[second]; do != nil {
 				do(r)
 			}
-			turn(r.core, r.now)
+			nodetest.Tick(r.core, r.now)
 			switch dead := r.core.World(r.now).Node("home").PresenceAt(r.now, 0) == world.Gone; {
 			case dead && got < 0:
 				got = second
@@ -120,29 +119,11 @@ func TestReturningRelayWaitsToBeCalled(t *testing.T) {
 		{"is dialable", nil, world.Gone},
 	} {
 		all := []members.Member{{ID: "a", Boot: "b1"}, {ID: "home", Boot: "h", Status: members.Alive, Since: started, Tags: tt.tags}}
-		c, _, _ := aCore(t, started, &all)
+		c, _, _ := nodetest.NewCore(t, started, &all)
 		now := started.Add(7 * time.Second)
 		all[1].Status, all[1].Since = members.Failed, now
 		if got := c.World(now).Node("home").PresenceAt(now, 0); got != tt.want {
 			t.Errorf("a member that %s: got presence %d, want %d", tt.what, got, tt.want)
 		}
-	}
-}
-
-func TestDismissalGoesWithItsRelay(t *testing.T) {
-	c := newCopying(t, 0, "3", nil)
-	key := record.DismissalKey{Kind: api.AlertOnlyRelay, Name: string(nodeID("n2"))}
-	dismissal, err := c.Editor().Dismiss(key, 7, c.now)
-	testkit.Must(t, err)
-	c.take(dismissal)
-	c.others[1].Status = members.Failed
-	if c.pass(time.Minute); !c.World(c.now).Index.IsDismissed(key, 7) {
-		t.Error("the dismissal is gone while the relay is a member")
-	}
-	removal, err := c.Removal(nodeID("n2"), c.now)
-	testkit.Must(t, err)
-	c.take(*removal)
-	if c.pass(time.Minute); c.World(c.now).Index.IsDismissed(key, 7) {
-		t.Error("the dismissal is left after the relay was removed")
 	}
 }

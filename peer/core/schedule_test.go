@@ -8,16 +8,17 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// due lets some time pass, and carries out the runs that the node wants to begin.
-func (s *safe) due(pass time.Duration) (runs []string) {
-	s.t.Helper()
-	s.now = s.now.Add(pass)
-	for _, a := range turn(s.Core, s.now) {
+// dueRuns lets some time pass, and carries out the runs that the node wants to begin.
+func dueRuns(s *nodetest.Node, pass time.Duration) (runs []string) {
+	s.T.Helper()
+	s.Now = s.Now.Add(pass)
+	for _, a := range nodetest.Tick(s.Core, s.Now) {
 		if run, ok := a.(action.BeginRun); ok {
-			put(s.t, s.Core, s.table, change.Of(run), s.now)
+			nodetest.Put(s.T, s.Core, s.Table, change.Of(run), s.Now)
 			runs = append(runs, run.Due.Format("15:04"))
 		}
 	}
@@ -25,19 +26,19 @@ func (s *safe) due(pass time.Duration) (runs []string) {
 }
 
 func TestRunsAreDue(t *testing.T) {
-	s := newSafe(t)
+	s := nodetest.New(t)
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "*/10 * * * *"
-	create(t, s.Core, s.table, spec, s.now)
+	nodetest.Create(t, s.Core, s.Table, spec, s.Now)
 	check := func(what string, pass time.Duration, want ...string) {
 		t.Helper()
-		if got := s.due(pass); !slices.Equal(got, want) {
+		if got := dueRuns(s, pass); !slices.Equal(got, want) {
 			t.Errorf("%s: the runs of %q begin, want %q", what, got, want)
 		}
 	}
 	ch := func(ch change.Change) {
 		t.Helper()
-		put(t, s.Core, s.table, ch, s.now)
+		nodetest.Put(t, s.Core, s.Table, ch, s.Now)
 	}
 	check("before the first run", 9*time.Minute)
 	check("when it is due", time.Minute+time.Second, "00:10")
@@ -54,7 +55,7 @@ func TestRunsAreDue(t *testing.T) {
 	ch(change.Stop("report", api.WriteOptions{}))
 	check("while it is stopped", 3*time.Hour)
 	ch(change.Restart("report", api.WriteOptions{}))
-	if j := s.Job("report"); j.Incarnation() != s.now.UnixMilli() || j.Stopped || !j.Wants(0) {
+	if j := s.Job("report"); j.Incarnation() != s.Now.UnixMilli() || j.Stopped || !j.Wants(0) {
 		t.Errorf("a restart does not run the job now: it has the life %d", j.Incarnation())
 	}
 	check("after a restart", 50*time.Minute, "09:00")

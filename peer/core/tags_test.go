@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -19,10 +20,11 @@ func TestTagsHaveTheCommit(t *testing.T) {
 	const room = 400 // what Serf's 512 bytes leave for the values
 	for commit, want := range map[string]string{"": "", "1a2b3c4d5e6f1a2b3c4d5e6f1a2b3c4d5e6f1a2b": "1a2b3c4"} {
 		c := core.New(core.Config{
-			ID: nodeID("n1"), Boot: "b1", Name: strings.Repeat("n", 63), Version: "10.10.10-rc.1", Commit: commit,
+			ID: nodetest.ID("n1"), Boot: "b1", Name: strings.Repeat("n", 63), Version: "10.10.10-rc.1", Commit: commit,
 			Labels: map[string]string{"zone": strings.Repeat("z", 128)}, Allow: append(api.Allowances(), api.NoNetworkVolumes),
 			Capacity: api.Resources{CPUs: 512 * api.Core, Memory: 8 << 40}, Drivers: []string{"docker", "process"}, Snap: true,
-			Zones: time.LoadLocation, Cluster: lone{gossip.NewTable(record.Rules()), new([]members.Member)}, Log: testkit.Quiet(),
+			Zones: time.LoadLocation, Cluster: nodetest.Cluster{Table: gossip.NewTable(record.Rules()),
+				Others: new([]members.Member)}, Log: testkit.Quiet(),
 		})
 		c.SetDisk(world.Disk{Size: 90 << 40, Free: 80 << 40})
 		c.SetDriverFault("process", strings.Repeat("why ", 100))

@@ -9,22 +9,23 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A new job presses exactly the node that has to hold its auction.
 func TestPressesForNewJobs(t *testing.T) {
-	f := newFleet(t, 5, 0, 0)
+	f := nodetest.NewFleet(t, 5, 0, 0)
 	for range 5 { // until the node does not count as new
-		f.look()
+		look(f)
 	}
 	pressed := 0
 	for i := range 30 {
 		spec := api.NewJob()
 		spec.Name, spec.Driver = fmt.Sprint("new-", i), "fake"
-		got := f.IsUrgent(create(t, f.Core, f.table, spec, f.now))
-		want := slices.ContainsFunc(turn(f.Core, f.now), func(a action.Action) bool {
+		got := f.IsUrgent(nodetest.Create(t, f.Core, f.Table, spec, f.Now))
+		want := slices.ContainsFunc(nodetest.Tick(f.Core, f.Now), func(a action.Action) bool {
 			auction, ok := a.(action.Auction)
 			return ok && auction.Job == spec.Name
 		})
@@ -55,14 +56,14 @@ func TestPressesForTasks(t *testing.T) {
 		{"a later one runs, and this node has no part in the job", 1, 2, api.Running, false, false},
 		{"this node has it", 0, 1, api.Accepted, false, true},
 	} {
-		f := newFleet(t, 2, 1, 1)
+		f := nodetest.NewFleet(t, 2, 1, 1)
 		if tt.had {
-			f.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.now)
+			f.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.Now)
 		}
-		j, owner := f.Job("job-0"), f.nodes[tt.owner].ID
+		j, owner := f.Job("job-0"), f.Nodes[tt.owner].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
-		learn(t, f.Core, f.table, &a, f.now)
+		nodetest.Learn(t, f.Core, f.Table, &a, f.Now)
 		if got := f.IsUrgent(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
@@ -76,11 +77,11 @@ func TestDelay(t *testing.T) {
 		state api.TaskState
 		want  time.Duration
 	}{{1, api.Accepted, 20 * time.Millisecond}, {2, api.Accepted, 0}, {1, api.Running, 0}, {1, api.Failed, 0}} {
-		f := newFleet(t, 2, 1, 1)
-		j, owner := f.Job("job-0"), f.nodes[0].ID
+		f := nodetest.NewFleet(t, 2, 1, 1)
+		j, owner := f.Job("job-0"), f.Nodes[0].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),
 			Stamp: gossip.Stamp{Major: tt.epoch, Mid: owner, Minor: 1, Writer: owner + ".b1"}}
-		learn(t, f.Core, f.table, &a, f.now)
+		nodetest.Learn(t, f.Core, f.Table, &a, f.Now)
 		if got := f.SendDelay(gossip.Record{Key: a.Key.Record()}); got != tt.want {
 			t.Errorf("attempt %d is %s: got %s, want %s", tt.epoch, tt.state, got, tt.want)
 		}

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/coretest"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -55,5 +57,18 @@ func TestConflicting(t *testing.T) {
 		if got := record.Conflicting(tt.lost, tt.won); got != tt.want {
 			t.Errorf("%s: got %v, want %v", what, got, tt.want)
 		}
+	}
+}
+
+// When a user restarts a job with a schedule, the new run follows the old version. It does not conflict with it.
+func TestRunByHandIsNoConflict(t *testing.T) {
+	s := nodetest.New(t)
+	spec := api.NewJob()
+	spec.Name, spec.Driver, spec.Type, spec.Schedule = "report", "fake", api.BatchJob, "0 3 * * *"
+	nodetest.Create(t, s.Core, s.Table, spec, s.Now)
+	before := s.Job("report")
+	nodetest.Put(t, s.Core, s.Table, change.Restart("report", api.WriteOptions{}), s.Now.Add(time.Minute))
+	if record.Conflicting(before, s.Job("report")) {
+		t.Error("the restart conflicts with the version that it was made from, want that it follows it")
 	}
 }

@@ -1,0 +1,133 @@
+package core_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// After a failed update, the copy that still runs becomes the next attempt, and has nothing more to prove: if it
+// crashes soon, that is no sign that the earlier form of the job does not work either.
+func TestEarlierCopyGoesOn(t *testing.T) {
+	s := nodetest.New(t)
+	s.Now = s.Now.Add(time.Hour)
+	good := s.Job("web").Hash
+	nodetest.Put(t, s.Core, s.Table, nodetest.Replacing(func(j *api.Job) { j.Command = []string{"bad"} })(s.Core), s.Now)
+	since := s.Now.Add(-time.Minute)
+	failed := record.Assignment{
+		State: api.Failed, Hash: s.Job("web").Hash, Replaces: good, StartedAt: s.Now,
+		Key: s.Job("web").Slot(0), Stamp: gossip.Stamp{Major: 2, Mid: "b", Writer: "b.b1"},
+		Earlier: &record.Earlier{Epoch: 1, Node: "a", Hash: good, ContainerID: "c1", StartedAt: since, HealthyAt: since},
+	}
+	nodetest.Learn(t, s.Core, s.Table, &failed, s.Now)
+	r := nodetest.Put(t, s.Core, s.Table, change.Of(action.RollBack{Job: "web", ETag: s.Job("web").ETag, Why: "it crashed"}), s.Now)
+	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
+	s.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
+		Labels: runtime.Labels{Job: "web", Incarnation: s.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good},
+	}}}, nil, s.Now)
+	accepted, refusals := s.Accept("b", award, r, nil, s.Now)
+	if len(accepted) != 1 {
+		t.Fatalf("the node refuses the slot: %+v", refusals)
+	}
+	for range 3 {
+		s.Now = s.Now.Add(time.Second)
+		if actions := nodetest.Tick(s.Core, s.Now); len(actions) > 0 {
+			t.Errorf("the node wants to %v, want nothing", actions)
+		}
+	}
+	if a := s.Slot(failed.Key); a.State != api.Running || a.ContainerID != "c1" || a.Replaces != "" || a.Earlier != nil {
+		t.Errorf("the record is %+v, want it to run in c1, and to be good", a)
+	}
+}
+
+// Two tasks in one network cannot listen on the same port. So the earlier copy of a task that uses the network of another
+// one, or of the machine, ends first.
+func TestGuestMakesRoom(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for network, want := range map[string]bool{"": false, "job:vpn": true, "host": true} {
+		c, table, _ := nodetest.NewCore(t, now, &[]members.Member{{ID: "a", Boot: "b1"}})
+		runs := func(j *record.Job, hash string) {
+			a := record.Assignment{State: api.Running, Hash: hash, ContainerID: j.Spec.Name,
+				StartedAt: now, Key: j.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: "a", Writer: "a.b1"}}
+			nodetest.Learn(t, c, table, &a, now)
+		}
+		vpn, app := api.NewJob(), api.NewJob()
+		vpn.Name, vpn.Driver = "vpn", "fake"
+		app.Name, app.Driver, app.NetworkMode = "app", "fake", network
+		if network == "host" {
+			app.NetworkMode, app.HostNamespaces = "", []string{"network"}
+		}
+		nodetest.Create(t, c, table, vpn, now)
+		r := nodetest.Create(t, c, table, app, now)
+		runs(c.Job("vpn"), c.Job("vpn").Hash)
+		runs(c.Job("app"), "old")
+		c.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+			ID: "app", State: runtime.Running, StartedAt: now,
+			Labels: runtime.Labels{Job: "app", Incarnation: c.Job("app").Incarnation(),
+				Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
+		}}}, nil, now)
+		accepted, refusals := c.Accept("b",
+			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
+		if len(accepted) != 1 {
+			t.Fatalf("with the network %q, the node refuses the slot: %+v", network, refusals[0])
+		}
+		if got := c.Slot(c.Job("app").Slot(0)).StopFirst; got != want {
+			t.Errorf("with the network %q, the earlier copy stops first: %t, want %t", network, got, want)
+		}
+	}
+}
+
+// A node that accepts a slot notes on which published ports the copy before it answers.
+func TestAcceptNotesPublishedPorts(t *testing.T) {
+	port := func(published, target int, protocol string) api.Port {
+		return api.Port{Published: published, Target: target, Protocol: protocol, Mode: api.PortIngress}
+	}
+	for name, tt := range map[string]struct {
+		before func(*record.Assignment) // how the copy runs before it
+		update func(*api.Job)
+		want   string
+		trial  bool // the new copy is on trial
+	}{
+		"it answers on one of them": {nil, nil, "80", true},
+		"it answers on both":        {func(a *record.Assignment) { a.Listens = "8080 8443" }, nil, "80 443", true},
+		"it answers nowhere":        {func(a *record.Assignment) { a.Listens = "22" }, nil, "", false},
+		"it has not proved itself":  {func(a *record.Assignment) { a.Listens, a.Replaces, a.RequiredPorts = "", "older", "443" }, nil, "443", true},
+		"it has failed":             {func(a *record.Assignment) { a.State, a.Replaces, a.RequiredPorts = api.Failed, "older", "443" }, nil, "443", true},
+		"the ports lead elsewhere":  {nil, func(j *api.Job) { j.Ports[0].Target = 9090 }, "80", true},
+		"the old copy stops first":  {func(a *record.Assignment) { a.State, a.RequiredPorts = api.Stopped, "80" }, func(j *api.Job) { j.Update.Order = api.StopFirst }, "", false},
+	} {
+		s := nodetest.NewServiceNode(t, time.Now())
+		j := s.AddJob("site", "", func(j *api.Job) {
+			j.Ports = []api.Port{port(80, 8080, "tcp"), port(443, 8443, "tcp")}
+			j.Update.Monitor = new(api.Duration)
+		})
+		s.Runs(j, "b", func(a *record.Assignment) {
+			if a.Listens = "8080"; tt.before != nil {
+				tt.before(a)
+			}
+		})
+		spec := j.Spec.Spec()
+		if spec.Command = []string{"new"}; tt.update != nil {
+			tt.update(&spec)
+		}
+		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
+		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
+		if accepted, refusals := s.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
+			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
+		}
+		if a := s.Slot(j.Slot(0)); a.RequiredPorts != tt.want || (a.Replaces != "") != tt.trial {
+			t.Errorf("%s: the ports to answer are %q, and it replaces %q; want %q, and a trial: %v", name, a.RequiredPorts, a.Replaces, tt.want, tt.trial)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package alerts_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+)
+
+// beginRun lets the next run of app begin, or be skipped.
+func beginRun(c *nodetest.Watched, skip bool) {
+	j := c.Job("app")
+	c.Now = j.Due
+	c.Write(change.Of(action.BeginRun{Job: "app", ETag: j.ETag, Due: j.Due, Skip: skip}))
+	if runs := c.Job("app").Incarnation(); !skip && runs != j.Due.UnixMilli() {
+		c.T.Fatalf("the run of %s has not begun", j.Due)
+	}
+}
+
+func TestAlertOfFailedRuns(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 * * * *" })
+	c.Wait(30 * time.Minute)
+	c.Wants("before the first run")
+	run := func() {
+		beginRun(c, false)
+		c.AcceptApp()
+		c.Runs("")
+	}
+	run()
+	c.Fails()
+	c.Wait(time.Minute)
+	c.Says(c.Wants("after a failure", "run_failed/app"), "that began at 2026-01-01T01:00:00Z has failed", "orch logs app")
+	run()
+	c.Wants("during the next run", "run_failed/app")
+	dismiss(c)
+	c.Wants("after the dismissal")
+	c.Fails()
+	c.Wants("after the next failure", "run_failed/app")
+	run()
+	c.Tell(action.Report{State: api.Complete})
+	c.Wants("after a good run")
+	run()
+	c.Wants("during the run after that")
+}
+
+func TestAlertOfMissedRuns(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 * * * *" })
+	c.Wait(65 * time.Minute)
+	c.Says(c.Wants("when no node begins it", "run_missed/app"), "due at 2026-01-01T01:00:00Z has not begun", "orch inspect app")
+	beginRun(c, false)
+	beginRun(c, false)
+	c.Says(c.Wants("when no node has taken it", "run_missed/app"), "no node took the run", "orch explain app")
+	c.AcceptApp()
+	c.Runs("")
+	beginRun(c, true)
+	c.Says(c.Wants("when the run hangs", "run_missed/app"), "03:00:00Z was skipped", "orch ps --all --no-trunc app")
+	dismiss(c)
+	c.Wants("after the dismissal")
+	beginRun(c, true)
+	c.Wants("after the next one is skipped", "run_missed/app")
+	c.Tell(action.Report{State: api.Complete})
+	beginRun(c, false)
+	c.Wants("when one takes place")
+}

@@ -1,0 +1,55 @@
+package change_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+)
+
+func TestWhoMayHaveADomain(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	job := func(name, project, domain string, ingress int) api.Job {
+		j := api.NewJob()
+		j.Name, j.Driver, j.Labels = name, "fake", map[string]string{api.LabelProject: project}
+		if domain != "" {
+			d, err := api.ParseDomain(domain)
+			testkit.Must(t, err)
+			j.Domains = []api.Domain{d}
+		}
+		if ingress != 0 {
+			j.Ports = []api.Port{{Published: ingress, Target: 80, Mode: api.PortIngress}}
+		}
+		return j.Spec()
+	}
+	tries := func(ch change.Change, want string) {
+		t.Helper()
+		if _, err := c.Editor().Next(ch, c.Now); !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("%s: got %v, want %s", ch.Name, err, want)
+		} else if err == nil {
+			c.Write(ch)
+		}
+	}
+	put := func(j api.Job) change.Change { return change.Replace(j, api.WriteOptions{}) }
+	const fine = "<nil>"
+	tries(put(job("shop", "shop", "shop.lan", 0)), "runs an earlier release")
+	for _, m := range c.Others {
+		m.Tags["r"] = "4"
+	}
+	c.Pass(1)
+	tries(put(job("proxy", "", "", 443)), fine)
+	tries(put(job("shop", "shop", "shop.lan", 0)), "port 443 of all nodes, which belongs to proxy")
+	tries(put(job("shop", "shop", "shop.lan,http", 0)), fine)
+	tries(change.Stop("proxy", api.WriteOptions{}), fine)
+	tries(put(job("shop", "shop", "shop.lan,cert=typo", 0)), "typo")
+	tries(put(job("shop", "shop", "shop.lan", 0)), fine)
+	tries(change.Restart("proxy", api.WriteOptions{}), "they serve the domains of shop there")
+	tries(put(job("api", "shop", "shop.lan/api", 0)), fine)
+	tries(change.Stop("shop", api.WriteOptions{}), fine)
+	tries(put(job("blog", "blog", "shop.lan/blog", 0)), "belongs to project shop, whose job")
+	tries(put(job("api", "blog", "shop.lan/api", 0)), "belongs to project shop")
+}

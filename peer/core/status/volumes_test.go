@@ -1,0 +1,33 @@
+package status_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+)
+
+// Each node on which the task has run has a scratch volume of its own, and tasks do not go back to the first.
+func TestScratchVolumeIsListedAsSuch(t *testing.T) {
+	for dir, scratch := range map[string]bool{"/data": true, "/cache": false} {
+		c := nodetest.NewPrimary(t, 0, "3", func(j *api.Job) { j.Scratch = []string{dir} })
+		value := `{"node":"` + string(nodetest.ID("n2")) + `","name":"n2","driver":"local"}`
+		c.Take(gossip.Record{Key: "v/data/engineofn2", Value: []byte(value), Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "b"}, Time: c.Now.UnixMilli()})
+		got := c.Remarks()
+		if strings.HasPrefix(got["n1"], "scratch") != scratch || strings.Contains(got["n2"], "tasks use the copy on") == scratch {
+			t.Errorf("with scratch %s, the list says %q; want that it calls the volume scratch: %t", dir, got, scratch)
+		}
+	}
+}
+
+func TestNodesOfTheThirdReleaseAreNamed(t *testing.T) {
+	c := nodetest.NewPrimary(t, 2, "3", nil)
+	c.Others[2].Tags["k"] = "1"
+	c.Pass(time.Minute)
+	if got := c.Remarks(); !strings.Contains(got["n2"], "n2 runs an earlier release") || got["n1"]+got["n3"] != "" {
+		t.Errorf("the list of volumes says %q, want that only n2 is to be upgraded", got)
+	}
+}
