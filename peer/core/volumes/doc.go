@@ -68,6 +68,11 @@
 // after its last snapshot. Data that replication would overwrite, and of which nothing proves that they exist elsewhere, are first set
 // aside in a volume of their own, which only a user removes. See demote.go.
 //
+// # Other clusters
+//
+// The names of volumes and directories are common to all clusters on an engine, such as the former one, from whose
+// backup this one was restored. A node leaves their data alone: see guards.go and others.go.
+//
 // # Removal
 //
 // When a user removes a volume, its record is marked first. The nodes on its engine delete it as soon as no container has it, or when

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
@@ -49,23 +47,6 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none survey
 		return none, err
 	}
 	return f, nil
-}
-
-// mayAdopt returns an error if a running container may write to what an earlier cluster has left under the name of a volume. The tasks of
-// this cluster would be a second writer. After the loss of its table, a node takes the volumes without a record for this cluster's.
-func (m *Manager) mayAdopt(ctx context.Context, v api.Volume) error {
-	// The next step fails too if the engine does not answer, and has more to say if the other cluster is the former one.
-	if why, _ := m.whyTheirs(ctx, []api.Volume{v}); why != nil && m.checkFormer(ctx) == nil {
-		return why.Err()
-	}
-	name := v.Source
-	if state.Get(m.state, func(c *core.Core) bool { return c.Volumes().OwnRecord(name) != nil || c.TableLoss() != nil }) {
-		return nil
-	}
-	if f, _ := m.find(ctx, name, 0); f.Writer != "" {
-		return reason.New(reason.FoundInUse, f.Writer, name, m.cfg.Name).Err()
-	}
-	return nil
 }
 
 // At how many files of a found volume a node looks. A bid cannot wait for long.

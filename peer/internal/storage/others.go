@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -20,7 +19,7 @@ import (
 // whyTheirs says why the data of one of the mounts have to be left to another cluster, or returns nil.
 func (m *Manager) whyTheirs(ctx context.Context, mounts []api.Volume) (why *reason.Reason, err error) {
 	d := state.DriverWith[runtime.SharedDriver](m.state)
-	mounts = slices.DeleteFunc(slices.Clone(mounts), func(v api.Volume) bool { return !v.Named() && (v.ReadOnly || !v.OfNode()) })
+	mounts = volumes.Exclusive(mounts)
 	if d == nil || len(mounts) == 0 {
 		return nil, nil
 	}
@@ -61,16 +60,4 @@ func isStillMember(n runtime.OtherNode) bool {
 // otherAgentRuns reports whether an agent other than this one runs with that data directory.
 func (m *Manager) otherAgentRuns(dir string) bool {
 	return dir != m.cfg.Dir.Path && !identity.LockFree(filepath.Join(dir, filepath.Base(m.cfg.Dir.LockPath())))
-}
-
-// checkOthers returns an error if the data of one of the mounts have to be left to another cluster, or if that cannot be found out.
-func (m *Manager) checkOthers(ctx context.Context, mounts ...api.Volume) error {
-	why, err := m.whyTheirs(ctx, mounts)
-	if err != nil {
-		return fmt.Errorf("the engine does not say whether another cluster uses the data: %w", err)
-	}
-	if why != nil {
-		return why.Err()
-	}
-	return nil
 }

@@ -62,16 +62,6 @@ func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) 
 	return cmp.Or(err, ctx.Err())
 }
 
-// revive is for a primary that was set back to a time when it was a replica, and so has an empty volume with a replica beside it. If
-// this node is the primary of the volume, revive makes such a replica its data.
-func (m *Manager) revive(ctx context.Context, volume string) error {
-	own := state.Get(m.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(volume) })
-	if !m.canCopy || own == nil || own.Removed || own.Replica || !own.LeftAt.IsZero() {
-		return nil
-	}
-	return m.replicator.Revive(ctx, volume, replicate.PromoteOptions{Damaged: own.MayBeEmpty}) // a person has just chosen this node
-}
-
 // updateReplicas sends a new snapshot of volumes to their replicas on other nodes, and notes in e how each has fared.
 func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) error {
 	u := replicate.Update{Volumes: e.Volumes, Jobs: e.Jobs, MaxPause: e.MaxPause}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -42,13 +42,9 @@ func (m *Manager) checkFormer(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("the engine does not say whether the cluster of the backup still uses it: %w", err)
 		}
-		for _, dir := range use.DataDirs {
-			if m.otherAgentRuns(dir) {
-				return reason.New(reason.FormerAgent, dir).Err()
-			}
-		}
-		if len(use.Tasks) > 0 {
-			return reason.New(reason.FormerRuns, reason.List(use.Tasks), cluster).Err()
+		agents := slices.DeleteFunc(slices.Clone(use.DataDirs), func(dir string) bool { return !m.otherAgentRuns(dir) })
+		if why := volumes.WhyFormerRuns(cluster, agents, use.Tasks); why != nil {
+			return why.Err()
 		}
 	}
 	return nil
@@ -85,34 +81,12 @@ func (m *Manager) isMember() bool {
 	return member
 }
 
-// mayTouchData returns an error while the former cluster uses this node's engine: the volumes and directories are still its own. It
-// also does if any other cluster uses the data of one of the mounts.
-func (m *Manager) mayTouchData(ctx context.Context, mounts ...api.Volume) error {
-	if err := m.checkFormer(ctx); err != nil {
-		return reason.New(reason.FormerHasData, m.cfg.Name, err).Err()
-	}
-	return m.checkOthers(ctx, mounts...)
-}
-
 // prepareForData prepares this node to receive the volumes of a job, if it may touch data.
 func (m *Manager) prepareForData(ctx context.Context, job string) error {
 	if err := m.mayTouchData(ctx); err != nil {
 		return err
 	}
 	return m.state.AskLoop(ctx, func(loop state.Executor) error { return loop.PrepareJob(ctx, job) })
-}
-
-// mayReplace returns an error if a migration would replace a volume or a replica that the former cluster has left on this node.
-func (m *Manager) mayReplace(ctx context.Context, name string) error {
-	own := state.Get(m.state, func(c *core.Core) *record.Volume { return c.Volumes().OwnRecord(name) })
-	if !m.isRestored() || own != nil && !own.Removed {
-		return nil
-	}
-	has, err := m.contentsOf(ctx, state.DriverWith[runtime.VolumeDriver](m.state), api.NamedVolume(name, ""))
-	if err == nil && has != volumes.NoData {
-		err = reason.New(reason.FormerInTheWay, name).Err()
-	}
-	return err
 }
 
 // takeVolume records that this node has the volume v, which is awaited or lost. It makes an empty one if there is none and no task would
