@@ -93,6 +93,9 @@ linters:
     rules:
       - path: _test\.go
         linters: [bodyclose, errcheck, errorlint, forbidigo, misspell, revive]
+      - path: ^peer/peertest/ # it sleeps in virtual time
+        text: wait for what you wait for
+        linters: [forbidigo]
       - path-except: ^peer/core/
         text: in peer/core the time is an argument
         linters: [forbidigo]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // A node starts again with its tasks still running, but with an old copy of its table or with none.
@@ -16,45 +17,45 @@ func TestClusterOldDisk(t *testing.T) {
 		"stale": {}, "stale and alone at first": {alone: true}, "wiped": {wiped: true}, "wiped and alone at first": {true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
+			peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
 				for _, name := range []string{"gone", "anew", "less", "more", "idle"} {
-					c.submit(c.nodes[0], service(name, 5))
+					c.Submit(c.Nodes[0], peertest.Service(name, 5))
 				}
-				c.submit(c.nodes[0], batch("calc", 5))
-				c.within(10*time.Second, "thirty tasks run", c.exactly(30, c.nodes))
-				away := c.nodes[4]
-				disk := away.copyDisk()
-				c.pass(30 * time.Second) // until the batch job is complete
-				c.settle(10*time.Second, c.nodes...)
-				c.kill(away)
+				c.Submit(c.Nodes[0], peertest.Batch("calc", 5))
+				c.Within(10*time.Second, "thirty tasks run", c.Exactly(30, c.Nodes))
+				away := c.Nodes[4]
+				disk := away.CopyTable()
+				c.Pass(30 * time.Second) // until the batch job is complete
+				c.Settle(10*time.Second, c.Nodes...)
+				c.Kill(away)
 				if how.wiped {
 					disk = nil
 				}
-				c.remove(c.nodes[0], "gone")
-				c.remove(c.nodes[1], "anew")
-				c.halt(c.nodes[2], "idle")
-				c.scale(c.nodes[3], "less", 1)
-				c.scale(c.nodes[3], "more", 7)
-				anew := service("anew", 2)
+				c.RemoveJob(c.Nodes[0], "gone")
+				c.RemoveJob(c.Nodes[1], "anew")
+				c.StopJob(c.Nodes[2], "idle")
+				c.Scale(c.Nodes[3], "less", 1)
+				c.Scale(c.Nodes[3], "more", 7)
+				anew := peertest.Service("anew", 2)
 				anew.Env["V"] = "2"
-				c.submit(c.nodes[2], anew)
-				c.settle(time.Minute, c.rest(away)...)
+				c.Submit(c.Nodes[2], anew)
+				c.Settle(time.Minute, c.Rest(away)...)
 				if how.alone {
-					c.split([]*node{away})
+					c.Split([]*peertest.Node{away})
 				}
-				away.startFrom(disk)
+				away.StartFrom(disk)
 				if how.alone {
-					c.pass(2 * time.Minute)
-					c.heal()
+					c.Pass(2 * time.Minute)
+					c.Heal()
 				}
-				c.settle(2*time.Minute, c.nodes...)
-				c.pass(40 * time.Second)
-				back := c.now()
-				c.settle(time.Second, c.nodes...)
-				c.quiet(time.Minute, "after the node returned")
-				c.holds("the batch job is complete",
-					jobIs(c.nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))
-				c.wantStarts(back, 0, "after the node returned")
+				c.Settle(2*time.Minute, c.Nodes...)
+				c.Pass(40 * time.Second)
+				back := c.Now()
+				c.Settle(time.Second, c.Nodes...)
+				c.Quiet(time.Minute, "after the node returned")
+				c.Holds("the batch job is complete",
+					peertest.JobIs(c.Nodes, "calc", func(j api.Job) bool { return j.Status.State == api.JobComplete }))
+				c.WantStarts(back, 0, "after the node returned")
 			})
 		})
 	}
@@ -65,13 +66,13 @@ func TestClusterOldDisk(t *testing.T) {
 func TestClusterOfOneDoesNotWait(t *testing.T) {
 	for nodes, want := range map[int]struct{ least, most time.Duration }{1: {0, time.Second}, 2: {9 * time.Second, 20 * time.Second}} {
 		t.Run(fmt.Sprintf("%d nodes", nodes), func(t *testing.T) {
-			inCluster(t, nodes, eightCPUs, func(t *testing.T, c *cluster) {
+			peertest.Test(t, peertest.Options{Nodes: nodes}, func(t *testing.T, c *peertest.Cluster) {
 				// The node that starts again may not have web.0's last state on its disk.
-				c.twice = true
-				c.run(30*time.Second, service("web", 1))
-				c.kill(c.nodes...)
-				c.nodes[0].start(false)
-				took := c.within(time.Minute, "the node is ready", ready(c.nodes[:1]))
+				c.MayStartTwice = true
+				c.Run(30*time.Second, peertest.Service("web", 1))
+				c.Kill(c.Nodes...)
+				c.Nodes[0].Start()
+				took := c.Within(time.Minute, "the node is ready", peertest.Ready(c.Nodes[:1]))
 				if took < want.least || took > want.most {
 					t.Errorf("the node is ready after %v, want %v to %v", took, want.least, want.most)
 				}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // journal records the requests to change jobs and their answers, to compare them with the jobs that
@@ -32,22 +33,23 @@ type write struct {
 func (w write) life() int64 { return w.job.CreatedAt.UnixMilli() }
 
 func (w write) String() string {
-	return fmt.Sprintf("%s at %s: life %d, generation %d, ETag %s", w.what, clock(w.at), w.life(), w.job.Generation, w.job.ETag)
+	return fmt.Sprintf("%s at %s: life %d, generation %d, ETag %s", w.what, peertest.TimeOfDay(w.at), w.life(), w.job.Generation,
+		w.job.ETag)
 }
 
 // nothing lists the errors that mean that nothing was written.
 var nothing = []api.Code{api.JobExists, api.JobNotFound, api.NotReady, api.ClockOff, api.NotScalable, api.Invalid, api.Stale}
 
 // ask sends a request to a node in the background, and records the answer.
-func (j *journal) ask(n *node, job string, what verb, do func(context.Context, *agent) (api.Written, error)) {
-	a := n.agent
+func (j *journal) ask(n *peertest.Node, job string, what verb, do func(context.Context, *peertest.Agent) (api.Written, error)) {
+	a := n.Agent
 	j.asking.Go(func() {
 		w := write{what: fmt.Sprintf("%q", what), removed: what == doRemove, at: time.Now()}
 		got, err := do(context.Background(), a)
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		switch {
-		case a.driver.lost.Load(): // the agent died before the client got an answer
+		case a.Dead(): // the agent died before the client got an answer
 		case err == nil:
 			w.answered, w.durable, w.job = true, got.Durable(), got.Job
 		case slices.Contains(nothing, api.CodeOf(err)):

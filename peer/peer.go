@@ -180,3 +180,6 @@ func (p *Peer) close() {
 	p.loop.Close()
 	p.state.Close()
 }
+
+// State returns what the node knows, for tests.
+func (p *Peer) State() *state.State { return p.state }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // scheduleRoom is the capacity of each node. It is so small that not all jobs fit when many nodes
@@ -36,16 +37,16 @@ func TestClusterRandom(t *testing.T) {
 	for seed := first; seed < first+uint64(runs); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := draw(seed)
-			inCluster(t, s.nodes, scheduleRoom, func(t *testing.T, c *cluster) {
-				r := &run{cluster: c, journal: journal{writes: map[string][]write{}}, copies: map[*node][]byte{}}
+			peertest.Test(t, peertest.Options{Nodes: s.nodes, Capacity: scheduleRoom}, func(t *testing.T, c *peertest.Cluster) {
+				r := &run{Cluster: c, journal: journal{writes: map[string][]write{}}, copies: map[*peertest.Node][]byte{}}
 				t.Cleanup(func() {
 					if t.Failed() {
 						t.Logf("%s\n\nto repeat it: ORCH_BUBBLE_SEED=%d go test -count=1 -run '^TestClusterRandom$' ./peer", s, seed)
 					}
 				})
 				for _, step := range s.steps {
-					r.pass(step.after)
-					t.Logf("%s %s%s", clock(time.Now()), step, r.do(step))
+					r.Pass(step.after)
+					t.Logf("%s %s%s", peertest.TimeOfDay(time.Now()), step, r.do(step))
 				}
 				r.finish()
 			})
@@ -55,51 +56,55 @@ func TestClusterRandom(t *testing.T) {
 
 // run is the execution of one schedule.
 type run struct {
-	*cluster
+	*peertest.Cluster
 	journal
-	copies map[*node][]byte
+	copies map[*peertest.Node][]byte
 	lost   time.Time // when the first disk was destroyed
 	env    int
 }
 
 // do executes a step, or says why it is not possible now.
 func (r *run) do(s step) string {
-	r.reapEnded()
-	var nodes []*node
+	r.ReapEnded()
+	var nodes []*peertest.Node
 	for _, i := range s.nodes {
-		nodes = append(nodes, r.nodes[i])
+		nodes = append(nodes, r.Nodes[i])
 	}
 	switch s.do {
 	case doSettle:
 		r.asking.Wait()
 		r.await(5 * time.Minute)
-		for _, n := range r.nodes {
-			r.copies[n] = n.copyDisk()
+		for _, n := range r.Nodes {
+			r.copies[n] = n.CopyTable()
 		}
 	case doPowerCut:
-		r.crash(r.live()...)
+		r.Crash(r.Live()...)
 	case doSplit:
-		r.split(nodes)
+		r.Split(nodes)
 	case doCut:
-		r.cut(nodes[0], nodes[1])
+		r.Cut(nodes[0], nodes[1])
 	case doOneWay:
-		r.cutOneWay(nodes[0], nodes[1])
+		r.CutOneWay(nodes[0], nodes[1])
 	case doFlap:
 		for range s.count {
-			r.cut(nodes[0], nodes[1])
-			r.pass(time.Second)
-			r.mend(nodes[0], nodes[1])
-			r.pass(time.Second)
+			r.Cut(nodes[0], nodes[1])
+			r.Pass(time.Second)
+			r.Mend(nodes[0], nodes[1])
+			r.Pass(time.Second)
 		}
 	case doHeal:
-		r.heal()
+		r.Heal()
 	case doRain:
-		r.net.SetLoss(0.2)
-		r.net.SetDelay(0, time.Duration(s.count)*time.Millisecond)
+		r.Net.SetLoss(0.2)
+		r.Net.SetDelay(0, time.Duration(s.count)*time.Millisecond)
 	case doShine:
 		r.clear()
 	case doHang, doFail, doSlow, doMend:
-		nodes[0].mood.set(s.do == doHang, time.Duration(s.count)*time.Second, map[bool]error{true: errNoSpace}[s.do == doFail])
+		faults := peertest.EngineFaults{Hangs: s.do == doHang, Takes: time.Duration(s.count) * time.Second}
+		if s.do == doFail {
+			faults.StartErr = errNoSpace
+		}
+		nodes[0].SetEngineFaults(faults)
 	case doStart, doStartOld, doStartBare, doDie, doVanish, doCopy:
 		return r.doToMachine(s.do, nodes[0])
 	default:
@@ -111,61 +116,61 @@ func (r *run) do(s step) string {
 var errNoSpace = errors.New("no space left on device")
 
 func (r *run) clear() {
-	r.net.SetLoss(0)
-	r.net.SetDelay(0, 0)
+	r.Net.SetLoss(0)
+	r.Net.SetDelay(0, 0)
 }
 
 // doToMachine executes a step that needs no agent.
-func (r *run) doToMachine(do verb, n *node) string {
-	held := n.containers()
+func (r *run) doToMachine(do verb, n *peertest.Node) string {
+	held := n.Containers()
 	switch {
 	case do == doCopy:
-		r.copies[n] = n.copyDisk()
+		r.copies[n] = n.CopyTable()
 	case do == doDie && len(held) > 0:
-		n.engine.Kill(held[0].ID, 1)
+		n.Engine.Kill(held[0].ID, 1)
 	case do == doVanish && len(held) > 0:
-		n.engine.Vanish(held[0].ID)
+		n.Engine.Vanish(held[0].ID)
 	case do == doDie, do == doVanish:
 		return " (no task runs there)"
-	case n.agent != nil:
+	case n.Agent != nil:
 		return " (its agent runs already)"
 	case do == doStart:
-		n.start(false)
+		n.Start()
 	default:
 		if r.lost.IsZero() {
 			r.lost = time.Now()
 		}
 		if do == doStartBare {
-			n.startFrom(nil)
+			n.StartFrom(nil)
 		} else {
-			n.startFrom(r.copies[n])
+			n.StartFrom(r.copies[n])
 		}
 	}
 	return ""
 }
 
 // doToAgent executes a step that needs an agent.
-func (r *run) doToAgent(s step, n *node) string {
-	if n.agent == nil {
+func (r *run) doToAgent(s step, n *peertest.Node) string {
+	if n.Agent == nil {
 		return " (its agent does not run)"
 	}
 	var err error
-	r.twice = true
+	r.MayStartTwice = true
 	switch s.do {
 	case doKill:
-		r.kill(n)
+		r.Kill(n)
 	case doCrash:
-		r.crash(n)
+		r.Crash(n)
 	case doStop:
-		n.stop()
+		n.Stop()
 	case doMute:
-		n.agent.host.mute.Store(true)
+		n.Agent.Mute(true)
 	case doDrain:
-		_, err = n.agent.DrainNode(r.t.Context(), "self", api.Draining{})
+		_, err = n.Agent.DrainNode(r.T.Context(), "self", api.Draining{})
 	case doResume:
-		_, err = n.agent.ResumeNode(r.t.Context(), "self")
+		_, err = n.Agent.ResumeNode(r.T.Context(), "self")
 	case doLeave, doLeaveNow:
-		err = n.agent.Leave(r.t.Context(), s.do == doLeaveNow)
+		err = n.Agent.Leave(r.T.Context(), s.do == doLeaveNow)
 	default:
 		r.request(s, n)
 	}
@@ -176,11 +181,11 @@ func (r *run) doToAgent(s step, n *node) string {
 }
 
 // request sends the request of a step to n.
-func (r *run) request(s step, n *node) {
+func (r *run) request(s step, n *peertest.Node) {
 	o := api.WriteOptions{}
 	r.env++
 	env := map[string]string{"V": fmt.Sprint(r.env)}
-	r.ask(n, s.job, s.do, func(ctx context.Context, a *agent) (api.Written, error) {
+	r.ask(n, s.job, s.do, func(ctx context.Context, a *peertest.Agent) (api.Written, error) {
 		switch s.do {
 		case doSubmit:
 			return a.Submit(ctx, r.made(s.job, s.count, env), o)
@@ -204,7 +209,7 @@ func (r *run) request(s step, n *node) {
 
 // made returns a job of the kind that the first letter of its name says. See jobNames.
 func (r *run) made(name string, copies int, env map[string]string) api.Job {
-	j := service(name, copies)
+	j := peertest.Service(name, copies)
 	j.Env, j.StartTimeout = env, api.Duration(20*time.Second)
 	switch name[0] {
 	case 'b':
@@ -221,55 +226,55 @@ func (r *run) made(name string, copies int, env map[string]string) api.Job {
 
 // finish repairs everything, waits until the cluster is settled, and checks what must then be true.
 func (r *run) finish() {
-	r.heal()
+	r.Heal()
 	r.clear()
-	for _, n := range r.nodes {
-		n.mood.set(false, 0, nil)
-		if n.agent != nil {
-			n.agent.host.mute.Store(false)
+	for _, n := range r.Nodes {
+		n.SetEngineFaults(peertest.EngineFaults{})
+		if n.Agent != nil {
+			n.Agent.Mute(false)
 		}
 	}
 	r.asking.Wait()
 	took := r.await(15 * time.Minute)
-	r.pass(40 * time.Second)
+	r.Pass(40 * time.Second)
 	again := r.await(time.Minute)
-	r.t.Logf("settled after %v, and once more after %v", took, again)
-	r.quiet(time.Minute, "after the cluster is settled")
-	jobs, err := r.nodes[0].agent.Jobs(r.t.Context())
-	testkit.Must(r.t, err)
+	r.T.Logf("settled after %v, and once more after %v", took, again)
+	r.Quiet(time.Minute, "after the cluster is settled")
+	jobs, err := r.Nodes[0].Agent.Jobs(r.T.Context())
+	testkit.Must(r.T, err)
 	for _, fault := range r.check(jobs, r.lost) {
-		r.t.Error(fault)
+		r.T.Error(fault)
 	}
 }
 
 // await starts and resumes all nodes, and waits until they run exactly what the table says.
 func (r *run) await(limit time.Duration) time.Duration {
-	r.t.Helper()
-	return r.within(limit, "the cluster is settled", func() string {
-		r.reapEnded()
-		r.restartAll()
-		for _, n := range r.nodes {
-			if v, err := n.agent.Node(r.t.Context(), "self"); err == nil && (v.Status == api.NodeDraining || v.Status == api.NodeDrained) {
-				if _, err := n.agent.ResumeNode(r.t.Context(), "self"); err != nil {
+	r.T.Helper()
+	return r.Within(limit, "the cluster is settled", func() string {
+		r.ReapEnded()
+		r.RestartAll()
+		for _, n := range r.Nodes {
+			if v, err := n.Agent.Node(r.T.Context(), "self"); err == nil && (v.Status == api.NodeDraining || v.Status == api.NodeDrained) {
+				if _, err := n.Agent.ResumeNode(r.T.Context(), "self"); err != nil {
 					return err.Error()
 				}
 			}
 		}
-		jobs, err := r.nodes[0].agent.Jobs(r.t.Context())
+		jobs, err := r.Nodes[0].Agent.Jobs(r.T.Context())
 		if err != nil {
 			return err.Error()
 		}
-		clear(r.want)
+		clear(r.Want)
 		for _, j := range jobs {
-			r.frozen[j.Name] = j.OnPartition == "freeze"
+			r.Frozen[j.Name] = j.OnPartition == "freeze"
 			switch {
 			case j.Status.State == api.JobStopped || j.Status.State == api.JobComplete:
 			case j.Type == api.BatchJob:
 				return fmt.Sprintf("%s is %s: %s", j.Name, j.Status.State, j.Status.Reason)
 			default:
-				r.want[j.Name] = j.Replicas
+				r.Want[j.Name] = j.Replicas
 			}
 		}
-		return r.unsettled(r.nodes...)
+		return r.Unsettled(r.Nodes...)
 	})
 }

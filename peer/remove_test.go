@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // A countingTransport notes each address that Serf dials.
@@ -30,15 +31,15 @@ func (t countingTransport) DialTimeout(addr string, timeout time.Duration) (net.
 }
 
 // countCalls restarts the other nodes, and counts from then on how often they dial the gossip port of target.
-func (c *cluster) countCalls(target *node) *atomic.Int64 {
-	calls, address := new(atomic.Int64), target.address()
+func countCalls(c *peertest.Cluster, target *peertest.Node) *atomic.Int64 {
+	calls, address := new(atomic.Int64), target.Address()
 	note := func(addr string) {
 		if addr == address {
 			calls.Add(1)
 		}
 	}
-	for _, n := range c.rest(target) {
-		n.flags = func(cfg *peer.Config) {
+	for _, n := range c.Rest(target) {
+		n.Configure = func(cfg *peer.Config) {
 			dial := cfg.Dial
 			cfg.Transport = countingTransport{cfg.Transport, note}
 			cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -46,9 +47,9 @@ func (c *cluster) countCalls(target *node) *atomic.Int64 {
 				return dial(ctx, network, addr)
 			}
 		}
-		n.stop()
-		n.start(false)
-		c.settle(time.Minute, c.nodes...)
+		n.Stop()
+		n.Start()
+		c.Settle(time.Minute, c.Nodes...)
 	}
 	return calls
 }
@@ -56,55 +57,55 @@ func (c *cluster) countCalls(target *node) *atomic.Int64 {
 // Nobody calls a removed node, although it is a seed of all: neither those that heard of the removal, nor one that was off
 // meanwhile, nor any after a restart. It can still come back by itself.
 func TestClusterDoesNotCallRemovedNode(t *testing.T) {
-	inCluster(t, 4, eightCPUs, func(t *testing.T, c *cluster) {
-		dead, asked, off := c.nodes[0], c.nodes[1], c.nodes[3]
-		calls := c.countCalls(dead)
+	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
+		dead, asked, off := c.Nodes[0], c.Nodes[1], c.Nodes[3]
+		calls := countCalls(c, dead)
 		during := func(d time.Duration) int64 {
-			c.pass(15 * time.Second)
+			c.Pass(15 * time.Second)
 			calls.Store(0)
-			c.pass(d)
+			c.Pass(d)
 			return calls.Load()
 		}
-		c.crash(dead)
+		c.Crash(dead)
 		if got := during(time.Minute); got == 0 {
 			t.Fatal("nobody calls a dead member, so this test proves nothing")
 		}
-		off.stop()
-		c.did(asked.agent.RemoveNode(t.Context(), dead.name))
+		off.Stop()
+		c.Did(asked.Agent.RemoveNode(t.Context(), dead.Name))
 		if got := during(2 * time.Minute); got != 0 {
 			t.Errorf("got %d calls after the removal, want 0", got)
 		}
-		off.start(false)
+		off.Start()
 		if got := during(2 * time.Minute); got != 0 {
 			t.Errorf("got %d calls after the return of a node that was off, want 0", got)
 		}
-		for _, n := range c.rest(dead) {
-			n.stop()
+		for _, n := range c.Rest(dead) {
+			n.Stop()
 		}
 		calls.Store(0)
-		for _, n := range c.rest(dead) {
-			n.start(false)
+		for _, n := range c.Rest(dead) {
+			n.Start()
 		}
-		if c.pass(2 * time.Minute); calls.Load() != 0 {
+		if c.Pass(2 * time.Minute); calls.Load() != 0 {
 			t.Errorf("got %d calls after all have restarted, want 0", calls.Load())
 		}
-		dead.start(false)
-		c.settle(2*time.Minute, c.nodes...)
+		dead.Start()
+		c.Settle(2*time.Minute, c.Nodes...)
 	})
 }
 
 // Earlier releases kept removed nodes in the peer book, where they outlive the record of their removal.
 func TestClusterForgetsNodeWithoutRecord(t *testing.T) {
-	inCluster(t, 1, eightCPUs, func(t *testing.T, c *cluster) {
-		n := c.nodes[0]
-		n.stop()
-		book := filepath.Join(n.path, identity.Peers)
+	peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
+		n := c.Nodes[0]
+		n.Stop()
+		book := filepath.Join(n.DataDir, identity.Peers)
 		testkit.Must(t, os.WriteFile(book, []byte(`{"version":1,"peers":{"gone":{"addr":"10.9.9.9:7071"}}}`), 0o600))
-		n.start(false)
-		if n.agent.State().Membership.BookEmpty() {
+		n.Start()
+		if n.Agent.State().Membership.BookEmpty() {
 			t.Fatal("the book was not read, so this test proves nothing")
 		}
-		if c.pass(2 * time.Minute); strings.Contains(testkit.Read(t, book), "10.9.9.9") {
+		if c.Pass(2 * time.Minute); strings.Contains(testkit.Read(t, book), "10.9.9.9") {
 			t.Errorf("got the book %s, want none with the node", testkit.Read(t, book))
 		}
 	})
@@ -112,60 +113,60 @@ func TestClusterForgetsNodeWithoutRecord(t *testing.T) {
 
 // A member needs no token to call its cluster, and hears if nobody answers. A node that is alone needs one.
 func TestClusterJoinWithoutToken(t *testing.T) {
-	inCluster(t, 2, eightCPUs, func(t *testing.T, c *cluster) {
-		ctx, n, other := t.Context(), c.nodes[0], c.nodes[1]
-		joining := api.Joining{Peers: []string{other.address()}}
-		if got, err := n.agent.JoinCluster(ctx, joining); err != nil || !got.Already || got.Cluster.Nodes.Alive != 2 {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+		ctx, n, other := t.Context(), c.Nodes[0], c.Nodes[1]
+		joining := api.Joining{Peers: []string{other.Address()}}
+		if got, err := n.Agent.JoinCluster(ctx, joining); err != nil || !got.Already || got.Cluster.Nodes.Alive != 2 {
 			t.Errorf("got %+v, %v, want a member of two", got, err)
 		}
-		c.crash(other)
-		c.refused(api.JoinFailed, "cannot reach "+other.address())(n.agent.JoinCluster(ctx, joining))
-		c.pass(time.Minute)
-		c.did(n.agent.RemoveNode(ctx, other.name))
-		c.refused(api.Invalid, "needs a token")(n.agent.JoinCluster(ctx, joining))
+		c.Crash(other)
+		c.Refused(api.JoinFailed, "cannot reach "+other.Address())(n.Agent.JoinCluster(ctx, joining))
+		c.Pass(time.Minute)
+		c.Did(n.Agent.RemoveNode(ctx, other.Name))
+		c.Refused(api.Invalid, "needs a token")(n.Agent.JoinCluster(ctx, joining))
 	})
 }
 
 // A machine is installed anew under its old name. The reasons of its tasks say how they go on there, before and after the
 // earlier node is removed, and the name stands for the node that a request can mean.
 func TestClusterMachineInstalledAnew(t *testing.T) {
-	inClusterOf(t, "docker", 3, eightCPUs, func(t *testing.T, c *cluster) {
-		ctx, asked, old := t.Context(), c.nodes[0], c.nodes[2]
-		asked.stop()
-		asked.flags = func(cfg *peer.Config) {
+	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		ctx, asked, old := t.Context(), c.Nodes[0], c.Nodes[2]
+		asked.Stop()
+		asked.Configure = func(cfg *peer.Config) {
 			cfg.Rekey = func(identity.Secret) { t.Error("the cluster has got another secret") }
 		}
-		asked.start(false)
-		c.settle(time.Minute, c.nodes...)
-		db, site := database(1), container("site", "nginx", 1)
+		asked.Start()
+		c.Settle(time.Minute, c.Nodes...)
+		db, site := peertest.Database(1), peertest.Container("site", "nginx", 1)
 		for _, j := range []*api.Job{&db, &site} {
-			j.Labels, j.Constraints = map[string]string{api.LabelProject: "shop"}, []string{"node.id==" + string(old.id)}
+			j.Labels, j.Constraints = map[string]string{api.LabelProject: "shop"}, []string{"node.id==" + string(old.ID)}
 		}
-		c.run(30*time.Second, db, site)
+		c.Run(30*time.Second, db, site)
 		says := func(task, want string) {
 			t.Helper()
-			c.says(task, func(t api.Task) bool { return strings.Contains(t.Reason, want) })
+			c.Says(task, func(t api.Task) bool { return strings.Contains(t.Reason, want) })
 		}
-		c.crash(old)
+		c.Crash(old)
 		says("pg.0", "orch move pg.0 NODE starts it with them")
 
-		anew := c.add(eightCPUs)
-		anew.flags = func(cfg *peer.Config) { cfg.Name = old.name }
-		anew.start(false)
+		anew := c.Add(peertest.EightCPUs)
+		anew.Configure = func(cfg *peer.Config) { cfg.Name = old.Name }
+		anew.Start()
 		says("pg.0", "orch move pg.0 n2 starts it with them, and then run orch deploy there")
 		says("site.0", "another node is called n2 now")
-		if got, err := asked.agent.Node(ctx, "n2"); err != nil || got.ID != anew.id {
-			t.Errorf("the name stands for %s, %v, want the live node %s", got.ID, err, anew.id)
+		if got, err := asked.Agent.Node(ctx, "n2"); err != nil || got.ID != anew.ID {
+			t.Errorf("the name stands for %s, %v, want the live node %s", got.ID, err, anew.ID)
 		}
-		c.refused(api.AmbiguousName)(asked.agent.Rotate(ctx, api.Rotation{Without: []string{"n2"}}))
-		if got, err := asked.agent.RemoveNode(ctx, "n2"); err != nil || got.ID != old.id {
-			t.Fatalf("removed %s, %v, want the dead node %s", got.ID, err, old.id)
+		c.Refused(api.AmbiguousName)(asked.Agent.Rotate(ctx, api.Rotation{Without: []string{"n2"}}))
+		if got, err := asked.Agent.RemoveNode(ctx, "n2"); err != nil || got.ID != old.ID {
+			t.Fatalf("removed %s, %v, want the dead node %s", got.ID, err, old.ID)
 		}
-		c.refused(api.NodeAlive)(asked.agent.RemoveNode(ctx, "n2"))
+		c.Refused(api.NodeAlive)(asked.Agent.RemoveNode(ctx, "n2"))
 		says("pg.0", "has left the cluster; another node is called n2 now")
 		says("site.0", "orch deploy")
 
-		c.did(asked.agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2"}))
-		c.says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == anew.id })
+		c.Did(asked.Agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2"}))
+		c.Says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == anew.ID })
 	})
 }

@@ -7,110 +7,111 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // Thirty nodes start at once and form one cluster. Five of them die at once, and their tasks start
 // elsewhere, each once.
 func TestClusterThirty(t *testing.T) {
-	inCluster(t, 30, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[7], service("web", 60))
-		took := c.settle(10*time.Second, c.nodes...)
+	peertest.Test(t, peertest.Options{Nodes: 30}, func(t *testing.T, c *peertest.Cluster) {
+		c.Submit(c.Nodes[7], peertest.Service("web", 60))
+		took := c.Settle(10*time.Second, c.Nodes...)
 		t.Logf("60 tasks run on 30 nodes after %v", took)
-		killed, dead := c.now(), c.nodes[20:25]
-		lost := runs("web", dead...)
-		c.crash(dead...)
-		took = c.settle(30*time.Second, c.rest(dead...)...)
+		killed, dead := c.Now(), c.Nodes[20:25]
+		lost := peertest.Runs("web", dead...)
+		c.Crash(dead...)
+		took = c.Settle(30*time.Second, c.Rest(dead...)...)
 		t.Logf("%d tasks run again %v after five nodes died", lost, took)
-		c.wantStarts(killed, lost, "after five nodes died")
-		c.restartAll()
-		c.settle(time.Minute, c.nodes...)
-		c.quiet(10*time.Second, "after five nodes returned")
+		c.WantStarts(killed, lost, "after five nodes died")
+		c.RestartAll()
+		c.Settle(time.Minute, c.Nodes...)
+		c.Quiet(10*time.Second, "after five nodes returned")
 	})
 }
 
 // Fifteen nodes join while five others place and start jobs. The new nodes soon coordinate some of
 // these jobs, but each task is still started only once.
 func TestClusterJoinWhilePlacing(t *testing.T) {
-	inCluster(t, 5, eightCPUs, func(t *testing.T, c *cluster) {
-		c.slow(2 * time.Second)
-		begun := c.now()
-		c.submit(c.nodes[0], service("web", 35))
+	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
+		c.Slow(2 * time.Second)
+		begun := c.Now()
+		c.Submit(c.Nodes[0], peertest.Service("web", 35))
 		for range 15 {
-			c.add(eightCPUs).start(false)
+			c.Add(peertest.EightCPUs).Start()
 		}
-		c.submit(c.nodes[1], service("api", 30))
+		c.Submit(c.Nodes[1], peertest.Service("api", 30))
 		for i := range 10 {
-			c.submit(c.nodes[i%5], batch(fmt.Sprintf("calc%d", i), 3))
+			c.Submit(c.Nodes[i%5], peertest.Batch(fmt.Sprintf("calc%d", i), 3))
 		}
-		c.within(10*time.Second, "all tasks were started", c.startsReach(begun, 95))
-		c.pass(batchRuns)
-		c.settle(time.Minute, c.nodes...)
-		c.wantStarts(begun, 95, "while nodes joined")
+		c.Within(10*time.Second, "all tasks were started", c.StartsReach(begun, 95))
+		c.Pass(peertest.BatchRuns)
+		c.Settle(time.Minute, c.Nodes...)
+		c.WantStarts(begun, 95, "while nodes joined")
 	})
 }
 
 // Agents can be upgraded one after the other without moving a task. The same is true if they are
 // killed, as long as they return within the job's failover_after.
 func TestClusterRollingRestart(t *testing.T) {
-	inCluster(t, 7, eightCPUs, func(t *testing.T, c *cluster) {
-		j := service("web", 14)
+	peertest.Test(t, peertest.Options{Nodes: 7}, func(t *testing.T, c *peertest.Cluster) {
+		j := peertest.Service("web", 14)
 		j.FailoverAfter = api.Duration(time.Minute)
-		c.submit(c.nodes[0], j)
-		c.submit(c.nodes[1], service("api", 7))
-		c.settle(10*time.Second, c.nodes...)
-		before, begun := c.placement(), c.now()
-		for _, n := range c.nodes {
-			n.stop()
-			c.pass(10 * time.Second)
-			n.start(false)
-			c.settle(30*time.Second, c.nodes...)
+		c.Submit(c.Nodes[0], j)
+		c.Submit(c.Nodes[1], peertest.Service("api", 7))
+		c.Settle(10*time.Second, c.Nodes...)
+		before, begun := c.Placement(), c.Now()
+		for _, n := range c.Nodes {
+			n.Stop()
+			c.Pass(10 * time.Second)
+			n.Start()
+			c.Settle(30*time.Second, c.Nodes...)
 		}
-		c.remove(c.nodes[3], "api")
-		c.settle(10*time.Second, c.nodes...)
-		c.wantStarts(begun, 0, "while the agents restarted")
-		after := c.placement()
-		for i, n := range c.nodes {
-			c.kill(n)
-			c.pass(time.Duration(i) * 5 * time.Second)
-			n.start(false)
-			c.settle(30*time.Second, c.nodes...)
+		c.RemoveJob(c.Nodes[3], "api")
+		c.Settle(10*time.Second, c.Nodes...)
+		c.WantStarts(begun, 0, "while the agents restarted")
+		after := c.Placement()
+		for i, n := range c.Nodes {
+			c.Kill(n)
+			c.Pass(time.Duration(i) * 5 * time.Second)
+			n.Start()
+			c.Settle(30*time.Second, c.Nodes...)
 		}
-		if got := c.starts(begun); len(got) > 0 || c.placement() != after {
-			t.Errorf("tasks started: %v; the placement was first\n%s\nthen\n%s\nand is\n%s", got, before, after, c.placement())
+		if got := c.Starts(begun); len(got) > 0 || c.Placement() != after {
+			t.Errorf("tasks started: %v; the placement was first\n%s\nthen\n%s\nand is\n%s", got, before, after, c.Placement())
 		}
-		c.quiet(time.Minute, "after all agents were restarted")
+		c.Quiet(time.Minute, "after all agents were restarted")
 	})
 }
 
 // All machines lose power and start again in random order, one with an old copy of its table and
 // one with none. Each acknowledged job then runs once, and removed jobs do not run.
 func TestClusterStaggeredBoots(t *testing.T) {
-	inCluster(t, 7, eightCPUs, func(t *testing.T, c *cluster) {
-		c.submit(c.nodes[0], service("web", 6))
-		c.submit(c.nodes[1], service("old", 3))
-		c.settle(10*time.Second, c.nodes...)
-		stale := c.nodes[2].copyDisk()
-		c.submit(c.nodes[3], service("late", 4))
-		c.remove(c.nodes[4], "old")
-		c.scale(c.nodes[5], "web", 9)
-		c.settle(10*time.Second, c.nodes...)
-		c.crash(c.nodes...)
-		c.pass(10 * time.Minute)
+	peertest.Test(t, peertest.Options{Nodes: 7}, func(t *testing.T, c *peertest.Cluster) {
+		c.Submit(c.Nodes[0], peertest.Service("web", 6))
+		c.Submit(c.Nodes[1], peertest.Service("old", 3))
+		c.Settle(10*time.Second, c.Nodes...)
+		stale := c.Nodes[2].CopyTable()
+		c.Submit(c.Nodes[3], peertest.Service("late", 4))
+		c.RemoveJob(c.Nodes[4], "old")
+		c.Scale(c.Nodes[5], "web", 9)
+		c.Settle(10*time.Second, c.Nodes...)
+		c.Crash(c.Nodes...)
+		c.Pass(10 * time.Minute)
 		for _, i := range rand.New(rand.NewPCG(5, 1)).Perm(7) {
 			switch i {
 			case 2:
-				c.nodes[i].startFrom(stale)
+				c.Nodes[i].StartFrom(stale)
 			case 4:
-				c.nodes[i].startFrom(nil)
+				c.Nodes[i].StartFrom(nil)
 			default:
-				c.nodes[i].start(false)
+				c.Nodes[i].Start()
 			}
-			c.twice = true // the first nodes do not see the others yet
-			c.pass(time.Duration(i) * 3 * time.Second)
+			c.MayStartTwice = true // the first nodes do not see the others yet
+			c.Pass(time.Duration(i) * 3 * time.Second)
 		}
-		c.settle(2*time.Minute, c.nodes...)
-		c.pass(40 * time.Second)
-		c.settle(time.Second, c.nodes...)
-		c.quiet(time.Minute, "after all nodes started")
+		c.Settle(2*time.Minute, c.Nodes...)
+		c.Pass(40 * time.Second)
+		c.Settle(time.Second, c.Nodes...)
+		c.Quiet(time.Minute, "after all nodes started")
 	})
 }

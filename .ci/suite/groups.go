@@ -32,7 +32,7 @@ var groups = []group{
 	{
 		name: "parts", target: "test", cached: true, wide: true,
 		about: "virtual clusters, the simulator, and what uses real files, sockets and processes",
-		owns:  func(t test) bool { return t.in(slow...) },
+		owns:  func(t test) bool { return t.in(slow...) || t.uses["peertest.Test"] },
 	},
 	{
 		name: "smoke", target: "test", about: "a short run of real nodes, with one container",
@@ -79,7 +79,7 @@ var groups = []group{
 // longest come first, so that none runs alone at the end. Those that mostly wait come next, so that
 // they do it while the cores have other work.
 var slow = []string{
-	"scenarios/datatest", "peer",
+	"scenarios/datatest", "peer", "peer/internal/loop", "peer/internal/requests", "peer/internal/monitor", "peer/internal/network",
 	"runtime/fence", "peer/volume/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
 	"gossip/routes", "peer/volume/snapshot", "scenarios/sim",
 	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/mesh", "peer/internal/images", "runtime",
@@ -106,7 +106,7 @@ func raceable(t test) bool {
 		"TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
 	}
-	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"]
+	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"] || t.uses["peertest.Test"]
 	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
 }
 

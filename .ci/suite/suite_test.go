@@ -22,6 +22,7 @@ func TestTestsOf(t *testing.T) {
 		func Testify() {}
 		func TestByVariable(t *testing.T) { _ = rigs }
 		func TestByMethod(t *testing.T) { newCluster().run() }
+		func TestNodes(t *testing.T) { peertest.Test(t, o, nil) }
 		func FuzzPlain(f *testing.F) { run := 1; _ = run }`, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +31,8 @@ func TestTestsOf(t *testing.T) {
 	for _, found := range testsOf("runtime", []*ast.File{f}) {
 		got = append(got, fmt.Sprint(found.name, " ", found.group, " ", raceable(found)))
 	}
-	if want := []string{"FuzzPlain parts true", "TestByMethod parts false", "TestByVariable driver true"}; !slices.Equal(got, want) {
+	want := []string{"FuzzPlain parts true", "TestByMethod parts false", "TestByVariable driver true", "TestNodes parts false"}
+	if !slices.Equal(got, want) {
 		t.Errorf("tests = %q, want %q", got, want)
 	}
 }

@@ -21,10 +21,10 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/bidding/auctions"
+	"github.com/exitae337/orchestergo/gossip/memnet"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
 // testNode is a bidder with a ledger, on a host of its own.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/memnet"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker"
 	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
-	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
 func TestNoEngine(t *testing.T) {

@@ -22,10 +22,10 @@ func (c *cluster) wantAdvice(want ...string) {
 // wantKept waits until each of these files is in a volume on m that is listed, and is not the one that the task uses.
 func (c *cluster) wantKept(m *machine, want files) {
 	c.t.Helper()
-	c.await("a listed volume on "+m.name+" has "+want.String(), time.Minute, func() bool {
+	c.await("a listed volume on "+m.Name+" has "+want.String(), time.Minute, func() bool {
 		rest := want
 		for _, v := range c.volumes() {
-			if v.NodeName == m.name && !v.Copy && (v.Name != volume || !v.Used) {
+			if v.NodeName == m.Name && !v.Copy && (v.Name != volume || !v.Used) {
 				rest = rest.without(c.filesOn(m, v.Name))
 			}
 		}
@@ -36,8 +36,8 @@ func (c *cluster) wantKept(m *machine, want files) {
 // wantEvent waits for an event of that type which names a machine.
 func (c *cluster) wantEvent(t api.EventType, on *machine) {
 	c.t.Helper()
-	c.await("there is an event "+string(t)+" about "+on.name, time.Minute, func() bool {
-		return slices.ContainsFunc(c.events(t), func(e api.Event) bool { return e.NodeName == on.name })
+	c.await("there is an event "+string(t)+" about "+on.Name, time.Minute, func() bool {
+		return slices.ContainsFunc(c.events(t), func(e api.Event) bool { return e.NodeName == on.Name })
 	})
 }
 
@@ -116,7 +116,7 @@ func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 				want, old, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 				old.crash()
 				if machines == 2 { // one is no majority
-					c.wantAdvice("move db.0 " + holder.name)
+					c.wantAdvice("move db.0 " + holder.Name)
 					c.must(c.follow(c.advice()[0]))
 				}
 				c.wantFiles(want)
@@ -256,7 +256,7 @@ func TestLostVolumeComesBackFromItsCopy(t *testing.T) {
 		c.must(c.orch("stop db"))
 		c.await("the volume can be pruned", time.Minute, primary.prune)
 		c.must(c.orch("restart db"))
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name+" --without-data")
+		c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name+" --without-data")
 		c.must(c.follow(c.advice()[0]))
 		c.wantFiles(want)
 		c.writeAndReplicate()
@@ -269,7 +269,7 @@ func TestStartingWithoutDataSetsTheCopyAside(t *testing.T) {
 		primary.crash()
 		primary.prune()
 		c.bringBack(primary)
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name+" --without-data")
+		c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name+" --without-data")
 		c.must(c.follow(c.advice()[1]))
 		c.awaitTaskOn(primary)
 		c.writeAndReplicate()
@@ -309,7 +309,7 @@ func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
 				newer := c.writeAndReplicate()
 				primary.setBack(true)
 				c.bringBack(primary)
-				c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name)
+				c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name)
 				c.pass(3 * copyEvery)
 				c.wantReplica(holder, newer)
 
@@ -367,7 +367,7 @@ func TestPrunedCopyIsAnEvent(t *testing.T) {
 func TestGoodCopyTakesOverBesideABadOne(t *testing.T) {
 	faults := map[string]func(*cluster, *machine){
 		"damaged": func(c *cluster, m *machine) { c.spoil(m, table, cutShort) },
-		"hanging": func(_ *cluster, m *machine) { m.engine.hangs.Store(true) },
+		"hanging": func(_ *cluster, m *machine) { m.Volumes.TimesOut.Store(true) },
 	}
 	for name, fault := range faults {
 		for i, which := range []string{"first", "second"} {
@@ -377,7 +377,7 @@ func TestGoodCopyTakesOverBesideABadOne(t *testing.T) {
 					c.primary().crash()
 					fault(c, holders[i])
 					c.await("the good copy takes over", 4*time.Minute, func() bool { return c.writer() == holders[1-i] })
-					holders[i].engine.hangs.Store(false)
+					holders[i].Volumes.TimesOut.Store(false)
 					c.wantFiles(want)
 				})
 			})
@@ -390,7 +390,7 @@ func TestRemovedDirectoryLeavesNoHiddenCopies(t *testing.T) {
 		holders := c.holders()
 		c.must(c.orch("rm db --volumes"))
 		for _, m := range holders {
-			c.await("the disk of "+m.name+" has no file that is not listed", time.Minute, func() bool {
+			c.await("the disk of "+m.Name+" has no file that is not listed", time.Minute, func() bool {
 				left, err := read(m.disk())
 				c.must(err)
 				return len(left) == 0 || slices.Contains(c.listed(func(api.VolumeCopy) bool { return true }), m)
@@ -474,7 +474,7 @@ func TestAdviceNamesATaskThatExists(t *testing.T) {
 		c.writeAndReplicate()
 		primary.setBack(true)
 		c.bringBack(primary)
-		c.wantAdvice("move db.0 "+holder.name, "move db.0 "+primary.name)
+		c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name)
 	})
 }
 

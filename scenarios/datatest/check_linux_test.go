@@ -134,7 +134,7 @@ func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 	}
 	copies := slices.DeleteFunc(slices.Clone(listed), func(v api.VolumeCopy) bool { return !v.Copy })
 	c.model.destroyed(func(p place) bool {
-		return p.name == volume && !slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == p.on.name })
+		return p.name == volume && !slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == p.on.Name })
 	})
 	for _, v := range listed { // a move may have brought the volume to the machine since
 		if p := (place{on: c.named(v.NodeName), name: volume}); !v.Copy {
@@ -162,12 +162,12 @@ func forgotten(was, now holding, doubted time.Time) (gone []string) {
 
 // wasTaken reports whether the replica on a machine, which had that, has become a volume. An event must say so if it had a history.
 func (c *cluster) wasTaken(on *machine, had holding, listed []api.VolumeCopy) bool {
-	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == on.name && !v.Copy })
+	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == on.Name && !v.Copy })
 	if len(had.moments) == 1 && (isVolume || c.model.moved.After(had.read.Add(-time.Minute))) {
 		return true
 	}
 	return slices.ContainsFunc(c.events(api.EventVolumeHistory), func(e api.Event) bool {
-		return e.NodeName == on.name && e.Time.After(had.read.Add(-time.Minute)) && strings.Contains(e.Message, "its copy becomes a volume")
+		return e.NodeName == on.Name && e.Time.After(had.read.Add(-time.Minute)) && strings.Contains(e.Message, "its copy becomes a volume")
 	})
 }
 
@@ -201,12 +201,12 @@ const restored = "restored-"
 func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 	c.restores++
 	name := fmt.Sprint(restored, c.restores)
-	if _, err := on.agent.CreateVolume(c.t.Context(), api.VolumeCreation{Name: name, Node: on.name, From: volume, At: &at}); err != nil {
+	if _, err := on.Agent.CreateVolume(c.t.Context(), api.VolumeCreation{Name: name, Node: on.Name, From: volume, At: &at}); err != nil {
 		return nil, err
 	}
-	dir := on.engine.dirOf(name)
+	dir := on.Volumes.DirOf(name)
 	has := c.filesOn(on, name)
-	_, err := on.agent.RemoveVolume(c.t.Context(), name, "")
+	_, err := on.Agent.RemoveVolume(c.t.Context(), name, "")
 	if c.onDisk { // the engine leaves the directory
 		c.must(os.RemoveAll(dir))
 	}
@@ -250,9 +250,9 @@ func (c *cluster) ranAt(at time.Time) bool {
 		if slices.ContainsFunc(m.absences, func(s span) bool { return at.After(s.from) && at.Before(s.to.Add(copyEvery)) }) {
 			continue
 		}
-		for _, e := range m.engine.History() {
+		for _, e := range m.Engine.History() {
 			if e.Labels.Job == job && e.At.Before(at) && (e.Event == fake.Ran || e.Event == fake.Ended) {
-				running[m.name+e.ID] = e.Event == fake.Ran
+				running[m.Name+e.ID] = e.Event == fake.Ran
 			}
 		}
 	}

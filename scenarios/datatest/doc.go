@@ -1,7 +1,7 @@
 // Package datatest tests that orch never loses good data of a named volume. It has nothing but tests, for Linux, which need
 // neither root nor Docker.
 //
-// Whole nodes run in one process, in the virtual time of testing/synctest. The network and the containers are in memory. The
+// Whole nodes run in one process, in the virtual time of package peertest. The network and the containers are in memory. The
 // tables, volumes, replicas and histories are real files, and the tests reach the nodes only through api.Service. One task writes
 // to one volume. A model knows what it has written, and checks after each step:
 //
@@ -26,7 +26,6 @@
 //
 // # Files
 //
-//   - engine: a container engine whose volumes are directories
 //   - cluster: the machines and their agents
 //   - faults: what can happen to a machine and its disks
 //   - files: the contents of a volume, and how the task changes them

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,38 +23,19 @@ func (m *machine) kill() {
 func (m *machine) crash() {
 	m.c.note("%s loses power", m)
 	m.link(false) // nobody is told that its connections have ended
-	m.engine.Reboot(137)
+	m.Engine.Reboot(137)
 	m.endAgent()
 }
 
-// endAgent ends the agent, if one runs, so that nothing that it does meanwhile reaches the network, the engine or its table.
+// endAgent kills the agent, if one runs, and waits until it has let go of the disks.
 func (m *machine) endAgent() {
-	if m.agent == nil {
+	if m.Agent == nil {
 		return
 	}
 	m.c.pass(0)
 	m.goAway()
-	path := filepath.Join(m.dataDir(), identity.Table)
-	before, err := os.ReadFile(path)
-	m.c.must(err)
-	m.agent = nil
-	m.c.net.Kill(m.name)
-	deaf := m.engine.deaf.Swap(true)
-	// Without encryption, a handshake of libp2p has no time limit, and a host waits for it when it closes. So the ends of
-	// connections have to arrive. A killed node sends nothing else.
-	cut := m.c.those(func(o *machine) bool { return !m.c.net.Reach(m.name, o.name) })
-	stuck := time.AfterFunc(10*time.Second, func() {
-		for _, o := range cut {
-			m.c.net.Mend(m.name, o.name)
-		}
-	})
-	m.end()
-	stuck.Stop()
-	for _, o := range cut {
-		m.c.net.Cut(m.name, o.name)
-	}
-	m.engine.deaf.Store(deaf)
-	m.c.must(os.WriteFile(path, before, 0o600))
+	m.c.nodes.Kill(m.Node)
+	m.Wait()
 }
 
 // boot brings a machine back that is down or isolated.
@@ -66,8 +46,8 @@ func (m *machine) boot() {
 	}
 	m.isolated = false
 	m.link(true)
-	if m.agent == nil {
-		m.start()
+	if m.Agent == nil {
+		m.Start()
 	}
 }
 
@@ -91,9 +71,9 @@ func (m *machine) goAway() {
 func (m *machine) link(up bool) {
 	for _, o := range m.c.machines {
 		if up && o.reachable() {
-			m.c.net.Mend(m.name, o.name)
+			m.c.nodes.Net.Mend(m.Name, o.Name)
 		} else if !up && o != m {
-			m.c.net.Cut(m.name, o.name)
+			m.c.nodes.Net.Cut(m.Name, o.Name)
 		}
 	}
 }
@@ -140,9 +120,9 @@ type snapshot struct {
 func (m *machine) save() {
 	m.c.pass(0)
 	m.c.note("a snapshot is taken of %s", m)
-	data, _ := os.Stat(m.engine.dirOf(volume)) // there may be none
-	m.saved = &snapshot{time.Now(), m.root + ".snapshot", m.engine.known(), data, m.c.model.leave.empty}
-	m.c.must(copyTree(m.saved.dir, m.root))
+	data, _ := os.Stat(m.Volumes.DirOf(volume)) // there may be none
+	m.saved = &snapshot{time.Now(), m.Root + ".snapshot", m.Volumes.Known(), data, m.c.model.leave.empty}
+	m.c.must(copyTree(m.saved.dir, m.Root))
 }
 
 // setBack crashes the machine, and gives it the disks of its snapshot. All files get other inodes, as from a backup. With exact,
@@ -151,22 +131,22 @@ func (m *machine) setBack(exact bool) {
 	m.crash()
 	m.c.note("%s is set back to its snapshot (exact: %t)", m, exact)
 	kept := ""
-	m.c.must(filepath.Walk(m.root, func(path string, info fs.FileInfo, err error) error {
+	m.c.must(filepath.Walk(m.Root, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && exact && m.saved.data != nil && os.SameFile(info, m.saved.data) {
-			kept = m.root + ".kept"
+			kept = m.Root + ".kept"
 			return cmp.Or(os.Rename(path, kept), filepath.SkipAll)
 		}
 		return err
 	}))
-	m.c.must(copyTree(m.root, m.saved.dir))
-	m.engine.setKnown(m.saved.volumes)
+	m.c.must(copyTree(m.Root, m.saved.dir))
+	m.Volumes.SetKnown(m.saved.volumes)
 	if kept != "" {
-		m.c.must(replaceDir(m.engine.dirOf(volume), kept))
+		m.c.must(replaceDir(m.Volumes.DirOf(volume), kept))
 	}
-	all, err := m.engine.List(m.c.t.Context())
+	all, err := m.Engine.List(m.c.t.Context())
 	m.c.must(err)
 	for _, c := range all {
-		m.engine.Vanish(c.ID)
+		m.Engine.Vanish(c.ID)
 	}
 	m.setBackTo = m.saved.at
 	m.c.model.wasSetBack(m)
@@ -222,7 +202,7 @@ func (m *machine) prune() bool {
 	c := m.c
 	c.pass(0)
 	parts := m.parts()
-	if len(parts) == 0 || m.engine.prune(volume) != nil {
+	if len(parts) == 0 || m.Volumes.Prune(volume) != nil {
 		return false
 	}
 	m.c.note("somebody deletes volume %s on %s", volume, m)
@@ -239,7 +219,7 @@ func (m *machine) prune() bool {
 
 // parts lists the directory of the volume and, after it, what orch keeps beside that.
 func (m *machine) parts() []string {
-	dir := m.engine.dirOf(volume)
+	dir := m.Volumes.DirOf(volume)
 	if _, err := os.Stat(dir); err != nil {
 		return nil
 	}
@@ -276,7 +256,7 @@ func (m *machine) damage(prefix string, spoil func(string) string) bool {
 			info, err := os.Stat(path)
 			m.c.must(err)
 			m.c.must(errors.Join(os.WriteFile(path, []byte(bad), 0o600), os.Chtimes(path, time.Time{}, info.ModTime())))
-			m.c.note("on %s, %v becomes %v", m, version{name, v.content}, version{strings.TrimPrefix(path, m.root), bad})
+			m.c.note("on %s, %v becomes %v", m, version{name, v.content}, version{strings.TrimPrefix(path, m.Root), bad})
 			if i == 0 {
 				m.c.model.volumeDamaged(m, all, m.c.filesOn(m, volume))
 			} else {
@@ -292,8 +272,8 @@ func (m *machine) damage(prefix string, spoil func(string) string) bool {
 func (m *machine) loseDisk() {
 	m.crash()
 	m.c.note("%s will boot without its disk", m)
-	m.c.must(errors.Join(os.Rename(m.disk(), m.root+".disk"), os.Mkdir(m.disk(), 0o755)))
-	m.engine.Mount(m.c.mountPoint(), false)
+	m.c.must(errors.Join(os.Rename(m.disk(), m.Root+".disk"), os.Mkdir(m.disk(), 0o755)))
+	m.Engine.Mount(m.c.mountPoint(), false)
 	m.diskless = true
 	m.c.model.unplugged(m)
 }
@@ -302,8 +282,8 @@ func (m *machine) loseDisk() {
 func (m *machine) findDisk() {
 	m.crash()
 	m.c.note("%s will boot with its disk", m)
-	m.c.must(errors.Join(os.RemoveAll(m.disk()), os.Rename(m.root+".disk", m.disk())))
-	m.engine.Mount(m.c.mountPoint(), true)
+	m.c.must(errors.Join(os.RemoveAll(m.disk()), os.Rename(m.Root+".disk", m.disk())))
+	m.Engine.Mount(m.c.mountPoint(), true)
 	m.diskless = false
 	m.c.model.plugged(m)
 }

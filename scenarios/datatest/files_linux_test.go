@@ -122,14 +122,14 @@ func (c *cluster) deleteMost() {
 // change has the task edit its files, if it runs.
 func (c *cluster) change(verb string, edit func(files)) {
 	c.pass(time.Millisecond) // so that no moment lies between two changes
-	for c.writer() != nil && c.writer().engine.frozen.Load() > 0 {
+	for c.writer() != nil && c.writer().Volumes.Frozen.Load() > 0 {
 		c.pass(time.Millisecond)
 	}
 	m := c.writer()
 	if m == nil {
 		return
 	}
-	dir := m.engine.dirOf(volume)
+	dir := m.Volumes.DirOf(volume)
 	was, err := read(dir)
 	c.must(err)
 	now := maps.Clone(was)
@@ -143,12 +143,12 @@ func (c *cluster) change(verb string, edit func(files)) {
 func (c *cluster) writer() *machine { return first(c.writers()) }
 
 func (c *cluster) writers() []*machine {
-	return c.those(func(m *machine) bool { return len(m.engine.writers(volume)) > 0 })
+	return c.those(func(m *machine) bool { return len(m.Volumes.Writers(volume)) > 0 })
 }
 
 // filesOn returns what a volume has on a machine.
 func (c *cluster) filesOn(m *machine, name string) files {
-	dir := m.engine.dirOf(name)
+	dir := m.Volumes.DirOf(name)
 	if dir == "" {
 		return files{}
 	}

@@ -37,7 +37,7 @@ func (c *cluster) setBackBehindReplicas() files {
 	newer := c.writeAndReplicate()
 	primary.setBack(true)
 	c.bringBack(primary)
-	c.wantMessage("has data that " + primary.name + " lacks")
+	c.wantMessage("has data that " + primary.Name + " lacks")
 	return newer
 }
 
@@ -55,7 +55,7 @@ func TestAdviceSaysThatAHomeWithoutALeaseMayStillWrite(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
 		primary := c.primary()
 		primary.isolate()
-		c.wantMessage("first make sure that " + primary.name + " is off")
+		c.wantMessage("first make sure that " + primary.Name + " is off")
 	})
 }
 
@@ -130,7 +130,7 @@ func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
 		c.setBackBehindReplicas()
 		c.spoil(holder, table, cutShort)
 		c.must(c.orch("move db.0 %s", holder))
-		c.wantMessage(holder.name + " has a damaged copy")
+		c.wantMessage(holder.Name + " has a damaged copy")
 		if got := c.writer(); got != primary {
 			c.fail("the task runs on %v, want it on %s until the person knows of the damage", got, primary)
 		}
@@ -169,7 +169,7 @@ func TestFewerCopiesWaitWhileTheHomeHasLostItsVolume(t *testing.T) {
 		c.bringBack(primary)
 		c.must(c.orch("update db --copies 0"))
 		c.pass(3 * copyEvery)
-		c.wantAdvice("move db.0 " + holder.name)
+		c.wantAdvice("move db.0 " + holder.Name)
 		c.must(c.follow(c.advice()[0]))
 		c.wantFiles(want)
 	})
@@ -222,7 +222,7 @@ func TestNoMoveEndsOnAMachineWithoutItsDisk(t *testing.T) {
 func TestNoMoveStopsATaskOnAFullDisk(t *testing.T) {
 	inCluster(t, setup{machines: 3}, func(c *cluster) {
 		primary, next := c.primary(), c.spare()
-		setFree := func(free int64) { primary.agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
+		setFree := func(free int64) { primary.Agent.SetDisk(world.Disk{Free: free, Size: 10 << 30}) }
 		setFree(0)
 		c.must(c.orch("move db.0 %s", next))
 		c.wantMessage("make a little room there first")
@@ -263,7 +263,7 @@ func TestTaskIsBackSoonAfterFailoverAfter(t *testing.T) {
 				old := c.primary()
 				lose(old)
 				c.await("its loss is noticed", time.Minute, func() bool { // gossip probes in an order that is not drawn from the seed
-					n, err := c.service().Node(c.t.Context(), old.name)
+					n, err := c.service().Node(c.t.Context(), old.Name)
 					return err == nil && n.Status != api.NodeReady
 				})
 				lost := time.Now()

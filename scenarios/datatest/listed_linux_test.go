@@ -14,7 +14,7 @@ import (
 // blockNote keeps m from saving a note beside the volume, as a full disk would, until the returned function is called.
 func (m *machine) blockNote(note string) (unblock func()) {
 	m.c.pass(0)
-	dir := filepath.Join(m.engine.own(volume), note+".new")
+	dir := filepath.Join(m.Volumes.OwnDir(volume), note+".new")
 	m.c.must(os.Mkdir(dir, 0o700))
 	return func() { m.c.must(os.Remove(dir)) }
 }
@@ -65,7 +65,7 @@ func TestPrunedVolumeIsNotSaidToKeepData(t *testing.T) {
 		if !strings.HasPrefix(kept.Reason, "set aside: ") {
 			c.fail("got %+v, want a volume that was set aside", kept)
 		}
-		c.must(old.engine.prune(kept.Name))
+		c.must(old.Volumes.Prune(kept.Name))
 		c.model.destroyed(func(p place) bool { return p.name == kept.Name })
 		if got := first(c.asides()).Reason; !strings.HasPrefix(got, "gone: ") {
 			c.fail("after the prune, the list says %q, want that the volume is gone", got)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // model knows what the task has written, and what orch may have given up of that.
@@ -81,7 +83,7 @@ func (h holding) has(v version) bool {
 }
 
 // never lies after all moments.
-var never = epoch.AddDate(100, 0, 0)
+var never = peertest.Epoch.AddDate(100, 0, 0)
 
 func (m *model) init() {
 	m.owed, m.seen, m.doubted, m.leave = map[version]bool{}, map[place]holding{}, map[*machine]time.Time{}, leave{empty: true, other: true}

@@ -14,7 +14,7 @@ func TestRemovalNamesAllThatItHasRemoved(t *testing.T) {
 			inCluster(t, setup{machines: 3, copies: 2, seed: seed}, func(c *cluster) {
 				c.must(c.orch("rm %s", job))
 				c.pass(10 * time.Second)
-				c.net.SetDelay(time.Millisecond, 400*time.Millisecond)
+				c.nodes.Net.SetDelay(time.Millisecond, 400*time.Millisecond)
 				removed, err := c.service().RemoveVolume(c.t.Context(), volume, "")
 				if len(removed) != 3 || err != nil {
 					c.fail("got %+v, %v, want the volume and both copies", removed, err)

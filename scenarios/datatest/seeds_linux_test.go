@@ -394,10 +394,10 @@ func (c *cluster) mend() {
 func (c *cluster) clearDirectories() {
 	for _, m := range c.machines {
 		dir := filepath.Join(m.disk(), volume)
-		if own := m.engine.dirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" has other data there") {
+		if own := m.Volumes.DirOf(volume); own != "" && strings.Contains(strings.Join(c.messages(), "\n"), own+" has other data there") {
 			dir = own
 		}
-		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.engine.users(volume, false)) == 0 && m != c.primary() {
+		if left, _ := read(dir); m.removed && len(left) > 0 && len(m.Volumes.Users(volume, false)) == 0 && m != c.primary() {
 			c.note("a person empties %s on %s", dir, m)
 			c.must(errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755)))
 			c.model.destroyed(func(p place) bool { return p.on == m && p.name == volume })

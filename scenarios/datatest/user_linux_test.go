@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // How the job is copied.
@@ -23,8 +24,8 @@ const (
 // service returns the node that a user asks: the first one that is ready.
 func (c *cluster) service() api.Service {
 	for range 60 {
-		if m := first(c.those(func(m *machine) bool { return m.reachable() && m.agent.Ready(c.t.Context()) == nil })); m != nil {
-			return m.agent
+		if m := first(c.those(func(m *machine) bool { return m.reachable() && m.Agent.Ready(c.t.Context()) == nil })); m != nil {
+			return m.Agent
 		}
 		c.pass(2 * time.Second)
 	}
@@ -128,7 +129,7 @@ func (c *cluster) orch(format string, args ...any) error {
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
 		j, err := c.service().Job(c.t.Context(), job)
-		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.name+" is off") {
+		if err != nil || j.Copies == 0 || strings.Contains(strings.Join(c.messages(), "\n"), "make sure that "+old.Name+" is off") {
 			old.crash()
 		}
 	}
@@ -180,12 +181,12 @@ func (c *cluster) update(name, copies string) error {
 func (c *cluster) removeVolume(name, node string) error {
 	_, err := c.service().RemoveVolume(c.t.Context(), name, node)
 	if err == nil || api.CodeOf(err) == api.Internal {
-		if old := c.writer(); old != nil && !old.reachable() && name == volume && (node == "" || node == old.name) {
+		if old := c.writer(); old != nil && !old.reachable() && name == volume && (node == "" || node == old.Name) {
 			old.crash()
 		}
 		c.model.removed(name, c.named(node))
 		for _, m := range c.machines {
-			m.removed = m.removed || name == volume && (node == "" || node == m.name)
+			m.removed = m.removed || name == volume && (node == "" || node == m.Name)
 		}
 	}
 	return err
@@ -224,7 +225,7 @@ func (c *cluster) volumes() []api.VolumeCopy {
 func (c *cluster) listed(ok func(api.VolumeCopy) bool) []*machine {
 	all := c.volumes()
 	return c.those(func(m *machine) bool {
-		return slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Name == volume && v.NodeName == m.name && ok(v) })
+		return slices.ContainsFunc(all, func(v api.VolumeCopy) bool { return v.Name == volume && v.NodeName == m.Name && ok(v) })
 	})
 }
 
@@ -244,7 +245,7 @@ func (c *cluster) spare() *machine {
 	return first(c.those(func(m *machine) bool { return !slices.Contains(has, m) }))
 }
 
-// asides returns the volumes in which orch has set data of the volume aside.
+// asidesOf returns the volumes in which orch has set data of the volume aside.
 func (c *cluster) asides() []api.VolumeCopy {
 	return slices.DeleteFunc(c.volumes(), func(v api.VolumeCopy) bool { return !strings.HasPrefix(v.Name, volume+".") })
 }
@@ -252,7 +253,7 @@ func (c *cluster) asides() []api.VolumeCopy {
 // events returns the events of a type, as often as there are reachable nodes that know them.
 func (c *cluster) events(t api.EventType) (all []api.Event) {
 	for _, m := range c.those((*machine).reachable) {
-		c.must(m.agent.Events(c.t.Context(), api.EventFilter{Since: epoch, Types: []api.EventType{t}}, func(e api.Event) error {
+		c.must(m.Agent.Events(c.t.Context(), api.EventFilter{Since: peertest.Epoch, Types: []api.EventType{t}}, func(e api.Event) error {
 			if e.Type == t {
 				all = append(all, e)
 			}
@@ -265,7 +266,7 @@ func (c *cluster) events(t api.EventType) (all []api.Event) {
 // runs reports whether the task runs, and orch says so.
 func (c *cluster) runs() bool {
 	t, m := c.task(), c.writer()
-	return m != nil && m.reachable() && t.State == api.Running && t.NodeName == m.name
+	return m != nil && m.reachable() && t.State == api.Running && t.NodeName == m.Name
 }
 
 // awaitTask waits until the task runs, for longer than a failover takes, and returns its machine.
@@ -278,7 +279,7 @@ func (c *cluster) awaitTask() *machine {
 // awaitTaskOn waits until the task runs on m.
 func (c *cluster) awaitTaskOn(m *machine) {
 	c.t.Helper()
-	c.await("the task runs on "+m.name, 4*time.Minute, func() bool { return c.writer() == m && c.runs() })
+	c.await("the task runs on "+m.Name, 4*time.Minute, func() bool { return c.writer() == m && c.runs() })
 }
 
 // replicatedSince reports whether as many replicas as the job wants, or as there can be, show a later moment than that.
@@ -330,7 +331,7 @@ func (c *cluster) advice() (lines []string) {
 // follow executes a line of advice. Where that leaves the node open, it draws one.
 func (c *cluster) follow(line string) error {
 	c.note("the messages are %q", slices.DeleteFunc(c.messages(), func(s string) bool { return s == "" }))
-	return c.orch("%s", strings.Replace(line, "NODE", pick(c, c.those((*machine).reachable)).name, 1))
+	return c.orch("%s", strings.Replace(line, "NODE", pick(c, c.those((*machine).reachable)).Name, 1))
 }
 
 // pick draws one of all. If there is none, it returns the zero value.
@@ -347,12 +348,12 @@ func (c *cluster) describe() string {
 	if m == nil {
 		return ""
 	}
-	t, _ := m.agent.Task(c.t.Context(), task) // the test has failed already
-	all, _ := m.agent.Volumes(c.t.Context())
+	t, _ := m.Agent.Task(c.t.Context(), task) // the test has failed already
+	all, _ := m.Agent.Volumes(c.t.Context())
 	out := fmt.Sprintf("at %s, %s is %s on %q: %q %q %q", time.Now().UTC().Format(stamp),
 		task, cmp.Or(t.State, "missing"), t.NodeName, t.Reason, t.Stays, t.NotCopied)
 	for _, v := range all {
-		has, _ := read(c.named(v.NodeName).engine.dirOf(v.Name))
+		has, _ := read(c.named(v.NodeName).Volumes.DirOf(v.Name))
 		out += fmt.Sprintf("\n%s on %s: used %t, copy %t of %v, %q, has %v", v.Name, v.NodeName, v.Used, v.Copy, v.Shows, v.Reason, has)
 	}
 	return out

@@ -18,8 +18,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/memnet"
 	"github.com/exitae337/orchestergo/peer/internal/events"
-	"github.com/exitae337/orchestergo/scenarios/memnet"
 )
 
 // eventService is an API service that only has events and a version.

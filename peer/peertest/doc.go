@@ -1,0 +1,36 @@
+// Package peertest runs clusters of whole nodes in one process, in the virtual time of testing/synctest. Agents, gossip,
+// streams and data directories are real. The network and the container engines are in memory.
+//
+//	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+//		c.Run(time.Minute, peertest.Service("web", 6))
+//		c.Crash(c.Nodes[0])
+//		c.Settle(time.Minute, c.Live()...)
+//	})
+//
+// A [Node] is a machine, and its [Agent] is an api.Service. [Agent.ServeAPI] offers that over HTTP, as commands need it.
+// A package that peer imports can use peertest from its external tests. Nothing in a test may wait for a real socket or
+// process, since virtual time stands still meanwhile.
+//
+// A test that fails prints the logs of the agents. ORCH_TEST_LOG=debug makes them write more.
+//
+// # Files
+//
+// The harness:
+//
+//   - cluster, node: [Test], and how agents start and end
+//   - engine, volumes: container engines, without and with directories for volumes
+//   - host, outside, serve: the connections of an agent to nodes, to other services and to clients
+//   - dir: the directory with all disks
+//
+// What a test does with it:
+//
+//   - jobs: requests that note what has to run
+//   - faults, rekeys: broken links and disks, and a new secret
+//   - wait: [Cluster.Within], and conditions for it
+//   - history, observe: what engines have done, and what nodes report
+//
+// What is checked:
+//
+//   - settled: all that is wanted runs once, and all nodes say so
+//   - invariants: what has to be true at all times, in every test
+package peertest

@@ -1,0 +1,271 @@
+package peertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// VolumeEngine is the container engine of a machine. Its containers run nothing, and its volumes are directories, which it treats as
+// package runtime/docker does.
+type VolumeEngine struct {
+	*handle
+	root string // the root directory of the machine
+
+	// Started, if not nil, is called for each named volume of a container that has started.
+	Started func(api.Volume)
+
+	TimesOut atomic.Bool  // calls about volumes wait, and then fail
+	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
+
+	mu      sync.Mutex // guards the fields below
+	volumes map[string]runtime.Volume
+	mounts  map[string][]api.Volume // by container
+	leases  map[string]*time.Timer  // by container
+}
+
+var (
+	_ runtime.FilesDriver = (*VolumeEngine)(nil)
+	_ runtime.MountDriver = (*VolumeEngine)(nil)
+	_ runtime.Freezer     = (*VolumeEngine)(nil)
+	_ runtime.Leaser      = (*VolumeEngine)(nil)
+)
+
+var errDeaf = errors.New("the engine does not answer")
+
+func newVolumeEngine(root string, h *handle) *VolumeEngine {
+	return &VolumeEngine{
+		handle: h, root: root,
+		volumes: map[string]runtime.Volume{}, mounts: map[string][]api.Volume{}, leases: map[string]*time.Timer{},
+	}
+}
+
+// OwnDir returns the directory that the engine has for a volume.
+func (e *VolumeEngine) OwnDir(name string) string { return filepath.Join(e.root, "volumes", name) }
+
+// DirOf returns the directory with the data of a volume, or "" if there is no such volume. The directory may be missing.
+func (e *VolumeEngine) DirOf(name string) string {
+	v, ok := e.volume(name)
+	if !ok {
+		return ""
+	}
+	return e.dataOf(name, v)
+}
+
+func (e *VolumeEngine) dataOf(name string, v runtime.Volume) string {
+	if dir := (runtime.VolumeFiles{Volume: v}).BoundDir(); dir != "" {
+		return filepath.Join(e.root, dir) // all machines have the same paths, each below its own root
+	}
+	return filepath.Join(e.OwnDir(name), "_data")
+}
+
+func (e *VolumeEngine) volume(name string) (runtime.Volume, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v, ok := e.volumes[name]
+	return v, ok
+}
+
+// VolumeFiles says where the files of a volume are, and who writes to them.
+func (e *VolumeEngine) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
+	if err := e.answers(ctx); err != nil {
+		return runtime.VolumeFiles{}, err
+	}
+	v, ok := e.volume(name)
+	dir := e.dataOf(name, v)
+	if !ok {
+		return runtime.VolumeFiles{}, runtime.ErrNoVolume
+	}
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return runtime.VolumeFiles{}, runtime.ErrNoDirectory
+	}
+	return runtime.VolumeFiles{Volume: v, Dir: dir, Writers: e.Writers(name)}, nil
+}
+
+// MakeVolume creates a volume and its directory, unless they exist.
+func (e *VolumeEngine) MakeVolume(ctx context.Context, v api.Volume, made int64) (runtime.Volume, error) {
+	if err := e.answers(ctx); err != nil {
+		return runtime.Volume{}, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	has, ok := e.volumes[v.Source]
+	if !ok {
+		has = runtime.Volume{Made: made, Driver: v.Driver, Options: v.Options}
+		e.volumes[v.Source] = has
+	}
+	return has, os.MkdirAll(e.dataOf(v.Source, has), 0o755)
+}
+
+// LostVolumes returns those of names that are no volumes.
+func (e *VolumeEngine) LostVolumes(ctx context.Context, names []string) (lost []string, err error) {
+	for _, name := range names {
+		if _, err := e.VolumeFiles(ctx, name); errors.Is(err, runtime.ErrNoVolume) {
+			lost = append(lost, name)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return lost, nil
+}
+
+// RemoveVolume deletes a volume if it is the one that was made at that time.
+func (e *VolumeEngine) RemoveVolume(ctx context.Context, name string, made int64) error {
+	if err := e.answers(ctx); err != nil {
+		return err
+	}
+	if v, ok := e.volume(name); !ok || v.Made != made || made == 0 {
+		return nil
+	}
+	return e.Prune(name)
+}
+
+// Prune deletes a volume with the containers that have ended and still have it. A directory of the node keeps its data.
+func (e *VolumeEngine) Prune(name string) error {
+	users := e.Users(name, false)
+	for _, c := range users {
+		if c.State != runtime.Exited {
+			return fmt.Errorf("container %s has volume %s", c.ID, name)
+		}
+	}
+	for _, c := range users {
+		e.Vanish(c.ID)
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.volumes, name)
+	return os.RemoveAll(e.OwnDir(name))
+}
+
+// Users lists the containers that mount a volume, or only those that may write to it.
+func (e *VolumeEngine) Users(name string, writing bool) []runtime.Container {
+	all, _ := e.Driver.List(context.Background()) // it fails only with its context
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.DeleteFunc(all, func(c runtime.Container) bool {
+		return !slices.ContainsFunc(e.mounts[c.ID], func(v api.Volume) bool { return v.Source == name && !(writing && v.ReadOnly) })
+	})
+}
+
+// Writers lists the running containers that may write to a volume.
+func (e *VolumeEngine) Writers(name string) (ids []string) {
+	for _, c := range e.Users(name, true) {
+		if c.State == runtime.Running {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
+}
+
+// Start starts a container if all its named volumes exist.
+func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
+	progress func(api.TaskState, string)) (c runtime.Container, err error) {
+	if err := e.answers(ctx); err != nil {
+		return c, err
+	}
+	named := slices.DeleteFunc(slices.Clone(spec.Access.Volumes), func(v api.Volume) bool { return !v.Named() })
+	for _, v := range named {
+		if _, err := e.VolumeFiles(ctx, v.Source); err != nil {
+			return c, fmt.Errorf("this node does not have its volume %s any more", v.Source)
+		}
+	}
+	var until time.Time
+	if spec.Lease != nil {
+		until, err = spec.Lease()
+		if err != nil {
+			return c, err
+		}
+	}
+	spec.Access.Volumes = nil // the fake knows only volumes of its own
+	c, err = e.handle.Start(ctx, spec, progress)
+	if err != nil {
+		return c, err
+	}
+	e.mu.Lock()
+	e.mounts[c.ID] = named
+	e.mu.Unlock()
+	for _, v := range named {
+		if e.Started != nil {
+			e.Started(v)
+		}
+	}
+	return c, e.Lease(ctx, []string{c.ID}, until)
+}
+
+// Stop stops a container.
+func (e *VolumeEngine) Stop(ctx context.Context, id string, grace time.Duration) error {
+	if err := e.answers(ctx); err != nil {
+		return err
+	}
+	return e.handle.Stop(ctx, id, grace)
+}
+
+// Freeze counts in Frozen until it is resumed. A test that writes for a task has to wait meanwhile.
+func (e *VolumeEngine) Freeze(ctx context.Context, _ []string, _ time.Duration) (func() (time.Duration, error), error) {
+	if err := e.answers(ctx); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	e.Frozen.Add(1)
+	return func() (time.Duration, error) {
+		e.Frozen.Add(-1)
+		return time.Since(began), nil
+	}, nil
+}
+
+// Lease has containers killed at a time, or never if that is zero.
+func (e *VolumeEngine) Lease(ctx context.Context, containers []string, until time.Time) error {
+	if err := e.answers(ctx); err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, id := range containers {
+		if old := e.leases[id]; old != nil {
+			old.Stop()
+		}
+		if !until.IsZero() {
+			e.leases[id] = time.AfterFunc(time.Until(until), func() { e.Kill(id, 137) })
+		}
+	}
+	return nil
+}
+
+// answers returns why a call has no effect, or nil.
+func (e *VolumeEngine) answers(ctx context.Context) error {
+	if e.TimesOut.Load() {
+		select {
+		case <-ctx.Done():
+		case <-time.After(30 * time.Second):
+		}
+	}
+	if e.lost.Load() || e.TimesOut.Load() {
+		return errDeaf
+	}
+	return ctx.Err()
+}
+
+// Known returns the volumes that the engine has, for SetKnown.
+func (e *VolumeEngine) Known() map[string]runtime.Volume {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return maps.Clone(e.volumes)
+}
+
+// SetKnown replaces the volumes that the engine has, and touches no directory.
+func (e *VolumeEngine) SetKnown(volumes map[string]runtime.Volume) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.volumes = maps.Clone(volumes)
+}
