@@ -133,7 +133,7 @@ docs: ## the generated files: the OpenAPI document, and the pages of commands, C
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
 	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch
-	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/metrics
+	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/monitor/metrics
 
 clean: ## remove what was built
 	rm -rf bin dist .cache .ci/client/orch

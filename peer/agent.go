@@ -7,9 +7,11 @@ import (
 
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // BeFound lets machines that have the token find this node on the local network, while it is ready.
@@ -44,3 +46,9 @@ func (p *Peer) SetDisk(d world.Disk) {
 
 // Addresses returns the addresses at which other nodes reach this node's gossip and its libp2p streams.
 func (p *Peer) Addresses() (gossipAddr, peerAddr string) { return p.state.Addresses() }
+
+// SetAside quarantines the jobs among recs that the table does not know, so that orch recover can restore them.
+func (p *Peer) SetAside(recs []gossip.Record) error { return p.quarantine.SetAside(recs) }
+
+// State returns what the node knows. It is for tests.
+func (p *Peer) State() *state.State { return p.state }

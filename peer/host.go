@@ -19,9 +19,25 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
-	"github.com/exitae337/orchestergo/peer/internal/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
+
+// openLinks opens the node's ways to the others, and notes the port in cfg. A node in virtual time brings its host,
+// and has no relays and no filter.
+func openLinks(cfg *Config) (state.Links, error) {
+	if cfg.Host != nil {
+		return state.Links{Host: cfg.Host}, nil
+	}
+	circuits := p2p.NewCircuits()
+	filter := p2p.NewFilter(cfg.Advertise)
+	h, err := openHost(*cfg, circuits, filter)
+	if err != nil {
+		return state.Links{}, err
+	}
+	cfg.PeerPort = listenPort(h)
+	return state.Links{Host: h, Circuits: circuits, Filter: filter}, nil
+}
 
 // openHost opens the node's libp2p host. It uses only TCP, which shows within milliseconds that a
 // process has died. Noise runs inside the cluster's private network, so nobody without the secret
@@ -116,18 +132,22 @@ type virtualHost interface {
 	HostTransport(transport.Upgrader, network.ResourceManager) transport.Transport
 }
 
-// openTunnels opens the tunnel: the node's second libp2p host, which proxies the connections between tasks of two nodes.
-func (p *Peer) openTunnels(circuits *p2p.Circuits) (_ *tunnel.Tunnel, err error) {
-	data := p2p.Config{Circuits: circuits, UserAgent: "orch/" + p.state.Config.Version.Version}
-	if h, ok := p.state.Config.Host.(virtualHost); ok {
-		data.Transport = h.HostTransport
-	} else {
-		data.Network = p.state.Config.Secret.NetworkKey()
-		if data.Limits, err = openLimits(); err != nil {
+// tunnelHost returns the configuration of the node's second libp2p host, which carries the connections between tasks,
+// images and volumes. It returns nil for a node in virtual time, unless its host is a virtualHost.
+func tunnelHost(cfg Config, circuits *p2p.Circuits) (*p2p.Config, error) {
+	data := &p2p.Config{Circuits: circuits, UserAgent: "orch/" + cfg.Version.Version}
+	switch h := cfg.Host.(type) {
+	case nil:
+		limits, err := openLimits()
+		if err != nil {
 			return nil, err
 		}
+		data.Limits = limits
+		data.Network = cfg.Secret.NetworkKey()
+	case virtualHost:
+		data.Transport = h.HostTransport
+	default:
+		return nil, nil
 	}
-	return tunnel.Open(tunnel.Config{
-		Host: p.state.RPC.Host, Data: data, Accept: p.loop.Accept, MaxAccepted: mesh.MaxConnections(), Log: p.state.Log,
-	})
+	return data, nil
 }

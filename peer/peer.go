@@ -7,11 +7,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/p2p"
-	"github.com/exitae337/orchestergo/gossip/tunnel"
-	"github.com/exitae337/orchestergo/peer/internal/certifier"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
-	"github.com/exitae337/orchestergo/peer/internal/notifier"
+	"github.com/exitae337/orchestergo/peer/internal/monitor"
+	"github.com/exitae337/orchestergo/peer/internal/network"
+	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/storage"
@@ -21,82 +20,68 @@ import (
 // Config configures a node. Its fields are described in package state.
 type Config = state.Config
 
-// Peer is one node. It implements [api.Service] through the embedded Requests and Manager, and [api.Notifier] likewise.
-// Use New, Open and Run, in this order.
+// Peer is one node. It implements [api.Service], and the optional interfaces beside it, through the embedded parts.
 type Peer struct {
 	*requests.Requests
-	*notifier.Notifier
 	*storage.Manager
+	*network.Network
+	*monitor.Monitor
 
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
 
-	state     *state.State
-	loop      *loop.Loop
-	certifier *certifier.Certifier
+	state      *state.State
+	quarantine *quarantine.Store
+	loop       *loop.Loop
 }
 
 var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
 
 var _ api.Rebalancer = (*Peer)(nil) // likewise
 
-// New checks cfg and returns a node that does nothing yet.
-func New(cfg Config) (*Peer, error) {
-	s, err := state.New(cfg)
+// Open checks cfg, opens the table, binds the ports, and builds the parts of a node. The caller has to call Run, which
+// closes all that. The context must not end before Run returns.
+func Open(ctx context.Context, cfg Config) (*Peer, error) {
+	if err := cfg.Check(); err != nil {
+		return nil, err
+	}
+	links, err := openLinks(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	certificates, err := certifier.New(s)
+	s, err := state.Open(ctx, cfg, links)
 	if err != nil {
 		return nil, err
 	}
-	rq := requests.New(s)
-	return &Peer{
-		Requests: rq, Notifier: notifier.New(s, rq.Alerts), ID: s.ID, Boot: s.Boot,
-		state: s, loop: loop.New(s, certificates), certifier: certificates,
-	}, nil
+	p, err := build(s, links)
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.RPC.Serve()
+	return p, nil
 }
 
-// Open opens the table and binds the ports. Run closes them; if Open fails, it closes them itself.
-// ctx must not end before Run returns.
-func (p *Peer) Open(ctx context.Context) (err error) {
-	defer func() {
-		if err != nil {
-			p.close()
-		}
-	}()
-	h := p.state.Config.Host
-	var circuits *p2p.Circuits // nodes in virtual time have no relays, and no filter
-	var filter *p2p.Filter
-	if h == nil {
-		circuits, filter = p2p.NewCircuits(), p2p.NewFilter(p.state.Config.Advertise)
-		if h, err = openHost(p.state.Config, circuits, filter); err != nil {
-			return err
-		}
-		p.state.Config.PeerPort = listenPort(h)
+// build makes the parts of a node, each from those before it.
+func build(s *state.State, links state.Links) (*Peer, error) {
+	p := &Peer{ID: s.ID, Boot: s.Boot, state: s}
+	host, err := tunnelHost(s.Config, links.Circuits)
+	if err != nil {
+		return nil, err
 	}
-	if err = p.state.OpenTable(h); err != nil {
-		return err
+	p.Network, err = network.New(s, host)
+	if err != nil {
+		return nil, err
 	}
-	if err = p.state.OpenGossip(ctx, circuits, filter); err != nil {
-		return err
-	}
-	var tunnels *tunnel.Tunnel // nodes in virtual time have none, unless their host says how
-	if _, virtual := p.state.Config.Host.(virtualHost); virtual || p.state.Config.Host == nil {
-		if tunnels, err = p.openTunnels(circuits); err != nil {
-			return err
-		}
-		p.state.RPC.UseTunnel(tunnels, p.state.Membership.CrossesNAT)
-	}
-	p.Manager = storage.New(p.state, tunnels, p.Watcher())
-	p.loop.Open(tunnels, p.Manager, p.Manager.Survey())
-	p.Manager.OnDamage(p.loop.Survey.Suspect)
-	p.Requests.UseSurvey(p.loop.Survey)
-	p.Requests.UseDomains(p.certifier, p.loop.Proxy)
-	p.Requests.Open(p.loop.Auctioneer, p.loop.Mesh, p.loop.Images)
-	p.ServeNotifications()
-	p.state.RPC.Serve()
-	return nil
+	transfers := openImages(s, p.Network.Tunnel())
+	p.quarantine = quarantine.New(s)
+	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
+	p.Manager = storage.New(s, p.Network.Tunnel(), p.Monitor)
+	p.loop = loop.New(s, p.Manager, p.Network, transfers)
+	p.Requests = requests.New(s, requests.Parts{
+		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
+	})
+	return p, nil
 }
 
 // Run returns when ctx ends, when the node has left, or when something breaks that a node cannot do
@@ -110,8 +95,9 @@ func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
 	members := newLayer(ctx, p.state.Membership.Run)
-	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.TidyQuarantine, p.WatchSecret, p.WatchAlerts,
-		p.Notify, p.certifier.Run, p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
+	watch := func(ctx context.Context) error { return p.Monitor.Run(ctx, p.Manager.Conditions) }
+	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.Network.Run, watch, p.quarantine.Run, p.WatchSecret,
+		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():
@@ -143,6 +129,14 @@ func (p *Peer) Run(ctx context.Context) error {
 	return errors.Join(err, table.end())
 }
 
+// close releases what Open took.
+func (p *Peer) close() {
+	p.state.StopFlows()
+	p.Manager.Close()
+	p.Network.Close()
+	p.state.Close()
+}
+
 // A layer is a group of goroutines of the node that stop together.
 type layer struct {
 	ctx    context.Context // ends when one of them does
@@ -170,16 +164,3 @@ func (l *layer) end() error {
 	}
 	return nil
 }
-
-// close releases what Open took. It may be called again, and after Run.
-func (p *Peer) close() {
-	p.state.StopFlows()
-	if p.Manager != nil {
-		p.Manager.Close()
-	}
-	p.loop.Close()
-	p.state.Close()
-}
-
-// State returns what the node knows, for tests.
-func (p *Peer) State() *state.State { return p.state }

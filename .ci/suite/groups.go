@@ -82,7 +82,7 @@ var slow = []string{
 	"scenarios/datatest", "peer", "peer/internal/loop", "peer/internal/requests", "peer/internal/monitor", "peer/internal/network",
 	"runtime/fence", "peer/volume/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
 	"gossip/routes", "peer/volume/snapshot", "scenarios/sim",
-	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/mesh", "peer/internal/images", "runtime",
+	"peer/volume/migrate", "peer/volume/internal/dirsync", "gossip/tunnel", "peer/internal/network/mesh", "peer/internal/images", "runtime",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.

@@ -127,7 +127,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if !refused.MatchString(text) {
 		t.Error("the refused connection is not counted")
 	}
-	const rest = "\n## Through any node\n" // the tests of peer/internal/metrics make the page from here on
+	const rest = "\n## Through any node\n" // the tests of peer/internal/monitor/metrics make the page from here on
 	_, others, _ := strings.Cut(testkit.Read(t, metricsTable), rest)
 	if got := tableOfMetrics(text) + rest + others; got != testkit.Golden(t, metricsTable, got) {
 		t.Errorf("%s is not what a node exports: UPDATE_GOLDEN=1 go test -run TestMetricsAreDocumented ./cmd/orch\n%s", metricsTable, got)

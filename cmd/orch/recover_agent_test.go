@@ -36,13 +36,12 @@ func anAgent(t *testing.T, dir *identity.Dir) string {
 	log, local := testkit.Quiet(), netip.MustParseAddr("127.0.0.1")
 	secret := identity.NewSecret()
 	testkit.Must(t, dir.SetSecret(secret))
-	p, err := peer.New(peer.Config{
+	p, err := peer.Open(t.Context(), peer.Config{
 		Dir: dir, Secret: secret, Name: "n1", Bind: local.String(), Advertise: local, Profile: presence.ProfileFast, Fresh: true, Log: log,
 		Drivers:  []driver.Driver{processes{enginefake.New(dir.ID, secret.ClusterID())}},
 		Capacity: api.Resources{CPUs: 4000, Memory: 4 << 30},
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, p.Open(t.Context()))
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- p.Run(ctx) }()

@@ -130,11 +130,11 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	if n.Configure != nil {
 		n.Configure(&cfg)
 	}
-	a.Peer, err = peer.New(cfg)
+	a.Peer, err = peer.Open(context.Background(), cfg)
 	if err != nil {
 		return nil, err
 	}
-	return a, a.Open(context.Background())
+	return a, nil
 }
 
 // seeds returns the addresses of the first two nodes, without that of n.

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Timing of the checks for twins: other agents with this node's key, as after a machine or its data directory was cloned.
@@ -38,7 +39,7 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 			noted = l.noteClone(original, acted)
 		}
 		l.stopCloned(ctx)
-		if is == members.Checking && !state.Pause(ctx, checkingEvery) || is != members.Checking && !await(ctx, tick) {
+		if is == members.Checking && !timing.Sleep(ctx, checkingEvery) || is != members.Checking && !await(ctx, tick) {
 			return nil
 		}
 	}

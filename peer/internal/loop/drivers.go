@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Timing of the calls to the drivers.
@@ -39,14 +40,14 @@ func (l *Loop) ListContainers(ctx context.Context) {
 	if l.listBegun >= asked {
 		return
 	}
-	if !state.Pause(ctx, time.Until(l.listNext)) {
+	if !timing.Sleep(ctx, time.Until(l.listNext)) {
 		return
 	}
 	l.listBegun = l.listAsked.Load()
 	began := time.Now()
 	defer func() {
 		now := time.Now()
-		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.crowdPause())
+		l.listNext = now.Add(min(listShare*now.Sub(began), listPauseMax) + l.state.CrowdPause())
 	}()
 	names := slices.Sorted(maps.Keys(l.state.Drivers))
 	lists, errs := make([][]runtime.Container, len(names)), make([]error, len(names))
@@ -82,7 +83,7 @@ func (l *Loop) ListContainers(ctx context.Context) {
 	}
 	l.state.Update(func(c *core.Core) {
 		c.SetContainers(all, unlisted, began)
-		l.setMeshTasks(c)
+		l.network.SetTasks(c)
 	})
 	l.state.Wake()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // progressPause is the pause between two reports to a flow about how far an effect is.
@@ -63,7 +63,7 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case effect.Fetch:
 		return w.fetch(ctx, e)
 	case effect.Join:
-		return w.join(ctx, e.Job, e.Spec)
+		return w.network.Join(ctx, e.Job, e.Spec)
 	case *effect.Unseal:
 		return w.unseal(e)
 	case *effect.Run:
@@ -94,7 +94,7 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	case effect.AskRelease:
 		return w.askRelease(ctx, e)
 	case effect.Pause:
-		state.Pause(ctx, e.For)
+		timing.Sleep(ctx, e.For)
 		return ctx.Err()
 	}
 	return w.executeData(ctx, e)
@@ -121,8 +121,8 @@ func (w *worker) askRelease(ctx context.Context, e effect.AskRelease) error {
 
 // acquireStartSlot waits until fewer than [state.MaxStarts] tasks are starting, and counts this one among them.
 func (w *worker) acquireStartSlot(ctx context.Context) error {
-	w.waiting.Add(1)
-	defer w.waiting.Add(-1)
+	w.state.WaitingStarts.Add(1)
+	defer w.state.WaitingStarts.Add(-1)
 	select {
 	case w.startSlots <- struct{}{}:
 		w.hasStartSlot = true

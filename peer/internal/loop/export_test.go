@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Watch runs only the watchdog of a node.
@@ -17,3 +18,6 @@ func (l *Loop) Coordinates(ctx context.Context, job string, incarnation int64) b
 	resp, _ := l.serveCoordinates(ctx, rpc.JobRequest{Job: job, Incarnation: incarnation})
 	return resp.Coordinates
 }
+
+// Still returns a loop that neither ticks nor serves other nodes.
+func Still(s *state.State) *Loop { return &Loop{state: s, cfg: &s.Config, log: s.Log} }

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // reapEvery is how often this node looks for containers of dead nodes on its machine, at most.
@@ -22,7 +23,7 @@ const reapShare = 20
 // The core says which these are.
 func (l *Loop) watchSiblings(ctx context.Context) error {
 	var took time.Duration
-	for state.Pause(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
+	for timing.Sleep(ctx, reapEvery+rand.N(reapEvery)+reapShare*took) { // not all nodes of the machine at once
 		took = 0
 		some := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
 		for name, d := range l.state.Drivers {

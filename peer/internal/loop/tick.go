@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Timing of the ticks.
@@ -20,8 +21,6 @@ const (
 	tickPauseMax   = 500 * time.Millisecond // but by no more than this
 	tickPauseMin   = time.Millisecond       // is never skipped, so that the work of the last tick can begin
 	tickCredit     = 40 * time.Millisecond  // of the pauses may be skipped after a quiet time: a new job needs several ticks
-	pausePerStart  = 4 * time.Millisecond   // for each task that waits to start, see crowdPause
-	crowdPauseMax  = 400 * time.Millisecond // for all of them together
 )
 
 // runTicks ticks once a second, and soon after a change, until ctx ends.
@@ -38,8 +37,8 @@ func (l *Loop) runTicks(ctx context.Context) error {
 			next = earliest
 		}
 		took = time.Since(began)
-		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.crowdPause())
-		state.Pause(ctx, max(time.Until(next), tickPauseMin))
+		next = next.Add(took + tickPause + min(tickShare*took, tickPauseMax) + l.state.CrowdPause())
+		timing.Sleep(ctx, max(time.Until(next), tickPauseMin))
 	}
 	return nil
 }
@@ -52,12 +51,6 @@ func await(ctx context.Context, t *time.Ticker) bool {
 	case <-t.C:
 	}
 	return ctx.Err() == nil
-}
-
-// crowdPause returns how much longer the node pauses between two ticks, and between two lists of containers or services. It grows
-// with the tasks that wait to start. Each start causes a tick and both lists, which would take processor time from the next starts.
-func (l *Loop) crowdPause() time.Duration {
-	return min(time.Duration(l.waiting.Load())*pausePerStart, crowdPauseMax)
 }
 
 // awaitChange waits until the next tick is due, and reports whether ctx goes on. A change that gives this node nothing to do makes it
@@ -168,7 +161,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
 	}
 	if w, actions := c.Tick(now); w != nil {
-		l.state.Tracker(c).Tick(w, l.serviceAlarms(now))
+		l.state.Tracker(c).Tick(w, l.network.Alarms(now))
 		work = append(l.queued, l.begin(c, w, actions)...)
 		l.queued = nil
 		if c.HasLeft() {

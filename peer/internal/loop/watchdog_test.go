@@ -96,9 +96,9 @@ func still(t *testing.T, stuck func()) (*loop.Loop, *state.State) {
 	t.Cleanup(func() { _ = dir.Close() })
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	s, err := state.New(state.Config{Dir: dir, Name: "a", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Log: log, Stuck: stuck})
+	s, err := state.Offline(state.Config{Dir: dir, Name: "a", Capacity: api.Resources{CPUs: 8000, Memory: 8 << 30}, Log: log, Stuck: stuck})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return loop.New(s, nil), s
+	return loop.Still(s), s
 }

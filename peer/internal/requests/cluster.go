@@ -25,7 +25,7 @@ import (
 // Cluster describes the cluster, see api.Service.
 func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 	w := rq.state.View()
-	v := rq.viewOf(w)
+	v := rq.state.Visible(w)
 	c := api.Cluster{
 		ID: rq.cfg.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
 		Profile: string(rq.cfg.Profile), Versions: map[string]int{},

@@ -48,7 +48,7 @@ func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, 
 	if e.Job, err = rq.Job(ctx, id.Job); err != nil {
 		return e, err
 	}
-	e.Service = rq.serviceOf(ctx, id.Job)
+	e.Service = rq.parts.Network.ServiceOf(ctx, id.Job)
 	slices.SortStableFunc(tasks, func(a, b api.Task) int {
 		if lookup.Waits(a) == lookup.Waits(b) {
 			return 0
@@ -208,7 +208,7 @@ func (rq *Requests) fetchAuctionRecord(ctx context.Context, auctioneer api.NodeI
 // serveAuctionRecord returns the record of an auction that this node has held. If that is too large for a frame, the response has only
 // the slot of the request.
 func (rq *Requests) serveAuctionRecord(_ context.Context, req rpc.AuctionRequest) (rpc.AuctionResponse, error) {
-	s, ok := rq.auctioneer.Records().Get(req.ID)
+	s, ok := rq.parts.Auctioneer.Records().Get(req.ID)
 	if !ok {
 		return rpc.AuctionResponse{}, api.Errorf(api.AuctionExpired, "node %s no longer has the sheet of auction %s", rq.cfg.Name, req.ID)
 	}
@@ -220,7 +220,7 @@ func (rq *Requests) serveAuctionRecord(_ context.Context, req rpc.AuctionRequest
 
 // serveAuctions lists the auctions of a slot whose records this node has.
 func (rq *Requests) serveAuctions(_ context.Context, req rpc.SlotRequest) (resp rpc.AuctionsResponse, _ error) {
-	for _, s := range rq.auctioneer.Records().Of(req.Job, req.Incarnation, req.Slot) {
+	for _, s := range rq.parts.Auctioneer.Records().Of(req.Job, req.Incarnation, req.Slot) {
 		if len(resp.Auctions) < maxAuctionsListed {
 			resp.Auctions = append(resp.Auctions, rpc.AuctionRef{ID: s.ID, At: s.StartedAt, Node: rq.state.ID})
 		}

@@ -25,7 +25,7 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 		return nil, err
 	}
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
-	if d == nil || rq.images == nil {
+	if d == nil || rq.parts.Images == nil {
 		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
 	type need struct{ image, pull string }
@@ -41,7 +41,7 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 				result := new(bool)
 				missing[n] = result
 				searches.Go(func() error {
-					*result = rq.images.Missing(ctx, n.image, n.pull, others)
+					*result = rq.parts.Images.Missing(ctx, n.image, n.pull, others)
 					return ctx.Err()
 				})
 			}

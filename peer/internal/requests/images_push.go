@@ -25,7 +25,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 		return err
 	}
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
-	if d == nil || rq.images == nil {
+	if d == nil || rq.parts.Images == nil {
 		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
 	to, err := rq.nodesToPushTo(ctx, d, push.Nodes)
@@ -78,10 +78,10 @@ func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive i
 	if err := rq.Ready(ctx); err != nil {
 		return err
 	}
-	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.images == nil {
+	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.parts.Images == nil {
 		return api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name).WithHint("ask a node that does")
 	}
-	return rq.images.Load(ctx, load, archive)
+	return rq.parts.Images.Load(ctx, load, archive)
 }
 
 // nodesToPushTo returns the other nodes of those names, or all that are alive and can run containers.
@@ -111,5 +111,5 @@ func (rq *Requests) pushTo(ctx context.Context, n api.Node, name string, image r
 	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](rq.state).Name()) {
 		return fmt.Errorf("node %s has no container engine that works", n.Name)
 	}
-	return rq.images.Push(ctx, pid, name, image, tell)
+	return rq.parts.Images.Push(ctx, pid, name, image, tell)
 }

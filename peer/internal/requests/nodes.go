@@ -16,7 +16,7 @@ import (
 // Nodes lists the nodes, see api.Service.
 func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
 	w := rq.state.View()
-	out, relayed := []api.Node{}, rq.watcher.RelayedBy(w)
+	out, relayed := []api.Node{}, rq.parts.Monitor.RelayedBy(w)
 	for _, n := range w.Nodes {
 		if !n.Left {
 			out = append(out, rq.showNode(w, n, relayed))
@@ -62,7 +62,7 @@ func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node,
 	if err != nil {
 		return api.Node{}, err
 	}
-	return rq.showNode(w, n, rq.watcher.RelayedBy(w)), nil
+	return rq.showNode(w, n, rq.parts.Monitor.RelayedBy(w)), nil
 }
 
 // RemoveNode forgets a dead node, see api.Service.
@@ -88,19 +88,4 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 }
 
 // View returns how much of the cluster this node sees.
-func (rq *Requests) View() api.View { return rq.viewOf(rq.state.View()) }
-
-func (rq *Requests) viewOf(w *world.World) api.View {
-	v := api.View{Node: rq.state.ID, Name: rq.cfg.Name}
-	for _, n := range w.Nodes {
-		if n.Alive {
-			v.Alive++
-		}
-		if !n.Left {
-			v.Known++
-		}
-	}
-	v.Synced = rq.state.Table.EverSynced() || w.NotReady == nil && v.Known == 1
-	v.Isolated = v.Known > 1 && (v.Alive == 1 || rq.state.Membership.Isolated())
-	return v
-}
+func (rq *Requests) View() api.View { return rq.state.Visible(rq.state.View()) }

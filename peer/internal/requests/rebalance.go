@@ -130,7 +130,7 @@ func (rq *Requests) refuses(ctx context.Context, to *world.Node, m rebalance.Mov
 	if !ok {
 		return true
 	}
-	result, _ := rq.auctioneer.Hold(ctx, lot)
+	result, _ := rq.parts.Auctioneer.Hold(ctx, lot)
 	if len(result.Unplaced) == 0 || result.Unplaced[0].Refused(bidding.CodeNoAnswer) {
 		return false
 	}

@@ -50,7 +50,7 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		err = rq.revoke(ctx, r.Revoke)
 	}
 	if err == nil && len(out.Out) > 0 {
-		err = rq.certifier.NoteExposure(ctx)
+		err = rq.parts.Network.NoteExposure(ctx)
 	}
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)

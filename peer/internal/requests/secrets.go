@@ -42,7 +42,7 @@ func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) er
 	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return err
 	}
-	if err := rq.certifier.CheckSecret(rq.state.View(), name, value); err != nil {
+	if err := rq.parts.Network.CheckSecret(name, value); err != nil {
 		return err
 	}
 	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)

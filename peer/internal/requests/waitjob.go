@@ -73,3 +73,14 @@ func (rq *Requests) hasTasks(ctx context.Context, name string) bool {
 	}
 	return false
 }
+
+// Revision returns a string that changes whenever this node shows something new about a job and its
+// tasks or, if job is "", about anything. Figures that only count up or down with time do not
+// change it. If known is the present revision, Revision waits for the next one, until ctx ends. To
+// miss no change, call it before you read the data.
+func (rq *Requests) Revision(ctx context.Context, job, known string) string {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(rq.state.Ctx, cancel)()
+	return rq.state.Revisions.Next(ctx, job, known)
+}

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -98,10 +99,20 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	if err != nil || len(lot.Slots) == 0 {
 		return job, err
 	}
-	result, _ := rq.auctioneer.Hold(ctx, lot)
+	result, _ := rq.parts.Auctioneer.Hold(ctx, lot)
 	status.FillPlan(rq.state.View(), job, result)
 	return job, nil
 }
 
 // Ready returns nil once this node may act.
 func (rq *Requests) Ready(context.Context) error { return rq.state.Ready() }
+
+// checkCertificates returns an error if putting spec would cost a domain its good certificate.
+func (rq *Requests) checkCertificates(ctx context.Context, spec api.Job, o api.WriteOptions) error {
+	refusal := rq.parts.Network.CheckJob(spec.Spec())
+	if refusal == nil {
+		return nil
+	}
+	_, err := rq.Plan(ctx, spec, false, o) // its errors come first, since the refusal tells of a secret that may be another project's
+	return cmp.Or(err, refusal)
+}

@@ -2,17 +2,20 @@ package state
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/hashicorp/memberlist"
-	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/sirupsen/logrus"
 )
 
 // Config configures a node. All fields up to Log are needed unless they say otherwise.
@@ -66,4 +69,17 @@ type Config struct {
 	Authority  http.RoundTripper // carries the requests to the certificate authority
 	// LookupIP resolves the names of domains.
 	LookupIP func(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// Check returns an error if no node can be made of cfg.
+func (cfg Config) Check() error {
+	switch {
+	case cfg.Dir == nil || cfg.Log == nil:
+		return errors.New("a node needs a data directory and a log")
+	case !api.ValidNodeName(cfg.Name):
+		return fmt.Errorf("%.80q cannot name a node: choose --name of 1 to 63 letters, digits, . _ or -", cfg.Name)
+	case cfg.Capacity.CPUs <= 0 || cfg.Capacity.Memory <= 0:
+		return errors.New("a node needs cpus and memory to offer: give --cpus and --memory")
+	}
+	return nil
 }

@@ -55,9 +55,9 @@ func (s *State) newCore(now time.Time) *core.Core {
 	})
 }
 
-// OpenGossip binds the gossip port and makes the node known to others. The table has to be open. Circuits and filter are those of the
+// openGossip binds the gossip port and makes the node known to others. The table has to be open. Circuits and filter are those of the
 // host, and may be nil.
-func (s *State) OpenGossip(ctx context.Context, circuits *p2p.Circuits, filter *p2p.Filter) (err error) {
+func (s *State) openGossip(ctx context.Context, circuits *p2p.Circuits, filter *p2p.Filter) (err error) {
 	if s.Membership, err = presence.New(presence.Config{
 		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
 		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
@@ -80,8 +80,8 @@ func (s *State) OpenGossip(ctx context.Context, circuits *p2p.Circuits, filter *
 	return nil
 }
 
-// OpenTable reads the table from disk into the core. Other nodes are reached through h.
-func (s *State) OpenTable(h host.Host) (err error) {
+// openTable reads the table from disk into the core. Other nodes are reached through h.
+func (s *State) openTable(h host.Host) (err error) {
 	cfg := &s.Config
 	s.RPC = rpc.New(rpc.Config{Host: h, Self: s.ID, Name: cfg.Name, NameOf: s.NameOf, Ctx: s.Ctx, Log: s.Log})
 	if err := cfg.Dir.CheckTable(s.Log); err != nil {

@@ -59,3 +59,19 @@ func (s *State) PeersWithDriver(w *world.World, driver string) map[peer.ID]strin
 	}
 	return out
 }
+
+// Visible returns how much of the cluster this node sees in w.
+func (s *State) Visible(w *world.World) api.View {
+	v := api.View{Node: s.ID, Name: s.Config.Name}
+	for _, n := range w.Nodes {
+		if n.Alive {
+			v.Alive++
+		}
+		if !n.Left {
+			v.Known++
+		}
+	}
+	v.Synced = s.Table.EverSynced() || w.NotReady == nil && v.Known == 1
+	v.Isolated = v.Known > 1 && (v.Alive == 1 || s.Membership.Isolated())
+	return v
+}

@@ -8,8 +8,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base32"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -17,9 +15,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -35,16 +35,16 @@ const WriteWait = 3 * time.Second
 // EngineWait is how long a container engine may take to answer a request.
 const EngineWait = 10 * time.Second
 
-// State is what one node knows, and what its loop and its requests share. Use New, OpenTable and OpenGossip, in this order.
+// State is what one node knows, and what its parts share.
 type State struct {
 	Config     Config
 	ID         api.NodeID
 	Boot       string // the id of this run of the agent
 	Log        logrus.FieldLogger
 	Drivers    map[string]runtime.Driver // by name
-	RPC        *rpc.Endpoint             // nil until OpenTable is called
-	Table      *replica.Replica          // this node's replica of the table; nil until OpenTable is called
-	Membership *presence.Membership      // gossip about which nodes are alive; nil until OpenGossip is called
+	RPC        *rpc.Endpoint             // calls other nodes, and serves them
+	Table      *replica.Replica          // this node's replica of the table
+	Membership *presence.Membership      // gossip about which nodes are alive
 	EventLog   *events.Log
 	Journal    *events.Journal // keeps EventLog on disk
 	Revisions  *events.Revisions
@@ -59,6 +59,9 @@ type State struct {
 	// change together with the core.
 	Quarantined atomic.Int64
 
+	// WaitingStarts counts the tasks that wait for their turn to start.
+	WaitingStarts atomic.Int64
+
 	earlierSecrets []identity.Secret // former secrets of the cluster, with which values in the table may still be sealed
 	isMember       atomic.Bool       // the cluster's secret is stored, so the next agent on this data directory is a member too
 	diskFull       atomic.Bool       // mirrors [core.Core.DiskFull] for readers without mu
@@ -70,16 +73,34 @@ type State struct {
 	claims  claims
 }
 
-// New checks cfg and returns the state of a node that does nothing yet.
-func New(cfg Config) (*State, error) {
-	switch {
-	case cfg.Dir == nil || cfg.Log == nil:
-		return nil, errors.New("a node needs a data directory and a log")
-	case !api.ValidNodeName(cfg.Name):
-		return nil, fmt.Errorf("%.80q cannot name a node: choose --name of 1 to 63 letters, digits, . _ or -", cfg.Name)
-	case cfg.Capacity.CPUs <= 0 || cfg.Capacity.Memory <= 0:
-		return nil, errors.New("a node needs cpus and memory to offer: give --cpus and --memory")
+// Links are a node's ways to the others. In virtual time, it has only Host.
+type Links struct {
+	Host     host.Host
+	Circuits *p2p.Circuits
+	Filter   *p2p.Filter
+}
+
+// Open reads the table and binds the port for gossip. Cfg has to pass [Config.Check]. Close closes the links too, and
+// so does Open if it fails.
+func Open(ctx context.Context, cfg Config, links Links) (*State, error) {
+	s, err := Offline(cfg)
+	if err != nil {
+		_ = links.Host.Close() // nothing has used it
+		return nil, err
 	}
+	err = s.openTable(links.Host)
+	if err == nil {
+		err = s.openGossip(ctx, links.Circuits, links.Filter)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Offline returns a state without table and gossip. Tests that need only the core use it in place of Open.
+func Offline(cfg Config) (*State, error) {
 	now := time.Now()
 	s := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
@@ -125,15 +146,4 @@ func Signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-// Pause waits for d or until ctx ends, and reports whether ctx goes on.
-func Pause(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(d):
-		}
-	}
-	return ctx.Err() == nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // This file tells container engines apart that have the same id, see [core.Comparison].
@@ -49,7 +50,7 @@ func (m *Manager) watchEngine(ctx context.Context) {
 			}
 			m.state.Wake()
 		}
-		if !state.Pause(ctx, wait) {
+		if !timing.Sleep(ctx, wait) {
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // This file keeps a cluster that was restored from a backup apart from the former cluster, whose volumes and directories have the same
@@ -54,7 +55,7 @@ func (m *Manager) checkFormer(ctx context.Context) error {
 // runs on this machine. It waits for the table, which says so. If ctx ends first it returns nil, and the node checks before it acts.
 func (m *Manager) CheckJoin(ctx context.Context) error {
 	for state.DriverWith[runtime.SharedDriver](m.state) != nil && !m.state.Table.EverSynced() && !m.isMember() {
-		if !state.Pause(ctx, 10*time.Millisecond) {
+		if !timing.Sleep(ctx, 10*time.Millisecond) {
 			return nil
 		}
 	}

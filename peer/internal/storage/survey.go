@@ -5,14 +5,18 @@ import (
 	"errors"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Survey returns the configuration of a survey of those replicas and volumes that this node can have.
-func (m *Manager) Survey() survey.Config {
+// Conditions returns what is wrong with the volumes and replicas on this node.
+func (m *Manager) Conditions() []alerts.Condition { return m.survey.Conditions() }
+
+// surveyConfig returns the configuration of a survey of those replicas and volumes that this node can have.
+func (m *Manager) surveyConfig() survey.Config {
 	cfg := survey.Config{View: m.state.View}
 	if m.canCopy {
 		cfg.SnapshotTime = func(ctx context.Context, volume string) (time.Time, error) {
@@ -35,14 +39,11 @@ func (m *Manager) Survey() survey.Config {
 	return cfg
 }
 
-// OnDamage has tell called whenever a verification finds this node's replica of a volume damaged.
-func (m *Manager) OnDamage(tell func(volume string)) { m.onDamage.Store(&tell) }
-
 // verifyAndTell reads a replica against its checksums, as [replicate.Replicator.Verify] does, and tells the survey of damage.
 func (m *Manager) verifyAndTell(ctx context.Context, volume string, progress func(read, size int64) error) ([]string, error) {
 	damaged, err := m.replicator.Verify(ctx, volume, progress)
-	if tell := m.onDamage.Load(); tell != nil && len(damaged) > 0 {
-		(*tell)(volume)
+	if len(damaged) > 0 {
+		m.survey.Suspect(volume)
 	}
 	return damaged, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // This file gives tasks views, which are fixed snapshots of replicas to read, and removes them when the tasks have ended.
@@ -68,7 +69,7 @@ func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[strin
 
 // watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.
 func (m *Manager) watchViews(ctx context.Context) {
-	for state.Pause(ctx, viewPause) {
+	for timing.Sleep(ctx, viewPause) {
 		m.DropViews(ctx)
 	}
 }

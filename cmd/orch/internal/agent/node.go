@@ -53,11 +53,8 @@ func (a *agent) startNode(ctx context.Context, to membership) error {
 	if err != nil {
 		return err
 	}
-	p, err := a.newPeer(ctx, to, probation || to.timeout > 0)
+	p, err := a.openPeer(ctx, to, probation || to.timeout > 0)
 	if err != nil {
-		return err
-	}
-	if err := p.Open(ctx); err != nil {
 		return err
 	}
 	run, stop := context.WithCancel(ctx)
@@ -117,7 +114,7 @@ func (a *agent) withdraw(ctx context.Context, n *node) {
 	}
 }
 
-func (a *agent) newPeer(ctx context.Context, to membership, probation bool) (*peer.Peer, error) {
+func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*peer.Peer, error) {
 	var err error
 	if a.Capacity.CPUs == 0 || a.Capacity.Memory == 0 {
 		machine, err := machineResources()
@@ -142,7 +139,7 @@ func (a *agent) newPeer(ctx context.Context, to membership, probation bool) (*pe
 	for _, name := range a.Drivers {
 		drivers = append(drivers, a.drivers[name])
 	}
-	return peer.New(peer.Config{
+	return peer.Open(ctx, peer.Config{
 		Dir: a.dir, Secret: to.secret, Name: a.name(), Bind: a.Bind, Advertise: a.known.at.Addr, AdvertisePort: a.known.at.Port,
 		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
 		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,

@@ -1,0 +1,120 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+const (
+	lookEvery  = 5 * time.Second        // between two looks at this machine
+	startEvery = 200 * time.Millisecond // replaces lookEvery until the node is informed
+	startLimit = 10 * time.Second       // how long a node that has become ready waits for the reports of the others
+	listEvery  = 10 * time.Second       // the list is made at least that often, so that it knows when alerts began and ended
+	listWait   = 3 * time.Second        // how long a request waits for a node that is ready and not informed yet
+
+	// keepPerRecord is how long a list is used again, for each record of the table. The work for a list grows with the table too, so
+	// it takes the same small share of a core whatever the size of the cluster, and however many ask.
+	keepPerRecord = 500 * time.Microsecond
+)
+
+// watch looks at this machine and exchanges reports, until ctx ends. It returns nil.
+func (m *Monitor) watch(ctx context.Context, own *machine) error {
+	own.loadVaried()
+	var readyAt time.Time
+	for informed := false; ; {
+		if w := m.state.View(); w.Ready() == nil {
+			if readyAt.IsZero() {
+				readyAt = w.Now
+			}
+			m.reports.setOwn(own.look(w), w)
+			complete := m.reports.exchange(ctx, w) && w.Clock != world.ClockUnchecked
+			if !informed && (complete || time.Since(readyAt) >= startLimit) {
+				informed = true
+				close(m.informed)
+			}
+		}
+		pause := startEvery
+		if informed {
+			pause = lookEvery
+			_, _ = m.current(listEvery) // who asks gets the error too
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(pause):
+		}
+	}
+}
+
+// Alerts lists what needs attention, see api.Alerter. The caller owns the result. In a cluster with thousands of jobs, it may be some
+// seconds old.
+func (m *Monitor) Alerts(ctx context.Context) ([]api.Alert, error) {
+	select {
+	case <-m.informed:
+	default:
+		if err := m.awaitInformed(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return m.current(min(listEvery, time.Duration(m.state.Table.Len())*keepPerRecord))
+}
+
+// awaitInformed waits a moment for the first reports, so that a command which follows the start of a node need not be repeated.
+func (m *Monitor) awaitInformed(ctx context.Context) error {
+	if err := alerts.Ready(m.state.View()); err != nil {
+		return err
+	}
+	select {
+	case <-m.informed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(listWait):
+		return world.NotReadyError(m.state.Config.Name, reason.New(reason.ReportsMissing))
+	}
+}
+
+// outdate has the next list made anew, so that it shows what a user has just changed.
+func (m *Monitor) outdate() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.made = time.Time{}
+}
+
+// Input returns what this node knows now, with the latest list.
+func (m *Monitor) Input() alerts.Input {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.input()
+}
+
+// input is Input for a caller that holds m.mu.
+func (m *Monitor) input() alerts.Input {
+	w := m.state.View()
+	return alerts.Input{World: w, Reports: m.reports.all(w.Now), Domains: m.network.Certificates(w), Before: m.list}
+}
+
+// RelayedBy returns the names of the members for which each node relays, by their latest reports.
+func (m *Monitor) RelayedBy(w *world.World) map[api.NodeID][]string {
+	return alerts.RelayedBy(w, m.reports.all(w.Now))
+}
+
+// current returns a copy of the list, which it makes anew unless the last one is younger than keep.
+func (m *Monitor) current(keep time.Duration) ([]api.Alert, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.made.IsZero() || time.Since(m.made) >= keep {
+		in := m.input()
+		if err := alerts.Ready(in.World); err != nil {
+			return nil, err
+		}
+		m.list, m.made = alerts.List(in), in.World.Now
+	}
+	return slices.Clone(m.list), nil
+}

@@ -1,0 +1,80 @@
+// Package monitor watches a node and its cluster: it keeps the list of alerts, tells receivers of them, and serves
+// events, metrics, and what tasks and machines use. Package core/alerts decides what needs attention.
+//
+// Every few seconds a node looks for the conditions of its own machine. When they change, it sends its report to each
+// live node, and gets that node's report in return. So while nothing changes nothing is sent, and to make the list, no
+// node is asked. A node that does not answer keeps the conditions that it has last reported.
+package monitor
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/internal/images"
+	"github.com/exitae337/orchestergo/peer/internal/monitor/notifier"
+	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
+	"github.com/exitae337/orchestergo/peer/internal/network"
+	"github.com/exitae337/orchestergo/peer/internal/quarantine"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/internal/survey"
+)
+
+// A Monitor knows what needs attention. It implements [api.Alerter], [api.Notifier] and [api.StatsReader].
+type Monitor struct {
+	*notifier.Notifier
+
+	state      *state.State
+	cfg        *state.Config // that of state
+	network    *network.Network
+	quarantine *quarantine.Store
+	images     *survey.Survey
+
+	meter    meter                               // measures what this machine uses
+	tasks    *stats.Meter                        // measures what the tasks of this node use
+	exported atomic.Pointer[prometheus.Gatherer] // see ExportMetrics
+
+	reports  *reports
+	informed chan struct{} // closed when the node has looked at its machine, and has heard the others or waited in vain
+
+	mu   sync.Mutex // guards the fields below, and is held while the list is made
+	list []api.Alert
+	made time.Time // when list was made; zero if it must not be used again
+}
+
+// New returns the monitor of the node with these parts, and registers its RPC handlers.
+func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *images.Images) *Monitor {
+	m := &Monitor{
+		state: s, cfg: &s.Config, network: n, quarantine: q, images: surveyImages(s, transfers),
+		reports: newReports(s), informed: make(chan struct{}),
+	}
+	m.Notifier = notifier.New(s, m.Alerts)
+	m.tasks = stats.NewMeter(m.measureTasks)
+	_, _ = m.meter.read(time.Now()) // the first mean begins here; where it fails, so do later ones
+	rpc.Report.Handle(s.RPC, m.serveReport)
+	rpc.Usage.Handle(s.RPC, m.serveUsage)
+	rpc.Stats.HandleStream(s.RPC, m.serveStats)
+	rpc.Metrics.HandleStream(s.RPC, m.serveMetrics)
+	return m
+}
+
+// Run keeps the list of alerts current and tells the receivers, until ctx ends. Volumes returns the conditions of the
+// data on this node.
+func (m *Monitor) Run(ctx context.Context, volumes func() []alerts.Condition) error {
+	own := &machine{
+		state:   m.state,
+		sources: []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.Conditions, m.network.Conditions},
+	}
+	work, ctx := errgroup.WithContext(ctx)
+	work.Go(func() error { return m.watch(ctx, own) })
+	work.Go(func() error { return m.Notifier.Run(ctx) })
+	m.images.Run(ctx)
+	return work.Wait()
+}

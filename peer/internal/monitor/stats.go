@@ -1,0 +1,259 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/monitor/stats"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const (
+	measureTime   = 3 * time.Second // for one driver to measure its containers once
+	statsTime     = 2 * measureTime // for a node to answer, in addition to rpc.Timeout
+	statsPerFrame = 500
+)
+
+var _ api.StatsReader = (*Monitor)(nil) // the server of the API looks for it
+
+// Stats asks the nodes what their tasks use, see api.StatsReader. If ctx ends early, the nodes that have not answered are missing.
+func (m *Monitor) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, error) {
+	w := m.state.View()
+	nodes, req, err := whomToAsk(w, f)
+	if err != nil {
+		return api.Stats{}, err
+	}
+	out := api.Stats{Tasks: []api.TaskStats{}, Missing: []api.MissingStats{}}
+	var mu sync.Mutex // guards out
+	var calls sync.WaitGroup
+	for _, n := range nodes {
+		name := w.NameOf(n.ID)
+		calls.Go(func() {
+			tasks, fault := m.statsOf(ctx, n, name, req)
+			tasks = slices.DeleteFunc(tasks, func(t api.TaskStats) bool { return !selects(f, t) })
+			mu.Lock()
+			defer mu.Unlock()
+			out.Tasks = append(out.Tasks, tasks...)
+			if fault != "" {
+				out.Missing = append(out.Missing, api.MissingStats{Node: n.ID, NodeName: name, Reason: fault})
+			}
+		})
+	}
+	calls.Wait()
+	slices.SortFunc(out.Tasks, byAttempt)
+	slices.SortFunc(out.Missing, func(a, b api.MissingStats) int {
+		return cmp.Or(cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Node, b.Node))
+	})
+	return out, nil
+}
+
+// whomToAsk returns the members that may run tasks which f selects, alive or not, and what to ask them.
+func whomToAsk(w *world.World, f api.StatsFilter) (nodes []*world.Node, req rpc.StatsRequest, _ error) {
+	jobs, err := jobsNamed(w, f.Names)
+	if err != nil {
+		return nil, req, err
+	}
+	req.Jobs = slices.Clone(jobs)
+	if len(jobs) == 0 && f.Project != "" {
+		for _, j := range w.CurrentJobs() {
+			if cmp.Or(j.Spec.Project(), api.DefaultProject) == f.Project {
+				jobs = append(jobs, j.Spec.Name)
+			}
+		}
+	}
+	var only *world.Node
+	if f.Node != "" {
+		if only, err = status.FindNode(w, f.Node); err != nil {
+			return nil, req, err
+		}
+	}
+	all, owners := len(f.Names) == 0 && f.Project == "", ownersOf(w, jobs)
+	for id, n := range w.Nodes {
+		if !n.Left && (all || owners[id]) && (only == nil || only.ID == id) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes, req, nil
+}
+
+// jobsNamed returns the jobs that have these names, or tasks with these names, sorted. It fails if one does not exist.
+func jobsNamed(w *world.World, names []string) (jobs []string, err error) {
+	for _, name := range names {
+		id := api.TaskID{Job: name}
+		if api.ValidJobName(name) {
+			_, err = status.FindJob(w, name, false)
+		} else if id, err = api.ParseTaskID(name); err == nil {
+			_, _, err = status.FindSlot(w, id, name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		jobs = append(jobs, id.Job)
+	}
+	slices.Sort(jobs)
+	return slices.Compact(jobs), nil
+}
+
+// ownersOf returns the nodes that have a task of one of the jobs which has not ended, or an earlier instance of one.
+func ownersOf(w *world.World, jobs []string) map[api.NodeID]bool {
+	owners := map[api.NodeID]bool{}
+	for _, job := range jobs {
+		for _, a := range w.Index.Slots[job] {
+			if !a.State.Final() {
+				owners[a.Owner()] = true
+			}
+			if a.Earlier != nil {
+				owners[a.Earlier.Node] = true
+			}
+		}
+	}
+	return owners
+}
+
+func selects(f api.StatsFilter, t api.TaskStats) bool {
+	named := func(name string) bool { return name == t.Job || name == t.Task || name == t.Attempt }
+	return (len(f.Names) == 0 || slices.ContainsFunc(f.Names, named)) &&
+		(f.Project == "" || f.Project == cmp.Or(t.Project, api.DefaultProject))
+}
+
+func byAttempt(a, b api.TaskStats) int {
+	if a.Job != b.Job {
+		return cmp.Compare(a.Job, b.Job)
+	}
+	x, _ := api.ParseTaskID(a.Attempt) // what is no attempt comes first
+	y, _ := api.ParseTaskID(b.Attempt)
+	return cmp.Or(cmp.Compare(x.Index, y.Index), cmp.Compare(x.Epoch, y.Epoch), cmp.Compare(a.ContainerID, b.ContainerID))
+}
+
+// statsOf asks one node what its tasks use. Fault is a sentence that says why some or all are missing, or "".
+func (m *Monitor) statsOf(ctx context.Context, n *world.Node, name string, req rpc.StatsRequest) (tasks []api.TaskStats, fault string) {
+	err := m.checkAlive(n, name)
+	if err == nil {
+		err = rpc.Stats.Allow(statsTime).Stream(ctx, m.state.RPC, n.ID, req, func(resp rpc.StatsResponse) error {
+			tasks, fault = append(tasks, resp.Tasks...), resp.Fault
+			return nil
+		})
+	}
+	switch {
+	case err == nil:
+		return tasks, fault
+	case rpc.IsUnknown(err):
+		return nil, fmt.Sprintf("node %s runs an older orch, which does not measure tasks", name)
+	case ctx.Err() != nil:
+		return tasks, fmt.Sprintf("node %s has not answered in time", name)
+	case api.CodeOf(err) == api.NodeUnreachable:
+		return tasks, err.Error()
+	}
+	return tasks, fmt.Sprintf("node %s does not say what its tasks use: %v", name, err)
+}
+
+// checkAlive fails with NodeUnreachable if n is another node that is not alive, so that nobody waits for it.
+func (m *Monitor) checkAlive(n *world.Node, name string) error {
+	if n.Alive || n.ID == m.state.ID {
+		return nil
+	}
+	return api.Errorf(api.NodeUnreachable, "node %s is away", name)
+}
+
+// serveStats sends what the tasks of this node use.
+func (m *Monitor) serveStats(
+	ctx context.Context, req rpc.StatsRequest, send func(rpc.StatsResponse) error,
+) (last rpc.StatsResponse, _ error) {
+	sample, err := m.tasks.Rates(ctx)
+	if err != nil {
+		return last, err
+	}
+	tasks := slices.DeleteFunc(showStats(m.state.View(), sample), func(t api.TaskStats) bool {
+		return len(req.Jobs) > 0 && !slices.Contains(req.Jobs, t.Job)
+	})
+	for some := range slices.Chunk(tasks, statsPerFrame) {
+		if err := send(rpc.StatsResponse{Tasks: some}); err != nil {
+			return last, err
+		}
+	}
+	if sample.Fault != nil {
+		last.Fault = fmt.Sprintf("node %s cannot measure all its tasks: %v", m.cfg.Name, sample.Fault)
+	}
+	return last, nil
+}
+
+// showStats returns the tasks in a sample of this node as users see them.
+func showStats(w *world.World, sample stats.Sample) (out []api.TaskStats) {
+	for _, t := range sample.Tasks {
+		l := t.Container.Labels
+		id, project := l.Task(), ""
+		if j := w.Job(l.Job); j != nil {
+			project = j.Spec.Project()
+			if a := w.Slots(j.Slot(l.Slot)); a != nil && a.Owner() == w.Self && a.ReusedContainer == t.Container.ID {
+				id.Epoch = a.Ran() // the labels are those of the container's first attempt
+			}
+		}
+		out = append(out, api.TaskStats{
+			Task: id.Slot(), Attempt: id.String(), Job: l.Job, Project: project, Node: w.Self, NodeName: w.NodeName,
+			ContainerID: t.Container.ID, CPUPercent: math.Round(100*t.CPUPercent) / 100, CPUSeconds: t.CPU.Seconds(),
+			Memory: t.Memory, MemoryLimit: t.MemoryLimit, Reserved: l.Resources,
+			Network: clone(t.Network), Disk: clone(t.Disk), PIDs: t.PIDs,
+		})
+	}
+	return out
+}
+
+func clone[T any](v *T) *T {
+	if v == nil {
+		return nil
+	}
+	return new(*v)
+}
+
+// measureTasks has the drivers measure the containers that ran at the last tick. With an error it returns those that it has.
+func (m *Monitor) measureTasks(ctx context.Context) (tasks []stats.Task, fault error) {
+	listing := state.Get(m.state, (*core.Core).Listing)
+	if listing.At.IsZero() {
+		return nil, errors.New("it has just started")
+	}
+	running := map[string][]runtime.Container{}
+	for _, c := range listing.Containers {
+		if c.State == runtime.Running {
+			running[c.Driver] = append(running[c.Driver], c.Container)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.state.Drivers)) {
+		if listing.Unlisted[name] {
+			fault = cmp.Or(fault, fmt.Errorf("its driver %s does not list them", name))
+		}
+		if len(running[name]) == 0 {
+			continue
+		}
+		d, ok := m.state.Drivers[name].(runtime.StatsDriver)
+		if !ok {
+			fault = cmp.Or(fault, fmt.Errorf("its driver %s does not do that", name))
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, measureTime)
+		measured, err := d.Stats(limited, running[name])
+		if err != nil && limited.Err() != nil {
+			err = fmt.Errorf("its driver %s takes longer than %s", name, measureTime)
+		}
+		cancel()
+		fault = cmp.Or(fault, err)
+		for _, c := range running[name] {
+			if s, ok := measured[c.ID]; ok {
+				tasks = append(tasks, stats.Task{Container: c, Stats: s})
+			}
+		}
+	}
+	return tasks, fault
+}

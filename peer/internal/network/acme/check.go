@@ -1,0 +1,109 @@
+package acme
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	checkTime    = 4 * time.Second // for the DNS, and then for all addresses
+	maxAddresses = 32
+)
+
+// A Checker finds out whether a name leads to the cluster, as an authority would.
+type Checker struct {
+	Account Account
+	Lookup  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Check fetches a made-up challenge from each address of a name, and says what is wrong, or returns "". A public authority cannot reach
+// private addresses. The result is only a hint: many routers do not let a machine reach its own public address.
+func (c Checker) Check(ctx context.Context, name string, public bool) string {
+	looking, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	all, err := c.Lookup(looking, "ip", name+".")
+	var dns *net.DNSError
+	switch {
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return fmt.Sprintf("the DNS has no address for %s: add A or AAAA records with those of the machines", name)
+	case err != nil:
+		return fmt.Sprintf("the DNS does not say which addresses %s has", name)
+	}
+	for i := range all {
+		all[i] = all[i].Unmap()
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	all = slices.Compact(all)
+	all = all[:min(len(all), maxAddresses)]
+	if public && !slices.ContainsFunc(all, isPublic) {
+		return fmt.Sprintf("%s has only private addresses, such as %s, which the authority cannot reach: "+
+			"use a name that ends in .lan or .internal, or cert=SECRET", name, all[0])
+	}
+	faults := make([]string, len(all))
+	var asking sync.WaitGroup
+	for i, ip := range all {
+		asking.Go(func() { faults[i] = c.fetch(ctx, name, ip) })
+	}
+	asking.Wait()
+	faults = slices.DeleteFunc(faults, func(fault string) bool { return fault == "" })
+	return strings.Join(faults[:min(len(faults), 3)], "; ")
+}
+
+// shared has the addresses of carriers' NAT, which Tailscale uses too.
+var shared = netip.MustParsePrefix("100.64.0.0/10")
+
+func isPublic(ip netip.Addr) bool {
+	return ip.IsGlobalUnicast() && !ip.IsPrivate() && !shared.Contains(ip)
+}
+
+// fetch says what is wrong with the answer of one address to a challenge, or returns "".
+func (c Checker) fetch(ctx context.Context, name string, ip netip.Addr) string {
+	path := challengePath + rand.Text()
+	want, _ := c.Account.Answer(path)
+	status, got, err := c.get(ctx, "http://"+name+path, netip.AddrPortFrom(ip, 80))
+	switch {
+	case errors.Is(err, syscall.ENETUNREACH):
+		return fmt.Sprintf("%s is in its DNS records, and this node has no route there: remove it if it is not that of a machine", ip)
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Sprintf("port 80 of %s is closed: start the agent there, without ORCH_NO_DOMAINS, or take that address out of the DNS", ip)
+	case err != nil:
+		return fmt.Sprintf("port 80 of %s does not answer: open it in the firewall, or take that address out of the DNS if its machine is gone", ip)
+	case status/100 == 3:
+		return fmt.Sprintf("something at %s redirects the challenge, which has to reach port 80 or 443 of a node", ip)
+	case got != want:
+		return fmt.Sprintf("another server than this cluster answers on port 80 of %s", ip)
+	}
+	return ""
+}
+
+// get returns the status and the beginning of the answer to a request for url at one address.
+func (c Checker) get(ctx context.Context, url string, at netip.AddrPort) (status int, body string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return 0, "", err
+	}
+	resp, err := (&http.Transport{
+		DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return c.Dial(ctx, "tcp", at.String()) },
+	}).RoundTrip(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, 512))
+	return resp.StatusCode, string(text), err
+}

@@ -1,0 +1,209 @@
+// Package certifier gives the domains of the cluster their certificates. It opens those of the table and of secrets for handshakes,
+// signs those of private names, and orders from the authority what package domains says is due.
+package certifier
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/certs"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/network/acme"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+)
+
+// A Certifier has the certificates of one node. It is safe for concurrent use.
+type Certifier struct {
+	state   *state.State
+	writer  record.Writer
+	checker acme.Checker
+	private *certs.Issuer
+	// standIn returns a certificate that nobody trusts. With it, a proxy that sends all requests to port 443 can pass on a challenge.
+	standIn func() (*tls.Certificate, error)
+	wake    chan struct{} // has a value if the sites may have changed
+
+	current atomic.Pointer[snapshot] // never nil
+
+	mu     sync.Mutex
+	opened map[string]*opened // by the name under which it is sealed
+}
+
+// A snapshot is what the last call of Set has found. It is immutable.
+type snapshot struct {
+	sites   []domains.Site
+	sources map[string]source // by the name of the site
+}
+
+// A source says how a site gets its certificate.
+type source struct {
+	kind   api.CertificateSource
+	sealed *opened // nil if the table has none
+}
+
+// opened is a sealed certificate, which is opened when it is first needed.
+type opened struct {
+	version string
+	bundle  func() (*acme.Bundle, error)
+}
+
+// New returns the Certifier of the node with that state.
+func New(s *state.State) (*Certifier, error) {
+	key, err := s.Config.Secret.AccountKey()
+	if err != nil {
+		return nil, err
+	}
+	account, err := acme.NewAccount(key)
+	if err != nil {
+		return nil, err
+	}
+	c := &Certifier{
+		state: s, writer: core.NewWriter(s.ID, s.Boot), wake: make(chan struct{}, 1), opened: map[string]*opened{},
+		checker: acme.Checker{Account: account, Lookup: net.DefaultResolver.LookupNetIP, Dial: new(net.Dialer).DialContext},
+		standIn: sync.OnceValues(func() (*tls.Certificate, error) {
+			nobody, err := identity.NewSecret().DomainIssuer()
+			if err != nil {
+				return nil, err
+			}
+			return nobody.Certificate(&tls.ClientHelloInfo{ServerName: "no-certificate-yet.internal"})
+		}),
+	}
+	if s.Config.LookupIP != nil {
+		c.checker.Lookup = s.Config.LookupIP
+	}
+	c.current.Store(&snapshot{})
+	c.private, err = s.Config.Secret.DomainIssuer()
+	return c, err
+}
+
+// Set says which sites there are in w. The caller must not change them afterwards.
+func (c *Certifier) Set(w *world.World, sites []domains.Site) {
+	next, used := &snapshot{sites, make(map[string]source, len(sites))}, map[*opened]bool{}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range sites {
+		sealed := c.sealedOf(w, s)
+		next.sources[s.Name], used[sealed] = source{s.Source, sealed}, true
+	}
+	for name, o := range c.opened {
+		if !used[o] {
+			delete(c.opened, name)
+		}
+	}
+	c.current.Store(next)
+	if len(sites) > 0 {
+		select {
+		case c.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// sealedOf returns the sealed certificate of a site, or nil. The caller holds c.mu.
+func (c *Certifier) sealedOf(w *world.World, s domains.Site) *opened {
+	var name, version string
+	var value record.SealedValue
+	if cert := w.Index.Certificate(s.Name); s.Source == api.SourceAuthority && cert != nil {
+		name, version, value = record.CertificateSeal(s.Name), fmt.Sprint(cert.Stamp), record.SealedValue{Sealed: cert.Sealed}
+	} else if secret := w.Index.Secret(s.Secret); s.Source == api.SourceSecret && secret != nil {
+		name, version, value = secret.Name, fmt.Sprint(secret.Stamp), secret.Values[0]
+	} else {
+		return nil
+	}
+	if o := c.opened[name]; o == nil || o.version != version {
+		c.opened[name] = &opened{version, sync.OnceValues(func() (*acme.Bundle, error) {
+			text, err := c.state.Unseal(name, value)
+			if err != nil {
+				return nil, errors.New("no key of the cluster opens it")
+			}
+			return acme.ParseBundle(plainText(text))
+		})}
+	}
+	return c.opened[name]
+}
+
+// plainText returns PEM as package pem reads it, from files that an editor has saved or a person has joined: without byte order marks,
+// and with each block on lines of its own.
+func plainText(text []byte) []byte {
+	return []byte(strings.NewReplacer("\ufeff", "", "----------", "-----\n-----").Replace(strings.ReplaceAll(string(text), "-----\ufeff", "-----\n")))
+}
+
+// bundleOf returns the certificate that the table has for a site in w.
+func (c *Certifier) bundleOf(w *world.World, s domains.Site) (*acme.Bundle, error) {
+	c.mu.Lock()
+	sealed := c.sealedOf(w, s)
+	c.mu.Unlock()
+	if sealed == nil {
+		return nil, errMissing
+	}
+	return sealed.bundle()
+}
+
+var errMissing = errors.New("there is no such secret")
+
+// Certificate returns the certificate for a handshake with the named site, or nil. One that has expired is still returned, so that
+// clients can say so.
+func (c *Certifier) Certificate(site string) (cert *tls.Certificate) {
+	s := c.current.Load().sources[site]
+	if s.sealed != nil {
+		if b, err := s.sealed.bundle(); err == nil {
+			return &b.Certificate
+		}
+	}
+	switch s.kind { // after an error, cert is nil and the handshake fails
+	case api.SourceCluster:
+		cert, _ = c.private.Certificate(&tls.ClientHelloInfo{ServerName: site})
+	case api.SourceAuthority:
+		cert, _ = c.standIn()
+	}
+	return cert
+}
+
+// Challenge returns the answer to the ACME challenge at a path of the named site. It returns false for other paths, and for sites whose
+// certificates orch does not order: their tasks may order their own.
+func (c *Certifier) Challenge(site, path string) (answer string, ok bool) {
+	if answer, ok = c.checker.Account.Answer(path); !ok || c.current.Load().sources[site].kind != api.SourceAuthority {
+		return "", false
+	}
+	return answer, true
+}
+
+// name returns what decides about the certificate of a site in w.
+func (c *Certifier) name(w *world.World, s domains.Site) domains.Name {
+	n := domains.Name{Site: s, World: w, Account: c.checker.Account.Thumbprint}
+	if s.Source == api.SourceAuthority && n.Certificate() != nil {
+		_, err := c.bundleOf(w, s)
+		n.Unreadable = err != nil
+	}
+	return n
+}
+
+// Statuses returns the sites of w as users see them, each with only what is wrong with its certificate as the reason.
+func (c *Certifier) Statuses(w *world.World, sites []domains.Site) []api.DomainStatus {
+	all := make([]api.DomainStatus, 0, len(sites))
+	for _, s := range sites {
+		var own domains.Own
+		if s.Source == api.SourceSecret {
+			own = c.ownOf(w, s)
+		}
+		all = append(all, c.name(w, s).Status(own))
+	}
+	domains.WarnOfLimit(w, all)
+	return all
+}
+
+// issuerOf returns who has signed a certificate, for people.
+func issuerOf(leaf *x509.Certificate) string {
+	return cmp.Or(strings.Join(leaf.Issuer.Organization, ", "), leaf.Issuer.CommonName)
+}

@@ -1,0 +1,106 @@
+package network
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"syscall"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+)
+
+// dialTask connects a client to a port of a task on any node.
+func (n *Network) dialTask(ctx context.Context, client mesh.Client, node api.NodeID, task string, port uint16) (mesh.Conn, error) {
+	if node == n.state.ID {
+		c, err := n.dialOwn(ctx, client.Address, "tcp", task, port)
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return nil, mesh.ErrClosed
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.(mesh.Conn), nil
+	}
+	pid, err := n.state.RPC.PeerID(node)
+	if err != nil || n.tunnel == nil {
+		return nil, errors.New("this node does not know its address")
+	}
+	c, err := n.tunnel.Dial(ctx, client.User, pid, task, port)
+	if errors.Is(err, tunnel.Refused) {
+		return nil, mesh.ErrClosed
+	}
+	return c, err
+}
+
+// dialSession opens a UDP session with a port of a task on any node.
+func (n *Network) dialSession(ctx context.Context, node api.NodeID, task string, port uint16) (mesh.Session, error) {
+	if node == n.state.ID {
+		c, err := n.dialOwn(ctx, netip.AddrPort{}, "udp", task, port)
+		if err != nil {
+			return nil, err
+		}
+		return tunnel.NewSession(c)
+	}
+	pid, err := n.state.RPC.PeerID(node)
+	if err != nil || n.tunnel == nil {
+		return nil, errors.New("this node does not know its address")
+	}
+	return n.tunnel.DialSession(ctx, pid, task, port)
+}
+
+// accept connects a stream that another node has opened through the tunnel to a port of a task of this node.
+func (n *Network) accept(ctx context.Context, _ peer.ID, network, task string, port uint16) (net.Conn, error) {
+	return n.dialOwn(ctx, netip.AddrPort{}, network, task, port)
+}
+
+// dialOwn connects a client to a port of a task of this node. The network is "tcp", where the result has the method
+// CloseWrite, or "udp".
+func (n *Network) dialOwn(ctx context.Context, client netip.AddrPort, network, task string, port uint16) (net.Conn, error) {
+	h, err := n.runningTask(task)
+	if err != nil {
+		return nil, err
+	}
+	switch at := netip.AddrPortFrom(h.Address, port); {
+	case h.Address.IsValid() && network == "udp":
+		return n.mesh.DialPacket(ctx, at)
+	case h.Address.IsValid():
+		return n.mesh.Dial(ctx, client, at)
+	}
+	for _, at := range h.Labels.Ports { // it is on the network of the node, or publishes its ports there
+		if cmp.Or(at.Protocol, "tcp") != network || cmp.Or(at.Target, at.Published) != int(port) {
+			continue
+		}
+		host := "127.0.0.1"
+		if ip, err := netip.ParseAddr(at.HostIP); err == nil && !ip.IsUnspecified() {
+			host = at.HostIP
+		}
+		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, strconv.Itoa(at.Published)))
+	}
+	return nil, fmt.Errorf("%w: it cannot be reached on port %d", tunnel.NoTask, port)
+}
+
+// runningTask returns the container of an attempt ("db.0@2") of this node.
+func (n *Network) runningTask(task string) (found action.Container, err error) {
+	id, err := api.ParseTaskID(task)
+	if err != nil {
+		return found, err
+	}
+	n.state.Read(func(c *core.Core) {
+		if h := c.RunningContainer(id); h != nil {
+			found = *h
+		} else {
+			err = fmt.Errorf("%w: %s does not run here", tunnel.NoTask, task)
+		}
+	})
+	return found, err
+}

@@ -1,0 +1,103 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
+
+const (
+	networkWait  = 30 * time.Second      // how long a start waits for the network of the tasks
+	serviceWait  = 50 * time.Millisecond // between two updates of the services in the mesh
+	serviceShare = 20                    // the pause grows by this many times the update's duration
+	refusalAlarm = time.Minute           // for how long a refused connection is an alarm
+)
+
+// While changes keep coming, the services are updated once in servicesPerNode times the number of nodes, within the two bounds. After a
+// quiet time, servicesBurst updates do not wait for that. Meanwhile the proxy retries if the tasks that it knows are gone.
+const (
+	servicesPerNode                    = 10 * time.Millisecond
+	minServicesEvery, maxServicesEvery = 200 * time.Millisecond, time.Second
+	servicesBurst                      = 10
+)
+
+// followServices tells the mesh which services there are, and which projects have tasks here, after each change until ctx ends.
+func (n *Network) followServices(ctx context.Context) {
+	for updates := rate.NewLimiter(rate.Every(minServicesEvery), servicesBurst); updates.Wait(ctx) == nil; {
+		seen, began := n.state.Revisions.Of(""), time.Now()
+		var w *world.World
+		projects := map[string]bool{}
+		n.state.Read(func(c *core.Core) {
+			w = c.World(began)
+			for _, h := range c.Listing().Containers {
+				if j := c.Job(h.Labels.Job); j != nil && h.State != runtime.Exited {
+					projects[j.Spec.Project()] = true
+				}
+			}
+			n.SetTasks(c)
+		})
+		updates.SetLimit(rate.Every(min(max(time.Duration(len(w.Nodes))*servicesPerNode, minServicesEvery), maxServicesEvery)))
+		services := status.Services(w)
+		n.mesh.SetDomainPorts(n.setDomains(w, services))
+		n.mesh.Set(services, slices.Collect(maps.Keys(projects)))
+		if timing.Sleep(ctx, serviceWait+serviceShare*time.Since(began)+n.state.CrowdPause()) {
+			n.state.Revisions.Next(ctx, "", seen)
+		}
+	}
+}
+
+// SetTasks tells the mesh the addresses of this node's running containers, by which it knows which task a client is.
+func (n *Network) SetTasks(c *core.Core) {
+	var tasks []mesh.Task
+	for _, h := range c.Listing().Containers {
+		if j := c.Job(h.Labels.Job); j != nil && h.State == runtime.Running && h.Address.IsValid() {
+			tasks = append(tasks, mesh.Task{
+				ID: h.Labels.Task().String(), Job: j.Spec.Name, Only: j.Spec.Replicas == 1 && !j.Lifecycle().Global,
+				Project: j.Spec.Project(), Networks: j.Spec.Networks(), Address: h.Address,
+			})
+		}
+	}
+	n.mesh.SetTasks(tasks)
+}
+
+// Join lets an attempt that is about to start reach services: a container gets the mesh's DNS server in spec, and a process, or a
+// container on the node's network, gets environment variables for each of api.Job.Needs.
+func (n *Network) Join(ctx context.Context, job api.Job, spec *runtime.Spec) error {
+	project := job.Project()
+	if _, ok := n.state.Drivers[job.Driver].(runtime.NetworkDriver); ok && !slices.Contains(spec.Access.HostNamespaces, "network") {
+		ctx, cancel := context.WithTimeout(ctx, networkWait)
+		defer cancel()
+		at, err := n.mesh.Prepare(ctx, project)
+		if errors.Is(err, runtime.ErrNoNetwork) {
+			return nil
+		}
+		spec.DNS, spec.Services = at, n.mesh.Known(project, job.Networks())
+		return err
+	}
+	for _, need := range job.Needs {
+		at, err := n.mesh.Local(project, need)
+		if err != nil {
+			return err
+		}
+		name := api.NeedVariable(need)
+		for k, v := range map[string]string{name + "_HOST": at.Addr().String(), name + "_PORT": strconv.Itoa(int(at.Port()))} {
+			if _, given := spec.Env[k]; !given {
+				spec.Env[k] = v
+			}
+		}
+	}
+	return nil
+}

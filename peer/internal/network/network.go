@@ -1,0 +1,131 @@
+// Package network carries connections to tasks: from other tasks, from ingress ports, from domains, and from
+// orch port-forward.
+//
+// It follows the state of the node, and tells its parts what there is: mesh (DNS, and the proxy for TCP and UDP),
+// httpproxy (requests at domains) and certifier (their certificates). All of them reach a task in one way, see
+// dial.go. Package core/domains decides which sites there are, and who orders a certificate.
+package network
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync"
+
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/internal/network/certifier"
+	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
+	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A Network is the part of a node that carries connections. It implements [api.DomainServer], and the methods of
+// [api.Service] about services.
+type Network struct {
+	state *state.State
+	cfg   *state.Config      // that of state
+	log   logrus.FieldLogger // that of state
+
+	certifier *certifier.Certifier
+	proxy     *httpproxy.Proxy
+	mesh      *mesh.Mesh
+	tunnel    *tunnel.Tunnel // nil in most tests in virtual time
+}
+
+// New opens the tunnel to the other nodes, on a libp2p host of its own, and registers the RPC handlers. If host is
+// nil, the node has no tunnel and opens no ports, since real sockets would stop virtual time.
+func New(s *state.State, host *p2p.Config) (*Network, error) {
+	certificates, err := certifier.New(s)
+	if err != nil {
+		return nil, err
+	}
+	n := &Network{state: s, cfg: &s.Config, log: s.Log, certifier: certificates}
+	n.proxy = httpproxy.New(n.proxyConfig())
+	n.mesh = mesh.Open(n.meshConfig())
+	rpc.ClosedPorts.Handle(s.RPC, n.serveClosedPorts)
+	if host == nil {
+		return n, nil
+	}
+	n.tunnel, err = tunnel.Open(tunnel.Config{
+		Host: s.RPC.Host, Data: *host, Accept: n.accept, MaxAccepted: mesh.MaxConnections(), Log: s.Log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.RPC.UseTunnel(n.tunnel, s.Membership.CrossesNAT)
+	return n, nil
+}
+
+func (n *Network) proxyConfig() httpproxy.Config {
+	return httpproxy.Config{
+		Certificate:    n.certifier.Certificate,
+		Challenge:      n.certifier.Challenge,
+		MaxConnections: mesh.MaxConnections() / 2,
+		Dial: func(ctx context.Context, t httpproxy.Task) (io.ReadWriteCloser, error) {
+			return n.mesh.DialTask(ctx, "the domains", t.Node, t.Attempt, uint16(t.Port))
+		},
+	}
+}
+
+func (n *Network) meshConfig() mesh.Config {
+	cfg := mesh.Config{
+		Node:        n.state.ID,
+		File:        n.cfg.Dir.File(identity.Services),
+		PublishOn:   n.cfg.PublishOn,
+		Dial:        n.dialTask,
+		DialSession: n.dialSession,
+		Join:        func(ctx context.Context, a, b mesh.Conn) (int64, int64) { return tunnel.Join(ctx, a, b) },
+		Domains:     func(c net.Conn, port int) { n.proxy.Serve(c, port == api.HTTPSPort) },
+		Log:         n.log,
+	}
+	if d := state.DriverWith[runtime.NetworkDriver](n.state); d != nil {
+		cfg.OpenGateway = d.OpenNetwork
+		cfg.Resolvers = d.Resolvers
+	}
+	return cfg
+}
+
+// Tunnel returns the tunnel, which carries images and volumes too, or nil if the node has none.
+func (n *Network) Tunnel() *tunnel.Tunnel { return n.tunnel }
+
+// Run carries connections and keeps the certificates current, until ctx ends.
+func (n *Network) Run(ctx context.Context) error {
+	work, ctx := errgroup.WithContext(ctx)
+	work.Go(func() error { return n.certifier.Run(ctx) })
+	if n.tunnel != nil {
+		n.runMesh(ctx)
+	}
+	return work.Wait()
+}
+
+// runMesh runs the mesh and keeps it up to date, until ctx ends.
+func (n *Network) runMesh(ctx context.Context) {
+	var following sync.WaitGroup
+	following.Go(func() { n.followServices(ctx) })
+	running, stop := context.WithCancel(context.WithoutCancel(ctx)) // the last requests need the mesh
+	following.Go(func() {
+		defer stop()
+		<-ctx.Done()
+		n.drainProxy(ctx)
+	})
+	n.mesh.Run(running)
+	following.Wait()
+}
+
+// Close closes the tunnel.
+func (n *Network) Close() {
+	if n.tunnel == nil {
+		return
+	}
+	if err := n.tunnel.Close(); err != nil {
+		n.log.WithError(err).Warn("the connections between tasks could not be closed")
+	}
+}

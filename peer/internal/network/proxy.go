@@ -1,0 +1,63 @@
+package network
+
+import (
+	"context"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
+)
+
+// drainTime is how long an agent that stops waits for the requests that it has passed on. An upgrade kills it after twice that.
+const drainTime = 3 * time.Second
+
+// setDomains tells the certifier and the proxy which sites there are in w, and returns the ports that this node opens for them, each with
+// a job.
+func (n *Network) setDomains(w *world.World, services []api.NamedService) map[int]string {
+	sites := domains.Sites(w)
+	n.certifier.Set(w, sites)
+	if n.cfg.NoDomains {
+		return nil
+	}
+	table := httpproxy.Table{Trusted: w.Index.DomainSettings.TrustedNetworks(), Gone: func(id api.NodeID) bool { return !w.Node(id).Alive }}
+	tasks := map[string][]api.ServiceTask{}
+	if len(sites) > 0 {
+		for _, s := range services {
+			tasks[s.Job] = s.Tasks
+		}
+	}
+	for _, s := range sites {
+		site := httpproxy.Site{Name: s.Name, Plain: s.Source == api.SourceNone}
+		for _, r := range s.Routes {
+			site.Routes = append(site.Routes, routeOf(w, r, tasks[r.Job]))
+		}
+		table.Sites = append(table.Sites, site)
+	}
+	n.proxy.Set(table)
+	return domains.Ports(sites)
+}
+
+// routeOf returns r with those of the tasks of its job that are ready for it.
+func routeOf(w *world.World, r domains.Route, tasks []api.ServiceTask) httpproxy.Route {
+	route := httpproxy.Route{Path: r.Domain.Path, Job: r.Job, Runs: r.Runs, H2C: r.Domain.H2C, Redirect: r.Domain.Redirect}
+	targets := domains.Targets(w, r)
+	for _, t := range tasks {
+		for _, d := range targets {
+			if port := domains.Target(d, t); port != 0 {
+				route.Tasks = append(route.Tasks, httpproxy.Task{Node: t.Node, Attempt: t.Task, Port: port})
+				break
+			}
+		}
+	}
+	return route
+}
+
+// drainProxy has new clients wait for the next agent, and gives the open requests drainTime.
+func (n *Network) drainProxy(ctx context.Context) {
+	n.mesh.StopAccepting()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	defer cancel()
+	n.proxy.Shutdown(ctx)
+}
