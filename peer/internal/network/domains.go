@@ -112,12 +112,6 @@ func (n *Network) SetDomainSettings(ctx context.Context, s api.DomainSettings) (
 // CheckJob returns an error if storing spec would cost a domain its good certificate.
 func (n *Network) CheckJob(spec api.Job) error { return n.certifier.CheckJob(n.state.View(), spec) }
 
-// NoteSites tells the certifier which sites there are. Run does that only on a node with a tunnel.
-func (n *Network) NoteSites() {
-	w := n.state.View()
-	n.certifier.Set(w, domains.Sites(w))
-}
-
 // CheckSecret returns an error if that value of a secret would cost a domain its good certificate.
 func (n *Network) CheckSecret(name string, value []byte) error {
 	return n.certifier.CheckSecret(n.state.View(), name, value)
