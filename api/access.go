@@ -56,7 +56,8 @@ type Device struct {
 
 // spec returns d with defaults in place of empty values.
 func (d Device) spec() Device {
-	d.Target, d.Permissions = cmp.Or(d.Target, d.Source), cmp.Or(d.Permissions, "rwm")
+	d.Target = cmp.Or(d.Target, d.Source)
+	d.Permissions = cmp.Or(d.Permissions, "rwm")
 	return d
 }
 

@@ -101,7 +101,8 @@ func extraHostSpec(word string) string {
 
 // tmpfsSpec returns an item of Tmpfs with a clean path, and without a colon that no options follow.
 func tmpfsSpec(word string) string {
-	switch target, flags, _ := strings.Cut(word, ":"); {
+	target, flags, _ := strings.Cut(word, ":")
+	switch {
 	case target == "":
 		return word
 	case flags == "":
@@ -221,7 +222,8 @@ func (j Job) validateShmOfNode(bad *fieldErrors) {
 func (j Job) validateSysctls(bad *fieldErrors) {
 	for _, name := range slices.Sorted(maps.Keys(j.Sysctls)) {
 		at := "sysctls/" + PointerToken(name)
-		switch value := j.Sysctls[name]; {
+		value := j.Sysctls[name]
+		switch {
 		case !sysctlName.MatchString(name):
 			bad.add(at,
 				"%.80q is not a setting that a container can have of its own: there are net.*, fs.mqueue.*, and kernel.sem, shm* and msg*",
@@ -236,7 +238,8 @@ func (j Job) validateSysctls(bad *fieldErrors) {
 
 func (j Job) validateContainerLabels(bad *fieldErrors) {
 	for _, key := range slices.Sorted(maps.Keys(j.ContainerLabels)) {
-		at, value := "container_labels/"+PointerToken(key), j.ContainerLabels[key]
+		at := "container_labels/" + PointerToken(key)
+		value := j.ContainerLabels[key]
 		if key == "" || len(key) > 1024 || len(value) > maxWord || strings.ContainsRune(key+value, 0) {
 			bad.add(at, "a label has a key of 1 to 1024 bytes, a value of at most %d bytes, and no NUL byte", maxWord)
 		} else if strings.HasPrefix(key, "orch.") {
@@ -274,7 +277,8 @@ func (o ContainerOptions) NetworkOf() string {
 // validateNetworkMode checks NetworkMode. As with Docker, a sidecar, which joins the network of another job, cannot have ports,
 // a host name or extra hosts of its own.
 func (j Job) validateNetworkMode(bad *fieldErrors) {
-	owner, onNode := j.NetworkOf(), slices.Contains(j.HostNamespaces, "network")
+	owner := j.NetworkOf()
+	onNode := slices.Contains(j.HostNamespaces, "network")
 	switch {
 	case j.NetworkMode == "":
 		return

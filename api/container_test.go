@@ -83,7 +83,8 @@ func TestEachContainerOptionIsStored(t *testing.T) {
 	for i := range all.NumField() {
 		job := plain
 		field := reflect.ValueOf(&job.ContainerOptions).Elem().Field(i)
-		if field.Set(all.Field(i)); field.IsZero() {
+		field.Set(all.Field(i))
+		if field.IsZero() {
 			api.FillField(field)
 			later = append(later, all.Type().Field(i).Name)
 		}
@@ -108,7 +109,8 @@ func TestEntrypointSurvives(t *testing.T) {
 			if err := json.Unmarshal(b, &fields); err != nil || string(fields["entrypoint"]) != want {
 				t.Fatalf("%s is stored as %q (%v), want %q", sent, fields["entrypoint"], err, want)
 			}
-			if job = (api.Job{}); json.Unmarshal(b, &job) != nil || job.Validate() != nil {
+			job = api.Job{}
+			if json.Unmarshal(b, &job) != nil || job.Validate() != nil {
 				t.Fatalf("%s cannot be read back: %s", sent, b)
 			}
 			if want != "" {

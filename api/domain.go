@@ -59,11 +59,14 @@ func parseDomain(s string) (d Domain, err error) {
 		}
 		rest, d.Port = rest[:at], int(port)
 	}
-	if d.Name = rest; strings.Contains(rest, "/") {
-		d.Name, d.Path = rest[:strings.IndexByte(rest, '/')], rest[strings.IndexByte(rest, '/'):]
+	d.Name = rest
+	if strings.Contains(rest, "/") {
+		d.Name = rest[:strings.IndexByte(rest, '/')]
+		d.Path = rest[strings.IndexByte(rest, '/'):]
 	}
 	for _, option := range parts[1:] {
-		switch key, value, has := strings.Cut(strings.TrimSpace(option), "="); {
+		key, value, has := strings.Cut(strings.TrimSpace(option), "=")
+		switch {
 		case key == "cert" && value != "":
 			d.Cert = value
 		case key == "redirect" && value != "":
@@ -191,7 +194,8 @@ func (j Job) validateDomains(bad *fieldErrors) {
 	for i, d := range j.Domains {
 		at, d := "domains/"+strconv.Itoa(i), d.spec()
 		first[d.Name] = cmp.Or(first[d.Name], d)
-		switch err, f := d.check(), first[d.Name]; {
+		err, f := d.check(), first[d.Name]
+		switch {
 		case err != nil:
 			bad.add(at, "%s", err)
 		case paths[d.Name+d.Path].Name != "":

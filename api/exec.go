@@ -47,7 +47,8 @@ func (e Exec) Validate() error {
 		words = append(words, name, e.Env[name])
 	}
 	for _, word := range words {
-		if size += len(word) + 1; strings.ContainsRune(word, 0) || !utf8.ValidString(word) {
+		size += len(word) + 1
+		if strings.ContainsRune(word, 0) || !utf8.ValidString(word) {
 			bad.add("command", "%.80q has a NUL byte or is not UTF-8", word)
 		}
 	}

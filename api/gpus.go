@@ -44,8 +44,10 @@ func ParseGPUs(s string) (GPUs, error) {
 		switch key {
 		case "count":
 			counted = true
-			if g.Count = AllGPUs; value != "all" {
-				if g.Count, err = strconv.Atoi(value); err != nil || g.Count < AllGPUs {
+			g.Count = AllGPUs
+			if value != "all" {
+				g.Count, err = strconv.Atoi(value)
+				if err != nil || g.Count < AllGPUs {
 					return g, fmt.Errorf("%.80q is not a number of GPUs (write all, a number, or device=ID)", value)
 				}
 			}
@@ -89,7 +91,8 @@ func (g GPUs) spec() GPUs {
 	g.IDs = append([]string(nil), g.IDs...)
 	g.Capabilities = slices.DeleteFunc(append([]string(nil), g.Capabilities...), func(c string) bool { return c == "gpu" || c == "" })
 	slices.Sort(g.Capabilities)
-	if g.Options = maps.Clone(g.Options); len(g.Options) == 0 {
+	g.Options = maps.Clone(g.Options)
+	if len(g.Options) == 0 {
 		g.Options = nil
 	}
 	return g
@@ -111,7 +114,8 @@ func (g GPUs) minCount() int {
 
 // shortage says why a node with has GPUs cannot run a task that asks for g. It returns "" if the node has enough.
 func (g GPUs) shortage(has int) string {
-	switch need := g.minCount(); {
+	need := g.minCount()
+	switch {
 	case g.IsZero() || has >= need:
 		return ""
 	case has == 0:

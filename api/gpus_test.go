@@ -32,7 +32,8 @@ func TestNodesWithoutGPUs(t *testing.T) {
 	} {
 		j := api.NewJob()
 		var err error
-		if j.GPUs, err = api.ParseGPUs(tt.gpus); err != nil {
+		j.GPUs, err = api.ParseGPUs(tt.gpus)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if got := j.Misfit(api.Traits{GPUs: tt.has}); got != tt.want {
@@ -53,7 +54,8 @@ func TestOnlyGPUsNeedNoAllowance(t *testing.T) {
 	} {
 		j := api.NewJob()
 		var err error
-		if j.GPUs, err = api.ParseGPUs(gpus); err != nil {
+		j.GPUs, err = api.ParseGPUs(gpus)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Join(j.Access().Needs(), ","); got != want {

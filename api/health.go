@@ -60,7 +60,8 @@ func (h Healthcheck) spec() Healthcheck {
 func (j Job) validateHealthcheck(bad *fieldErrors) {
 	h := j.Healthcheck.spec()
 	if h.Disable {
-		if h.Disable = false; !h.IsZero() {
+		h.Disable = false
+		if !h.IsZero() {
 			bad.add("healthcheck/disable", "there are no checks to set up if they are disabled")
 		}
 		return

@@ -82,10 +82,12 @@ func TestHealthchecksAreChecked(t *testing.T) {
 		}
 	}
 	process := procJob()
-	if process.Healthcheck.Retries = 2; api.CodeOf(process.Validate()) != api.Invalid {
+	process.Healthcheck.Retries = 2
+	if api.CodeOf(process.Validate()) != api.Invalid {
 		t.Error("a process without anything to check may have retries")
 	}
-	if process.Healthcheck.TCP = ":80"; process.Validate() != nil {
+	process.Healthcheck.TCP = ":80"
+	if process.Validate() != nil {
 		t.Errorf("a process cannot be checked: %v", process.Validate())
 	}
 }

@@ -249,7 +249,9 @@ func (t Task) endedForGood() bool { return !t.Runs() && (t.Over || t.State == Co
 // one has passed. A task of which nobody knows whether it still runs counts as pending.
 func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
 	var s Status
-	done, old, unknown := 0, 0, 0
+	done := 0
+	old := 0
+	unknown := 0
 	s.Over = j.Type != BatchJob
 	for t := range tasks {
 		s.Wanted++

@@ -76,7 +76,9 @@ func (l LogLine) MarshalJSON() ([]byte, error) {
 	e := LogEntry{Task: l.Task, Epoch: l.Epoch, Node: l.Node, Stream: l.Stream, Partial: l.Partial}
 	switch {
 	case l.Fault != nil:
-		e.Error, e.Code, e.Hint = l.Fault.Error(), l.Fault.Code, l.Fault.Hint
+		e.Error = l.Fault.Error()
+		e.Code = l.Fault.Code
+		e.Hint = l.Fault.Hint
 		return json.Marshal(e)
 	case utf8.ValidString(l.Line):
 		e.Line = &l.Line

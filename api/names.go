@@ -93,7 +93,8 @@ func ParseTaskID(s string) (TaskID, error) {
 		return bad()
 	}
 	id := TaskID{Job: job}
-	if id.Index, ok = parseIndex(index); !ok {
+	id.Index, ok = parseIndex(index)
+	if !ok {
 		return bad()
 	}
 	if IndexName(id.Index) != index {
@@ -101,7 +102,8 @@ func ParseTaskID(s string) (TaskID, error) {
 	}
 	var err error
 	if hasEpoch {
-		if id.Epoch, err = strconv.ParseUint(epoch, 10, 64); err != nil || id.Epoch == 0 || strconv.FormatUint(id.Epoch, 10) != epoch {
+		id.Epoch, err = strconv.ParseUint(epoch, 10, 64)
+		if err != nil || id.Epoch == 0 || strconv.FormatUint(id.Epoch, 10) != epoch {
 			return bad()
 		}
 	}

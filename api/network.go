@@ -154,7 +154,8 @@ func (j Job) validateNeeds(bad *fieldErrors) {
 	for i, name := range j.Needs {
 		at := fmt.Sprintf("needs/%d", i)
 		variable := NeedVariable(name)
-		switch other, taken := variables[variable]; {
+		other, taken := variables[variable]
+		switch {
 		case !ValidJobName(name):
 			bad.add(at, "%.80q is not the name of a service: write db or, in another project, shop-db", name)
 		case notShellName(variable):

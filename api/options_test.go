@@ -61,7 +61,8 @@ func TestRowsSayWhatFieldsDo(t *testing.T) {
 		if got := job.Format(); got < o.format {
 			t.Errorf("%s: the format is %d, want at least %d", o.field, got, o.format)
 		}
-		if job.Driver = "process"; o.drivers == dockerOnly && !strings.Contains(job.Validate().Error(), o.field+": driver process") {
+		job.Driver = "process"
+		if o.drivers == dockerOnly && !strings.Contains(job.Validate().Error(), o.field+": driver process") {
 			t.Errorf("%s is only for the driver docker, but a process can have it", o.field)
 		}
 	}

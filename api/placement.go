@@ -72,9 +72,13 @@ func parseConstraint(s string) (constraint, error) {
 	key, value, ok := strings.Cut(s, "==")
 	c := constraint{}
 	if before, after, found := strings.Cut(s, "!="); found && len(before) < len(key) {
-		key, value, ok, c.not = before, after, true, true
+		key = before
+		value = after
+		ok = true
+		c.not = true
 	}
-	c.key, c.value = strings.TrimSpace(key), strings.TrimSpace(value)
+	c.key = strings.TrimSpace(key)
+	c.value = strings.TrimSpace(value)
 	switch {
 	case !ok:
 		return c, fmt.Errorf("%.80q has no operator (write it like node.labels.zone==eu or node.labels.zone!=eu)", s)

@@ -71,7 +71,8 @@ func (p Port) Collides(q Port) bool {
 
 // spec returns p with defaults in place of empty values, and with the address in its usual form.
 func (p Port) spec() Port {
-	p.Protocol, p.Mode = cmp.Or(p.Protocol, "tcp"), cmp.Or(p.Mode, "host")
+	p.Protocol = cmp.Or(p.Protocol, "tcp")
+	p.Mode = cmp.Or(p.Mode, "host")
 	if ip, err := netip.ParseAddr(p.HostIP); err == nil {
 		p.HostIP = ip.Unmap().String()
 	}
@@ -193,7 +194,8 @@ func keepHostIPs(j *Job, old Job) {
 func keepProxyProtocol(j *Job, old Job) {
 	j.Ports = slices.Clone(j.Ports)
 	for i, with := range j.Ports {
-		if with.ProxyProtocol = true; slices.Contains(old.Ports, with) {
+		with.ProxyProtocol = true
+		if slices.Contains(old.Ports, with) {
 			j.Ports[i] = with
 		}
 	}
@@ -260,7 +262,8 @@ func parseExposed(text string) (first, last int, protocol string, err error) {
 	numbers, protocol, _ := strings.Cut(strings.ToLower(text), "/")
 	from, to, isRange := strings.Cut(numbers, "-")
 	first, err = strconv.Atoi(from)
-	if last = first; isRange && err == nil {
+	last = first
+	if isRange && err == nil {
 		last, err = strconv.Atoi(to)
 	}
 	protocol = cmp.Or(protocol, "tcp")

@@ -45,7 +45,8 @@ func TestPortsCollide(t *testing.T) {
 		t.Error("80 collides with 81")
 	}
 	other = on("")
-	if other.Protocol = "udp"; on("").Collides(other) {
+	other.Protocol = "udp"
+	if on("").Collides(other) {
 		t.Error("80/tcp collides with 80/udp")
 	}
 }

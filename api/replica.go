@@ -24,14 +24,17 @@ func normalizeCopies(j *Job) {
 		j.CopyEvery, j.MaxPause = 0, 0
 		return
 	}
-	j.CopyEvery, j.MaxPause = cmp.Or(j.CopyEvery, defaultCopyEvery), cmp.Or(j.MaxPause, defaultMaxPause)
+	j.CopyEvery = cmp.Or(j.CopyEvery, defaultCopyEvery)
+	j.MaxPause = cmp.Or(j.MaxPause, defaultMaxPause)
 	j.FailoverAfter = cmp.Or(j.FailoverAfter, defaultFailoverAfter)
 }
 
 // keepCopies gives j the Copies, CopyEvery and MaxPause of old, if j.Copies is 0 and the volumes of j can be replicated.
 func keepCopies(j *Job, old Job) {
 	if old.Copies != 0 && j.Copies == 0 && j.whyNotReplicable() == "" {
-		j.Copies, j.CopyEvery, j.MaxPause = old.Copies, old.CopyEvery, old.MaxPause
+		j.Copies = old.Copies
+		j.CopyEvery = old.CopyEvery
+		j.MaxPause = old.MaxPause
 	}
 }
 

@@ -91,7 +91,8 @@ func (b *Bytes) UnmarshalJSON(data []byte) error {
 		}
 	} else {
 		var n int64
-		if n, err = strconv.ParseInt(string(data), 10, 64); err != nil {
+		n, err = strconv.ParseInt(string(data), 10, 64)
+		if err != nil {
 			err = fmt.Errorf("%.80s is not a whole number of bytes (or write \"64MiB\")", data)
 		}
 		v = Bytes(n)

@@ -29,7 +29,8 @@ func init() {
 	options = optionTable()
 	for i := range options {
 		o := &options[i]
-		if o.index = index[o.field]; o.index == nil && o.field != "" {
+		o.index = index[o.field]
+		if o.index == nil && o.field != "" {
 			panic("api: optionTable has a row for " + o.field + ", which is not the JSON name of a field of Job")
 		}
 		newestFormat = max(newestFormat, o.format)
@@ -141,7 +142,8 @@ func (j Job) TemplateHash(restartSeq uint64) string {
 		Healthcheck: s.Healthcheck, Digest: s.Digest, Needs: s.Needs, Secrets: s.Secrets, Later: map[string]any{},
 	}
 	a := s.Access()
-	if a.ByName = false; len(a.Needs()) > 0 || len(a.CapAdd) > 0 || len(a.Volumes) > 0 {
+	a.ByName = false
+	if len(a.Needs()) > 0 || len(a.CapAdd) > 0 || len(a.Volumes) > 0 {
 		t.Access = &a
 	}
 	for i := range options {

@@ -155,7 +155,8 @@ func (j Job) validateMemory(bad *fieldErrors) {
 	if b := j.Resources.Memory; tooLittle(b) {
 		bad.add("resources/memory", "%s is too little%s", b, suggestUnit(b))
 	}
-	switch b := j.Limits.Memory; {
+	b := j.Limits.Memory
+	switch {
 	case b < j.Resources.Memory:
 	case tooLittle(b):
 		bad.add("limits/memory", "%s is too little%s", b, suggestUnit(b))

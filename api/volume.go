@@ -134,7 +134,8 @@ func (v Volume) For(index int) Volume {
 func (j Job) NamedVolumes(index int) []Volume {
 	var out []Volume
 	for _, v := range j.Volumes {
-		if v = v.For(index); v.Named() && !slices.ContainsFunc(out, func(o Volume) bool { return o.Source == v.Source }) {
+		v = v.For(index)
+		if v.Named() && !slices.ContainsFunc(out, func(o Volume) bool { return o.Source == v.Source }) {
 			out = append(out, v)
 		}
 	}
@@ -149,7 +150,8 @@ func (j Job) BindingVolumes(index int) []string {
 	}
 	var out []string
 	for _, v := range j.Volumes {
-		if v = v.For(index); v.Named() && !v.Anywhere() && !j.isScratch(v) && !slices.Contains(out, v.Source) {
+		v = v.For(index)
+		if v.Named() && !v.Anywhere() && !j.isScratch(v) && !slices.Contains(out, v.Source) {
 			out = append(out, v.Source)
 		}
 	}
@@ -316,7 +318,8 @@ func (v Volume) Unlike(has Volume) string {
 		if want[key] == got[key] {
 			continue
 		}
-		old, next := withoutSecrets(key, got[key]), withoutSecrets(key, want[key])
+		old := withoutSecrets(key, got[key])
+		next := withoutSecrets(key, want[key])
 		if old == next {
 			next += " (another value)"
 		}

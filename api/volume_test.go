@@ -75,7 +75,8 @@ func TestNamedVolumesStopFirst(t *testing.T) {
 	if job.StopFirst() {
 		t.Error("two copies of a task may not read one volume")
 	}
-	if job.Volumes[0].ReadOnly = false; !job.StopFirst() {
+	job.Volumes[0].ReadOnly = false
+	if !job.StopFirst() {
 		t.Error("two copies of a task may write to one volume")
 	}
 	if before := webJob(); before.TemplateHash(0) == job.TemplateHash(0) {

@@ -97,7 +97,8 @@ func TestAllocateIsGreedy(t *testing.T) {
 		used := map[api.NodeID]int{}
 		for _, p := range got {
 			w, ok := want[p.Slot]
-			if delete(want, p.Slot); !ok || p.Node != w.Node || p.Score != w.Score || p.StopFirst != w.StopFirst {
+			delete(want, p.Slot)
+			if !ok || p.Node != w.Node || p.Score != w.Score || p.StopFirst != w.StopFirst {
 				t.Fatalf("slot %d: got %+v, want %+v", p.Slot, p, w)
 			}
 			if p.RunnerUp == p.Node || p.RunnerUp != "" && p.RunnerUpScore > p.Score {

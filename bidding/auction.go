@@ -92,7 +92,9 @@ func NewAuction(lot Lot, seq *Sequence) *Auction {
 		lot.Deadline = BidDeadline
 	}
 	lot.Deadline = min(lot.Deadline, MaxDeadline)
-	lot.Call.Wire, lot.Call.Auction, lot.Call.Dry = wire.MaxVersion, lot.ID, lot.Dry
+	lot.Call.Wire = wire.MaxVersion
+	lot.Call.Auction = lot.ID
+	lot.Call.Dry = lot.Dry
 	lot.Call.Slots = nil
 	a := &Auction{lot: lot, seq: seq, bidders: map[api.NodeID]*bidder{}, slots: map[int]*slotState{}, unsettled: map[uint64]*sentAward{}}
 	for _, s := range lot.Slots {
@@ -126,7 +128,9 @@ func (a *Auction) askMore(now time.Time) []Effect {
 	}
 	next := a.lot.More[:min(len(a.order), len(a.lot.More))]
 	a.lot.More = a.lot.More[len(next):]
-	a.called, a.biddingClosed, a.extended = now, time.Time{}, false
+	a.called = now
+	a.biddingClosed = time.Time{}
+	a.extended = false
 	var effects []Effect
 	for _, c := range next {
 		a.admit(c)
@@ -155,12 +159,15 @@ func (a *Auction) Bid(from api.NodeID, bid Bid, err error, now time.Time) []Effe
 	if b == nil || b.answered || a.Done() {
 		return nil
 	}
-	b.answered, b.late, b.took = true, !a.biddingClosed.IsZero(), now.Sub(a.called)
+	b.answered = true
+	b.late = !a.biddingClosed.IsZero()
+	b.took = now.Sub(a.called)
 	switch {
 	case err != nil:
 		b.withdrawn = refuseFor(time.Second, CodeNoAnswer, "no bid: %v", err)
 	case CheckWire(bid.Wire) != nil:
-		if b.withdrawn = bid.Refusal; b.withdrawn == nil {
+		b.withdrawn = bid.Refusal
+		if b.withdrawn == nil {
 			b.withdrawn = CheckWire(bid.Wire)
 		}
 	default:
@@ -206,7 +213,8 @@ func (a *Auction) Settled(from api.NodeID, seq uint64, outcomes []Outcome, now t
 			rest = append(rest, p)
 		}
 	}
-	if s.slots = rest; len(rest) == 0 {
+	s.slots = rest
+	if len(rest) == 0 {
 		delete(a.unsettled, seq)
 	} else if !a.lot.StopFirst { // otherwise Tick repeats it
 		a.giveUp(seq, "the answer leaves the slot out", now)

@@ -203,7 +203,8 @@ func (m *simulation) run() {
 			m.step()
 			continue
 		}
-		if m.now = next; m.now.After(start.Add(30 * time.Minute)) {
+		m.now = next
+		if m.now.After(start.Add(30 * time.Minute)) {
 			m.t.Fatalf("not done after 30 minutes; waiting for %v", m.auction.Waiting())
 		}
 		m.execute(m.auction.Tick(m.now))

@@ -184,7 +184,9 @@ func explainWin(row api.SheetRow) string {
 // settleSlot records a node's decision for one slot of an award. A refused slot is offered to others again, unless
 // another node would not help.
 func (a *Auction) settleSlot(p sentSlot, outcome Outcome, took time.Duration) {
-	slot, node, row := a.slots[p.Slot], a.bidders[p.Node], &a.rows[p.row]
+	slot := a.slots[p.Slot]
+	node := a.bidders[p.Node]
+	row := &a.rows[p.row]
 	row.TookMS = milliseconds(took)
 	if outcome.Accepted {
 		row.Outcome = "accepted"

@@ -65,10 +65,12 @@ func MakeBid(call Call, b Bidder) Bid {
 		Taken:     b.Taken,
 		Found:     b.Found,
 	}
-	if bid.Refusal = CheckWire(call.Wire); bid.Refusal != nil {
+	bid.Refusal = CheckWire(call.Wire)
+	if bid.Refusal != nil {
 		return bid
 	}
-	if bid.Refusal = b.whyNot(call.Job); bid.Refusal != nil {
+	bid.Refusal = b.whyNot(call.Job)
+	if bid.Refusal != nil {
 		return bid
 	}
 	c := bidBuilder{call: call, bidder: b, bid: bid, used: b.Ledger.Used()}
@@ -144,7 +146,8 @@ func (c *bidBuilder) addBeside() {
 	for c.bid.Refusal == nil {
 		c.used = c.used.Add(claim.Resources)
 		c.addScore()
-		switch rest := (Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}); {
+		rest := Ledger{capacity: c.bidder.Ledger.capacity, used: c.used}
+		switch {
 		case c.instances == wanted:
 			return
 		case len(claim.Ports) > 0:

@@ -144,7 +144,8 @@ func (a *Auction) groupReasons(refusals []NodeRefusal, notAsked []api.NotAsked) 
 
 // nameOf returns a node's name for people.
 func (a *Auction) nameOf(node api.NodeID) string {
-	switch b := a.bidders[node]; {
+	b := a.bidders[node]
+	switch {
 	case node == "":
 		return displayName(a.lot.Auctioneer, a.lot.AuctioneerName)
 	case b != nil:

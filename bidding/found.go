@@ -60,7 +60,8 @@ func (a *Auction) barByFound() {
 	}
 	slices.SortStableFunc(finders, func(x, y *bidder) int { return NewestFirst(x.bid.Found[0], y.bid.Found[0]) })
 	for _, slot := range a.open {
-		s, names := a.slots[slot], a.lot.Call.Job.BindingVolumes(slot)
+		s := a.slots[slot]
+		names := a.lot.Call.Job.BindingVolumes(slot)
 		var found []Found
 		for _, b := range finders {
 			found = append(found, b.foundOf(names)...)
@@ -95,7 +96,8 @@ func onlyEngine(found []Found) string {
 // the result of onlyEngine.
 func (b *bidder) refuseByFound(names []string, first, engine string) *api.Refusal {
 	own := b.foundOf(names)
-	switch at := slices.IndexFunc(own, func(f Found) bool { return f.Replica }); {
+	at := slices.IndexFunc(own, func(f Found) bool { return f.Replica })
+	switch {
 	case len(own) == 0:
 		return refuseFor(foundRetry, CodeDataFound, foundElsewhere, first)
 	case own[0].Engine == engine:

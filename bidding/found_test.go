@@ -39,7 +39,8 @@ func TestFoundVolumes(t *testing.T) {
 			l := lot(false, 1, "x", "y", "z")
 			l.Call.Job.Volumes = []api.Volume{api.NamedVolume("db", ""), api.NamedVolume("logs", "")}
 			x, y := bidOf(.1), bidOf(.5)
-			if x.Found, y.Found = tt.x, tt.y; tt.full {
+			x.Found, y.Found = tt.x, tt.y
+			if tt.full {
 				x.Scores, x.Refusal = nil, &api.Refusal{Code: bidding.CodeNoRoom, Reason: "full"}
 			}
 			a, effects := begin(t, l, map[api.NodeID]bidding.Bid{"x": x, "y": y, "z": bidOf(.9)})

@@ -183,7 +183,8 @@ func (c *Candidate) estimateScore(call *Call) float64 {
 
 // estimateInstances guesses how many of the slots c has room for.
 func (c *Candidate) estimateInstances(call *Call) int {
-	need, n := call.Job.Resources, int64(c.maxNewInstances(call))
+	need := call.Job.Resources
+	n := int64(c.maxNewInstances(call))
 	if need.CPUs > 0 {
 		n = min(n, int64(c.Free.CPUs/need.CPUs))
 	}

@@ -44,7 +44,8 @@ func (a Answer) version() int { return a.Wire }
 
 // Check implements [Message].
 func (c Call) Check() error {
-	switch r := c.Job.Resources; {
+	r := c.Job.Resources
+	switch {
 	case c.Auction == "" || len(c.Auction) > maxID:
 		return fmt.Errorf("auction id of %d bytes (1 to %d are allowed)", len(c.Auction), maxID)
 	case !api.ValidJobName(c.Job.Name):

@@ -220,7 +220,8 @@ func (s *Session) endTurn(now time.Time, done bool, out *SyncOutput) error {
 
 // checkHello checks the other side's hello and stores it.
 func (s *Session) checkHello(m SyncMessage) error {
-	switch h := m.Hello; {
+	h := m.Hello
+	switch {
 	case h == nil || !m.Last || h.Boot == "" || len(h.Boot) > MaxKey:
 		return fmt.Errorf("%w: no hello", ErrProtocol)
 	case !wire.SupportedVersions().Overlaps(wire.Versions{Min: h.Min, Max: h.Max}):
@@ -339,7 +340,8 @@ func (s *Session) compare(h Head) {
 		}
 		return
 	}
-	switch c := h.Stamp.Compare(e.rec.Stamp); {
+	c := h.Stamp.Compare(e.rec.Stamp)
+	switch {
 	case c > 0:
 		s.ourWants = append(s.ourWants, Want{Key: h.Key})
 	case c < 0:

@@ -196,7 +196,8 @@ func (t *Table) hasRoom(recs ...Record) bool {
 		} else if count++; count > t.MaxRecords {
 			return false
 		}
-		if size += grow; grow > 0 && size > limit {
+		size += grow
+		if grow > 0 && size > limit {
 			return false
 		}
 	}

@@ -28,7 +28,8 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 		missing = map[string]time.Time{}
 		for _, id := range p.state.Membership.Absent() {
 			r, known := p.state.Table.Get(record.MemberKey(api.NodeID(id)))
-			switch since, before := was[id]; {
+			since, before := was[id]
+			switch {
 			case known && r.Removed:
 				p.state.Membership.Remove(id)
 			case known || !p.knowsAllMembers():

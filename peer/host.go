@@ -87,10 +87,16 @@ const (
 // up all connections from one address.
 func openLimits() (network.ResourceManager, error) {
 	limits := rcmgr.DefaultLimits
-	limits.SystemBaseLimit.Conns, limits.SystemBaseLimit.ConnsInbound, limits.SystemBaseLimit.ConnsOutbound = 4096, 2048, 2048
+	limits.SystemBaseLimit.Conns = 4096
+	limits.SystemBaseLimit.ConnsInbound = 2048
+	limits.SystemBaseLimit.ConnsOutbound = 2048
 	limits.SystemBaseLimit.FD = 4096
-	limits.SystemBaseLimit.Streams, limits.SystemBaseLimit.StreamsInbound, limits.SystemBaseLimit.StreamsOutbound = 16384, 8192, 8192
-	limits.TransientBaseLimit.Conns, limits.TransientBaseLimit.ConnsInbound, limits.TransientBaseLimit.ConnsOutbound = 2048, 1024, 1024
+	limits.SystemBaseLimit.Streams = 16384
+	limits.SystemBaseLimit.StreamsInbound = 8192
+	limits.SystemBaseLimit.StreamsOutbound = 8192
+	limits.TransientBaseLimit.Conns = 2048
+	limits.TransientBaseLimit.ConnsInbound = 1024
+	limits.TransientBaseLimit.ConnsOutbound = 1024
 	limits.TransientBaseLimit.FD = 2048
 	tunnel.AddLimits(&limits)
 	rpc.AddLimits(&limits)

@@ -34,7 +34,8 @@ func (p *Peer) Join(ctx context.Context, addrs []string) (note string, err error
 		return "", fmt.Errorf("joined %v, but %w", addrs, err)
 	}
 	if err := membership.CheckReachable(ctx, id); err != nil {
-		if note, err = membership.CheckBehindNAT(err); err != nil {
+		note, err = membership.CheckBehindNAT(err)
+		if err != nil {
 			return "", err
 		}
 	}
@@ -48,7 +49,8 @@ func (p *Peer) Join(ctx context.Context, addrs []string) (note string, err error
 // AdmitBehindNAT lets this node become ready although [Peer.AwaitAdmission] has failed with err, if all members can use the connections that
 // it opens. It returns a note for the user then, and otherwise an error that says what to do.
 func (p *Peer) AdmitBehindNAT(err error) (note string, _ error) {
-	if note, err = p.state.Membership.CheckBehindNAT(err); err == nil {
+	note, err = p.state.Membership.CheckBehindNAT(err)
+	if err == nil {
 		p.endProbation()
 	}
 	return note, err
@@ -85,7 +87,8 @@ func (p *Peer) AwaitAdmission(ctx context.Context) (member netip.Addr, err error
 			case !errors.Is(err, presence.ErrUnreachable):
 				p.state.Log.WithError(err).Debug("no member has dialled this node back yet")
 			default:
-				if refusals++; refusals == admissionRefusals {
+				refusals++
+				if refusals == admissionRefusals {
 					return member, err
 				}
 			}

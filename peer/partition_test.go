@@ -85,7 +85,8 @@ func TestClusterMoveOutlastsPartition(t *testing.T) {
 		healed := c.Now()
 		c.Heal()
 		c.Settle(time.Minute, c.Nodes...)
-		if c.WantStarts(healed, 0, "after the partition"); peertest.Runs("pg", to) != 1 {
+		c.WantStarts(healed, 0, "after the partition")
+		if peertest.Runs("pg", to) != 1 {
 			t.Errorf("the task runs on %s, want %s", c.OwnerOf("pg.0").Name, to.Name)
 		}
 	})

@@ -86,7 +86,8 @@ func TestClusterDoesNotCallRemovedNode(t *testing.T) {
 		for _, n := range c.Rest(dead) {
 			n.Start()
 		}
-		if c.Pass(2 * time.Minute); calls.Load() != 0 {
+		c.Pass(2 * time.Minute)
+		if calls.Load() != 0 {
 			t.Errorf("got %d calls after all have restarted, want 0", calls.Load())
 		}
 		dead.Start()
@@ -105,7 +106,8 @@ func TestClusterForgetsNodeWithoutRecord(t *testing.T) {
 		if n.Agent.State().Membership.BookEmpty() {
 			t.Fatal("the book was not read, so this test proves nothing")
 		}
-		if c.Pass(2 * time.Minute); strings.Contains(testkit.Read(t, book), "10.9.9.9") {
+		c.Pass(2 * time.Minute)
+		if strings.Contains(testkit.Read(t, book), "10.9.9.9") {
 			t.Errorf("got the book %s, want none with the node", testkit.Read(t, book))
 		}
 	})

@@ -52,7 +52,8 @@ func TestClusterRestartKeepsSpecification(t *testing.T) {
 			old.Engine.Kill(h.ID, 1)
 		}
 		time.Sleep(10 * time.Second)
-		if mu.Lock(); again == 0 {
+		mu.Lock()
+		if again == 0 {
 			t.Error("no task was restarted after it ended")
 		}
 		mu.Unlock()

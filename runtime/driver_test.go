@@ -387,7 +387,8 @@ var behaviours = map[string]func(t *testing.T, r rig){
 		var got []string
 		enough := errors.New("enough")
 		err := r.Logs(ctx, c.ID, api.LogOptions{Follow: true, Tail: -1}, func(l api.LogLine) error {
-			if got = append(got, l.Line); len(got) == 3 {
+			got = append(got, l.Line)
+			if len(got) == 3 {
 				return enough
 			}
 			return nil

@@ -51,7 +51,8 @@ func NewLogTail(o api.LogOptions) *LogTail { return &LogTail{o: o} }
 // Add adds the time of a line. The lines may come in any order.
 func (t *LogTail) Add(at time.Time) {
 	i, _ := slices.BinarySearchFunc(t.times, at, time.Time.Compare)
-	if t.times = slices.Insert(t.times, i, at); len(t.times) > t.o.Tail {
+	t.times = slices.Insert(t.times, i, at)
+	if len(t.times) > t.o.Tail {
 		t.times = t.times[1:]
 	}
 }

@@ -59,7 +59,8 @@ func (s *LogSearch) Pass(l api.LogLine, each func(api.LogLine) error) error {
 	joined := line.end + l.Line
 	line.end = joined[max(0, len(joined)-3*len(s.text)):] // capitals can have three times as many bytes
 	line.held = append(line.held, l)
-	if line.found = s.has(joined); !line.found {
+	line.found = s.has(joined)
+	if !line.found {
 		line.held = line.held[max(0, len(line.held)-searchedPieces):]
 		return nil
 	}

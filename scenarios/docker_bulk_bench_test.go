@@ -139,7 +139,8 @@ func (l *bulkLab) busy(ctx context.Context) (times [2]int) {
 	for i, field := range strings.Fields(l.all[0].types(ctx, "head -1 /proc/stat").stdout)[1:9] {
 		n, err := strconv.Atoi(field)
 		must(l.b, err)
-		if times[0] += n; i == 3 || i == 4 { // idle, or waiting for a disk
+		times[0] += n
+		if i == 3 || i == 4 { // idle, or waiting for a disk
 			times[1] += n
 		}
 	}

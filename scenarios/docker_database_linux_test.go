@@ -203,7 +203,8 @@ func (db *database) await(ctx context.Context, what string, ok func() error) {
 // attempt waits until an attempt after that epoch runs and has written a row.
 func (db *database) attempt(ctx context.Context, after uint64) (task api.Task) {
 	db.await(ctx, "the task writes", func() (err error) {
-		if task, err = db.other().Service().Task(ctx, "db.0"); err != nil {
+		task, err = db.other().Service().Task(ctx, "db.0")
+		if err != nil {
 			return err
 		}
 		if task.State != api.Running || task.Epoch <= after || len(db.rows(ctx, task).safe) == 0 {

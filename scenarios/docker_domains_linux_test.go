@@ -87,7 +87,8 @@ func TestDockerDomainTraffic(t *testing.T) {
 		})
 	})
 	for _, err := range append(failed, atIngress...) {
-		if t.Logf("during a restart: %v", err); errors.Is(err, syscall.ECONNREFUSED) {
+		t.Logf("during a restart: %v", err)
+		if errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("a connection was refused while an agent restarted: %v", err)
 		}
 	}

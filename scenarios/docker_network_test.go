@@ -32,7 +32,8 @@ func TestDockerIPv6Only(t *testing.T) {
 	for _, task := range []string{"web.0", "web.1"} {
 		a.eventually(ctx, "orch exec "+task+" -- /tiny each tasks.web:80", func(s said) error { return lines(s.stdout, 2, "web.") })
 		got := strings.Fields(a.types(ctx, "orch exec "+task+" -- /tiny each tasks.web:80").stdout)
-		if slices.Sort(got); !slices.Equal(got, []string{"web.0", "web.1"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"web.0", "web.1"}) {
 			t.Errorf("%s reaches %q at the addresses of tasks.web, want each task once", task, got)
 		}
 	}

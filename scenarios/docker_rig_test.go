@@ -322,7 +322,8 @@ func awaitOutput(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node,
 func awaitTask(ctx context.Context, t *testing.T, n *lab.Node, id string, within time.Duration, ok func(api.Task) bool) (now api.Task) {
 	t.Helper()
 	eventually(ctx, t, id+" gets there", within, func(ctx context.Context) (err error) {
-		if now, err = n.Service().Task(ctx, id); err == nil && !ok(now) {
+		now, err = n.Service().Task(ctx, id)
+		if err == nil && !ok(now) {
 			err = fmt.Errorf("%s is %s %s after %d restarts: %s", now.Attempt, now.State, now.Health, now.Restarts, now.Reason)
 		}
 		return err

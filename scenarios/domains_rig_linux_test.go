@@ -48,7 +48,8 @@ func newInternet(ctx context.Context, t *testing.T, lifetime time.Duration) *int
 		m := network.machine(name, fmt.Sprintf("203.0.113.%d/24", i+1))
 		haveImage(t, m.Host(), "tiny:1")
 		m.must("echo nameserver " + outsideAddress + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
-		if n.machines = append(n.machines, m); i == 0 {
+		n.machines = append(n.machines, m)
+		if i == 0 {
 			m.agent(ctx, "orch start")
 		} else {
 			m.agent(ctx, "orch join 203.0.113.1 --token-file -", n.machines[0].types(ctx, "orch token").stdout)
@@ -91,7 +92,8 @@ func (n *internet) dial(ctx context.Context, m *machine, port string) (c net.Con
 		defer close(done)
 		runtime.LockOSThread() // for good, so that the thread ends in that namespace
 		var ns *os.File
-		if ns, err = os.Open("/proc/" + n.outside.PID() + "/ns/net"); err != nil {
+		ns, err = os.Open("/proc/" + n.outside.PID() + "/ns/net")
+		if err != nil {
 			return
 		}
 		defer ns.Close()

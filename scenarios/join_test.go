@@ -60,7 +60,8 @@ func TestJoinARunningAgent(t *testing.T) {
 	}
 	t.Logf("joined in %s", out.Took.Round(time.Millisecond))
 	for range 2 {
-		if out = joinAt(ctx, t, l, n, first.GossipAddr(), token); out.Code != 0 ||
+		out = joinAt(ctx, t, l, n, first.GossipAddr(), token)
+		if out.Code != 0 ||
 			out.Stdout != "already a member (2 nodes)\n" || out.Stderr != "" {
 			t.Errorf("a member already: %+v", out)
 		}
@@ -74,7 +75,8 @@ func TestJoinARunningAgent(t *testing.T) {
 		must(t, lab.Eventually(ctx, "two nodes at "+at.Name, func() error { return sees(ctx, at, 2) }))
 	}
 	submit(ctx, t, n, sleeper("web", 2))
-	if out = joinAt(ctx, t, l, n, "127.0.0.1:1", foreign); out.Code != 4 ||
+	out = joinAt(ctx, t, l, n, "127.0.0.1:1", foreign)
+	if out.Code != 4 ||
 		!strings.Contains(out.Stderr, "(2 nodes, 1 job)") || !strings.Contains(out.Stderr, "hint: orch leave first") {
 		t.Errorf("with peers and a job: %+v", out)
 	}
@@ -84,7 +86,8 @@ func TestJoinARunningAgent(t *testing.T) {
 	must(t, lab.Eventually(ctx, "it is back", func() error { return sees(ctx, n, 2) }))
 	_, err = l.Orch(ctx, "rm", "web", "--api", first.APIAddr())
 	must(t, err)
-	if out, err = l.Orch(ctx, "leave", "--api", n.APIAddr()); err != nil || out.Code != 0 {
+	out, err = l.Orch(ctx, "leave", "--api", n.APIAddr())
+	if err != nil || out.Code != 0 {
 		t.Fatalf("leave: %+v, %v", out, err)
 	}
 	must(t, lab.Eventually(ctx, "the agent ends", func() error {

@@ -175,7 +175,8 @@ func failsToJoin(ctx context.Context, t testing.TB, l *lab.Lab, n, member *lab.N
 	code, err := n.Wait(limited)
 	must(t, err)
 	_, message, _ := strings.Cut("\n"+testkit.Read(t, n.LogFile()), "\nerror: ")
-	if t.Logf("the join of %s: %s", n.Name, message); code == 0 {
+	t.Logf("the join of %s: %s", n.Name, message)
+	if code == 0 {
 		t.Errorf("the join of %s has the exit code 0, want a failure", n.Name)
 	}
 	return message

@@ -90,7 +90,8 @@ func (h *loopbackHook) awaitMessage(ctx context.Context, t *testing.T, number in
 	t.Helper()
 	var all []hookMessage
 	eventually(ctx, t, "a message arrives", 2*time.Minute, func(context.Context) error {
-		if all, _ = h.got(); len(all) < number {
+		all, _ = h.got()
+		if len(all) < number {
 			return fmt.Errorf("the receiver has %+v", all)
 		}
 		return nil

@@ -38,7 +38,8 @@ func limitTurns() error {
 	flag.Parse()
 	limit := flag.Lookup("test.parallel").Value
 	var err error
-	if turns.free, err = strconv.Atoi(limit.String()); err != nil {
+	turns.free, err = strconv.Atoi(limit.String())
+	if err != nil {
 		return err
 	}
 	return limit.Set("1000")

@@ -144,7 +144,8 @@ func startForward(ctx context.Context, t *testing.T, n *lab.Node, token, name st
 func (f *forwarding) says(text string) {
 	f.t.Helper()
 	for f.stderr.Scan() {
-		if f.t.Log(f.stderr.Text()); strings.Contains(f.stderr.Text(), text) {
+		f.t.Log(f.stderr.Text())
+		if strings.Contains(f.stderr.Text(), text) {
 			return
 		}
 	}

@@ -22,7 +22,8 @@ func TestAStolenMachine(t *testing.T) {
 	types := func(code int, args ...string) lab.Output {
 		t.Helper()
 		out, err := l.Orch(ctx, args...)
-		if must(t, err); out.Code != code {
+		must(t, err)
+		if out.Code != code {
 			t.Errorf("orch %v: %+v, want exit code %d", args, out, code)
 		}
 		return out

@@ -21,7 +21,8 @@ func TestEventually(t *testing.T) {
 	}
 	looks := 0
 	err = lab.Eventually(t.Context(), "tea", func() error {
-		if looks++; looks < 3 {
+		looks++
+		if looks < 3 {
 			return cause
 		}
 		return nil
@@ -38,7 +39,8 @@ func TestEventuallyIsInTime(t *testing.T) {
 		const look, late = 1500 * time.Millisecond, 400 * time.Millisecond
 		began, looks := time.Now(), 0
 		must(t, lab.Eventually(t.Context(), "tea", func() error {
-			if looks++; looks > 1 {
+			looks++
+			if looks > 1 {
 				return nil
 			}
 			time.Sleep(look)
@@ -54,7 +56,8 @@ func TestThroughout(t *testing.T) {
 	cause := errors.New("it boiled over")
 	looks := 0
 	err := lab.Throughout(t.Context(), time.Minute, func() error {
-		if looks++; looks == 3 {
+		looks++
+		if looks == 3 {
 			return cause
 		}
 		return nil

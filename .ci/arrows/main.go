@@ -374,7 +374,8 @@ func list(goos string) ([]pkg, error) {
 	var pkgs []pkg
 	for dec := json.NewDecoder(strings.NewReader(string(out))); ; {
 		var p pkg
-		switch err := dec.Decode(&p); {
+		err := dec.Decode(&p)
+		switch {
 		case errors.Is(err, io.EOF):
 			if len(pkgs) == 0 {
 				return nil, errors.New("go list names no package: run this at the root of the module")

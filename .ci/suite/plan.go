@@ -35,7 +35,9 @@ func plan(tests []test, wanted func(test) bool) (calls []call) {
 			continue
 		}
 		c := &calls[i]
-		c.packages, c.run, c.skip = append(c.packages, p.packages...), append(c.run, p.run...), append(c.skip, p.skip...)
+		c.packages = append(c.packages, p.packages...)
+		c.run = append(c.run, p.run...)
+		c.skip = append(c.skip, p.skip...)
 	}
 	return calls
 }

@@ -204,7 +204,8 @@ func (in *input) Read(b []byte) (int, error) {
 		in.mu.Lock()
 		n, _ := in.buffered.Read(b) // it is io.EOF if there is nothing now
 		ended, owed := in.ended, 0
-		if in.owed += n; in.owed >= Window/2 {
+		in.owed += n
+		if in.owed >= Window/2 {
 			owed, in.owed = in.owed, 0
 		}
 		in.mu.Unlock()

@@ -85,7 +85,8 @@ func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make the root certificate: %w", err)
 	}
-	if root, err = x509.ParseCertificate(der); err != nil {
+	root, err = x509.ParseCertificate(der)
+	if err != nil {
 		return nil, fmt.Errorf("make the root certificate: %w", err)
 	}
 	return &Issuer{key: key, root: root, made: map[string]*tls.Certificate{}}, nil
@@ -94,7 +95,8 @@ func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
 // KeyOf returns the key of P-256 for a seed of 32 secret bytes. Almost every seed is a key itself; if not, its hash is tried.
 func KeyOf(seed []byte) (key *ecdsa.PrivateKey, err error) {
 	for range 8 {
-		if key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), seed); err == nil {
+		key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), seed)
+		if err == nil {
 			return key, nil
 		}
 		next := sha256.Sum256(seed)

@@ -45,7 +45,8 @@ func (c *Conn) Read(b []byte) (int, error) {
 		if n == 0 || err != nil {
 			return n, err
 		}
-		if c.known = true; b[0] != firstTLS {
+		c.known = true
+		if b[0] != firstTLS {
 			return n, nil
 		}
 		c.tls.Store(tls.Server(&rest{Conn: c.Conn, first: true}, c.cfg))

@@ -33,7 +33,8 @@ type alertLister interface {
 
 // listAlerts asks the service what needs attention.
 func (p *Page) listAlerts(ctx context.Context) alertList {
-	alerts, err := []api.Alert(nil), errors.New("this node has no list of alerts")
+	alerts := []api.Alert(nil)
+	err := errors.New("this node has no list of alerts")
 	if s, ok := p.service.(alertLister); ok {
 		alerts, err = s.Alerts(ctx)
 	}
@@ -56,7 +57,8 @@ func (p *Page) alerts(_ context.Context, r request) (view, error) {
 
 // Headline says in one sentence how much needs attention.
 func (l alertList) Headline() string {
-	switch n := len(l.Rows) + l.Omitted; {
+	n := len(l.Rows) + l.Omitted
+	switch {
 	case l.Unknown != "":
 		return "It is not known what needs attention."
 	case n == 0:

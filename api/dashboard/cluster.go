@@ -170,7 +170,8 @@ func compareNames(a, b string) int {
 
 // projects sorts jobs into their projects. Jobs without one come first.
 func projects(jobs []api.Job, tasks []api.Task, nodes []api.Node, alerts alertList, who api.Token) []project {
-	tasksOf, alertsOf := map[string][]api.Task{}, alerts.byJob()
+	tasksOf := map[string][]api.Task{}
+	alertsOf := alerts.byJob()
 	for _, t := range tasks {
 		tasksOf[t.Job] = append(tasksOf[t.Job], t)
 	}

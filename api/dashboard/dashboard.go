@@ -137,7 +137,8 @@ func (p *Page) render(ctx context.Context, q url.Values) part {
 	if err != nil {
 		v = failed(err)
 	}
-	if v.View, err = p.service.Cluster(ctx); err != nil && v.Fault == nil {
+	v.View, err = p.service.Cluster(ctx)
+	if err != nil && v.Fault == nil {
 		v = failed(err)
 	}
 	v.Alerts = len(r.alerts.Rows)

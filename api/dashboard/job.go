@@ -56,7 +56,8 @@ func (p *Page) job(ctx context.Context, r request) (view, error) {
 		tasks = append(tasks, t.Task)
 	}
 	j := newJobView(newJobRow(story.Job, tasks, nodes, r.alerts.byJob()[story.Job.Name], api.CallerOf(ctx)), story)
-	if j.Versions, err = p.service.History(ctx, name); err != nil {
+	j.Versions, err = p.service.History(ctx, name)
+	if err != nil {
 		return view{}, err
 	}
 	var asking sync.WaitGroup

@@ -76,7 +76,9 @@ func (p *parts) get(key, revision string, render func() part) part {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.made.IsZero() || revision == "" || revision != k.revision || time.Since(k.made) > partAge {
-		k.part, k.revision, k.made = render(), revision, time.Now()
+		k.part = render()
+		k.revision = revision
+		k.made = time.Now()
 		if k.part.status != http.StatusOK { // do not cache an error
 			k.made = time.Time{}
 		}

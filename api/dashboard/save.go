@@ -38,10 +38,12 @@ func (p *Page) save(w http.ResponseWriter, r *http.Request) {
 
 func (p *Page) collect(ctx context.Context) (s saved, err error) {
 	s = saved{Style: template.CSS(Style), Now: time.Now().UTC()} // it is ours
-	if s.Version, err = p.service.Version(ctx); err != nil {
+	s.Version, err = p.service.Version(ctx)
+	if err != nil {
 		return s, err
 	}
-	if s.Cluster, err = p.service.Cluster(ctx); err != nil {
+	s.Cluster, err = p.service.Cluster(ctx)
+	if err != nil {
 		return s, err
 	}
 	alerts := p.listAlerts(ctx)

@@ -104,7 +104,9 @@ func newAuction(s api.Sheet, slot int) *auction {
 			switch {
 			case award.Node != b.Node || award.Slot != slot:
 			case award.Outcome == "accepted":
-				row.Won, row.Result, row.Score = true, "won", fmt.Sprintf("%.3f", award.Score)
+				row.Won = true
+				row.Result = "won"
+				row.Score = fmt.Sprintf("%.3f", award.Score)
 			default:
 				row.Result = award.Outcome + " the award"
 				row.Notes = append(row.Notes, award.Reason)

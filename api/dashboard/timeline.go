@@ -162,7 +162,8 @@ func (t *timelineView) fill(all []api.Event) {
 		}
 	}
 	slices.Reverse(t.Events)
-	if t.Omitted = len(t.Events) - maxEvents; t.Omitted > 0 {
+	t.Omitted = len(t.Events) - maxEvents
+	if t.Omitted > 0 {
 		t.Events = t.Events[:maxEvents]
 	}
 }

@@ -136,7 +136,8 @@ func shows(t *testing.T, s api.Service, query string, texts ...string) {
 	rest := page
 	for _, want := range texts {
 		var ok bool
-		if _, rest, ok = strings.Cut(rest, want); !ok {
+		_, rest, ok = strings.Cut(rest, want)
+		if !ok {
 			t.Errorf("/%s lacks %q, or has it too early:\n%s", query, want, page)
 			return
 		}

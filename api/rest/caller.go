@@ -43,7 +43,8 @@ func (s *Server) callerOf(r *http.Request) caller {
 	}
 	inner, until, ok := openSession(s.cfg.SessionKey, value, time.Now())
 	if ok {
-		if value = inner; value == "" {
+		value = inner
+		if value == "" {
 			return caller{Token: admin, known: true, until: until}
 		}
 	}
@@ -66,7 +67,8 @@ func (s *Server) callerOf(r *http.Request) caller {
 
 // sameToken compares hashes in constant time, so that the time tells nothing about the token.
 func sameToken(a, b string) bool {
-	got, want := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
+	got := sha256.Sum256([]byte(a))
+	want := sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }
 

@@ -98,7 +98,8 @@ func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
 	raw = bytes.TrimSpace(raw)
 	_, isJSON := v.Addr().Interface().(json.Unmarshaler)
 	_, isText := v.Addr().Interface().(encoding.TextUnmarshaler)
-	switch kind := v.Kind(); {
+	kind := v.Kind()
+	switch {
 	case string(raw) == "null" && kind == reflect.Pointer: // in a map of pointers, null is a value
 	case string(raw) == "null": // in a list or map, where a null cannot mean the default
 		d.mismatch(raw, v, at)

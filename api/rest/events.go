@@ -28,7 +28,8 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	out := &eventWriter{w: w, rc: http.NewResponseController(w)}
-	if out.media = mediaEvents; acceptsLines(r) {
+	out.media = mediaEvents
+	if acceptsLines(r) {
 		out.media = mediaLines
 	}
 	if r.Method == http.MethodHead {
@@ -57,17 +58,21 @@ func eventFilter(r *http.Request, now time.Time) (api.EventFilter, error) {
 	}
 	var err error
 	if q.Has("follow") {
-		if f.Follow, err = boolParameter(q, "follow"); err != nil {
+		f.Follow, err = boolParameter(q, "follow")
+		if err != nil {
 			return f, err
 		}
 	}
-	if f.Limit, err = limitParameter(q); err != nil {
+	f.Limit, err = limitParameter(q)
+	if err != nil {
 		return f, err
 	}
-	if f.Since, err = timeParameter(q, "since", now); err != nil {
+	f.Since, err = timeParameter(q, "since", now)
+	if err != nil {
 		return f, err
 	}
-	if f.Until, err = timeParameter(q, "until", now); err != nil {
+	f.Until, err = timeParameter(q, "until", now)
+	if err != nil {
 		return f, err
 	}
 	for word := range strings.SplitSeq(q.Get("type"), ",") {

@@ -44,7 +44,8 @@ func frame(t *testing.T, r *bufio.Reader) []string {
 		if err != nil {
 			t.Fatalf("after %q: %v", lines, err)
 		}
-		if line = strings.TrimSuffix(line, "\n"); line == "" {
+		line = strings.TrimSuffix(line, "\n")
+		if line == "" {
 			return lines
 		}
 		lines = append(lines, line)

@@ -128,7 +128,8 @@ func (f *fake) write(name string, o api.WriteOptions, call string, args ...any) 
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.opts = o; !o.Meets(job.ETag) {
+	f.opts = o
+	if !o.Meets(job.ETag) {
 		return nil, &api.Error{Code: api.Stale, Detail: "the job " + name + " is another", Current: there}
 	}
 	return there, nil
@@ -174,7 +175,8 @@ func (f *fake) Plan(_ context.Context, job api.Job, create bool, o api.WriteOpti
 	if err != nil {
 		return api.Job{}, err
 	}
-	if job = job.Spec(); there != nil {
+	job = job.Spec()
+	if there != nil {
 		job.ETag = there.ETag
 	}
 	job.Plan = &api.Plan{Action: "create", Slots: []api.PlanSlot{
@@ -282,7 +284,8 @@ type revision struct {
 func (r *revision) bump() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.n++; r.next != nil {
+	r.n++
+	if r.next != nil {
 		close(r.next)
 	}
 	r.next = nil

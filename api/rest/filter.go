@@ -21,13 +21,16 @@ type jobFilter struct {
 
 // readJobFilter reads which jobs a request asks for.
 func readJobFilter(q url.Values) (f jobFilter, err error) {
-	if f.kind, err = oneOf(q, "type", api.ServiceJob, api.BatchJob, api.GlobalJob); err != nil {
+	f.kind, err = oneOf(q, "type", api.ServiceJob, api.BatchJob, api.GlobalJob)
+	if err != nil {
 		return f, err
 	}
-	if f.status, err = oneOf(q, "status", api.JobStates()...); err != nil {
+	f.status, err = oneOf(q, "status", api.JobStates()...)
+	if err != nil {
 		return f, err
 	}
-	if f.labels, err = readLabels(q); err != nil {
+	f.labels, err = readLabels(q)
+	if err != nil {
 		return f, err
 	}
 	if q.Get("project") != "" {

@@ -37,7 +37,9 @@ func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Ev
 	for {
 		begun, changed := false, map[string]bool{} // the tasks, jobs and nodes with new events in this stream
 		err := c.readEvents(ctx, f, func(e api.Event) error {
-			f.After, f.Since, begun = e.ID, e.Time.Add(-time.Second), true
+			f.After = e.ID
+			f.Since = e.Time.Add(-time.Second)
+			begun = true
 			if e.UID != "" {
 				subject := cmp.Or(e.Task, e.Job, string(e.Node))
 				if slices.Contains(passed, e.UID) && !changed[subject] {

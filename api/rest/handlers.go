@@ -168,7 +168,8 @@ func (s *Server) auction(_ http.ResponseWriter, r *http.Request) (api.Sheet, err
 	back := 0
 	if n := r.URL.Query().Get("n"); n != "" {
 		var err error
-		if back, err = strconv.Atoi(n); err != nil || back < 0 || back > maxBack {
+		back, err = strconv.Atoi(n)
+		if err != nil || back < 0 || back > maxBack {
 			return api.Sheet{}, api.Errorf(api.BadQuery, "n=%.40q is not a number from 0 to %d", n, maxBack)
 		}
 	}

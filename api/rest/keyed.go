@@ -131,7 +131,9 @@ func (s *Server) history(_ http.ResponseWriter, r *http.Request) ([]api.Generati
 
 // generation returns the version of the job in the path that has that number, or that ETag as the caller sees it.
 func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
-	ctx, name, k := r.Context(), pathName(r), s.keyerOf(r)
+	ctx := r.Context()
+	name := pathName(r)
+	k := s.keyerOf(r)
 	if k.who.Role == api.AdminRole || !strings.Contains(which, "-") {
 		return s.cfg.Service.Generation(ctx, name, which)
 	}
@@ -144,7 +146,8 @@ func (s *Server) generation(r *http.Request, which string) (api.Job, error) {
 		return api.Job{}, err
 	}
 	for _, g := range all {
-		if job.ETag = g.ETag; k.etag(job) == which {
+		job.ETag = g.ETag
+		if k.etag(job) == which {
 			return s.cfg.Service.Generation(ctx, name, g.ETag)
 		}
 	}

@@ -69,7 +69,8 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string) er
 		return err
 	}
 	out := &lineWriter{w: w, rc: http.NewResponseController(w), json: acceptsLines(r), flush: opts.Follow}
-	if out.times, err = boolParameter(q, "timestamps"); err != nil {
+	out.times, err = boolParameter(q, "timestamps")
+	if err != nil {
 		return err
 	}
 	if r.Method == http.MethodHead {
@@ -237,7 +238,8 @@ func (o *lineWriter) text(l api.LogLine) []byte {
 		b = append(b, ' ')
 	}
 	b = append(b, l.Line...)
-	if o.part = from; !l.Partial {
+	o.part = from
+	if !l.Partial {
 		o.part, b = "", append(b, '\n')
 	}
 	return b

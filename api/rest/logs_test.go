@@ -208,7 +208,8 @@ func TestASlowReaderGetsEverything(t *testing.T) {
 	c := dial(t, "", serve(t, f, nil).URL)
 	n := 0
 	err := c.Logs(t.Context(), []string{"web.0"}, api.LogOptions{Tail: -1}, func(l api.LogLine) error {
-		if n++; n%100 == 0 {
+		n++
+		if n%100 == 0 {
 			<-time.Tick(20 * time.Millisecond)
 		}
 		if len(l.Line) != 16<<10 {

@@ -126,7 +126,8 @@ func (s schemas) structure(t reflect.Type, sent bool) object {
 		}
 		owner := t
 		if n := len(f.Index) - 1; n > 0 { // a field of an embedded struct, which can be missing
-			if owner = t.FieldByIndex(f.Index[:n]).Type; owner.Kind() == reflect.Pointer {
+			owner = t.FieldByIndex(f.Index[:n]).Type
+			if owner.Kind() == reflect.Pointer {
 				owner = owner.Elem()
 			}
 		}

@@ -18,7 +18,8 @@ func ownerOf(ctx context.Context, conn net.Conn) (int, error) {
 	if c, ok := conn.(*net.UnixConn); ok {
 		return unixOwner(c)
 	}
-	server, client := addrPort(conn.RemoteAddr().String()), addrPort(conn.LocalAddr().String())
+	server := addrPort(conn.RemoteAddr().String())
+	client := addrPort(conn.LocalAddr().String())
 	if !server.Addr().IsLoopback() && server.Addr() != client.Addr() {
 		return 0, errElsewhere
 	}

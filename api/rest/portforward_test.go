@@ -44,7 +44,8 @@ type dialing struct {
 func (d *dialing) MayDialTask(context.Context, string) error { return nil }
 
 func (d *dialing) DialTask(_ context.Context, _ string, port uint16, _ string) (io.ReadWriteCloser, error) {
-	if d.dials.Add(1); port != 80 {
+	d.dials.Add(1)
+	if port != 80 {
 		return nil, api.Errorf(api.NotRunning, "it does not listen")
 	}
 	return d.conn, nil

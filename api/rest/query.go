@@ -55,22 +55,27 @@ func taskFilter(r *http.Request) (api.TaskFilter, error) {
 func logOptions(q url.Values, now time.Time) (api.LogOptions, error) {
 	o := api.LogOptions{Tail: defaultTail, Project: q.Get("project")}
 	var err error
-	if o.Follow, err = boolParameter(q, "follow"); err != nil {
+	o.Follow, err = boolParameter(q, "follow")
+	if err != nil {
 		return o, err
 	}
-	switch tail := q.Get("tail"); tail {
+	tail := q.Get("tail")
+	switch tail {
 	case "":
 	case "all":
 		o.Tail = -1
 	default:
-		if o.Tail, err = strconv.Atoi(tail); err != nil || o.Tail < 0 {
+		o.Tail, err = strconv.Atoi(tail)
+		if err != nil || o.Tail < 0 {
 			return o, api.Errorf(api.BadQuery, "tail=%.40q is neither a number of lines nor all", tail)
 		}
 	}
-	if o.Since, err = timeParameter(q, "since", now); err != nil {
+	o.Since, err = timeParameter(q, "since", now)
+	if err != nil {
 		return o, err
 	}
-	if o.Until, err = timeParameter(q, "until", now); err != nil {
+	o.Until, err = timeParameter(q, "until", now)
+	if err != nil {
 		return o, err
 	}
 	o.Grep = q.Get("grep")
@@ -94,7 +99,8 @@ func boolParameter(q url.Values, key string) (bool, error) {
 	if !q.Has(key) {
 		return false, nil
 	}
-	switch value := q.Get(key); value {
+	value := q.Get(key)
+	switch value {
 	case "", "true", "1":
 		return true, nil
 	case "false", "0":

@@ -33,7 +33,8 @@ func (s *Server) rebalancer(r *http.Request) (_ api.Rebalancer, o api.RebalanceO
 		return nil, o, api.Errorf(api.NotSupported, "this server does not rebalance")
 	}
 	if q := r.URL.Query(); q.Has("max") {
-		if o.Max, err = strconv.Atoi(q.Get("max")); err != nil || o.Max < 0 {
+		o.Max, err = strconv.Atoi(q.Get("max"))
+		if err != nil || o.Max < 0 {
 			return nil, o, api.Errorf(api.BadQuery, "max=%.40q: give a number of moves, or 0 for no limit", q.Get("max"))
 		}
 	}
@@ -90,7 +91,8 @@ func (c *Client) PlanRebalance(ctx context.Context, o api.RebalanceOptions) ([]a
 func (c *Client) Rebalance(ctx context.Context, o api.RebalanceOptions, each func(api.TaskMove) error) error {
 	done := false
 	err := readProgress(ctx, c, rebalance, rebalanceRequest(o), func(p rebalanceProgress) error {
-		switch done = done || p.Done; {
+		done = done || p.Done
+		switch {
 		case p.Error != "":
 			return errors.New(p.Error)
 		case p.Move != nil:

@@ -118,7 +118,8 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 		if err != nil {
 			return api.Written{}, err
 		}
-		if o.Force, err = boolParameter(r.URL.Query(), "force"); err != nil { // only removeJob can have it
+		o.Force, err = boolParameter(r.URL.Query(), "force")
+		if err != nil { // only removeJob can have it
 			return api.Written{}, err
 		}
 		return do(s.cfg.Service, r.Context(), r.PathValue("name"), o)
@@ -145,7 +146,10 @@ func bodyWriteRoute[In validator](do func(api.Service, context.Context, string,
 // storeRoute returns rt with a handler that stores the job in the body with a method of
 // api.Service.
 func storeRoute(do func(api.Service, context.Context, api.Job, api.WriteOptions) (api.Written, error), rt route) routeTo[api.Job] {
-	rt.write, rt.in, rt.out, rt.status = true, api.Job{}, api.Job{}, http.StatusCreated
+	rt.write = true
+	rt.in = api.Job{}
+	rt.out = api.Job{}
+	rt.status = http.StatusCreated
 	rt.handle = func(s *Server, w http.ResponseWriter, r *http.Request) error { return s.store(w, r, do) }
 	return routeTo[api.Job]{rt}
 }

@@ -99,7 +99,8 @@ func sessionBox(key string) cipher.AEAD {
 	block, err := aes.NewCipher(hash[:])
 	if err == nil {
 		var box cipher.AEAD
-		if box, err = cipher.NewGCMWithRandomNonce(block); err == nil {
+		box, err = cipher.NewGCMWithRandomNonce(block)
+		if err == nil {
 			return box
 		}
 	}

@@ -38,7 +38,9 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
-	job, known, last := jobOf(r), etags(r), ""
+	job := jobOf(r)
+	known := etags(r)
+	last := ""
 	if r.URL.Query().Has("generation") {
 		known = nil // an earlier version does not change
 	}
@@ -46,7 +48,8 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 		last = s.cfg.Revision(ctx, job, last)
 		tag, same := quoted(last), false
 		if known != nil {
-			if tag, same, err = s.sameAs(r, known, last); err != nil {
+			tag, same, err = s.sameAs(r, known, last)
+			if err != nil {
 				return err
 			}
 		}
@@ -92,7 +95,8 @@ func jobOf(r *http.Request) string {
 func etags(r *http.Request) []string {
 	var list []string
 	for one := range strings.SplitSeq(strings.Join(r.Header.Values("If-None-Match"), ","), ",") {
-		if one = strings.TrimPrefix(strings.TrimSpace(one), "W/"); one != "" {
+		one = strings.TrimPrefix(strings.TrimSpace(one), "W/")
+		if one != "" {
 			list = append(list, one)
 		}
 	}

@@ -71,10 +71,13 @@ func (a *Auctioneer) Records() *bidding.AuctionRecords { return a.records }
 // given up, or soon after ctx ends. It can take long: the auctioneer waits for nodes that are slow to answer an
 // award. When Hold returns, all goroutines of the auction have ended.
 func (a *Auctioneer) Hold(ctx context.Context, lot bidding.Lot) (bidding.Result, api.Sheet) {
-	lot.Auctioneer, lot.AuctioneerName, lot.Boot = a.cfg.Self, a.cfg.Name, a.cfg.Boot
+	lot.Auctioneer = a.cfg.Self
+	lot.AuctioneerName = a.cfg.Name
+	lot.Boot = a.cfg.Boot
 	auction := bidding.NewAuction(lot, &a.seq)
 	a.run(ctx, auction)
-	result, record := auction.Result(), auction.Record(time.Now())
+	result := auction.Result()
+	record := auction.Record(time.Now())
 	if !lot.Dry {
 		a.records.Add(record)
 	}
@@ -164,7 +167,8 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 	defer cancel()
 	if a.cfg.BeforeSend != nil {
 		var refusal *api.Refusal
-		if award, refusal = a.cfg.BeforeSend(ctx, to, award); refusal != nil {
+		award, refusal = a.cfg.BeforeSend(ctx, to, award)
+		if refusal != nil {
 			return award.Refused(refusal), nil
 		}
 	}
@@ -174,7 +178,8 @@ func (a *Auctioneer) award(ctx context.Context, to api.NodeID, award bidding.Awa
 		answer = a.cfg.Local.handleAward(ctx, to, award)
 	} else {
 		var err error
-		if answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award); err != nil {
+		answer, err = exchange[bidding.Award, bidding.Answer](ctx, a.sendAward, to, award)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -413,7 +413,8 @@ func TestRequestLimitOfOnePeer(t *testing.T) {
 		if len(held) <= 64 {
 			t.Fatalf("%d streams could be opened, want more than the 64 that are served", len(held))
 		}
-		if synctest.Wait(); len(refused) != len(held)-64 { // no time has passed, so none has timed out
+		synctest.Wait()
+		if len(refused) != len(held)-64 { // no time has passed, so none has timed out
 			t.Errorf("%d of %d were refused, want all but 64", len(refused), len(held))
 		}
 		if got, err := ask(t, honest, other, auctions.BidProtocol, frame(string(b))); err != nil {

@@ -53,7 +53,8 @@ func exchange[Q, A bidding.Message](
 // Serve answers the calls and awards that other nodes send to h. The caller closes the
 // server.
 func Serve(h host.Host, handlers Handlers, log logrus.FieldLogger) *p2p.Server {
-	s, limit := p2p.NewServer(h, log), p2p.NewStreamLimit(maxServed, maxServedPerPeer)
+	s := p2p.NewServer(h, log)
+	limit := p2p.NewStreamLimit(maxServed, maxServedPerPeer)
 	handler := p2p.Handler{Streams: limit, Limits: frameLimits, Timeout: serveTimeout}
 	handler.Serve = respondWith(handlers.handleCall)
 	s.Handle(BidProtocol, handler)

@@ -165,7 +165,8 @@ func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
 		from = "ORCH_API"
 	}
 	var err error
-	if f.API, err = agent.ParseAddress(f.API); err != nil {
+	f.API, err = agent.ParseAddress(f.API)
+	if err != nil {
 		return exit.Usagef("%s=%s: %v", from, f.API, err)
 	}
 	if f.Profiling && !agent.IsLocalOnly(f.API) {
@@ -179,12 +180,14 @@ func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
 
 func (f *agentFlags) parseResources() (err error) {
 	if f.cpus != "" {
-		if f.Capacity.CPUs, err = api.ParseCPUs(f.cpus); err != nil || f.Capacity.CPUs == 0 {
+		f.Capacity.CPUs, err = api.ParseCPUs(f.cpus)
+		if err != nil || f.Capacity.CPUs == 0 {
 			return exit.Usagef("--cpus %q: want a number of cores above 0", f.cpus)
 		}
 	}
 	if f.memory != "" {
-		if f.Capacity.Memory, err = api.ParseBytes(f.memory); err != nil || f.Capacity.Memory == 0 {
+		f.Capacity.Memory, err = api.ParseBytes(f.memory)
+		if err != nil || f.Capacity.Memory == 0 {
 			return exit.Usagef("--memory %q: want an amount such as 4GiB", f.memory)
 		}
 	}
@@ -222,7 +225,8 @@ func (f *agentFlags) parseDrivers() (err error) {
 	if f.publishOn == "" {
 		return nil
 	}
-	if f.PublishOn, err = api.ParseHostIP(f.publishOn); err != nil {
+	f.PublishOn, err = api.ParseHostIP(f.publishOn)
+	if err != nil {
 		return exit.Usagef("--publish-on: %s", err)
 	}
 	if !slices.Contains(f.Drivers, "docker") {

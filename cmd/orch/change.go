@@ -59,12 +59,14 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {
 		write := func(ctx context.Context, name string) (w jobWritten, err error) {
 			w.job = &progress.Job{Waiter: cli.NewWaiter(ch.env, c, time.Duration(ch.timeout)), Name: name}
-			if w.before, err = progress.StatusOf(ctx, c, name); err != nil {
+			w.before, err = progress.StatusOf(ctx, c, name)
+			if err != nil {
 				return w, err
 			}
 			w.job.After(w.before)
 			asked := ch.env.Now()
-			if w.Written, err = ch.write(ctx, c, name); err == nil {
+			w.Written, err = ch.write(ctx, c, name)
+			if err == nil {
 				w.job.Timeout = cli.RolloutTimeout(cmd, w.job.Timeout, w.Job)
 				w.job.Stored(w.Written, ch.env.Now().Sub(asked))
 				if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it

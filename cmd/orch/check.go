@@ -146,17 +146,21 @@ func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Dur
 func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
 	s := check.Snapshot{Reports: map[api.NodeID]check.Report{}}
 	var err error
-	if s.Nodes, err = c.Nodes(ctx); err != nil {
+	s.Nodes, err = c.Nodes(ctx)
+	if err != nil {
 		return s, err
 	}
-	if s.Jobs, err = c.Jobs(ctx); err != nil {
+	s.Jobs, err = c.Jobs(ctx)
+	if err != nil {
 		return s, err
 	}
-	if s.Tasks, err = c.Tasks(ctx, api.TaskFilter{All: true}); err != nil {
+	s.Tasks, err = c.Tasks(ctx, api.TaskFilter{All: true})
+	if err != nil {
 		return s, err
 	}
 	if slices.ContainsFunc(s.Jobs, func(j api.Job) bool { return slices.ContainsFunc(j.Ports, api.Port.Ingress) }) {
-		if s.Services, err = c.Services(ctx); err != nil {
+		s.Services, err = c.Services(ctx)
+		if err != nil {
 			return s, err
 		}
 	}
@@ -197,7 +201,8 @@ func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, e
 		return r, err
 	}
 	r.Digest = &digest
-	if r.Sees, err = c.NodeView(ctx, node); err != nil {
+	r.Sees, err = c.NodeView(ctx, node)
+	if err != nil {
 		return r, err
 	}
 	all, err := c.NodeContainers(ctx, node)
@@ -213,7 +218,8 @@ func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, e
 func summary(s check.Snapshot, found []check.Finding) string {
 	answered, containers := 0, 0
 	for _, r := range s.Reports {
-		if containers += len(r.Containers); r.Fault == "" {
+		containers += len(r.Containers)
+		if r.Fault == "" {
 			answered++
 		}
 	}

@@ -56,7 +56,8 @@ func (f *backupFlags) passphrase(env *cli.Env) (saved string, err error) {
 	default:
 		saved, err = text.ReadFile(f.passphraseFile)
 	}
-	if saved = strings.TrimSpace(saved); err == nil && saved == "" {
+	saved = strings.TrimSpace(saved)
+	if err == nil && saved == "" {
 		err = errors.New("it is empty")
 	}
 	if err != nil { // without the name, which may be the passphrase itself

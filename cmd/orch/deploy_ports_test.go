@@ -16,7 +16,8 @@ func portsFile(services ...string) string {
 	text := "services:\n"
 	for _, s := range services {
 		name, port, some := strings.Cut(s, "=")
-		if text += fmt.Sprintf("  %s:\n    image: x\n", name); some {
+		text += fmt.Sprintf("  %s:\n    image: x\n", name)
+		if some {
 			text += fmt.Sprintf("    ports: [\"%s:80\"]\n", port)
 		}
 	}

@@ -174,7 +174,8 @@ By using an authority you agree to its terms.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		root := ""
 		if rootFile != "" {
-			if root, err = text.ReadFile(rootFile); err != nil {
+			root, err = text.ReadFile(rootFile)
+			if err != nil {
 				return fmt.Errorf("read the file of --authority-root: %w", err)
 			}
 		}

@@ -65,7 +65,8 @@ func printError(env *cli.Env, cmd *cobra.Command, err error) {
 }
 
 func wantsJSON(cmd *cobra.Command) bool {
-	o, format := cmd.Flags().Lookup("output"), cmd.Flags().Lookup("format")
+	o := cmd.Flags().Lookup("output")
+	format := cmd.Flags().Lookup("format")
 	return o != nil && o.Changed && (o.Value.String() == "json" || o.Value.String() == "ndjson") ||
 		format != nil && format.Value.String() == "json"
 }

@@ -95,7 +95,8 @@ func (e *eventsCommand) concerns(ctx context.Context, c cli.Client, name string)
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	job, err := c.Job(ctx, name)
-	if belongs = job.Project() == e.project; err != nil {
+	belongs = job.Project() == e.project
+	if err != nil {
 		return strings.HasPrefix(name, e.project+"-")
 	}
 	if e.jobs == nil {
@@ -127,7 +128,8 @@ func (e *eventsCommand) filter() (api.EventFilter, error) {
 	if _, err := api.ParseTaskID(f.Task); f.Task != "" && err != nil {
 		return f, exit.Usagef("--filter task=%.80s: %s", f.Task, err)
 	}
-	if f.Since, err = parseTime("--since", e.since, e.env.Now()); err == nil {
+	f.Since, err = parseTime("--since", e.since, e.env.Now())
+	if err == nil {
 		f.Until, err = parseTime("--until", e.until, e.env.Now())
 	}
 	return f, err

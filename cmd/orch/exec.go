@@ -165,7 +165,8 @@ func (e *execCommand) forwardSignals(ctx context.Context) (_ context.Context, co
 			case <-ctx.Done():
 				return
 			case s := <-signals:
-				if c.Signal = names[s]; c.Signal == "" {
+				c.Signal = names[s]
+				if c.Signal == "" {
 					c.Rows, c.Cols = e.size()
 				} else if asked {
 					cancel()

@@ -49,10 +49,12 @@ one that tried to: which nodes were asked, their bids, and what each score is ma
 
 func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 	name, what := "", "the auctions"
-	switch everything := e.all && e.format == "ndjson"; {
+	everything := e.all && e.format == "ndjson"
+	switch {
 	case len(args) == 1:
 		var err error
-		if name, err = cli.TaskOrJob(e.env, cmd, args[0]); err != nil {
+		name, err = cli.TaskOrJob(e.env, cmd, args[0])
+		if err != nil {
 			return err
 		}
 		what = args[0]
@@ -117,7 +119,8 @@ func eachAuction(ctx context.Context, c cli.Client, ids []string, all bool, do f
 	for _, id := range ids {
 		for back := 0; ; back++ {
 			s, err := c.Auction(ctx, id, back)
-			switch code := api.CodeOf(err); {
+			code := api.CodeOf(err)
+			switch {
 			case code == api.AuctionExpired || code == api.TaskNotFound:
 			case err != nil:
 				return err
@@ -147,7 +150,8 @@ func (e *explainCommand) explainTask(ctx context.Context, c cli.Client, id strin
 	t := story.Tasks[0]
 	lines := []string{taskLine(t.Task, t.Because, e.env.Now())}
 	last, err := c.Auction(ctx, id, 0)
-	switch code := api.CodeOf(err); {
+	code := api.CodeOf(err)
+	switch {
 	case err == nil:
 		lines = append(lines, auction.Lines(last, t.Task.Index)...)
 	case code == api.AuctionExpired:
@@ -336,7 +340,8 @@ func (e *explainCommand) printRefusals(s api.Explanation) error {
 	for _, g := range s.Refusals {
 		answer, why := "not asked", g.Reason
 		if g.Asked {
-			answer, why = "refused", why+auction.Retry(api.Refusal{Retry: g.Retry, After: g.After})
+			answer = "refused"
+			why = why + auction.Retry(api.Refusal{Retry: g.Retry, After: g.After})
 		}
 		t.Add(s.Job.Name+"."+progress.Indexes(g.Slots), answer, strings.Join(g.Nodes, ", "), why)
 	}

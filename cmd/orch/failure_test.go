@@ -128,7 +128,8 @@ func TestDeployTriesAgain(t *testing.T) {
 			f.polls = 0
 			f.tasks = func(poll int) (all []api.Task, _ error) {
 				for _, one := range c.before {
-					if one.Job, one.TemplateHash = job.Name, job.Template; poll > 15 {
+					one.Job, one.TemplateHash = job.Name, job.Template
+					if poll > 15 {
 						one.Attempt, one.State, one.Reason = one.ID+"@2", api.Running, ""
 						if job.Type == api.BatchJob {
 							one.State = api.Complete

@@ -317,7 +317,8 @@ func (f *fake) Task(_ context.Context, id string) (api.Task, error) {
 // Explain returns the tasks of a job, or one task, with the awards in f.sheets.
 func (f *fake) Explain(ctx context.Context, name string) (e api.Explanation, err error) {
 	id, _ := api.ParseTaskID(name)
-	if e.Job, err = f.Job(ctx, cmp.Or(id.Job, name)); err != nil {
+	e.Job, err = f.Job(ctx, cmp.Or(id.Job, name))
+	if err != nil {
 		return e, err
 	}
 	all, err := f.Tasks(ctx, api.TaskFilter{Job: e.Job.Name})
@@ -328,7 +329,8 @@ func (f *fake) Explain(ctx context.Context, name string) (e api.Explanation, err
 		}
 		s := api.TaskStory{Task: t, History: f.past[t.ID]}
 		sheet := f.sheets[t.ID]
-		if s.Because = sheet.Reason; len(sheet.Awards) > 0 {
+		s.Because = sheet.Reason
+		if len(sheet.Awards) > 0 {
 			s.Task.Reason, s.Award = "", &sheet.Awards[0]
 		}
 		e.Tasks = append(e.Tasks, s)
@@ -365,7 +367,8 @@ func (f *fake) RestartTask(ctx context.Context, id string) (api.Task, error) {
 	t.State, t.Restarts = api.Starting, t.Restarts+1
 	polls := 0
 	f.tasks = func(int) ([]api.Task, error) {
-		if polls++; polls > 2 {
+		polls++
+		if polls > 2 {
 			t.State = api.Running
 		}
 		return []api.Task{t}, nil

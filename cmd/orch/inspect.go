@@ -121,7 +121,8 @@ func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any
 			continue
 		}
 		item, err := one.read(ctx, c, one.path+url.PathEscape(name))
-		switch code := api.CodeOf(err); {
+		code := api.CodeOf(err)
+		switch {
 		case code != api.TaskNotFound && code != api.JobNotFound && code != api.NodeNotFound, only != "":
 			return item, err
 		}

@@ -117,7 +117,8 @@ func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Clie
 	}
 	if !hasJoinToken(ctx, env, f) && knowsOthers(ctx, running) {
 		joined, err := send("")
-		switch code := api.CodeOf(err); {
+		code := api.CodeOf(err)
+		switch {
 		case code == api.Invalid: // agents of earlier releases want the token
 		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !cli.HasTokenVariable(env):
 			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
@@ -182,7 +183,8 @@ func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) 
 		return nil, err
 	}
 	_, err = c.Version(ctx)
-	switch code := api.CodeOf(err); {
+	code := api.CodeOf(err)
+	switch {
 	case err == nil, code == api.NotReady:
 		return c, nil
 	case code != api.Unauthorized:

@@ -25,7 +25,8 @@ func (j *joiner) Cluster(context.Context) (api.Cluster, error) {
 }
 
 func (j *joiner) JoinCluster(_ context.Context, asked api.Joining) (api.Joined, error) {
-	if j.tokens = append(j.tokens, asked.Token); asked.Token == "" {
+	j.tokens = append(j.tokens, asked.Token)
+	if asked.Token == "" {
 		return api.Joined{Already: true}, j.withoutToken
 	}
 	return api.Joined{}, nil

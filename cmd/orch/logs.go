@@ -72,7 +72,8 @@ func (l *logsCommand) run(cmd *cobra.Command, names []string) error {
 	}
 	names = slices.Clone(names)
 	for i, name := range names {
-		if names[i], err = cli.TaskOrJob(l.env, cmd, name); err != nil {
+		names[i], err = cli.TaskOrJob(l.env, cmd, name)
+		if err != nil {
 			return err
 		}
 	}
@@ -120,11 +121,13 @@ func (l *logsCommand) options() (api.LogOptions, error) {
 		return o, exit.Usagef("--grep: %s", err)
 	}
 	if l.tail != "all" {
-		if o.Tail, err = strconv.Atoi(l.tail); err != nil || o.Tail < 0 {
+		o.Tail, err = strconv.Atoi(l.tail)
+		if err != nil || o.Tail < 0 {
 			return o, exit.Usagef("-n %q is neither a number of lines nor all", l.tail)
 		}
 	}
-	if o.Since, err = parseTime("--since", l.since, l.env.Now()); err == nil {
+	o.Since, err = parseTime("--since", l.since, l.env.Now())
+	if err == nil {
 		o.Until, err = parseTime("--until", l.until, l.env.Now())
 	}
 	return o, err
@@ -184,7 +187,8 @@ func (l *logsCommand) print(line api.LogLine) error {
 	} else {
 		b.WriteString(output.CleanLine(line.Line))
 	}
-	if l.open = from; !line.Partial {
+	l.open = from
+	if !line.Partial {
 		l.open = ""
 		b.WriteByte('\n')
 	}
@@ -194,7 +198,9 @@ func (l *logsCommand) print(line api.LogLine) error {
 
 // sayMissing prints to stderr which node's or task's logs cannot be read, and why, from a line that has a Fault.
 func (l *logsCommand) sayMissing(line api.LogLine) {
-	who, what, of := line.Node, "no logs", ": "+line.Task
+	who := line.Node
+	what := "no logs"
+	of := ": " + line.Task
 	if who == "" {
 		who, of = line.Task, ""
 	}

@@ -67,7 +67,8 @@ func TestLogsOfOneTask(t *testing.T) {
 		!asked.Until.Equal(base.Add(-6*time.Second)) {
 		t.Errorf("asked with %+v", *asked)
 	}
-	if got = orch(f, strings.Fields("logs --since 0 --until 0s web.0")...); got.code != 0 || !asked.Since.IsZero() ||
+	got = orch(f, strings.Fields("logs --since 0 --until 0s web.0")...)
+	if got.code != 0 || !asked.Since.IsZero() ||
 		!asked.Until.Equal(base) {
 		t.Errorf("from the beginning until now: got %s, asked with %+v", got.text(), *asked)
 	}

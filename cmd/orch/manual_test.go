@@ -102,7 +102,8 @@ func TestCommandsOfTheManual(t *testing.T) {
 	inline, count := regexp.MustCompile("`orch( [a-z][^`]*)`"), 0
 	for path, page := range readManual(t) {
 		for _, m := range orchCommand.FindAllStringSubmatch(page.scripts, -1) {
-			if count++; parseCommand(m[1]) != nil {
+			count++
+			if parseCommand(m[1]) != nil {
 				t.Errorf("%s: orch%s: %v", path, m[1], parseCommand(m[1]))
 			}
 		}

@@ -33,7 +33,8 @@ removed. Tasks are spread over the values of the label zone, or as their job say
 		Example: `  orch node label vps2 zone=eu disk=ssd
   orch node label vps2 disk-`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if change, err = parseLabels(cmd, args); err != nil {
+			change, err = parseLabels(cmd, args)
+			if err != nil {
 				return err
 			}
 			return n.run(cmd, args[:1])
@@ -65,7 +66,8 @@ func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
 		if err != nil {
 			return nil, exit.Usagef("%.80q: %s", arg, err)
 		}
-		if change[key] = &value; removed {
+		change[key] = &value
+		if removed {
 			change[key] = nil
 		}
 	}

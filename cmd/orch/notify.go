@@ -87,7 +87,8 @@ func completeReceivers(env *cli.Env, all []api.ReceiverRequest) (err error) {
 	}
 	for i := range all {
 		if all[i].URL == "-" {
-			if all[i].URL, err = readURL(env); err != nil {
+			all[i].URL, err = readURL(env)
+			if err != nil {
 				return err
 			}
 		}
@@ -111,7 +112,8 @@ func readURL(env *cli.Env) (url string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("read the URL: %w", err)
 	}
-	if url = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff")); url == "" {
+	url = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
+	if url == "" {
 		return "", exit.Usagef("the URL is missing: name it, or pipe it to this command")
 	}
 	return url, nil
@@ -254,7 +256,9 @@ func newNotifySwitchCommand(env *cli.Env, on bool) *cobra.Command {
 		Example: "  orch notify off slack",
 	}
 	if on {
-		cmd.Use, cmd.Short, cmd.Example = "on [RECEIVER...]", "Send to receivers again", "  orch notify on"
+		cmd.Use = "on [RECEIVER...]"
+		cmd.Short = "Send to receivers again"
+		cmd.Example = "  orch notify on"
 		cmd.Long = "Send to the named receivers again, or to all. They are told what differs from what they heard last."
 	}
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
@@ -303,7 +307,8 @@ func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []
 			if len(all) == 0 {
 				return api.Errorf(api.ReceiverNotFound, "the cluster has no receiver").WithHint("orch notify add URL adds one")
 			}
-			if all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !usual(r) }); len(all) == 0 {
+			all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !usual(r) })
+			if len(all) == 0 {
 				return api.Errorf(api.ReceiverNotFound, "all receivers are off").WithHint("name one, or turn them on: orch notify on")
 			}
 			names = cli.Texts(all, func(r api.Receiver) string { return r.Name })

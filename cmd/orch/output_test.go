@@ -82,7 +82,8 @@ func TestPsShowsHealth(t *testing.T) {
 	var all []api.Task
 	for i, health := range []string{"", "starting", "healthy", "unhealthy"} {
 		one := task(i, api.Running, "n1")
-		if one.Health = health; health == "unhealthy" {
+		one.Health = health
+		if health == "unhealthy" {
 			one.HealthReport = "GET :80/: 503"
 		}
 		all = append(all, one)

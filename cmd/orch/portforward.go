@@ -125,7 +125,8 @@ func (p *portForwardCommand) check(cmd *cobra.Command, c cli.Client, name string
 	}
 	if name != "" && !cli.IsTask(name) {
 		if _, err := c.Job(ctx, name); api.CodeOf(err) == api.JobNotFound {
-			switch s, err := c.NamedService(ctx, name); {
+			s, err := c.NamedService(ctx, name)
+			switch {
 			case err == nil:
 				name = s.Job
 			case api.CodeOf(err) == api.AmbiguousName:
@@ -213,7 +214,8 @@ func parsePortPairs(args []string) (pairs []portPair, _ error) {
 // parseLocalAddresses reads the values of --address. The name localhost stands for the loopback addresses of IPv4 and IPv6.
 func parseLocalAddresses(values []string) (all []localAddress, _ error) {
 	for _, value := range values {
-		switch ip, err := netip.ParseAddr(value); {
+		ip, err := netip.ParseAddr(value)
+		switch {
 		case value == "localhost":
 			all = append(all, localAddress{Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1})}, localAddress{netip.IPv6Loopback(), true})
 		case err != nil:

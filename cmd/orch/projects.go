@@ -64,7 +64,8 @@ func projectsOf(jobs []api.Job) []project {
 			continue
 		}
 		p.Wanted += s.Wanted
-		if p.Running += s.Running; s.State == api.JobComplete {
+		p.Running += s.Running
+		if s.State == api.JobComplete {
 			p.Running += s.Wanted
 		}
 		if !slices.Contains([]api.JobState{api.JobRunning, api.JobComplete}, s.State) {
@@ -102,7 +103,9 @@ func projectFlag(env *cli.Env, cmd *cobra.Command, to *string) {
 // withProject adds the flag --project to cmd, whose arguments are jobs. If the flag is given, the arguments are names of that
 // project's services, and no arguments mean all its jobs. It returns cmd, whose RunE must be set already.
 func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
-	name, check, run := "", cmd.Args, cmd.RunE
+	name := ""
+	check := cmd.Args
+	run := cmd.RunE
 	projectFlag(env, cmd, &name)
 	cmd.Args = nil
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -36,7 +36,8 @@ last known state, and the reason in the field unknown.`,
   orch ps -f node=vps1 -f state=running
   orch ps -q -f state=pending`,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
-			if jobs = append(jobs, l.Filters["job"]...); len(jobs) > 0 {
+			jobs = append(jobs, l.Filters["job"]...)
+			if len(jobs) > 0 {
 				if err := cli.JobNames(cmd, jobs); err != nil {
 					return err
 				}
@@ -46,7 +47,8 @@ last known state, and the reason in the field unknown.`,
 					names := jobs
 					if project != "" {
 						var err error
-						if names, err = inProject(ctx, c, project, jobs); err != nil {
+						names, err = inProject(ctx, c, project, jobs)
+						if err != nil {
 							return output.List[api.Task]{}, err
 						}
 					}

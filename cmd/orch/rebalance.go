@@ -112,7 +112,8 @@ func (r *rebalanceCommand) move(ctx context.Context, c cli.Client) error {
 			line = fmt.Sprintf("%s: not moved to %s: %s", m.Task, m.ToName, m.Reason)
 		}
 		fmt.Fprintln(r.env.Stderr, output.Clean(line))
-		if begun = true; m.State != api.MoveBegun {
+		begun = true
+		if m.State != api.MoveBegun {
 			ended = append(ended, m)
 		}
 		return nil

@@ -190,7 +190,8 @@ func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
 		if err != nil {
 			return err
 		}
-		if l.Body, err = output.Encode(planned); err != nil {
+		l.Body, err = output.Encode(planned)
+		if err != nil {
 			return err
 		}
 		if err := jobview.PlanPrinter().Print(r.env.Stdout, r.format.Options, l); err != nil {

@@ -40,9 +40,15 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	usual := api.NewJob()
 	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
 	job.Ports, job.Domains, job.Aliases, job.Hostname = usual.Ports, nil, nil, "" // the service itself keeps them
-	job.Schedule, job.TimeZone, job.Copies = "", "", 0
-	job.MaxPerNode, job.SpreadOver, job.Update, job.Resources = 0, "", usual.Update, api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
-	job.Env, job.Labels = maps.Clone(job.Env), maps.Clone(job.Labels)
+	job.Schedule = ""
+	job.TimeZone = ""
+	job.Copies = 0
+	job.MaxPerNode = 0
+	job.SpreadOver = ""
+	job.Update = usual.Update
+	job.Resources = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
+	job.Env = maps.Clone(job.Env)
+	job.Labels = maps.Clone(job.Labels)
 	if len(words) > 0 {
 		job.Command = words
 	}
@@ -61,7 +67,10 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 // attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
 // program's exit code as an error unless that is 0.
 func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
-	job.Type, job.Replicas, job.Restart, job.Attended = api.BatchJob, 1, api.Restart{Policy: "no"}, true
+	job.Type = api.BatchJob
+	job.Replicas = 1
+	job.Restart = api.Restart{Policy: "no"}
+	job.Attended = true
 	job.Healthcheck, job.StopSignal = api.Healthcheck{Disable: true}, "SIGTERM"
 	if r.like != "" && !cmd.Flags().Changed("tty") { // as with docker compose run
 		r.tty = r.env.IsTerminal(r.env.Stdin) && r.env.IsTerminal(r.env.Stdout)

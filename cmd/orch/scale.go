@@ -105,7 +105,8 @@ func parseScale(cmd *cobra.Command, args []string) (names []string, sizes map[st
 		if err != nil || n < -api.MaxReplicas || n > api.MaxReplicas {
 			return nil, nil, exit.Usagef("%q: the number of tasks must be from 0 to %d", arg, api.MaxReplicas)
 		}
-		names, sizes[name] = append(names, name), size{n, strings.ContainsAny(number, "+-")}
+		names = append(names, name)
+		sizes[name] = size{n, strings.ContainsAny(number, "+-")}
 	}
 	return names, sizes, cli.JobNames(cmd, names)
 }

@@ -25,7 +25,9 @@ func takeServiceNames(env *cli.Env, root *cobra.Command) {
 		if strings.Contains(cmd.Use, "FILE") || cmd.Name() == "run" { // its arguments do not name existing jobs
 			continue
 		}
-		many, check, run := strings.Contains(cmd.Use, "..."), cmd.Args, cmd.RunE
+		many := strings.Contains(cmd.Use, "...")
+		check := cmd.Args
+		run := cmd.RunE
 		if cmd.Name() == "exec" || cmd.Name() == "port-forward" { // the other arguments are a command, or ports
 			many = false
 		}

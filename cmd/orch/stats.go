@@ -50,7 +50,8 @@ named on stderr.`,
 			}
 			for i, name := range names {
 				var err error
-				if names[i], err = cli.TaskOrJob(env, cmd, name); err != nil {
+				names[i], err = cli.TaskOrJob(env, cmd, name)
+				if err != nil {
 					return err
 				}
 			}

@@ -66,7 +66,8 @@ func (s *statusCommand) run(ctx context.Context, c cli.Client, jobs []string) er
 		return fmt.Errorf("cannot tell what needs attention: %w", err)
 	}
 	if s.dismiss {
-		if alerts, err = s.dismissAlerts(ctx, c, alerts, jobs); err != nil {
+		alerts, err = s.dismissAlerts(ctx, c, alerts, jobs)
+		if err != nil {
 			return fmt.Errorf("cannot dismiss: %w", err)
 		}
 	}

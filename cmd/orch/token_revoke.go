@@ -26,7 +26,8 @@ func (r *rotateCommand) chooseTokens(all []api.Token, asked *api.Rotation) (kept
 	asked.Revoke = r.revoke
 	working := slices.DeleteFunc(slices.Clone(all), func(t api.Token) bool { return t.Expired })
 	if len(r.revoke) == 0 && len(working) > 0 {
-		if asked.Revoke, ok, err = r.askRevoked(working); !ok || err != nil {
+		asked.Revoke, ok, err = r.askRevoked(working)
+		if !ok || err != nil {
 			return nil, false, err
 		}
 	}

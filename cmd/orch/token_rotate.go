@@ -133,13 +133,16 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 // what the user has to do next.
 func (r *rotateCommand) await(ctx context.Context, c cli.Client, done api.Rotated) error {
 	w := &progress.Waiter{Service: c, Stderr: r.env.Stderr, Now: r.env.Now, Timeout: rotateWait}
-	began, out, shutOut := r.env.Now(), slices.Clone(done.Out), false
+	began := r.env.Now()
+	out := slices.Clone(done.Out)
+	shutOut := false
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		if r.env.Now().Sub(began) < rotateBegin {
 			return false, nil
 		}
 		now, err := c.Cluster(ctx)
-		if shutOut = api.CodeOf(err) == api.Unauthorized; shutOut {
+		shutOut = api.CodeOf(err) == api.Unauthorized
+		if shutOut {
 			return true, nil
 		}
 		if err != nil || !now.Ready || now.Nodes.Alive < len(done.Stay) {

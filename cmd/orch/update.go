@@ -124,7 +124,8 @@ func (u *updateCommand) checkFlags() error {
 
 // edit returns job with the changes that the flags and arguments of orch update ask for.
 func (u *updateCommand) edit(job api.Job) (api.Job, error) {
-	job.Env, job.Labels = maps.Clone(job.Env), maps.Clone(job.Labels)
+	job.Env = maps.Clone(job.Env)
+	job.Labels = maps.Clone(job.Labels)
 	for _, key := range u.envRm {
 		delete(job.Env, key)
 	}
@@ -175,7 +176,8 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 				strings.Join(both, " and "), stale.Current.Generation).
 				WithHint("orch inspect %s shows what it is now; repeat the update if it is still wanted", name)
 		}
-		if job, err = u.edit(*stale.Current); err != nil {
+		job, err = u.edit(*stale.Current)
+		if err != nil {
 			return w, err
 		}
 		w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: stale.Current.ETag, KeepDigest: !u.changed("image")})

@@ -94,7 +94,8 @@ func printVersions(ctx context.Context, env *cli.Env, c cli.Client, o output.Opt
 	var failed error
 	if o.Format == "json" || o.Format == "ndjson" || o.Format == output.FormatTemplate {
 		var l output.List[versions]
-		if l, failed = output.One(both); failed == nil {
+		l, failed = output.One(both)
+		if failed == nil {
 			failed = output.Printer[versions]{}.Print(env.Stdout, o, l)
 		}
 	} else {

@@ -105,7 +105,8 @@ the copy, until orch move takes them elsewhere.`,
 	cmd.Flags().StringVar(&at, "at", "", "`TIME` of the data: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest copy)")
 	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the one with the latest moment that fits)")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		if v.From = names[0]; v.Name == "" {
+		v.From = names[0]
+		if v.Name == "" {
 			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
 		}
 		if at != "" {

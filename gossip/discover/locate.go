@@ -64,7 +64,8 @@ func accepting(ctx context.Context, addrs []netip.AddrPort) []bool {
 	for i, addr := range addrs {
 		all.Go(func() {
 			c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr.String())
-			if open[i] = err == nil; open[i] {
+			open[i] = err == nil
+			if open[i] {
 				_ = c.Close()
 			}
 		})

@@ -79,7 +79,8 @@ func find(t *testing.T, key []byte, want string) {
 	for range 3 {
 		began := time.Now()
 		found, err := discover.Find(t.Context(), key)
-		if got = fmt.Sprint(found, err); got == want {
+		got = fmt.Sprint(found, err)
+		if got == want {
 			t.Logf("found %s in %s", got, time.Since(began).Round(time.Millisecond))
 			return
 		}
@@ -187,7 +188,8 @@ func connect(t *testing.T, link, addr, want string) *machine {
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	m.cmd.Stdout, m.cmd.Stderr = &m.out, &m.out
 	var err error
-	if m.ready, err = m.cmd.StdinPipe(); err == nil {
+	m.ready, err = m.cmd.StdinPipe()
+	if err == nil {
 		err = m.cmd.Start()
 	}
 	testkit.Must(t, err)

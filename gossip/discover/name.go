@@ -41,7 +41,8 @@ func ParseName(text string) (n Name, ok bool, err error) {
 		}
 		n.Port = uint16(p)
 	}
-	if n.Host = host; !validName.MatchString(host) {
+	n.Host = host
+	if !validName.MatchString(host) {
 		return n, true, fmt.Errorf("%.300q: want dns:NAME or dns:NAME:PORT, as in dns:nodes.example.org", text)
 	}
 	return n, true, nil
@@ -96,7 +97,8 @@ func lookupAddrs(ctx context.Context, r *net.Resolver, host string, port uint16)
 	ips, err := r.LookupNetIP(ctx, "ip", host)
 	var addrs []netip.AddrPort
 	for _, ip := range ips {
-		if ip = ip.Unmap(); !ip.IsUnspecified() && !ip.IsMulticast() {
+		ip = ip.Unmap()
+		if !ip.IsUnspecified() && !ip.IsMulticast() {
 			addrs = append(addrs, netip.AddrPortFrom(ip, port))
 		}
 	}

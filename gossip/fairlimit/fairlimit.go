@@ -78,7 +78,8 @@ func (l *Limit) remove(user string, one *entry, why error) {
 	}
 	one.stop(why)
 	l.total--
-	if l.users[user] = slices.Delete(l.users[user], at, at+1); len(l.users[user]) == 0 {
+	l.users[user] = slices.Delete(l.users[user], at, at+1)
+	if len(l.users[user]) == 0 {
 		delete(l.users, user)
 	}
 }

@@ -232,7 +232,8 @@ func (d *Detector) Pinged(id string, round uint64, answered bool, now time.Time)
 	if p == nil || p.round != round || p.state != stateDead {
 		return
 	}
-	if p.tries++; answered || p.tries == maxVerdictPeriods {
+	p.tries++
+	if answered || p.tries == maxVerdictPeriods {
 		d.setState(p, stateUnknown)
 		return
 	}
@@ -263,13 +264,19 @@ func (d *Detector) setState(p *detectorPeer, s peerState) {
 	if p.state == stateDead {
 		d.version++
 	}
-	p.state, p.refused, p.tries, p.confirmations, p.due = s, false, 0, 0, time.Time{}
+	p.state = s
+	p.refused = false
+	p.tries = 0
+	p.confirmations = 0
+	p.due = time.Time{}
 	p.round++
 }
 
 func (d *Detector) declareDead(p *detectorPeer, why string, now time.Time) {
 	d.setState(p, stateDead)
-	p.why, p.deadSince, p.due = why, now, now.Add(d.detection)
+	p.why = why
+	p.deadSince = now
+	p.due = now.Add(d.detection)
 	d.version++
 }
 

@@ -332,7 +332,8 @@ func TestDetectorNeverWithoutEvidence(t *testing.T) {
 			"tick": func(t *rapid.T) {
 				now = now.Add(time.Duration(rapid.IntRange(0, 1000).Draw(t, "ms")) * time.Millisecond)
 				for _, a := range d.Tick(now) {
-					if out = append(out, a); a.Gossip {
+					out = append(out, a)
+					if a.Gossip {
 						m.looked[a.ID] = a.Round
 					}
 				}

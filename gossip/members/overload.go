@@ -39,7 +39,9 @@ func (d *OverloadMonitor) RecordLateness(now time.Time, late time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now.Sub(d.windowStart) > latenessWindow {
-		d.previousMax, d.currentMax, d.windowStart = d.currentMax, 0, now
+		d.previousMax = d.currentMax
+		d.currentMax = 0
+		d.windowStart = now
 	}
 	d.currentMax = max(d.currentMax, late)
 }

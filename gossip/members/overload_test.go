@@ -55,7 +55,8 @@ func TestDoubts(t *testing.T) {
 func TestDoubtsPatience(t *testing.T) {
 	for late, want := range map[time.Duration]time.Duration{0: 0, 50 * time.Millisecond: time.Second, time.Second: 5 * time.Second} {
 		var d members.OverloadMonitor
-		if d.RecordLateness(time.Unix(1000, 0), late); d.PingTimeout() != want {
+		d.RecordLateness(time.Unix(1000, 0), late)
+		if d.PingTimeout() != want {
 			t.Errorf("late by %s: patience %s, want %s", late, d.PingTimeout(), want)
 		}
 	}

@@ -80,7 +80,8 @@ func (h *half) write(p []byte, delay time.Duration) (n int, wait <-chan struct{}
 	if at := time.Now().Add(delay); at.After(h.lands) {
 		h.lands = at
 	}
-	h.late, h.flying = append(h.late, slices.Clone(p[:n])), h.flying+n
+	h.late = append(h.late, slices.Clone(p[:n]))
+	h.flying = h.flying + n
 	time.AfterFunc(time.Until(h.lands), h.land)
 	return n, nil, nil
 }
@@ -106,8 +107,20 @@ type link struct {
 func (l *link) reset(name string) {
 	for i, end := range l.ends {
 		if end == name {
-			l.dirs[i].change(func(h *half) { h.reset, h.eof, h.buf, h.late, h.flying = true, true, nil, nil, 0 })
-			l.dirs[1-i].change(func(h *half) { h.reset, h.gone, h.buf, h.late, h.flying = true, true, nil, nil, 0 })
+			l.dirs[i].change(func(h *half) {
+				h.reset = true
+				h.eof = true
+				h.buf = nil
+				h.late = nil
+				h.flying = 0
+			})
+			l.dirs[1-i].change(func(h *half) {
+				h.reset = true
+				h.gone = true
+				h.buf = nil
+				h.late = nil
+				h.flying = 0
+			})
 		}
 	}
 }

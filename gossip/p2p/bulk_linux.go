@@ -58,7 +58,8 @@ func (s *socket) Write(b []byte) (n int, err error) {
 				part, flags = part[:s.chunkLeft], flags|unix.MSG_EOR // MSG_EOR keeps the kernel from merging it with the next chunk
 			}
 			var sent int
-			switch sent, err = unix.SendmsgN(int(fd), part, nil, nil, flags); err {
+			sent, err = unix.SendmsgN(int(fd), part, nil, nil, flags)
+			switch err {
 			case nil:
 				n += sent
 				s.chunkLeft -= sent
@@ -96,9 +97,11 @@ func (s *socket) Read(b []byte) (n int, err error) {
 	failed := s.raw.Read(func(fd uintptr) bool {
 		for n < len(b) && err == nil {
 			var got int
-			switch got, err = unix.Read(int(fd), b[n:]); err {
+			got, err = unix.Read(int(fd), b[n:])
+			switch err {
 			case nil:
-				if n += got; got == 0 {
+				n += got
+				if got == 0 {
 					err = io.EOF
 				}
 			case unix.EINTR:

@@ -75,7 +75,8 @@ func (f *Filter) Allow(addr netip.Addr) {
 
 // Blocks reports whether nothing must be sent to addr: it is private and not allowed, and the packet would leave for the internet.
 func (f *Filter) Blocks(addr netip.Addr) bool {
-	if addr = addr.Unmap(); f == nil || !IsPrivate(addr) {
+	addr = addr.Unmap()
+	if f == nil || !IsPrivate(addr) {
 		return false
 	}
 	f.mu.Lock()

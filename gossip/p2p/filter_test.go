@@ -39,7 +39,8 @@ func TestFilter(t *testing.T) {
 				if got := f.Blocks(addr); got != want {
 					t.Errorf("%s: Blocks(%s) = %t, want %t", tt.machine, a, got, want)
 				}
-				if f.Allow(addr); f.Blocks(addr) {
+				f.Allow(addr)
+				if f.Blocks(addr) {
 					t.Errorf("%s: %s is blocked after Allow, want it open", tt.machine, a)
 				}
 			}

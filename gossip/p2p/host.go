@@ -114,7 +114,8 @@ func (cfg *Config) newHost() (*basichost.BasicHost, error) {
 func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 	if cfg.Key == nil {
 		var err error
-		if cfg.Key, _, err = crypto.GenerateEd25519Key(rand.Reader); err != nil {
+		cfg.Key, _, err = crypto.GenerateEd25519Key(rand.Reader)
+		if err != nil {
 			return "", nil, err
 		}
 	}
@@ -138,7 +139,8 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	var security sec.SecureTransport = insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
 	if cfg.Transport == nil {
 		var err error
-		if security, err = noise.New(noise.ID, cfg.Key, muxers); err != nil {
+		security, err = noise.New(noise.ID, cfg.Key, muxers)
+		if err != nil {
 			return err
 		}
 	}

@@ -48,7 +48,8 @@ func listenBoth(s *swarm.Swarm, port int) error {
 		}
 		failed = errors.Join(failed, err)
 		if bound := s.ListenAddresses(); len(bound) > 0 && port == 0 {
-			if port, err = tcpPort(bound[0]); err != nil {
+			port, err = tcpPort(bound[0])
+			if err != nil {
 				return err
 			}
 		}

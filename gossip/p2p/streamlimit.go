@@ -40,7 +40,8 @@ func (l *StreamLimit) Release(id peer.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.total--
-	if l.perPeer[id]--; l.perPeer[id] == 0 {
+	l.perPeer[id]--
+	if l.perPeer[id] == 0 {
 		delete(l.perPeer, id)
 	}
 }

@@ -15,7 +15,8 @@ func TestWindowsShareTheirGrowth(t *testing.T) {
 	var spans [3]network.ResourceScopeSpan
 	for i := range spans {
 		var err error
-		if spans[i], err = open(); err != nil {
+		spans[i], err = open()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

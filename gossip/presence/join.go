@@ -90,7 +90,8 @@ func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[neti
 		if errs[i] != nil {
 			continue
 		}
-		if errs[i] = m.joinThroughSerf(ctx, open[i]); errs[i] == nil {
+		errs[i] = m.joinThroughSerf(ctx, open[i])
+		if errs[i] == nil {
 			joined = append(joined, addrs[i])
 			m.joinedAt.Store(new(open[i]))
 		}
@@ -119,7 +120,8 @@ func (m *Membership) findListening(ctx context.Context, addr string, known map[n
 	if err != nil {
 		return netip.AddrPort{}, fmt.Errorf("%w %s: %w: is the name right?", ErrUnreachable, target, err)
 	}
-	if candidates = unknownAddresses(candidates, known); len(candidates) == 0 {
+	candidates = unknownAddresses(candidates, known)
+	if len(candidates) == 0 {
 		return netip.AddrPort{}, errOnlyMembers
 	}
 	for _, ap := range candidates {

@@ -50,10 +50,12 @@ func parseMember(s serf.Member) (m members.Member, ok bool) {
 	m.Addr, m.GossipPort = addr.Unmap(), int(s.Port)
 	started, err1 := strconv.ParseInt(s.Tags[tagStarted], 36, 64)
 	peerPort, err2 := strconv.ParseUint(s.Tags[tagPeerPort], 10, 16)
-	if m.Standing = members.Standing(s.Tags[tagStanding]); m.Standing.Excluded() {
+	m.Standing = members.Standing(s.Tags[tagStanding])
+	if m.Standing.Excluded() {
 		peerPort, err2 = 0, nil
 	}
-	if m.Versions, ok = parseWire(s.Tags[tagWire]); err1 != nil || err2 != nil || !ok {
+	m.Versions, ok = parseWire(s.Tags[tagWire])
+	if err1 != nil || err2 != nil || !ok {
 		return m, false
 	}
 	m.Started, m.PeerPort = started, int(peerPort)

@@ -269,7 +269,8 @@ func (m *Membership) Open(ctx context.Context) error {
 	conf := m.serfConfig(transport)
 	conf.EventCh = events
 	conf.Logger, conf.MemberlistConfig.Logger = logger, logger
-	if m.serf, err = serf.Create(conf); err != nil {
+	m.serf, err = serf.Create(conf)
+	if err != nil {
 		err = errors.Join(fmt.Errorf("start gossip: %w", err), transport.Shutdown())
 		m.closeRoutes()
 		return err
@@ -311,7 +312,8 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	list := p.memberlist()
 	list.Transport = transport
 	list.Merge, list.Alive = versionFilter{m}, versionFilter{m}
-	list.BindPort, list.AdvertisePort = m.cfg.Port, cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
+	list.BindPort = m.cfg.Port
+	list.AdvertisePort = cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
 	list.AdvertiseAddr = cmp.Or(m.cfg.Advertise.Unmap(), boundAddr(m.cfg.Bind), loopback).String()
 	list.SecretKey = m.cfg.Key
 	list.LogOutput = nil

@@ -56,7 +56,10 @@ func (m *Membership) openRoutes(t *transport) {
 		ProbeUDP: m.probeUDP, ProbeTCP: m.probeTCP, OnPacket: t.deliver, OnStream: t.gate.accept,
 		Overloaded: m.isLate, OnDelay: m.noteDelay, OnChange: m.routeChanged, Rejoin: m.rejoin,
 	})
-	t.router, t.filter, t.gate.admitRelayed, t.pingFor = m.router, m.cfg.Filter, m.relay.Admit, m.serfPing
+	t.router = m.router
+	t.filter = m.cfg.Filter
+	t.gate.admitRelayed = m.relay.Admit
+	t.pingFor = m.serfPing
 }
 
 // closeRoutes undoes openRoutes, if that was called.
@@ -191,7 +194,8 @@ func (m *Membership) CheckOldMembers(ctx context.Context) error {
 		})
 	}
 	probes.Wait()
-	if old = slices.DeleteFunc(old, func(mem members.Member) bool { return mem.ID == "" }); len(old) == 0 {
+	old = slices.DeleteFunc(old, func(mem members.Member) bool { return mem.ID == "" })
+	if len(old) == 0 {
 		return nil
 	}
 	return fmt.Errorf("this node %w %s, whose release cannot be a member from behind NAT: upgrade it first (orch upgrade)",

@@ -26,7 +26,8 @@ func memberWithRoutes(t *testing.T, hidden bool) presence.Config {
 	h := p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialTimeout: time.Minute, Circuits: circuits})
 	cfg := memberConfig(h.ID().String())
 	cfg.Host, cfg.Circuits, cfg.Profile = h, circuits, presence.ProfileLAN
-	if cfg.PeerPort = tcpPort(t, h); hidden {
+	cfg.PeerPort = tcpPort(t, h)
+	if hidden {
 		h.Network().(*swarm.Swarm).ListenClose(h.Addrs()...)
 		cfg.PeerPort = int(netip.MustParseAddrPort(testkit.Nobody(t)).Port())
 		cfg.AdvertisePort = int(netip.MustParseAddrPort(testkit.Nobody(t)).Port())
@@ -101,7 +102,8 @@ func TestCallWithTheNextKey(t *testing.T) {
 			t.Errorf("after a call with key %d: SawOtherSecret = %t, %v; want %t", tt.key, got, err, tt.want)
 		}
 	}
-	if node.ExpectKey(nil); node.SawOtherSecret() {
+	node.ExpectKey(nil)
+	if node.SawOtherSecret() {
 		t.Error("SawOtherSecret = true when no key is expected any more, want false")
 	}
 }

@@ -294,7 +294,8 @@ func TestConnectPlanLetsTheGreaterDial(t *testing.T) {
 		t.Errorf("first: dialled %q, next in %v, want a, then 1s", dial, next.Sub(now))
 	}
 	now = next
-	if dial, _ = p.Step(now, alive, connected); !slices.Equal(dial, []string{"c"}) {
+	dial, _ = p.Step(now, alive, connected)
+	if !slices.Equal(dial, []string{"c"}) {
 		t.Errorf("after 1s: dialled %q, want c (a is still being dialled)", dial)
 	}
 	p.Done("a")
@@ -305,13 +306,15 @@ func TestConnectPlanLetsTheGreaterDial(t *testing.T) {
 		t.Errorf("after a failure: dialled %q, next %v, want a", dial, next)
 	}
 	p.Done("a")
-	if dial, next = p.Step(now.Add(time.Second), alive, connected); len(dial) != 0 || next.IsZero() {
+	dial, next = p.Step(now.Add(time.Second), alive, connected)
+	if len(dial) != 0 || next.IsZero() {
 		t.Errorf("at once after a failure: dialled %q, next %v, want a wait", dial, next)
 	}
 	a := alive["a"]
 	a.Boot = "2"
 	alive["a"] = a
-	if dial, _ = p.Step(now.Add(time.Second), alive, connected); !slices.Equal(dial, []string{"a"}) {
+	dial, _ = p.Step(now.Add(time.Second), alive, connected)
+	if !slices.Equal(dial, []string{"a"}) {
 		t.Errorf("a new boot: dialled %q, want a at once", dial)
 	}
 }

@@ -96,12 +96,15 @@ func openBook(path string) (book *peerBook, movedTo string, err error) {
 	}
 	var raw []byte
 	if info.Size() <= maxBookBytes {
-		if raw, err = os.ReadFile(path); err != nil {
+		raw, err = os.ReadFile(path)
+		if err != nil {
 			return nil, "", fmt.Errorf("peer book: %w", err)
 		}
 	}
 	if f, ok := parseBook(raw); ok {
-		book.peers, book.joined, book.removed = f.Peers, f.Joined, f.Removed
+		book.peers = f.Peers
+		book.joined = f.Joined
+		book.removed = f.Removed
 		return book, "", nil
 	}
 	movedTo = path + ".corrupt"

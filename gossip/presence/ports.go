@@ -20,12 +20,14 @@ func CheckPort(ctx context.Context, network, bind string, port int, flag string)
 	var err error
 	if network == "udp" {
 		var c net.PacketConn
-		if c, err = (&net.ListenConfig{}).ListenPacket(ctx, network, addr); err == nil {
+		c, err = (&net.ListenConfig{}).ListenPacket(ctx, network, addr)
+		if err == nil {
 			return c.Close()
 		}
 	} else {
 		var l net.Listener
-		if l, err = (&net.ListenConfig{}).Listen(ctx, network, addr); err == nil {
+		l, err = (&net.ListenConfig{}).Listen(ctx, network, addr)
+		if err == nil {
 			return l.Close()
 		}
 	}

@@ -32,10 +32,12 @@ type sockets struct {
 // bindSockets binds a port at the address ip, or at all addresses if that is "". With port 0 it takes any that is free.
 func bindSockets(ip string, port int) (s sockets, err error) {
 	for range maxBindTries {
-		if s.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(ip), Port: port}); err != nil {
+		s.tcp, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(ip), Port: port})
+		if err != nil {
 			return sockets{}, err
 		}
-		if s.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(ip), Port: s.port()}); err == nil {
+		s.udp, err = net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(ip), Port: s.port()})
+		if err == nil {
 			for size := udpBacklog; size > maxDatagram && s.udp.SetReadBuffer(size) != nil; { // some systems refuse what is above their limit
 				size /= 2
 			}

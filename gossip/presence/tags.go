@@ -57,7 +57,8 @@ func encodeTags(own map[string]string, started time.Time, peerPort int, wire wir
 // then nodes of earlier releases, which would take it for the original, ignore it. The caller holds m.mu.
 func (m *Membership) ownTags() map[string]string {
 	tags := encodeTags(m.tags, m.cfg.Started, m.cfg.PeerPort, m.versions())
-	if tags[tagStanding] = string(m.standing); m.standing.Excluded() {
+	tags[tagStanding] = string(m.standing)
+	if m.standing.Excluded() {
 		delete(tags, tagPeerPort)
 	}
 	return tags

@@ -199,7 +199,8 @@ func FuzzUDPProbe(f *testing.F) {
 		}
 		var answers [][]byte // the last one is the answer to a probe that is sent at the end
 		var nonce presence.TestUDPNonce
-		if copy(nonce[:], b[min(len(b), 9):]); bytes.Equal(b, u.Datagram(presence.TestUDPAsk, nonce, "me")) {
+		copy(nonce[:], b[min(len(b), 9):])
+		if bytes.Equal(b, u.Datagram(presence.TestUDPAsk, nonce, "me")) {
 			answers = append(answers, u.Datagram(presence.TestUDPAnswer, nonce, "me"))
 		}
 		answers = append(answers, u.Datagram(presence.TestUDPAnswer, last, "me"))

@@ -116,7 +116,8 @@ func (r *Relay) join(a, b *net.TCPConn, bulk bool) {
 			defer end()
 			for {
 				n, err := io.CopyN(d[0], d[1], copyChunk)
-				if r.bytes.Add(uint64(n)); err != nil {
+				r.bytes.Add(uint64(n))
+				if err != nil {
 					return
 				}
 			}

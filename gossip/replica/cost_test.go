@@ -131,7 +131,8 @@ func perJob(busy, idle []traffic, took time.Duration, jobs int) map[string]float
 			sum, most = sum+of(busy[i]), max(most, of(busy[i]))
 		}
 		anyway := perSecond * took.Seconds()
-		if figures[unit+"/job"] = (sum/n - anyway) / float64(jobs); unit != "sync-B" {
+		figures[unit+"/job"] = (sum/n - anyway) / float64(jobs)
+		if unit != "sync-B" {
 			figures["max-"+unit+"/job"], figures["idle-"+unit+"/s"] = (most-anyway)/float64(jobs), perSecond
 		}
 	}
@@ -201,7 +202,8 @@ func (c *jobCluster) countFrame(f frame) {
 	defer c.mu.Unlock()
 	sum := &c.traffic[f.from]
 	sum.frames++
-	if sum.bytes += float64(len(f.data)); f.protocol == replica.SyncProtocol {
+	sum.bytes += float64(len(f.data))
+	if f.protocol == replica.SyncProtocol {
 		sum.syncBytes += float64(len(f.data))
 	}
 }
@@ -219,7 +221,8 @@ func (c *jobCluster) takeTraffic() []traffic {
 func (c *jobCluster) expect(r gossip.Record, awaiting int, timed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.awaiting[r.Key] = c.ids[awaiting]; timed {
+	c.awaiting[r.Key] = c.ids[awaiting]
+	if timed {
 		c.underway[version{r.Key, r.Stamp}] = &progress{written: time.Now()}
 	}
 }
@@ -235,7 +238,8 @@ func (c *jobCluster) countHolder(changed []gossip.Record, _ []string) {
 	defer c.mu.Unlock()
 	for _, r := range changed {
 		if p := c.underway[version{r.Key, r.Stamp}]; p != nil {
-			if p.holders++; p.holders == len(c.ids) {
+			p.holders++
+			if p.holders == len(c.ids) {
 				c.spread = append(c.spread, time.Since(p.written))
 			}
 		}

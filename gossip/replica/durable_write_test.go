@@ -41,7 +41,8 @@ func TestReplicatePassesSlowDisks(t *testing.T) {
 	made, mended := 0, make(chan struct{})
 	defer close(mended)
 	nodes := startCluster(t, 5, func(c *replica.Config) {
-		if made++; made > 3 {
+		made++
+		if made > 3 {
 			c.DiskCounts = func() bool { <-mended; return true }
 		}
 	})

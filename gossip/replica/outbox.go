@@ -32,7 +32,8 @@ func (r *Replica) broadcast(recs []gossip.Record, except peer.ID, wait time.Dura
 	due, inTree := now.Add(wait), r.needsTree(peers)
 	if inTree {
 		forwards := func(id peer.ID) bool { return id == r.self || r.cfg.Forwards(id) }
-		if peers = tree.New(append(peers, r.self), forwards).Targets(r.self, except, r.Synced); len(peers) == 0 {
+		peers = tree.New(append(peers, r.self), forwards).Targets(r.self, except, r.Synced)
+		if len(peers) == 0 {
 			return
 		}
 		r.peersMu.Lock()
@@ -84,7 +85,9 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward bool, due ti
 	}
 	p.outbox.forward = p.outbox.forward || forward
 	if len(p.outbox.recs) > maxOutboxRecords || p.outbox.bytes > maxOutboxBytes {
-		p.outbox.recs, p.outbox.bytes, p.behind = nil, 0, true
+		p.outbox.recs = nil
+		p.outbox.bytes = 0
+		p.behind = true
 	}
 	if p.outbox.due.IsZero() || due.Before(p.outbox.due) {
 		p.outbox.due = due
@@ -148,7 +151,8 @@ func (r *Replica) takeOutbox(id peer.ID) (recs []gossip.Record, forward bool) {
 }
 
 func (r *Replica) pushOutbox(ctx context.Context, id peer.ID, recs []gossip.Record, forward bool) error {
-	if recs = r.latest(recs); len(recs) == 0 {
+	recs = r.latest(recs)
+	if len(recs) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, pushTimeout)

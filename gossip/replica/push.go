@@ -95,7 +95,9 @@ func (r *Replica) Flush(ctx context.Context) error { return r.store.Flush(ctx) }
 // asked to write them at once. Another one is asked for each that fails, and more if they are slow.
 func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Record, wait func(context.Context) error) (Ack, error) {
 	peers := r.alive()
-	results, pending, left := make(chan pushResult, len(peers)), 0, peers
+	results := make(chan pushResult, len(peers))
+	pending := 0
+	left := peers
 	inTree := r.needsTree(peers)
 	ask := func(n int) {
 		for range min(n, len(left)) {
@@ -123,14 +125,16 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
 		case res := <-results:
-			if pending, ack.Greater = pending-1, res.greater; res.err != nil {
+			pending, ack.Greater = pending-1, res.greater
+			if res.err != nil {
 				ask(1)
 			} else if len(res.greater) == 0 {
 				ack.Disks++
 			}
 		case <-slow:
 			ask(more)
-			slow, more = time.After(hedgeAgain), min(2*more, len(peers))
+			slow = time.After(hedgeAgain)
+			more = min(2*more, len(peers))
 		case <-ctx.Done():
 			return ack, own
 		}
@@ -222,7 +226,9 @@ func (r *Replica) takePushSlot(ctx context.Context, id peer.ID) (release func(),
 }
 
 func (r *Replica) pushOnce(ctx context.Context, id peer.ID, recs []gossip.Record, req pushRequest) (greater []gossip.Record, err error) {
-	req.Min, req.Max, req.Boot = wire.MinVersion, wire.MaxVersion, r.cfg.Boot
+	req.Min = wire.MinVersion
+	req.Max = wire.MaxVersion
+	req.Boot = r.cfg.Boot
 	refused := 0
 	for _, req.Records = range r.table.Split(recs) {
 		var reply pushReply

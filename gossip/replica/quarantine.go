@@ -43,7 +43,8 @@ func (r *Replica) Quarantine(recs []gossip.Record) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := Quarantine{Time: r.cfg.Now(), Records: recs}
-	if a.File, err = writeQuarantine(r.cfg.QuarantineDir, a); err == nil {
+	a.File, err = writeQuarantine(r.cfg.QuarantineDir, a)
+	if err == nil {
 		r.queueEvent(replicaEvent{quarantine: &a})
 	}
 	return err

@@ -151,7 +151,9 @@ func New(cfg Config) (*Replica, error) {
 		refusalStreams: p2p.NewStreamLimit(64, 4),
 		mergeSlots:     make(chan struct{}, maxMerges),
 	}
-	r.table.Retention, r.table.MaxRecords, r.table.MaxBytes = cfg.Retention, cfg.MaxRecords, cfg.MaxBytes
+	r.table.Retention = cfg.Retention
+	r.table.MaxRecords = cfg.MaxRecords
+	r.table.MaxBytes = cfg.MaxBytes
 	r.table.SetMeta(meta)
 	for _, no := range r.table.Load(cfg.Now(), recs...).Refused {
 		r.log.WithField("key", no.Key).WithError(no.Err).Warn("a record on disk is not kept in the table")

@@ -187,7 +187,8 @@ func TestNothingIsTakenBeforeASync(t *testing.T) {
 	testkit.Must(t, err)
 	defer s.Close()
 	var reply struct{ Unsynced bool }
-	if ask(t, s, replica.EncodePush("boot", true, old), &reply); !reply.Unsynced {
+	ask(t, s, replica.EncodePush("boot", true, old), &reply)
+	if !reply.Unsynced {
 		t.Errorf("reply %+v, want unsynced", reply)
 	}
 	if synced, err := n.Receive(t.Context(), stranger.ID(), old); synced || err != nil {

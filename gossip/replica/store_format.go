@@ -94,7 +94,8 @@ func (s *Store) load() (recs []gossip.Record, meta gossip.Meta, err error) {
 }
 
 func (s *Store) checkFormat(meta *bolt.Bucket) error {
-	switch f := meta.Get(keyFormat); {
+	f := meta.Get(keyFormat)
+	switch {
 	case f == nil:
 		return meta.Put(keyFormat, []byte(storeFormat))
 	case string(f) != storeFormat:

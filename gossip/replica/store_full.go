@@ -58,7 +58,8 @@ func (s *Store) requeue(b *storeBatch, err error) {
 	if later := s.pending; later != nil {
 		maps.Copy(again.records, later.records)
 		maps.Copy(again.values, later.values)
-		again.size, again.meta = again.size+later.size, cmp.Or(later.meta, again.meta)
+		again.size = again.size + later.size
+		again.meta = cmp.Or(later.meta, again.meta)
 		later.finish(err)
 	}
 	s.pending, s.full = again, err

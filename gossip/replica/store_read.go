@@ -87,7 +87,8 @@ func readSteady(ctx context.Context, path string) ([]byte, error) {
 		if err = errors.Join(err, failed); err != nil || bytes.Equal(before, after) {
 			return content, err
 		}
-		if sleep(ctx, readPause); ctx.Err() != nil {
+		sleep(ctx, readPause)
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 	}

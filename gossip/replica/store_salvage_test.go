@@ -30,7 +30,8 @@ func TestSalvage(t *testing.T) {
 	}
 	path := tablePath(t)
 	testkit.Must(t, replica.WriteStore(path, got, testLog(t)))
-	if _, got, _ = openStore(t, path); !reflect.DeepEqual(got, want) {
+	_, got, _ = openStore(t, path)
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the new file has %v, want %v", got, want)
 	}
 }

@@ -145,7 +145,8 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 		var out gossip.SyncOutput
 		err = c.r.handleFrame(ctx, frame, &m, func() (err error) {
 			if m.Hello != nil {
-				if c.boot = m.Hello.Boot; !c.r.admits(c.peer, c.boot) {
+				c.boot = m.Hello.Boot
+				if !c.r.admits(c.peer, c.boot) {
 					return errNotMember
 				}
 			}
@@ -220,7 +221,8 @@ func (r *Replica) logBlocked(id peer.ID, err error) {
 func (r *Replica) saveQuarantined(id peer.ID, recs []gossip.Record, before gossip.Meta) error {
 	a := Quarantine{Time: r.cfg.Now(), Peer: id.String(), Records: recs}
 	var err error
-	if a.File, err = writeQuarantine(r.cfg.QuarantineDir, a); err != nil {
+	a.File, err = writeQuarantine(r.cfg.QuarantineDir, a)
+	if err != nil {
 		r.table.Load(r.cfg.Now(), recs...)
 		r.table.SetMeta(before)
 		r.logBlocked(id, err)
@@ -386,7 +388,8 @@ func (r *Replica) pickPeers() []peer.ID {
 	r.peersMu.Lock()
 	for _, id := range alive {
 		if p := r.peer(id); len(p.syncSlot) == 0 {
-			if free = append(free, id); p.behind || p.synced == "" {
+			free = append(free, id)
+			if p.behind || p.synced == "" {
 				behind = append(behind, id)
 			}
 		}

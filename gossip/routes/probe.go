@@ -109,7 +109,9 @@ func (r *Router) noteProbe(ctx context.Context, id peer.ID, ok bool) bool {
 	n := r.nodes[id]
 	was, wasBehindNAT := n.reach == undialable, n.isBehindNAT()
 	if ok {
-		n.reach, n.failures, n.wasDialled = dialable, 0, true
+		n.reach = dialable
+		n.failures = 0
+		n.wasDialled = true
 		for _, c := range r.cfg.Host.Network().ConnsToPeer(id) {
 			if p2p.RelayOf(c) != "" {
 				r.start(func() { _ = c.Close() }) // the caller makes a direct one

@@ -141,9 +141,13 @@ func (r *Router) SetMembers(newest map[string]members.Member) {
 		}
 		n := r.node(id)
 		if n.member.ID != "" && n.member.Addr != m.Addr { // nothing that was known of the old address holds
-			n.reach, n.failures, n.wasDialled, n.callsUs = unprobed, 0, false, false
+			n.reach = unprobed
+			n.failures = 0
+			n.wasDialled = false
+			n.callsUs = false
 		}
-		if n.member = m; m.Versions.Max < MinVersion {
+		n.member = m
+		if m.Versions.Max < MinVersion {
 			r.cfg.Filter.Allow(m.Addr) // there is no other way to it
 		}
 		r.restartProbes(id, n)
@@ -217,7 +221,8 @@ func (r *Router) followConns(id peer.ID, n *node) (changed bool) {
 			r.start(func() { _ = c.Close() }) // libp2p waits for its notifiees before it closes a connection
 			continue
 		}
-		if n.via = via; n.needsStream(c) && !r.kept[c] {
+		n.via = via
+		if n.needsStream(c) && !r.kept[c] {
 			r.kept[c] = true
 			r.start(func() { r.keepStream(c) })
 		}

@@ -139,7 +139,8 @@ func (r *Router) runStream(c network.Conn) (err error) {
 func (r *Router) unlist(s *stream) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.streams[s.remote] = slices.DeleteFunc(r.streams[s.remote], func(o *stream) bool { return o == s }); len(r.streams[s.remote]) == 0 {
+	r.streams[s.remote] = slices.DeleteFunc(r.streams[s.remote], func(o *stream) bool { return o == s })
+	if len(r.streams[s.remote]) == 0 {
 		delete(r.streams, s.remote)
 	}
 }
@@ -194,7 +195,8 @@ func (r *Router) write(ctx context.Context, s *stream) {
 			r.mu.Lock()
 			needed := r.needsStream(s.Conn())
 			r.mu.Unlock()
-			if frame = s.ping(); !needed {
+			frame = s.ping()
+			if !needed {
 				r.unlist(s)
 				_ = s.CloseWrite() // read returns either way
 				return

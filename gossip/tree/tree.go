@@ -52,7 +52,8 @@ func New[ID cmp.Ordered](nodes []ID, forwards func(ID) bool) Tree[ID] {
 func (t Tree[ID]) Targets(self, from ID, reaches func(ID) bool) []ID {
 	var out []ID
 	for _, id := range t.neighbors(self) {
-		if out = append(out, id); id != from && !reaches(id) {
+		out = append(out, id)
+		if id != from && !reaches(id) {
 			out = append(out, t.neighbors(id)...)
 		}
 	}

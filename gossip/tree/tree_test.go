@@ -56,7 +56,8 @@ func (c cluster) spread(writer, down int) (copies map[int]int, hops int) {
 	copies = map[int]int{}
 	for queue := []push{{none, writer, 0}}; len(queue) > 0; queue = queue[1:] {
 		p := queue[0]
-		if copies[p.to]++; copies[p.to] > 1 || p.to == down {
+		copies[p.to]++
+		if copies[p.to] > 1 || p.to == down {
 			continue
 		}
 		hops = max(hops, p.hops)

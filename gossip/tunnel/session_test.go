@@ -73,7 +73,8 @@ func TestFlowToLateTask(t *testing.T) {
 	testkit.Must(t, f.Send([]byte("late")))
 	for got := []byte("early"); string(got) != "late"; {
 		var err error
-		if got, err = f.Receive(); err != nil {
+		got, err = f.Receive()
+		if err != nil {
 			t.Fatalf("%v, want the answer to what came when the task listened", err)
 		}
 	}

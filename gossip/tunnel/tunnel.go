@@ -129,7 +129,8 @@ func (t *Tunnel) openData() error {
 	if err != nil {
 		return err
 	}
-	if t.hello, err = newHello(t.main, t.data.ID()); err != nil {
+	t.hello, err = newHello(t.main, t.data.ID())
+	if err != nil {
 		return errors.Join(err, t.data.Close())
 	}
 	return nil

@@ -65,9 +65,12 @@ func Unmarshal(b []byte, v any) error {
 // checkJSON checks the number of elements and the depth of b without decoding it. It does not check
 // that b is valid JSON.
 func checkJSON(b []byte, most int) error {
-	elements, depth, quoted := 0, 0, false
+	elements := 0
+	depth := 0
+	quoted := false
 	for i := 0; i < len(b); i++ {
-		switch c := b[i]; {
+		c := b[i]
+		switch {
 		case c == '"':
 			quoted = !quoted
 		case quoted && c == '\\':

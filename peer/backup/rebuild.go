@@ -86,7 +86,8 @@ var errUnknownKind = errors.New("this release does not know such records")
 
 // read takes in one record of the former cluster. Those that depend on no others go into the new table at once.
 func (r *rebuild) read(old gossip.Record) error {
-	switch has := func(prefix string) bool { return strings.HasPrefix(old.Key, prefix) }; {
+	has := func(prefix string) bool { return strings.HasPrefix(old.Key, prefix) }
+	switch {
 	case has(record.JobPrefix):
 		return r.readJob(old)
 	case has(record.SecretPrefix):
@@ -278,7 +279,8 @@ func (r *rebuild) describeJob(spec *api.Job) {
 		r.report.Unheld = append(r.report.Unheld, spec.Name)
 	}
 	for _, c := range spec.Constraints {
-		switch key, value, _ := strings.Cut(c, "=="); strings.ToLower(strings.TrimSpace(key)) {
+		key, value, _ := strings.Cut(c, "==")
+		switch strings.ToLower(strings.TrimSpace(key)) {
 		case "node.id":
 			r.bind(spec.Name, "constraint %s (%s)", c, r.nameOf(api.NodeID(strings.TrimSpace(value))))
 		case "node.hostname", "node.name":

@@ -41,7 +41,8 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 	if err != nil {
 		return nil, synced, err
 	}
-	switch members := countMembers(recs); {
+	members := countMembers(recs)
+	switch {
 	case members == 0:
 		return nil, synced, errors.New("this node has not synced its table yet: wait until orch nodes calls it ready, or use another node")
 	case members > 1 && meta.LastSync > 0: // an agent stores that only now and then

@@ -49,7 +49,8 @@ func (c *Core) Accept(
 		}
 		j := c.index.Jobs[k.Job]
 		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot}))
-		if refusals[i] = v.Refusal; v.Refusal != nil && st.LabelEpoch < s.Epoch {
+		refusals[i] = v.Refusal
+		if v.Refusal != nil && st.LabelEpoch < s.Epoch {
 			if r, ok := c.decline(k, s.Epoch, v.Refusal.Reason, now); ok {
 				out = append(out, r)
 			}
@@ -86,14 +87,16 @@ func (c *Core) acceptedRecord(
 	a.SetAuctionReason(reason.Stored(s.Reason, reason.Kind(s.ReasonCode)))
 	a.SetReason(reason.FromText(s.Reason))
 	old := c.index.Slot(k)
-	if a.Since = s.Epoch; old != nil && old.Owner() == c.cfg.ID && !old.Declined {
+	a.Since = s.Epoch
+	if old != nil && old.Owner() == c.cfg.ID && !old.Declined {
 		a.AnonymousVolumes, a.Since = old.AnonymousVolumes, cmp.Or(old.Since, old.Ran()) // also if this attempt never comes to run
 	}
 	if old != nil && old.Hash == j.Hash && (old.State == api.Failed || w.Now.Sub(old.Crashes.Last) < record.SteadyAfter) {
 		a.Crashes = old.Crashes
 	}
 	if !j.Spec.StopFirst() {
-		if a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0; !a.OwnsNetwork {
+		a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0
+		if !a.OwnsNetwork {
 			a.RequiredPorts = requiredPorts(j, old)
 		}
 		if !stopFirst {
@@ -149,7 +152,8 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 		}
 		st.LabelEpoch = max(st.LabelEpoch, h.Labels.Epoch)
 		if h.State != runtime.Exited {
-			if st.RunsOldInstance = true; a != nil && a.Owner() == c.cfg.ID && endsFirst(st.Job, &h) {
+			st.RunsOldInstance = true
+			if a != nil && a.Owner() == c.cfg.ID && endsFirst(st.Job, &h) {
 				st.Job.Update.Order = api.StopFirst
 			}
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)

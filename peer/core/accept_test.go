@@ -113,12 +113,14 @@ func TestAcceptNotesPublishedPorts(t *testing.T) {
 			j.Update.Monitor = new(api.Duration)
 		})
 		s.Runs(j, "b", func(a *record.Assignment) {
-			if a.Listens = "8080"; tt.before != nil {
+			a.Listens = "8080"
+			if tt.before != nil {
 				tt.before(a)
 			}
 		})
 		spec := j.Spec.Spec()
-		if spec.Command = []string{"new"}; tt.update != nil {
+		spec.Command = []string{"new"}
+		if tt.update != nil {
 			tt.update(&spec)
 		}
 		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)

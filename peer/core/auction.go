@@ -72,7 +72,8 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 	if j.Spec.SpreadOver == "" {
 		delete(call.Zones, "")
 	}
-	all, holders := candidates(w.Nodes, j.Format), w.PreferredNodesOf(j, a.Slots)
+	all := candidates(w.Nodes, j.Format)
+	holders := w.PreferredNodesOf(j, a.Slots)
 	able, lacking := w.OnlyHolders(j, a.Slots, holders, all)
 	var ask, more []bidding.Candidate
 	var notAsked []api.NotAsked
@@ -135,7 +136,10 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	if len(nodes) == 0 {
 		return lot, false
 	}
-	w.Nodes, w.Sidecars, w.Pins, w.Volumes = nodes, nil, nil, nil
+	w.Nodes = nodes
+	w.Sidecars = nil
+	w.Pins = nil
+	w.Volumes = nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
 	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
 	lot.Dry = true

@@ -71,8 +71,11 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 	only := !c.drainExpired(w.Now) && slices.Contains(w.PreferredNodesOf(c.index.Jobs[j.Name], slots), c.cfg.ID)
 	b.NotAccepting = c.whyClosed(only)
 	b.MaxPerNode, b.Misfit = j.MaxPerNode, c.misfit(j)
-	if b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now); only {
-		b.Excluded, b.Misfit, b.MaxPerNode = nil, nil, 0
+	b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now)
+	if only {
+		b.Excluded = nil
+		b.Misfit = nil
+		b.MaxPerNode = 0
 	}
 	if b.Misfit == nil {
 		b.Misfit = cmp.Or(c.absentImage(j.PinnedImage(), w.Now), c.ingressTaken(j))
@@ -86,7 +89,8 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 	asked := map[int]bool{}
 	for _, i := range slots {
 		asked[i] = true
-		switch a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i}); {
+		a := c.index.Slot(record.SlotKey{Job: j.Name, Incarnation: incarnation, Slot: i})
+		switch {
 		case a == nil || !a.Accepted():
 		case a.State != api.Stopped && a.State != api.Failed && record.IsExclusive(j), c.index.Jobs[j.Name].Lifecycle().AtMostOnce:
 			b.Taken[i] = a.Epoch()
@@ -116,7 +120,8 @@ func (c *Core) usingGPUs() (count int) {
 // whyClosed returns why this node takes no tasks at all, or nil. Only says that no other node can take them, since their data are here: a
 // drain or cordon then does not count.
 func (c *Core) whyClosed(only bool) *api.Refusal {
-	switch m, state := c.index.Members[c.cfg.ID], c.state(); {
+	m, state := c.index.Members[c.cfg.ID], c.state()
+	switch {
 	case !c.acts():
 		return &api.Refusal{Code: codeNotReady, Retry: bidding.RetryAfter, After: api.Duration(time.Second), Reason: c.notReady.String()}
 	case c.DiskFull():

@@ -128,7 +128,8 @@ func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
 		s.want("by a right clock", 10*time.Hour, "03:00")
 		s.want("by the wrong clock", -behind)
 		s.want("when the clock is set right", behind)
-		if s.wantNext("then", 17*time.Hour); s.hasLast() {
+		s.wantNext("then", 17*time.Hour)
+		if s.hasLast() {
 			t.Error("the job keeps the field last")
 		}
 		s.want("on the next day", 17*time.Hour, "03:00")

@@ -60,7 +60,8 @@ type standing struct {
 // one begins to check whether it is a clone. Without this call, the agent is the original.
 func (c *Core) SetOrigin(o Origin) {
 	c.standing = standing{Origin: o, is: members.Original, newHardware: o.Foreign}
-	switch at := c.recordedAddress(); {
+	at := c.recordedAddress()
+	switch {
 	case o.Clone:
 		c.standAs(members.Clone)
 	case at != "" && at != o.Address:
@@ -73,7 +74,10 @@ func (c *Core) SetOrigin(o Origin) {
 // in the cluster of one of the peers.
 func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
 	s := &c.standing
-	s.since, s.calls, s.Foreign, s.tied = now, slices.Clone(peers), false, time.Time{}
+	s.since = now
+	s.calls = slices.Clone(peers)
+	s.Foreign = false
+	s.tied = time.Time{}
 	s.joins = len(peers) > 0
 	if at := c.recordedAddress(); at != "" && at != s.Address {
 		s.calls, s.moved = append(s.calls, at), true
@@ -83,7 +87,8 @@ func (c *Core) BeginCloneCheck(peers []string, now time.Time) {
 
 // standAs sets whether this agent is the original, a clone, or still checking. The last two make the node unready.
 func (c *Core) standAs(s members.Standing) {
-	if c.standing.is = s; s.Excluded() {
+	c.standing.is = s
+	if s.Excluded() {
 		c.notReady = c.whyApart()
 	}
 }
@@ -158,7 +163,9 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	}
 	acts := t.Tags[world.TagState] != world.StateStarting
 	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
-	switch theirs, recorded := t.GossipAddr().String(), c.recordedAddress(); {
+	theirs := t.GossipAddr().String()
+	recorded := c.recordedAddress()
+	switch {
 	case theirs == s.Address:
 		// Neither agent knows the other's hardware. The waits are tieWait apart, so that the two never both yield.
 		tied := s.tiedFor(now)
@@ -188,7 +195,8 @@ func (c *Core) startedAfter(t members.Member) bool {
 // whyApart returns why this agent must not act as its node, which is that it is a clone or still checks whether it is. Otherwise it
 // returns nil.
 func (c *Core) whyApart() *reason.Reason {
-	switch s := c.standing; {
+	s := c.standing
+	switch {
 	case s.is == members.Clone:
 		return reason.New(reason.IsClone, c.cfg.Name, cmp.Or(s.Original, "another address"), reason.New(reason.CloneSteps, s.Dir))
 	case s.is == members.Checking && s.Foreign:

@@ -47,7 +47,8 @@ func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
 // asTwin returns b as other agents with its key see it: not at all once it is a clone.
 func (b *boot) asTwin() []members.Twin {
 	m := b.Member
-	if m.Standing, _ = b.Core.Standing(); m.Standing == members.Clone {
+	m.Standing, _ = b.Core.Standing()
+	if m.Standing == members.Clone {
 		return nil
 	}
 	m.Tags = b.Core.Tags()

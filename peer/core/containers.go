@@ -104,7 +104,8 @@ func (c *Core) EndReaders(volumes []string, now time.Time) (ends []action.Contai
 		if h.State == runtime.Exited || j == nil {
 			continue
 		}
-		k, spec := h.Key(), cmp.Or(j.SpecOf(h.Labels.TemplateHash), &j.Spec)
+		k := h.Key()
+		spec := cmp.Or(j.SpecOf(h.Labels.TemplateHash), &j.Spec)
 		read := slices.DeleteFunc(spec.CopiesRead(k.Slot), func(name string) bool { return !slices.Contains(volumes, name) })
 		if len(read) == 0 {
 			continue

@@ -144,7 +144,8 @@ type Core struct {
 
 // New returns the Core of a node that knows nothing yet.
 func New(cfg Config) *Core {
-	cfg.Drivers, cfg.Forget = slices.Sorted(slices.Values(cfg.Drivers)), cmp.Or(cfg.Forget, forgetAfter)
+	cfg.Drivers = slices.Sorted(slices.Values(cfg.Drivers))
+	cfg.Forget = cmp.Or(cfg.Forget, forgetAfter)
 	cfg.Leftover = cmp.Or(cfg.Leftover, leftoverAfter)
 	c := &Core{
 		cfg: cfg, log: cfg.Log, writer: NewWriter(cfg.ID, cfg.Boot), index: index.New(cfg.ID, cfg.Started, cfg.Zones, cfg.Log),
@@ -212,6 +213,15 @@ func (c *Core) snapshot(w *world.World) *world.World {
 
 // attachIndex makes w read the table from x, and the memory of slots and auctions from c.
 func (c *Core) attachIndex(w *world.World, x *index.Index) {
-	w.Index, w.Slots, w.Pins, w.Volumes, w.Secrets, w.Job, w.Sidecars = x, x.Slot, x.Pin, x.VolumesNamed, x.Secret, x.Job, x.SidecarsOf
-	w.Changed, w.Memory, w.Auctions, w.Bug = x.ChangedAt, c.memory, c.auctions, c.faults.Bug
+	w.Index = x
+	w.Slots = x.Slot
+	w.Pins = x.Pin
+	w.Volumes = x.VolumesNamed
+	w.Secrets = x.Secret
+	w.Job = x.Job
+	w.Sidecars = x.SidecarsOf
+	w.Changed = x.ChangedAt
+	w.Memory = c.memory
+	w.Auctions = c.auctions
+	w.Bug = c.faults.Bug
 }

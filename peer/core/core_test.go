@@ -70,7 +70,8 @@ func mixedCore(t *testing.T, seed uint64, jobs int) *core.Core {
 			next := *j
 			next.Previous, next.Stamp.Minor, next.Spec.Resources.CPUs = &j.Spec, 2, 2000
 			next.Stopped, next.Hash = oneIn(5), next.Spec.TemplateHash(0)
-			if next.Removed = oneIn(5); next.Removed {
+			next.Removed = oneIn(5)
+			if next.Removed {
 				next.Stamp.Mid = record.RemovedMid
 			}
 			hashes = append(hashes, next.Hash, next.Hash)

@@ -18,13 +18,15 @@ func TestDismissalGoesWithItsRelay(t *testing.T) {
 	testkit.Must(t, err)
 	c.Take(dismissal)
 	c.Others[1].Status = members.Failed
-	if c.Pass(time.Minute); !c.World(c.Now).Index.IsDismissed(key, 7) {
+	c.Pass(time.Minute)
+	if !c.World(c.Now).Index.IsDismissed(key, 7) {
 		t.Error("the dismissal is gone while the relay is a member")
 	}
 	removal, err := c.Removal(nodetest.ID("n2"), c.Now)
 	testkit.Must(t, err)
 	c.Take(*removal)
-	if c.Pass(time.Minute); c.World(c.Now).Index.IsDismissed(key, 7) {
+	c.Pass(time.Minute)
+	if c.World(c.Now).Index.IsDismissed(key, 7) {
 		t.Error("the dismissal is left after the relay was removed")
 	}
 }

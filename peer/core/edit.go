@@ -53,7 +53,9 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 	}
 	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
 	job := *next.AsRead()
-	job.ETag, job.Plan, job.Status = "", plan, runs
+	job.ETag = ""
+	job.Plan = plan
+	job.Status = runs
 	if old != nil && !old.Removed {
 		job.ETag = old.ETag
 	}

@@ -132,7 +132,8 @@ func (c *Core) whyUncompared(now time.Time) *reason.Reason {
 func (c *Core) EvaluateComparison(done *Comparison) (id string, keeper api.NodeID) {
 	var sibling bool
 	for _, other := range done.With[:done.older] {
-		switch a, answered := done.Answers[other]; {
+		a, answered := done.Answers[other]
+		switch {
 		case !answered, a.Unknown:
 		case a.Same:
 			sibling = true
@@ -179,7 +180,9 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		made, here := done.Here[v.Key.Name]
 		there := done.holder(v.Key.Name)
 		own := *v
-		own.Node, own.NodeName, own.Key.Engine = c.cfg.ID, c.cfg.Name, id
+		own.Node = c.cfg.ID
+		own.NodeName = c.cfg.Name
+		own.Key.Engine = id
 		own.Stamp = c.writer.First(uint64(c.index.NextVolumeIncarnation(own.Key, now)))
 		if !c.goesAlong(done, v) {
 			if here && !v.Replica {
@@ -199,9 +202,12 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 			left = spare(*v, now)
 			left.Node, left.NodeName, left.Stamp = there, c.view(now).NameOf(there), c.writer.Next(v.Stamp)
 		}
-		before, after, s.Names = append(before, &own), append(after, left), append(s.Names, v.Key.Name)
+		before = append(before, &own)
+		after = append(after, left)
+		s.Names = append(s.Names, v.Key.Name)
 	}
-	if s.Before, err = record.EncodeVolumes(before, now); err == nil {
+	s.Before, err = record.EncodeVolumes(before, now)
+	if err == nil {
 		s.After, err = record.EncodeVolumes(after, now)
 	}
 	return s, err
@@ -233,7 +239,8 @@ func (done *Comparison) holder(volume string) api.NodeID {
 func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
 	ours := func(id api.NodeID) bool { return id == c.cfg.ID || done.Answers[id].Same }
 	made, here := done.Here[v.Key.Name]
-	switch there := done.holder(v.Key.Name) != ""; {
+	there := done.holder(v.Key.Name) != ""
+	switch {
 	case here && there:
 		for _, k := range c.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
 			if a := c.index.Slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() &&

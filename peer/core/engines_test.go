@@ -96,7 +96,8 @@ func TestEngineIsSplit(t *testing.T) {
 			if tt.there {
 				view.Has = []string{"data"}
 			}
-			if due.Answers[firstOfID] = view; tt.here != 0 {
+			due.Answers[firstOfID] = view
+			if tt.here != 0 {
 				due.Here["data"] = tt.here
 			}
 			id, keeper := c.EvaluateComparison(due)
@@ -109,7 +110,8 @@ func TestEngineIsSplit(t *testing.T) {
 				all, err := status.Volumes(c.World(now), "data")
 				testkit.Must(t, err)
 				for i, v := range all {
-					if nodes = append(nodes, v.NodeName); v.Used != (i == 0) {
+					nodes = append(nodes, v.NodeName)
+					if v.Used != (i == 0) {
 						t.Errorf("entry %d, on %s: used is %t, want only the first one", i, v.NodeName, v.Used)
 					}
 				}

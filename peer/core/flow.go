@@ -97,7 +97,8 @@ func (c *Core) endWork(k record.SlotKey) {
 		return
 	}
 	m := c.stateOf(k)
-	if m.work.count--; m.work.count == 0 {
+	m.work.count--
+	if m.work.count == 0 {
 		m.work, c.ledgerCache = nil, nil
 		c.slotsStale = c.slotsStale || c.index.Slot(k) == nil
 	}

@@ -61,7 +61,8 @@ func (c *Core) countLedger() *ledgerCache {
 		claim := c.claimOf(j, a)
 		if h := action.ContainerOf(a, bySlot[k]); h != nil {
 			counted[k] = h.Labels.Epoch
-			claim.Resources, claim.Ports = claim.Resources.Max(h.Labels.Resources), h.Labels.Ports
+			claim.Resources = claim.Resources.Max(h.Labels.Resources)
+			claim.Ports = h.Labels.Ports
 		}
 		claims = append(claims, claim)
 	}

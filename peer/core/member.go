@@ -41,7 +41,9 @@ func Cordon() Amendment {
 func Resume() Amendment {
 	return func(c *Core, m *record.Member, _ time.Time) error {
 		c.departure.leaving = false
-		m.Draining, m.DrainBy, m.Cordoned = false, time.Time{}, false
+		m.Draining = false
+		m.DrainBy = time.Time{}
+		m.Cordoned = false
 		return nil
 	}
 }
@@ -106,7 +108,9 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 			m.Stamp.Major = max(m.Stamp.Major, old.Stamp.Major+1)
 		}
 	} else {
-		m.Draining, m.DrainBy, m.Cordoned = old.Draining, old.DrainBy, old.Cordoned
+		m.Draining = old.Draining
+		m.DrainBy = old.DrainBy
+		m.Cordoned = old.Cordoned
 		m.Given, m.Labels, m.Address = old.Given, c.labels(old.Given), c.addressToRecord(old.Address)
 		if m.Same(old) {
 			return gossip.Record{}, false

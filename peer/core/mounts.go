@@ -72,7 +72,8 @@ func (c *Core) noteMounted(k record.SlotKey, at map[string]string) bool {
 	if next == nil {
 		next = map[string]Mounted{}
 	}
-	if next[key] = now; len(now.At) == 0 {
+	next[key] = now
+	if len(now.At) == 0 {
 		delete(next, key)
 	}
 	c.mounts.noted = next
@@ -82,7 +83,8 @@ func (c *Core) noteMounted(k record.SlotKey, at map[string]string) bool {
 // isUnmounted reports whether the file system that had the directory dir of slot k is not mounted now. It reports false if a user has
 // moved the slot here since, which accepts whatever is there.
 func (c *Core) isUnmounted(k record.SlotKey, dir string) bool {
-	was, pin := c.mounts.noted[k.Pin().Record()], c.index.Pins[k.Pin()]
+	was := c.mounts.noted[k.Pin().Record()]
+	pin := c.index.Pins[k.Pin()]
 	point := was.At[dir]
 	return point != "" && (pin == nil || pin.Stamp.Major <= was.Moves) && slices.Contains(c.mounts.unmounted, point)
 }

@@ -74,14 +74,19 @@ func (c *Core) nodes(now time.Time) map[api.NodeID]*world.Node {
 			}
 			unseen := c.unseen()
 			n = &unseen
-			n.ID, n.Name, n.Reason, n.Since = id, r.Name, "not seen since this node started", c.cfg.Started
+			n.ID = id
+			n.Name = r.Name
+			n.Reason = "not seen since this node started"
+			n.Since = c.cfg.Started
 			out[id] = n
 			if known := c.contacts[id]; known != nil {
 				n.Contact = *known
 				n.Contact.Drivers = nil
 			}
 		}
-		n.Record, n.Member, n.Joined = r, !r.Removed, int64(r.Stamp.Major)
+		n.Record = r
+		n.Member = !r.Removed
+		n.Joined = int64(r.Stamp.Major)
 		if r.Removed && !n.Alive {
 			n.Left = true
 		}
@@ -127,10 +132,15 @@ func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time)
 	}
 	n.Reserve(c.index.Reserved[id])
 	route := c.cfg.Cluster.RouteTo(string(id))
-	n.Undialable, n.Via, n.LinkBroken = route.Undialable, api.NodeID(route.Via), route.Broken
+	n.Undialable = route.Undialable
+	n.Via = api.NodeID(route.Via)
+	n.LinkBroken = route.Broken
 	if n.Alive {
 		if dead, why, since := c.cfg.Cluster.Dead(string(id)); dead {
-			n.Alive, n.Reason, n.AbsentSince, n.Since = false, why, since, since
+			n.Alive = false
+			n.Reason = why
+			n.AbsentSince = since
+			n.Since = since
 		}
 	} else {
 		n.Reason = "no answer to gossip"
@@ -145,16 +155,21 @@ func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time)
 // completeAlive fills in the rest of the view of a live node. Started is when its agent started, in Unix ms by its own clock.
 func (c *Core) completeAlive(n *world.Node, started int64, now time.Time) {
 	known := &n.Contact
-	known.Seen, known.AbsentSince, known.AwaitedUntil = true, time.Time{}, time.Time{}
+	known.Seen = true
+	known.AbsentSince = time.Time{}
+	known.AwaitedUntil = time.Time{}
 	if known.GoodbyeBoot == n.Boot {
 		known.BackAt = time.Time{} // gossip may have named an earlier boot when the goodbye came
 	} else if known.BackAt.IsZero() && now.Before(known.GoodbyeUntil) {
 		known.BackAt = now
 	}
 	if n.Coordinates() && known.ActingBoot != n.Boot {
-		known.ActingBoot, known.ActingSince, known.MetAt = n.Boot, now, time.Time{}
+		known.ActingBoot = n.Boot
+		known.ActingSince = now
+		known.MetAt = time.Time{}
 	}
-	if n.Unsynced = !c.cfg.Cluster.Synced(n.ID); !n.Unsynced {
+	n.Unsynced = !c.cfg.Cluster.Synced(n.ID)
+	if !n.Unsynced {
 		known.MetAt = now
 	}
 	n.GossipOnly = now.Sub(n.Since) > gossipOnlyAfter && now.Sub(known.MetAt) > gossipOnlyAfter
@@ -178,7 +193,9 @@ func (c *Core) completeAbsent(n *world.Node, now time.Time) {
 		n.UnknownUntil = c.cfg.Started.Add(bootGrace)
 	}
 	if known.GoodbyeBoot == n.Boot && known.GoodbyeUntil.After(n.UnknownUntil) && known.GoodbyeUntil.After(now) {
-		n.UnknownUntil, n.Restarting, n.Reason = known.GoodbyeUntil, true, "restarting"
+		n.UnknownUntil = known.GoodbyeUntil
+		n.Restarting = true
+		n.Reason = "restarting"
 	}
 }
 
@@ -190,7 +207,10 @@ func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, n
 		return
 	}
 	known := c.contact(from)
-	known.GoodbyeBoot, known.GoodbyeAt, known.GoodbyeUntil, known.BackAt = boot, now, now.Add(min(within, longestGoodbye)), time.Time{}
+	known.GoodbyeBoot = boot
+	known.GoodbyeAt = now
+	known.GoodbyeUntil = now.Add(min(within, longestGoodbye))
+	known.BackAt = time.Time{}
 }
 
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.

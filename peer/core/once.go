@@ -54,7 +54,8 @@ func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (biddin
 	if !once {
 		return aw, nil, nil
 	}
-	slots, keys := slices.Clone(aw.Slots), make([]string, len(aw.Slots))
+	slots := slices.Clone(aw.Slots)
+	keys := make([]string, len(aw.Slots))
 	for i, s := range slots {
 		k, a := j.Slot(s.Slot), c.index.Slot(j.Slot(s.Slot))
 		if a != nil && a.Epoch() >= s.Epoch && a.State != record.Awarded {
@@ -101,7 +102,9 @@ func (c *Core) decline(k record.SlotKey, epoch uint64, why string, now time.Time
 		return gossip.Record{}, false
 	}
 	no := *a
-	no.State, no.Declined, no.FinishedAt = api.Stopped, true, now
+	no.State = api.Stopped
+	no.Declined = true
+	no.FinishedAt = now
 	no.SetReason(reason.FromText(reason.Cut(why, 200)))
 	no.Stamp = c.writer.Next(a.Stamp)
 	r, err := no.Record(now)

@@ -44,7 +44,8 @@ func (c *Core) pinRecord(k record.SlotKey, epoch uint64, local, shared []string,
 	if old := c.index.Pins[pin.Key]; old != nil {
 		again := old.Stamp.Mid == pin.Stamp.Mid
 		pin.Unused, pin.Left = old.Node != c.cfg.ID || old.Unused, record.WithoutNode(old.Left, c.cfg.ID)
-		if pin.Stamp.Major = old.Stamp.Major; again {
+		pin.Stamp.Major = old.Stamp.Major
+		if again {
 			pin.Stamp.Minor = old.Stamp.Minor + 1
 		}
 		if pin.Stamp.Compare(old.Stamp) <= 0 {

@@ -63,13 +63,18 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
 			return nil
 		}
-		p.begun, p.ended, p.ready = now, time.Time{}, false
+		p.begun = now
+		p.ended = time.Time{}
+		p.ready = false
 		return c.flow(func(f *nodeFlow) {
 			f.OnProgress = func(_ api.TaskState, detail string) {
 				p.progress, f.ProgressAt = detail, time.Time{} // only this node remembers it, so it can be told at any time
 			}
 			err := f.fetchFor(j)
-			p.ended, p.ready, p.failure, p.progress = f.Now, err == nil, "", ""
+			p.ended = f.Now
+			p.ready = err == nil
+			p.failure = ""
+			p.progress = ""
 			if err != nil {
 				p.failure = err.Error()
 			}

@@ -106,7 +106,8 @@ func TestGossipOfTasksThatAreBeingStopped(t *testing.T) {
 			{"the last one has ended", nil, 0},
 			{"nothing has changed", nil, -1},
 		} {
-			if holdTasks(f, step.left...); gossipsAfter(f) != step.want {
+			holdTasks(f, step.left...)
+			if gossipsAfter(f) != step.want {
 				t.Errorf("%d nodes, %s: want gossip after %d s", nodes, step.what, step.want)
 			}
 		}

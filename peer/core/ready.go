@@ -72,7 +72,8 @@ func (c *Core) whyNotReady(now time.Time) *reason.Reason {
 	if why := cmp.Or(c.whyApart(), c.whyTwinned(), c.outdated(now), c.whyUncompared(now)); why != nil {
 		return why
 	}
-	switch tooFar := c.tooFar(); {
+	tooFar := c.tooFar()
+	switch {
 	case c.cfg.Probation && !c.joined:
 		return reason.New(reason.Unreachable)
 	case c.cfg.Fresh || c.cfg.Cluster.EverSynced():
@@ -129,7 +130,8 @@ func (c *Core) acts() bool { return c.notReady == nil }
 
 // state returns the state that this node gossips about itself.
 func (c *Core) state() string {
-	switch m := c.index.Members[c.cfg.ID]; {
+	m := c.index.Members[c.cfg.ID]
+	switch {
 	case !c.acts():
 		return world.StateStarting
 	case c.departure.leaving:

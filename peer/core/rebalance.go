@@ -33,7 +33,8 @@ func (c *Core) MoveAnswer(k record.SlotKey, epoch uint64, now time.Time) (over b
 	if m := c.memory[k]; m != nil {
 		r = m.Rebalancing
 	}
-	switch a := c.index.Slot(k); {
+	a := c.index.Slot(k)
+	switch {
 	case a != nil && a.Epoch() > epoch:
 		return true, ""
 	case r.Epoch == epoch && r.Until.IsZero():

@@ -64,7 +64,11 @@ func (c *Core) reclaim(w *world.World, l *reconcile.State) {
 		m.reclaims = reclaims{m.reclaims.count + 1, l.Now}
 		a := *mine
 		a.Stamp = gossip.Stamp{Major: other.Epoch() + 1, Mid: string(c.cfg.ID), Minor: 1, Writer: string(c.writer)}
-		a.Since, a.ReusedContainer, a.AcceptedAt, a.Restarts, a.StopFirst = mine.OwnedSince(), mine.ContainerID, l.Now, 0, false
+		a.Since = mine.OwnedSince()
+		a.ReusedContainer = mine.ContainerID
+		a.AcceptedAt = l.Now
+		a.Restarts = 0
+		a.StopFirst = false
 		a.SetAuctionReason(reason.New(reason.RanAllAlong, w.NameOf(other.Owner())))
 		a.SetReason(nil)
 		a.WinReason = ""

@@ -47,7 +47,8 @@ func (h *healing) heal() bool {
 	nodetest.Put(h.T, h.Core, h.Table, change.Replace(h.spec, api.WriteOptions{}), h.Now)
 	j := h.Job("app")
 	for _, a := range []*record.Assignment{&h.mine, &h.other} {
-		if a.Key = j.Slot(0); a.Hash == "" {
+		a.Key = j.Slot(0)
+		if a.Hash == "" {
 			a.Hash = j.Hash
 		}
 	}

@@ -34,7 +34,9 @@ func (c *Core) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 		}
 		n.AwaitsRelay = !n.Alive || n.Unsynced || relay.Contact.BackAt.IsZero()
 		if !n.Alive && until.After(n.UnknownUntil) {
-			n.UnknownUntil, n.Contact.AwaitedUntil, n.Restarting = until, until, true
+			n.UnknownUntil = until
+			n.Contact.AwaitedUntil = until
+			n.Restarting = true
 			n.Reason = reason.New(reason.RelayRestarts, relay.NameOr(relay.ID.Short())).String()
 		}
 	}

@@ -30,8 +30,13 @@ func (c *Core) noteStarting(s action.Start, now time.Time) {
 
 // markStarting changes a to say that its attempt is being started, or restarted in place.
 func markStarting(a *record.Assignment, s action.Start) {
-	a.State, a.Restarts, a.ExitCode, a.FinishedAt = api.Starting, s.Restarts, nil, time.Time{}
-	a.Health, a.HealthReport, a.HealthyAt = "", "", time.Time{}
+	a.State = api.Starting
+	a.Restarts = s.Restarts
+	a.ExitCode = nil
+	a.FinishedAt = time.Time{}
+	a.Health = ""
+	a.HealthReport = ""
+	a.HealthyAt = time.Time{}
 	a.SetReason(nil)
 	if s.Restarts > 0 {
 		a.SetReason(reason.New(reason.Restarted, s.Why))
@@ -56,11 +61,15 @@ func (c *Core) report(r action.Report, now time.Time) {
 					delete(c.stopAsked, h.ID) // that was about an earlier run
 				}
 			}
-			if a.ReusedContainer = ""; h.Labels.Epoch != a.Ran() {
+			a.ReusedContainer = ""
+			if h.Labels.Epoch != a.Ran() {
 				a.ReusedContainer = h.ID
 			}
 			a.Listens, a.AnonymousVolumes = a.ListensOn(h), a.AnonymousVolumesOf(h)
-			a.ContainerID, a.PID, a.StartedAt, a.FinishedAt = h.ID, h.PID, h.StartedAt, h.FinishedAt
+			a.ContainerID = h.ID
+			a.PID = h.PID
+			a.StartedAt = h.StartedAt
+			a.FinishedAt = h.FinishedAt
 			a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
 			if h.State == runtime.Exited {
 				code := h.ExitCode
@@ -81,7 +90,9 @@ func (c *Core) report(r action.Report, now time.Time) {
 		}
 		a.Declined, a.Over = a.Declined || r.Declined, a.Over || r.Over
 		if r.Proven {
-			a.Replaces, a.RequiredPorts, a.Earlier = "", "", nil
+			a.Replaces = ""
+			a.RequiredPorts = ""
+			a.Earlier = nil
 		}
 		switch {
 		case r.NoPlatform:
@@ -122,7 +133,9 @@ func (c *Core) adopt(ad action.Adopt, now time.Time) {
 		AcceptedAt: ad.Container.StartedAt, StartedAt: ad.Container.StartedAt, Key: ad.Container.Key(),
 	}
 	a.SetReason(reason.FromText("found running"))
-	a.Stamp.Major, a.Stamp.Mid, a.Stamp.Writer = l.Epoch, string(c.cfg.ID), string(c.cfg.ID)+"."+l.Boot
+	a.Stamp.Major = l.Epoch
+	a.Stamp.Mid = string(c.cfg.ID)
+	a.Stamp.Writer = string(c.cfg.ID) + "." + l.Boot
 	c.log.WithField("task", l.Task()).Info("wrote the record of a task from the labels of its container")
 	c.volumes.SettleData(a, now)
 	c.put(a.Record, now)

@@ -70,7 +70,8 @@ func TestAlertOfCrashes(t *testing.T) {
 			c.Wants("after reboots")
 			first := c.Now.Add(each)
 			for crash := 1; crash <= 8; crash++ {
-				if c.Wait(each); crash > 3 {
+				c.Wait(each)
+				if crash > 3 {
 					c.Wants(fmt.Sprint("before crash ", crash), "task_crashing/app")
 				}
 				if crash%4 == 0 {
@@ -87,7 +88,8 @@ func TestAlertOfCrashes(t *testing.T) {
 			c.AcceptApp()
 			c.Runs("")
 			a := c.Wants("after all crashes and a move", "task_crashing/app")
-			if c.Says(a, "app.0 ends again and again", "orch logs app"); !a.Since.Equal(first) {
+			c.Says(a, "app.0 ends again and again", "orch logs app")
+			if !a.Since.Equal(first) {
 				t.Errorf("it began at %s, want %s", a.Since, first)
 			}
 			c.Wait(min(2*c.Now.Sub(first), record.SteadyAfter))

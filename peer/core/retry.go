@@ -71,11 +71,16 @@ func (c *Core) EndAuction(a action.Auction, id string, result bidding.Result, no
 // node may have the slot, and that its record may be on its way. Random is in [0,1).
 func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, mayHave bool, random float64, now time.Time) {
 	v.Tries++
-	v.RetryAt, v.Why, v.AuctionID, v.StepIn = now.Add(bidding.Backoff(v.Tries, random)), left.Why, auction, false
+	v.RetryAt = now.Add(bidding.Backoff(v.Tries, random))
+	v.Why = left.Why
+	v.AuctionID = auction
+	v.StepIn = false
 	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
-	v.WaitsForRoom, v.RoomAt, v.HeardAt = waitsForRoom(left), time.Time{}, time.Time{}
+	v.WaitsForRoom = waitsForRoom(left)
+	v.RoomAt = time.Time{}
+	v.HeardAt = time.Time{}
 	if lacksRoom(left) {
 		v.RoomAt = now.Add(roomPause)
 	}

@@ -90,7 +90,8 @@ func (c *Core) repeatWrites(now time.Time) {
 			Writer: record.AutoWriter + string(c.writer),
 		}
 		next.Timer.Follows = lost.UserStamp()
-		if next.Timer.Last = run.Timer.Last; !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
+		next.Timer.Last = run.Timer.Last
+		if !run.Timer.Last.IsZero() && lost.Timer.Set.After(run.Timer.Last) {
 			next.Timer.Last = lost.Timer.Set
 		}
 		if !lost.Removed && !run.KeepsRun(&lost.Spec) {

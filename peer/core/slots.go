@@ -14,7 +14,8 @@ import (
 func (c *Core) memoryOf(k record.SlotKey) *world.Memory {
 	c.steady.Forget(k.Job)
 	all := index.Own(c.index.Owned, &c.memory)
-	switch m := all[k]; {
+	m := all[k]
+	switch {
 	case m == nil:
 		all[k] = &world.Memory{}
 	case !c.index.Owned[k]:

@@ -35,7 +35,9 @@ func (c *Core) startFlow(s action.Start, body func(*nodeFlow, *runtime.Spec)) *n
 // launch starts the task of f with spec, and writes the outcome to the slot's record. It waits until fewer than Config.MaxStarts other
 // tasks are starting.
 func (f *nodeFlow) launch(spec *runtime.Spec) {
-	c, s, job := f.core, f.start, f.job
+	c := f.core
+	s := f.start
+	job := f.job
 	if !c.hasDriver(job.Spec.Driver) {
 		f.report(nil, errors.New("node has no driver "+job.Spec.Driver))
 		return
@@ -43,7 +45,8 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	if f.Do(effect.Queue{}) != nil {
 		return
 	}
-	f.Deadline, f.slowAt = f.Now.Add(f.Timeout), f.Now.Add(startQuick)
+	f.Deadline = f.Now.Add(f.Timeout)
+	f.slowAt = f.Now.Add(startQuick)
 	f.OnProgress = func(state api.TaskState, detail string) {
 		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
 	}
@@ -60,7 +63,9 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 		run.Spec = *spec
 		err = f.Do(run)
 	}
-	f.Deadline, f.slowAt, f.OnProgress = time.Time{}, time.Time{}, nil
+	f.Deadline = time.Time{}
+	f.slowAt = time.Time{}
+	f.OnProgress = nil
 	f.report(&run.Container, err)
 }
 
@@ -87,15 +92,20 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 	r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Failed, Failed: true}
 	switch {
 	case err == nil:
-		r.State, r.Failed, r.Container = api.Running, false, c
+		r.State = api.Running
+		r.Failed = false
+		r.Container = c
 	case errors.Is(err, runtime.ErrBusy), errors.Is(err, runtime.ErrNoNetworkOwner), errors.Is(err, runtime.ErrNoLease), f.unwanted:
 		return // the next tick says what the task waits for, or nobody asks how it went
 	case errors.As(err, new(action.ElsewhereError)):
-		r.State, r.Failed, r.Reason = api.Stopped, false, err.Error()
+		r.State = api.Stopped
+		r.Failed = false
+		r.Reason = err.Error()
 	case f.TimedOut:
 		r.Reason = "not running within its start timeout"
 	default:
-		r.Reason, r.NoPlatform = err.Error(), errors.Is(err, runtime.ErrNoPlatform)
+		r.Reason = err.Error()
+		r.NoPlatform = errors.Is(err, runtime.ErrNoPlatform)
 	}
 	f.core.report(r, f.Now)
 }

@@ -43,11 +43,14 @@ func (c *Core) steppingIn(j *record.Job) bool {
 // askHigher asks the nodes that rank above this one for a job, the highest first, whether they take care of its unserved slots. If none
 // does, this node steps in, and auctions them.
 func (f *nodeFlow) askHigher(a action.AskHigher) {
-	c, until, cared := f.core, f.Now.Add(askTime), false
+	c := f.core
+	until := f.Now.Add(askTime)
+	cared := false
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
 		v := c.vacancyOf(a, i)
-		v.AskAt, v.Asking = f.Now.Add(min(plan.PatienceMin<<min(v.Asked, 10), askMax)), true
+		v.AskAt = f.Now.Add(min(plan.PatienceMin<<min(v.Asked, 10), askMax))
+		v.Asking = true
 	}
 	for _, id := range a.Higher {
 		if left := until.Sub(f.Now); !cared && left > 0 {

@@ -236,7 +236,9 @@ func (c *Core) LoadHistory(job string, b []byte) (needed bool, err error) {
 		if line.ETag == cur.ETag { // the table lost the write that followed
 			continue
 		}
-		j.Spec, j.Stamp, j.ETag = j.Spec.Spec(), line.Stamp, line.ETag
+		j.Spec = j.Spec.Spec()
+		j.Stamp = line.Stamp
+		j.ETag = line.ETag
 		c.index.Versions.Append(index.Version{Job: j, Void: line.Void})
 	}
 	delete(c.index.Versions.Changed, job)

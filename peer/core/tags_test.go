@@ -33,7 +33,8 @@ func TestTagsHaveTheCommit(t *testing.T) {
 			size += len(value)
 		}
 		var n world.Node
-		if n.ReadTags(c.Tags()); n.Version != "10.10.10-rc.1" || n.Commit != want || size > room {
+		n.ReadTags(c.Tags())
+		if n.Version != "10.10.10-rc.1" || n.Commit != want || size > room {
 			t.Errorf("got version %q and commit %q in %d bytes, want 10.10.10-rc.1 and %q in at most %d", n.Version, n.Commit, size, want, room)
 		}
 	}

@@ -23,7 +23,8 @@ const (
 // IsUrgent reports whether this node should tick at once after it has applied the record r. It need not if r is about a job in which it has
 // no part, as most records of a large cluster are.
 func (c *Core) IsUrgent(r gossip.Record) bool {
-	switch e := c.entry(r.Key); {
+	e := c.entry(r.Key)
+	switch {
 	case e.Job != nil:
 		return c.hasPartIn(e.Job)
 	case e.Slot != nil:
@@ -61,12 +62,14 @@ func (c *Core) lastCoordinator(j *record.Job) api.NodeID {
 func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 	var ids []api.NodeID
 	for _, r := range recs {
-		switch e := c.entry(r.Key); {
+		e := c.entry(r.Key)
+		switch {
 		case e.Job != nil:
 			ids = append(ids, c.lastCoordinator(e.Job))
 		case e.Slot != nil && c.index.Jobs[e.Slot.Key.Job] != nil:
 			j := c.index.Jobs[e.Slot.Key.Job]
-			if ids = append(ids, record.WriterID(j.Stamp)); !e.Slot.IsFirst() {
+			ids = append(ids, record.WriterID(j.Stamp))
+			if !e.Slot.IsFirst() {
 				ids = append(ids, c.lastCoordinator(j))
 			}
 			if e.Slot.Earlier != nil {
@@ -84,7 +87,8 @@ func (c *Core) Awaiting(recs []gossip.Record) []api.NodeID {
 func (c *Core) SendDelay(recs ...gossip.Record) time.Duration {
 	delay := crowdDelay
 	for _, r := range recs {
-		switch a := c.entry(r.Key).Slot; {
+		a := c.entry(r.Key).Slot
+		switch {
 		case a == nil || !a.IsFirst():
 			return 0
 		case len(c.flows) > c.cfg.MaxStarts:

@@ -62,7 +62,8 @@ func Open(path string) (*Dir, error) {
 		return nil, fmt.Errorf("make data directory: %w (choose another with --data-dir)", err)
 	}
 	d := &Dir{Path: path}
-	if d.lock, err = os.OpenFile(d.LockPath(), os.O_CREATE|os.O_RDWR, 0o600); err != nil {
+	d.lock, err = os.OpenFile(d.LockPath(), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
 		return nil, fmt.Errorf("open data directory: %w (choose another with --data-dir)", err)
 	}
 	if err := lockFile(d.lock); err != nil {
@@ -109,10 +110,12 @@ func (d *Dir) loadKey() error {
 	b, err := os.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if d.Key, _, err = crypto.GenerateEd25519Key(rand.Reader); err != nil {
+		d.Key, _, err = crypto.GenerateEd25519Key(rand.Reader)
+		if err != nil {
 			return fmt.Errorf("make a key: %w", err)
 		}
-		if b, err = crypto.MarshalPrivateKey(d.Key); err != nil {
+		b, err = crypto.MarshalPrivateKey(d.Key)
+		if err != nil {
 			return fmt.Errorf("make a key: %w", err)
 		}
 		if err := atomicfile.Save(path, b); err != nil {
@@ -121,7 +124,8 @@ func (d *Dir) loadKey() error {
 	case err != nil:
 		return fmt.Errorf("read the key: %w", err)
 	default:
-		if d.Key, err = crypto.UnmarshalPrivateKey(b); err != nil {
+		d.Key, err = crypto.UnmarshalPrivateKey(b)
+		if err != nil {
 			return fmt.Errorf("read the key %s: %w (restore it; or move the whole data directory away to start as another node)", path, err)
 		}
 	}
@@ -143,7 +147,8 @@ func ReadSecret(dir string) (s Secret, ok bool, err error) {
 	if err != nil {
 		return s, false, fmt.Errorf("read the cluster's secret: %w", err)
 	}
-	if s, err = ParseToken(strings.TrimSpace(string(b))); err != nil {
+	s, err = ParseToken(strings.TrimSpace(string(b)))
+	if err != nil {
 		return s, false, fmt.Errorf("read the cluster's secret from %s: %w", path, err)
 	}
 	return s, true, nil

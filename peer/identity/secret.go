@@ -162,7 +162,8 @@ func (s Secret) box() cipher.AEAD {
 	block, err := aes.NewCipher(s.SecretsKey())
 	if err == nil {
 		var box cipher.AEAD
-		if box, err = cipher.NewGCMWithRandomNonce(block); err == nil {
+		box, err = cipher.NewGCMWithRandomNonce(block)
+		if err == nil {
 			return box
 		}
 	}

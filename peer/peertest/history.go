@@ -118,7 +118,9 @@ func (c *Cluster) Extremes(job string, since time.Time) (low, high, starting int
 			delete(running, id)
 		}
 		if !h.At.Before(since) {
-			low, high, starting = min(low, len(running)), max(high, len(running)), max(starting, len(begun))
+			low = min(low, len(running))
+			high = max(high, len(running))
+			starting = max(starting, len(begun))
 		}
 	}
 	return low, high, starting

@@ -89,7 +89,8 @@ func (c *Cluster) links() {
 	r := reach{at: time.Now(), apart: map[[2]*Node]bool{}, together: map[[2]*Node]bool{}}
 	for i, a := range c.Nodes {
 		for _, b := range c.Nodes[:i] {
-			there, back := c.Net.Reach(a.Name, b.Name), c.Net.Reach(b.Name, a.Name)
+			there := c.Net.Reach(a.Name, b.Name)
+			back := c.Net.Reach(b.Name, a.Name)
 			up := a.Agent != nil && b.Agent != nil
 			r.apart[pair(a, b)] = !up || !there && !back
 			r.together[pair(a, b)] = up && there && back

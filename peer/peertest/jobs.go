@@ -13,7 +13,10 @@ import (
 // Service returns a job that the engines of the tests can run.
 func Service(name string, replicas int) api.Job {
 	j := api.NewJob()
-	j.Name, j.Driver, j.Command, j.Replicas = name, "process", []string{"run"}, replicas
+	j.Name = name
+	j.Driver = "process"
+	j.Command = []string{"run"}
+	j.Replicas = replicas
 	j.Resources = api.Resources{CPUs: 1000, Memory: 64 << 20}
 	return j
 }

@@ -176,7 +176,9 @@ func (a *Agent) Dump() (out []string) {
 func (c *Cluster) Quiet(wait time.Duration, what string) {
 	c.T.Helper()
 	live := c.Live()
-	digest, auctions, before := live[0].Agent.State().Table.Digest(), c.Auctions(), c.Placement()
+	digest := live[0].Agent.State().Table.Digest()
+	auctions := c.Auctions()
+	before := c.Placement()
 	begun := c.Now()
 	c.Pass(wait)
 	c.WantStarts(begun, 0, what)

@@ -115,7 +115,8 @@ func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 	}
 	entry, command := p.config.Entrypoint, p.config.Cmd
 	if len(entry) == 0 && of.Config != nil { // as docker run puts them together
-		if entry = of.Config.Entrypoint; len(command) == 0 {
+		entry = of.Config.Entrypoint
+		if len(command) == 0 {
 			command = of.Config.Cmd
 		}
 	}
@@ -126,7 +127,8 @@ func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 		return api.Errorf(api.Invalid, "neither the job nor its image says which program to run")
 	}
 	config := *p.config
-	config.Entrypoint, config.Cmd = p.waiter, slices.Concat(entry, command)
+	config.Entrypoint = p.waiter
+	config.Cmd = slices.Concat(entry, command)
 	p.config = &config
 	return nil
 }

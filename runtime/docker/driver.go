@@ -145,7 +145,8 @@ func (d *Driver) retain(name string) {
 func (d *Driver) release(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.starting[name]--; d.starting[name] <= 0 {
+	d.starting[name]--
+	if d.starting[name] <= 0 {
 		delete(d.starting, name)
 	}
 }

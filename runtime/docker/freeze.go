@@ -39,7 +39,8 @@ func (d *Driver) FreezeProcesses(ctx context.Context, volumes []string, longest 
 	}
 	thaw := func() (time.Duration, error) { return 0, nil }
 	if len(all) > 0 {
-		if thaw, err = d.fence.Freeze(ctx, all, longest); err != nil {
+		thaw, err = d.fence.Freeze(ctx, all, longest)
+		if err != nil {
 			return frozen, err
 		}
 	}

@@ -103,7 +103,8 @@ func (d *Driver) addHealth(all []container.Summary, found []*runtime.Container) 
 			address, err = view.reach(all[at], found[at].Labels.Ports, h.Port())
 		}
 		if err != nil {
-			with.Health, with.HealthReport = "", fmt.Sprintf("its health cannot be checked: %s", err)
+			with.Health = ""
+			with.HealthReport = fmt.Sprintf("its health cannot be checked: %s", err)
 			continue
 		}
 		with.Health, with.HealthReport = d.checks.Of(c.ID)

@@ -48,7 +48,8 @@ func missingProgram(in container.InspectResponse) string {
 	defer files.Close()
 	programs := check.Test[1:2]
 	if check.Test[0] == "CMD-SHELL" {
-		if programs = []string{"/bin/sh"}; len(in.Config.Shell) > 0 {
+		programs = []string{"/bin/sh"}
+		if len(in.Config.Shell) > 0 {
 			programs = in.Config.Shell[:1:1]
 		}
 		if m := firstWord.FindStringSubmatch(check.Test[1]); m != nil && !slices.Contains(builtIn, m[1]) {

@@ -47,7 +47,8 @@ func differsInIPv6(n, usual network.Inspect) bool {
 func (d *Driver) followIPv6(ctx context.Context) (subnet netip.Prefix) {
 	var n, usual network.Inspect
 	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) {
-		if usual, err = defaultNetwork(ctx, conn); err == nil {
+		usual, err = defaultNetwork(ctx, conn)
+		if err == nil {
 			n, err = conn.NetworkInspect(ctx, networkName(d.cfg.Cluster, d.cfg.Node), network.InspectOptions{})
 		}
 		return err

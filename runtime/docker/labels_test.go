@@ -38,7 +38,8 @@ func FuzzLabels(f *testing.F) {
 		if !api.ValidJobName(l.Job) || l.Slot < 0 || l.Incarnation < 0 {
 			t.Errorf("%v was read as %+v", m, l)
 		}
-		if m, err = docker.WriteLabels(l); err != nil {
+		m, err = docker.WriteLabels(l)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if again, err := docker.ReadLabels(m); err != nil || fmt.Sprint(again) != fmt.Sprint(l) {

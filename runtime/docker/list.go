@@ -133,7 +133,8 @@ func (d *Driver) describe(ctx context.Context, s container.Summary, labels runti
 	c.Network = d.netns(c)
 	c.Proof = proofOf(ownName(s.Names), s.Labels, labels)
 	if c.State == runtime.Exited && d.owns(labels) {
-		if c.Interrupted, err = d.interrupted(ctx, c); err != nil {
+		c.Interrupted, err = d.interrupted(ctx, c)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -174,11 +175,22 @@ func (d *Driver) cached(id, status string, own bool) (before cachedContainer, le
 func fromSummary(s container.Summary, labels runtime.Labels, before cachedContainer) *runtime.Container {
 	c := runtime.Container{ID: s.ID, Labels: labels, State: stateOf(s.State), ExitCode: -1, StartedAt: time.Unix(s.Created, 0)}
 	if before.ID != "" {
-		c.PID, c.StartedAt, c.Address, c.Network = before.PID, before.StartedAt, before.Address, before.Network
-		c.Health, c.HealthReport, c.Kept = before.Health, before.HealthReport, before.Kept
+		c.PID = before.PID
+		c.StartedAt = before.StartedAt
+		c.Address = before.Address
+		c.Network = before.Network
+		c.Health = before.Health
+		c.HealthReport = before.HealthReport
+		c.Kept = before.Kept
 	}
 	if c.State == runtime.Exited {
-		c.PID, c.FinishedAt, c.Reason, c.Address, c.Network, c.Health, c.HealthReport = 0, time.Now(), s.Status, netip.Addr{}, "", "", ""
+		c.PID = 0
+		c.FinishedAt = time.Now()
+		c.Reason = s.Status
+		c.Address = netip.Addr{}
+		c.Network = ""
+		c.Health = ""
+		c.HealthReport = ""
 	} else {
 		c.ExitCode = 0
 	}

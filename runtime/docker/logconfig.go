@@ -35,7 +35,8 @@ func (d *Driver) createContainer(ctx context.Context, conn *engine.Conn, p plan)
 	if known := d.knownLogConfig(); known != nil {
 		return create(*known)
 	}
-	if made, err = create(container.LogConfig{}); err != nil {
+	made, err = create(container.LogConfig{})
+	if err != nil {
 		return made, err
 	}
 	in, err := conn.ContainerInspect(ctx, made.ID)

@@ -37,7 +37,8 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		return nil
 	}
 	if options := logOptions(o); o.Tail > 0 && (options.ShowStdout != options.ShowStderr || options.Until != "" || o.Grep != "") {
-		if o, err = d.resolveTail(ctx, in, o); err != nil {
+		o, err = d.resolveTail(ctx, in, o)
+		if err != nil {
 			return fmt.Errorf("logs of %s: %w", c.Labels.Task(), explainUnreadable(in, err))
 		}
 	}

@@ -27,7 +27,8 @@ func TestLogs(t *testing.T) {
 		if l.Time.Before(before) || l.Time.After(time.Now()) {
 			t.Errorf("%q was written at %s, want since the start", l.Line, l.Time)
 		}
-		if got = append(got, l.Stream+" "+l.Line); len(l.Line) > 16<<10 {
+		got = append(got, l.Stream+" "+l.Line)
+		if len(l.Line) > 16<<10 {
 			t.Errorf("a line has %d bytes", len(l.Line))
 		}
 	}

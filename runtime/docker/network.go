@@ -146,7 +146,8 @@ func (d *Driver) makeNetwork(ctx context.Context, subnet netip.Prefix) (n networ
 				return err
 			}
 			if try > 1 || !subnet.IsValid() {
-				if subnet, err = freeSubnet(ctx, conn, name+"-probe", d.networkLabels()); err != nil {
+				subnet, err = freeSubnet(ctx, conn, name+"-probe", d.networkLabels())
+				if err != nil {
 					return err
 				}
 			}

@@ -209,7 +209,8 @@ func TestGatewayEndsAtOnce(t *testing.T) {
 		labels))
 	inspected := 0
 	f.mux.HandleFunc("GET /containers/"+name+"-gateway/json", func(w http.ResponseWriter, _ *http.Request) {
-		if inspected++; inspected == 2 {
+		inspected++
+		if inspected == 2 {
 			(<-connected).Close()
 		}
 		fmt.Fprintf(w, `{"Id":%q,"State":{"Running":true},"Config":{"Image":"orch-gateway:1","Labels":%s}}`, fakeID, labels)

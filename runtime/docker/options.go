@@ -14,7 +14,10 @@ import (
 // whether the image has the user, and whether it can raise a ulimit that far.
 func (p *plan) apply(o api.ContainerOptions) {
 	p.useGPUs(o.GPUs)
-	p.config.User, p.config.WorkingDir, p.config.Hostname, p.config.Entrypoint = o.User, o.WorkingDir, o.Hostname, o.Entrypoint
+	p.config.User = o.User
+	p.config.WorkingDir = o.WorkingDir
+	p.config.Hostname = o.Hostname
+	p.config.Entrypoint = o.Entrypoint
 	if !p.host.Privileged && !o.NewPrivileges { // otherwise the engine's configuration decides
 		p.host.SecurityOpt = []string{"no-new-privileges"}
 	}
@@ -34,8 +37,12 @@ func (p *plan) apply(o api.ContainerOptions) {
 		p.host.Ulimits = append(p.host.Ulimits, &container.Ulimit{Name: name, Soft: o.Ulimits[name].Soft, Hard: o.Ulimits[name].Hard})
 	}
 	p.host.CapDrop = append(p.host.CapDrop, o.CapDrop...)
-	p.config.StopSignal, p.config.OpenStdin, p.config.Tty = o.StopSignal, o.StdinOpen, o.TTY
-	p.host.ShmSize, p.host.Sysctls, p.host.GroupAdd = int64(o.ShmSize), o.Sysctls, o.GroupAdd
+	p.config.StopSignal = o.StopSignal
+	p.config.OpenStdin = o.StdinOpen
+	p.config.Tty = o.TTY
+	p.host.ShmSize = int64(o.ShmSize)
+	p.host.Sysctls = o.Sysctls
+	p.host.GroupAdd = o.GroupAdd
 	for key, value := range o.ContainerLabels {
 		if _, own := p.config.Labels[key]; !own {
 			p.config.Labels[key] = value

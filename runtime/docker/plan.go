@@ -111,7 +111,8 @@ func (p *plan) publish(l runtime.Labels) error {
 // clampCPUs brings the planned CPU limit into the range that the engine accepts: from a hundredth of a core to cpus, the number of cores
 // that its machine has. No limit stays no limit.
 func (p *plan) clampCPUs(cpus int) {
-	switch most := int64(cpus) * 1e9; {
+	most := int64(cpus) * 1e9
+	switch {
 	case p.host.NanoCPUs <= 0:
 		p.host.NanoCPUs = 0
 	case p.host.NanoCPUs < 1e7:

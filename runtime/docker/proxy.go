@@ -51,7 +51,8 @@ func withNames(list string, names []string) string {
 	all := strings.Split(list, ",")
 	size := 0
 	for _, name := range names {
-		if size += len(name) + 1; size > maxNoProxy {
+		size += len(name) + 1
+		if size > maxNoProxy {
 			break
 		}
 		if !slices.Contains(all, name) {

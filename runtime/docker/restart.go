@@ -41,7 +41,8 @@ func (d *Driver) exited(ctx context.Context, p plan, again string) (*container.I
 	if err != nil || !d.owns(l) || nameOf(l) != p.name || proofOf(p.name, in.Config.Labels, l) == runtime.Copied {
 		return nil, fmt.Errorf("the container name %s is taken by a container that is not of orch; remove or rename it", p.name)
 	}
-	switch status := in.State.Status; {
+	status := in.State.Status
+	switch {
 	case status == container.StateRemoving, status == container.StateDead, status == container.StateExited && p.usesOtherNetwork(in):
 		return nil, d.remove(ctx, in.ID, false)
 	case status == container.StateExited:

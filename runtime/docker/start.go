@@ -182,7 +182,8 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 		}
 		defer d.dropSecrets(ctx, conn, secrets)
 		made, err := d.createContainer(ctx, conn, p)
-		if id = made.ID; err != nil {
+		id = made.ID
+		if err != nil {
 			return err
 		}
 		if !p.asIs && len(made.Warnings) > 0 { // the engine warns if the image is for another platform

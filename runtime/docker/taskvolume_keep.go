@@ -63,7 +63,8 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	host.Mounts = slices.Clone(host.Mounts)
 	var keeps []string
 	for _, target := range slices.Sorted(maps.Keys(in.Config.Volumes)) {
-		if target = path.Clean(target); p.mounts(target) || p.mayLose(target) {
+		target = path.Clean(target)
+		if p.mounts(target) || p.mayLose(target) {
 			continue
 		}
 		name, known := before[target]

@@ -26,7 +26,8 @@ func transferImage(t *testing.T, from, to *docker.Driver, name string) {
 	if _, err := io.Copy(file, archive); err != nil {
 		t.Fatal(err)
 	}
-	if image.ID, err = to.LoadImage(t.Context(), image.ID, file); err != nil {
+	image.ID, err = to.LoadImage(t.Context(), image.ID, file)
+	if err != nil {
 		t.Fatalf("LoadImage: %v", err)
 	}
 	testkit.Must(t, to.NameImage(t.Context(), image, name))

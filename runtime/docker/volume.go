@@ -40,7 +40,8 @@ func (d *Driver) EngineID(ctx context.Context, known string) (string, error) {
 			labels := map[string]string{labelEngine: cmp.Or(known, rand.Text())}
 			v, err = conn.VolumeCreate(ctx, volume.CreateOptions{Name: runtime.EngineVolume, Labels: labels})
 		}
-		if id = v.Labels[labelEngine]; err == nil && id == "" {
+		id = v.Labels[labelEngine]
+		if err == nil && id == "" {
 			err = fmt.Errorf("the volume %s has no label %s: remove it, and orch makes it again", runtime.EngineVolume, labelEngine)
 		}
 		return err
@@ -77,7 +78,8 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 				Name: v.Source, Driver: v.Driver, DriverOpts: v.Options, Labels: map[string]string{labelMade: strconv.FormatInt(made, 10)},
 			})
 		}
-		if out = volumeOf(has); v.Data != "" {
+		out = volumeOf(has)
+		if v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
 		if dir, lacks := lacksDirectory(ctx, conn, has); err == nil && lacks && d.mayUse(out) {

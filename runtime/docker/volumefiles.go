@@ -43,7 +43,8 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 			return fmt.Errorf("%s: %w", dir, runtime.ErrNoDirectory)
 		}
 		if dir := out.BoundDir(); dir != "" {
-			if out.Dir, err = filepath.EvalSymlinks(dir); err != nil {
+			out.Dir, err = filepath.EvalSymlinks(dir)
+			if err != nil {
 				return err
 			}
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
@@ -89,7 +90,8 @@ func runningUsers(
 
 // lacksDirectory returns the directory with the data of a volume, and reports whether it is known not to exist.
 func lacksDirectory(ctx context.Context, conn *engine.Conn, v volume.Volume) (dir string, lacks bool) {
-	if dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).BoundDir(); dir == "" && v.Driver == "local" && len(v.Options) == 0 {
+	dir = (runtime.VolumeFiles{Volume: volumeOf(v)}).BoundDir()
+	if dir == "" && v.Driver == "local" && len(v.Options) == 0 {
 		dir = v.Mountpoint
 	}
 	if dir == "" {
@@ -101,7 +103,8 @@ func lacksDirectory(ctx context.Context, conn *engine.Conn, v volume.Volume) (di
 
 // overlap reports whether one of two directories is the other one, or below it.
 func overlap(a, b string) bool {
-	a, b = strings.TrimSuffix(a, "/")+"/", strings.TrimSuffix(b, "/")+"/"
+	a = strings.TrimSuffix(a, "/") + "/"
+	b = strings.TrimSuffix(b, "/") + "/"
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 

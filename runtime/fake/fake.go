@@ -329,7 +329,8 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 	for search := runtime.NewLogSearch(o); len(lines) > 0; lines = lines[1:] {
 		_ = search.Pass(lines[0], func(l api.LogLine) error { found = append(found, l); return nil }) // the error is that of the function
 	}
-	if lines = found; o.Tail >= 0 {
+	lines = found
+	if o.Tail >= 0 {
 		lines = lines[max(0, len(lines)-o.Tail):]
 	}
 	for _, line := range lines {

@@ -241,10 +241,12 @@ func TestVanishAndFault(t *testing.T) {
 			t.Errorf("history %q, want %q", got, want)
 		}
 		down := errors.New("down")
-		if d.SetFault(down); d.Check(t.Context()) != down {
+		d.SetFault(down)
+		if d.Check(t.Context()) != down {
 			t.Error("Check does not tell of the fault")
 		}
-		if d.SetFault(nil); d.Check(t.Context()) != nil {
+		d.SetFault(nil)
+		if d.Check(t.Context()) != nil {
 			t.Error("Check tells of a fault that is over")
 		}
 	})

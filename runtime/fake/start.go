@@ -60,15 +60,20 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 		}
 	}
 	c := &container{behaviour: does, volumes: volumes, ended: make(chan struct{})}
-	c.ID, c.Labels, c.State = fmt.Sprintf("%s#%d", name, d.starts[name]), l, runtime.Created
+	c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
+	c.Labels = l
+	c.State = runtime.Created
 	if d.containers[c.ID] == nil && d.containers[spec.Again] != nil {
 		c.ID = spec.Again
 	}
-	switch old := d.containers[c.ID]; {
+	old := d.containers[c.ID]
+	switch {
 	case old != nil && old.State != runtime.Exited:
 		return nil, runtime.ErrBusy
 	case old != nil:
-		c.before, c.Labels, c.output = old, old.Labels, old.output
+		c.before = old
+		c.Labels = old.Labels
+		c.output = old.output
 	default:
 		d.starts[name]++
 		c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
@@ -175,7 +180,8 @@ func (d *Driver) fail(c *container, err error) error {
 			c.State = runtime.Exited
 			close(c.ended)
 		}
-		if d.forget(c); c.before != nil {
+		d.forget(c)
+		if c.before != nil {
 			d.containers[c.ID] = c.before
 		}
 	}

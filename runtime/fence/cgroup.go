@@ -120,9 +120,13 @@ func (c Container) resume() error {
 
 // stopped reports whether all processes of the container are frozen, after stop has asked for that.
 func (c Container) stopped() (bool, error) {
-	dir, file, want := c.V2, "cgroup.events", "frozen 1"
+	dir := c.V2
+	file := "cgroup.events"
+	want := "frozen 1"
 	if dir == "" {
-		dir, file, want = c.V1, "freezer.state", "FROZEN"
+		dir = c.V1
+		file = "freezer.state"
+		want = "FROZEN"
 	}
 	if dir == "" {
 		return true, nil // the engine has waited

@@ -39,7 +39,8 @@ func (h *freeze) begin(all []Container, longest time.Duration) error {
 // note adds the containers that are about to be frozen to frozenFile. It returns the locked file, and the other containers that the file
 // lists, which an earlier freeze could not resume. Those do not prevent a new freeze, since one of them may never resume.
 func (h *freeze) note(all []Container) (f *os.File, left []Container, err error) {
-	if f, err = lockFrozen(h.folder, os.O_CREATE, syscall.LOCK_EX); err != nil {
+	f, err = lockFrozen(h.folder, os.O_CREATE, syscall.LOCK_EX)
+	if err != nil {
 		return nil, nil, err
 	}
 	left = slices.DeleteFunc(readFrozen(f), func(c Container) bool { return slices.Contains(all, c) })
@@ -98,6 +99,8 @@ func (h *freeze) expire() {
 func (h *freeze) resume() error {
 	defer h.file.Close()
 	err := resumeAll(h.file, h.all, h.left)
-	h.file, h.all, h.timeout = nil, nil, nil
+	h.file = nil
+	h.all = nil
+	h.timeout = nil
 	return err
 }

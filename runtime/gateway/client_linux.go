@@ -174,7 +174,8 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 		return l, "", fmt.Errorf("listen on %s in the gateway: %w", at, err)
 	}
 	defer f.Close()
-	if l, err = use(f); err != nil {
+	l, err = use(f)
+	if err != nil {
 		return l, "", err
 	}
 	g.mu.Lock()

@@ -49,7 +49,8 @@ func (s *server) doKept(agent int, verb, what string, sent *os.File) (fd int, er
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch k := s.sockets[what]; {
+	k := s.sockets[what]
+	switch {
 	case verb == "keep" && sent != nil:
 		raw, err := sent.SyscallConn() // Fd would make the socket block, also for the agent
 		if err != nil {

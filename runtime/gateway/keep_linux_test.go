@@ -50,7 +50,8 @@ func TestNextAgentInheritsPorts(t *testing.T) {
 	if _, err := next.Inherit(":81"); err == nil || !refuses(unneeded) || refuses(needed) {
 		t.Errorf("the gateway does not have just the port that was inherited (%v)", err)
 	}
-	if testkit.Must(t, next.Release(":443")); !refuses(needed) {
+	testkit.Must(t, next.Release(":443"))
+	if !refuses(needed) {
 		t.Error("a port that was released is open")
 	}
 }

@@ -42,7 +42,8 @@ func (s *server) arrive() int {
 func (s *server) depart() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.present--; s.present == 0 {
+	s.present--
+	if s.present == 0 {
 		s.waiting = time.AfterFunc(s.absence, s.standIn)
 	}
 }
@@ -93,7 +94,8 @@ func (s *server) answer(c net.PacketConn) {
 	count := func(task string, more int) int {
 		mu.Lock()
 		defer mu.Unlock()
-		if asking[task] += more; asking[task] == 0 {
+		asking[task] += more
+		if asking[task] == 0 {
 			delete(asking, task)
 			return 0
 		}

@@ -152,7 +152,8 @@ func (d *Driver) attempts() ([]attempt, error) {
 		}
 		k, ok := before[e.Name()]
 		if !ok || !os.SameFile(k.info, info) || !k.info.ModTime().Equal(info.ModTime()) {
-			if k.attempt, err = d.load(e.Name()); err != nil {
+			k.attempt, err = d.load(e.Name())
+			if err != nil {
 				continue
 			}
 			k.info = info
@@ -175,8 +176,13 @@ func (a attempt) container(end *ending) runtime.Container {
 		c.Health = runtime.HealthStarting
 	}
 	if end != nil {
-		c.State, c.PID, c.Health = runtime.Exited, 0, ""
-		c.ExitCode, c.Reason, c.FinishedAt, c.Interrupted = end.ExitCode, end.Reason, end.FinishedAt, end.Interrupted
+		c.State = runtime.Exited
+		c.PID = 0
+		c.Health = ""
+		c.ExitCode = end.ExitCode
+		c.Reason = end.Reason
+		c.FinishedAt = end.FinishedAt
+		c.Interrupted = end.Interrupted
 	}
 	return c
 }

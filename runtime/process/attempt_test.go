@@ -48,7 +48,8 @@ func FuzzAttempt(f *testing.F) {
 		if !json.Valid([]byte(end)) && c.State != runtime.Running {
 			t.Errorf("it has ended, as %q says", end)
 		}
-		if c, err = d.Ended(id); err != nil || c.ExitCode < -1 || c.ExitCode > 255 || c.ExitCode < 0 && c.Reason == "" {
+		c, err = d.Ended(id)
+		if err != nil || c.ExitCode < -1 || c.ExitCode > 255 || c.ExitCode < 0 && c.Reason == "" {
 			t.Errorf("%q: it ended as %+v, %v", exit, c, err)
 		}
 	})

@@ -106,7 +106,8 @@ func execCommand(a attempt, e api.Exec) (*exec.Cmd, error) {
 	if strings.Contains(program, "/") && !filepath.IsAbs(program) {
 		program = filepath.Join(dir, program)
 	}
-	if program, err = lookPath(program, vars["PATH"]); err != nil {
+	program, err = lookPath(program, vars["PATH"])
+	if err != nil {
 		return nil, err
 	}
 	return &exec.Cmd{Path: program, Args: e.Command, Env: env, Dir: dir, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}, nil

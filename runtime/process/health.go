@@ -28,7 +28,8 @@ type check struct {
 
 // checkOf returns how to check a task with that environment, or nil if its job does not say.
 func checkOf(spec runtime.Spec, env []string) *check {
-	switch h := spec.Check; {
+	h := spec.Check
+	switch {
 	case h.ByNode():
 		return &check{Healthcheck: h}
 	case len(h.Test) > 0:

@@ -50,7 +50,8 @@ func TestHealth(t *testing.T) {
 			dir := t.TempDir()
 			d, s := open(t, dir), spec(name, "sh", "-c", "touch made-by-task; exec sleep 1000")
 			s.Env, s.Check = map[string]string{"COLOUR": "blue"}, tt.check
-			if s.Check.Interval = api.Duration(20 * time.Millisecond); tt.want == "" {
+			s.Check.Interval = api.Duration(20 * time.Millisecond)
+			if tt.want == "" {
 				s.Check.Interval = 0
 			}
 			c := start(t, d, s)

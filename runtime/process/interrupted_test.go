@@ -86,10 +86,12 @@ func TestEndsBeforeAnAgent(t *testing.T) {
 			got := start(t, d, spec("web", obliging...))
 			pidFile(t, filepath.Join(d.Dir(), got.ID, "work", "pid"))
 			testkit.Must(t, c.end(d, got))
-			if got = drivertest.AwaitExit(t, d, got.ID); got.ExitCode != 0 || got.Interrupted {
+			got = drivertest.AwaitExit(t, d, got.ID)
+			if got.ExitCode != 0 || got.Interrupted {
 				t.Errorf("it ended as %+v, want code 0 and not interrupted", got)
 			}
-			if got = find(t, open(t, d.Dir()), got.ID); got.ExitCode != 0 || got.Interrupted != c.next {
+			got = find(t, open(t, d.Dir()), got.ID)
+			if got.ExitCode != 0 || got.Interrupted != c.next {
 				t.Errorf("for the next agent it ended as %+v, want code 0 and Interrupted %t", got, c.next)
 			}
 		})

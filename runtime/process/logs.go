@@ -113,7 +113,8 @@ func openLogs(a attempt, o api.LogOptions) ([]*logFile, error) {
 		}
 		s.size, s.last = info.Size(), info.ModTime()
 		if o.Tail == 0 || o.Tail > 0 && o.Until.IsZero() && o.Grep == "" {
-			if s.read, err = lastLines(f, s.size, o.Tail); err != nil {
+			s.read, err = lastLines(f, s.size, o.Tail)
+			if err != nil {
 				return fail(err)
 			}
 			s.returned = s.read
@@ -159,7 +160,8 @@ func (d *Driver) readExisting(
 		skip = max(0, n-o.Tail)
 	}
 	last := func(l api.LogLine) error {
-		if skip--; skip >= 0 {
+		skip--
+		if skip >= 0 {
 			return nil
 		}
 		allowDrops() // emit may take as long as a reader far away
@@ -263,7 +265,10 @@ func (s *logFile) next(limit int64) (*api.LogLine, error) {
 
 // moveTo makes the reader go on at another offset of the file. It drops the line that it has begun, whose rest is gone.
 func (s *logFile) moveTo(at int64) {
-	s.read, s.returned, s.buf, s.torn = at, at, nil, false
+	s.read = at
+	s.returned = at
+	s.buf = nil
+	s.torn = false
 }
 
 // lastPiece returns the bytes that were read after the last newline as a line, or nil if there are none.
@@ -330,7 +335,8 @@ func lastLines(f *os.File, size int64, n int) (int64, error) {
 			if b[i] != '\n' || from+int64(i) == size-1 { // no line follows the last newline
 				continue
 			}
-			if n--; n == 0 {
+			n--
+			if n == 0 {
 				return from + int64(i) + 1, nil
 			}
 		}

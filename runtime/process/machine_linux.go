@@ -65,7 +65,8 @@ func stat(pid int) (process, bool) {
 	field := func(n int) string { return f[n-3] }
 	p := process{pid: pid, stamp: bootID() + "/" + field(22), zombie: strings.Contains("ZX", field(3))}
 	var err error
-	if p.group, err = strconv.Atoi(field(5)); err != nil {
+	p.group, err = strconv.Atoi(field(5))
+	if err != nil {
 		return process{}, false
 	}
 	p.session, err = strconv.Atoi(field(6))
@@ -147,7 +148,9 @@ func hasEnviron(pid int) bool {
 		return false
 	}
 	field := func(n int) string { return f[n-3] }
-	memory, start, end := field(23), field(50), field(51)
+	memory := field(23)
+	start := field(50)
+	end := field(51)
 	return memory != "0" && (end == "0" || start != end) // threads of the kernel have no memory
 }
 

@@ -39,7 +39,8 @@ func (d *Driver) Siblings(ctx context.Context) ([]runtime.Container, error) {
 			d.cfg.Log.WithField("pid", p.pid).WithError(err).Debug("a process has ORCH_ variables that fit no task")
 			continue
 		}
-		if c.PID = p.pid; p.session == p.pid || found[c.ID].ID == "" {
+		c.PID = p.pid
+		if p.session == p.pid || found[c.ID].ID == "" {
 			found[c.ID] = c
 		}
 	}

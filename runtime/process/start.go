@@ -135,7 +135,8 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	if d.isChild(id) {
 		return a.container(nil), nil
 	}
-	if a, err = d.load(id); err != nil { // it has ended
+	a, err = d.load(id)
+	if err != nil { // it has ended
 		return runtime.Container{}, err
 	}
 	return d.inspect(ctx, a), nil
@@ -166,7 +167,8 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path
 		defer f.Close()
 		*out = f // the child gets the file itself, so that no copying depends on the agent
 	}
-	if stdin, err = cmd.StdinPipe(); err != nil {
+	stdin, err = cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
 	if err := cmd.Start(); err != nil {
@@ -175,7 +177,8 @@ func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path
 	resetPriority(cmd.Process.Pid, nice)
 	a.wrapper = wrapperProcess{PID: cmd.Process.Pid, StartedAt: time.Now()}
 	var ok bool
-	if a.wrapper.Stamp, ok = startStamp(a.wrapper.PID); !ok {
+	a.wrapper.Stamp, ok = startStamp(a.wrapper.PID)
+	if !ok {
 		err = fmt.Errorf("%s exited at once", shell)
 	} else {
 		err = a.describe(tempDir, write) // meanwhile the shell starts
@@ -204,7 +207,9 @@ func (d *Driver) begin(a attempt, cmd *exec.Cmd, tempDir string, stdin io.WriteC
 	d.mu.Lock()
 	d.forget(a.id, d.live[a.id]) // an earlier run of the same attempt
 	live := d.liveState(a.id)
-	live.child, live.wrapperSeen, live.attempt = true, true, a
+	live.child = true
+	live.wrapperSeen = true
+	live.attempt = a
 	d.mu.Unlock()
 	if err := os.Rename(tempDir, a.dir); err != nil {
 		d.mu.Lock()

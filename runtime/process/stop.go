@@ -131,7 +131,8 @@ func (d *Driver) storeEnding(a attempt, live *liveAttempt, observed *ending) end
 		end := endingOf(128 + int(unix.SIGKILL))
 		observed = &end
 	}
-	watched, stopped := live.wrapperSeen, !live.graceUntil.IsZero()
+	watched := live.wrapperSeen
+	stopped := !live.graceUntil.IsZero()
 	if watched {
 		d.sawRunning[a.id] = true
 	}

@@ -21,7 +21,9 @@ func (x *execution) startOnTerminal(e api.Exec, c api.ExecClient) error {
 		err = resize(terminal, e.Rows, e.Cols)
 	}
 	if err == nil {
-		x.cmd.Stdin, x.cmd.Stdout, x.cmd.Stderr = theirs, theirs, theirs
+		x.cmd.Stdin = theirs
+		x.cmd.Stdout = theirs
+		x.cmd.Stderr = theirs
 		x.cmd.SysProcAttr.Setctty = true
 		err = x.cmd.Start()
 	}

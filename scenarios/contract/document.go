@@ -75,7 +75,8 @@ func (d *Document) Find(method, path string) *Operation {
 
 // matches reports whether an escaped path matches the pattern of an operation.
 func matches(pattern, path string) bool {
-	want, got := strings.Split(pattern, "/"), strings.Split(path, "/")
+	want := strings.Split(pattern, "/")
+	got := strings.Split(path, "/")
 	if len(want) != len(got) {
 		return false
 	}

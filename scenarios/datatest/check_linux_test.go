@@ -70,7 +70,8 @@ func (c *cluster) check() {
 			return true
 		}
 		var now map[place]holding
-		if now, faults = c.look(); len(faults) == 0 {
+		now, faults = c.look()
+		if len(faults) == 0 {
 			c.model.seen = now
 		}
 		return len(faults) == 0

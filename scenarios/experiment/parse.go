@@ -79,7 +79,8 @@ func syntax(name, text string, err error) Fault {
 		f.Text = f.Text[m[1]:]
 	}
 	for i, line := range strings.Split(text, "\n") {
-		switch indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]; {
+		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
+		switch {
 		case strings.Contains(indent, "\t"):
 			return Fault{name, i + 1, "the line begins with a tab: YAML wants spaces"}
 		case strings.Contains(line, ": >") && i+1 >= f.Line-1:
@@ -227,7 +228,8 @@ func parseExpectation(key, value string) (Expectation, error) {
 		return e, nil
 	}
 	var err error
-	if e.Limit, err = strconv.ParseFloat(m[2], 64); err != nil {
+	e.Limit, err = strconv.ParseFloat(m[2], 64)
+	if err != nil {
 		return e, fmt.Errorf("%.40q is no number, and %s has no unit", m[2], e.Measure)
 	}
 	return e, nil

@@ -92,7 +92,8 @@ func (p *parser) keys(s *Step, kind Kind, value *yaml.Node) {
 		}
 	}
 	before := len(p.faults)
-	switch null := value.Tag == "!!null"; {
+	null := value.Tag == "!!null"
+	switch {
 	case value.Kind == yaml.MappingNode && len(names) > 0:
 		p.pairs(value, kind.Name, names, take)
 	case null && (len(names) == 0 || kind.Short == ""):

@@ -116,11 +116,13 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 	case "asked":
 		up = []string{v.Asked}
 	case "coordinator":
-		if up = []string{v.Coordinator(t.job)}; up[0] == "" {
+		up = []string{v.Coordinator(t.job)}
+		if up[0] == "" {
 			return nil, fmt.Errorf("no node that is up has placed a task of %s, so its coordinator is not known", t.job)
 		}
 	case "relay":
-		if up = []string{v.Relay()}; up[0] == "" {
+		up = []string{v.Relay()}
+		if up[0] == "" {
 			return nil, errors.New("no node that is up is a relay: with nat: true and three nodes or more, there is one")
 		}
 	case "most", "fewest":

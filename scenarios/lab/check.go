@@ -139,7 +139,8 @@ func (l *Lab) checkMachine(ctx context.Context, job string, running map[string]a
 // it, or a task that runs.
 func (l *Lab) CheckGone(ctx context.Context, job string) error {
 	for _, n := range l.Alive() {
-		switch _, err := n.client.Job(ctx, job); {
+		_, err := n.client.Job(ctx, job)
+		switch {
 		case err == nil:
 			return fmt.Errorf("%s has the removed job %s", n.Name, job)
 		case api.CodeOf(err) != api.JobNotFound:

@@ -60,7 +60,8 @@ func (in *Internet) AddCloudServer(ctx context.Context, pid int, name string) (p
 	if err != nil {
 		return "", "", err
 	}
-	if private, err = r.Connect(ctx, pid, name); err != nil {
+	private, err = r.Connect(ctx, pid, name)
+	if err != nil {
 		return "", "", err
 	}
 	public = r.Addr()

@@ -89,11 +89,13 @@ func NewLab(cfg Config) (*Lab, error) {
 	cfg.Network = cfg.Network || len(cfg.Places) > 0
 	l := &Lab{cfg: cfg, nextPort: cfg.FirstPort, rules: map[*namespace]string{}}
 	if cfg.Driver == "docker" {
-		if l.engines, err = openEngines(cfg.Engines); err != nil {
+		l.engines, err = openEngines(cfg.Engines)
+		if err != nil {
 			return nil, fmt.Errorf("lab: %w", err)
 		}
 	}
-	if l.dir, err = labDir(cfg.Dir, cfg.Driver); err != nil {
+	l.dir, err = labDir(cfg.Dir, cfg.Driver)
+	if err != nil {
 		return nil, fmt.Errorf("lab: %w", err)
 	}
 	if len(cfg.Places) > 0 {
@@ -123,7 +125,8 @@ func labDir(dir, driver string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if dir, err = realPath(dir); err != nil {
+	dir, err = realPath(dir)
+	if err != nil {
 		return "", err
 	}
 	entries, err := os.ReadDir(dir)
@@ -158,7 +161,8 @@ func Demolish(ctx context.Context, dir string) (int, error) {
 	}
 	var engines []*client.Client
 	if string(driver) == "docker" {
-		if engines, err = openEngines(nil); err != nil {
+		engines, err = openEngines(nil)
+		if err != nil {
 			return 0, fmt.Errorf("demolish: %w", err)
 		}
 	}

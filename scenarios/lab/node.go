@@ -61,7 +61,8 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 		return nil, fmt.Errorf("make %s: %w", name, err)
 	}
 	var err error
-	if n.client, err = rest.NewClient([]string{n.APIAddr()}, ""); err != nil {
+	n.client, err = rest.NewClient([]string{n.APIAddr()}, "")
+	if err != nil {
 		return nil, fmt.Errorf("make %s: %w", name, err)
 	}
 	return n, nil
@@ -73,13 +74,15 @@ const ownBase = 7070
 // plugIn makes a network namespace for the node and connects it to the lab's switch or internet.
 func (n *Node) plugIn(ctx context.Context, number int) error {
 	var err error
-	if n.ns, err = newNamespace("true"); err != nil {
+	n.ns, err = newNamespace("true")
+	if err != nil {
 		return fmt.Errorf("make the network of %s: %w", n.Name, err)
 	}
 	if places := n.lab.cfg.Places; len(places) > 0 {
 		return n.plugInAt(ctx, places[min(number, len(places))-1])
 	}
-	n.host, n.sw = fmt.Sprintf("10.77.%d.%d", number/250, 1+number%250), n.lab.network
+	n.host = fmt.Sprintf("10.77.%d.%d", number/250, 1+number%250)
+	n.sw = n.lab.network
 	return n.sw.Connect(ctx, n.ns.pid(), n.Name, "eth0", n.host+"/16")
 }
 

@@ -46,12 +46,14 @@ func (l *Lab) Home(p Place) *Router { return l.homes[p] }
 
 // openInternet makes the lab's internet with both homes.
 func (l *Lab) openInternet(ctx context.Context) (err error) {
-	if l.internet, err = NewInternet(ctx); err != nil {
+	l.internet, err = NewInternet(ctx)
+	if err != nil {
 		return err
 	}
 	l.homes = map[Place]*Router{}
 	for _, p := range []Place{Home1, Home2} {
-		if l.homes[p], err = l.internet.AddHome(ctx, string(p), p == Home2); err != nil {
+		l.homes[p], err = l.internet.AddHome(ctx, string(p), p == Home2)
+		if err != nil {
 			return errors.Join(err, l.internet.Close())
 		}
 	}
@@ -61,7 +63,9 @@ func (l *Lab) openInternet(ctx context.Context) (err error) {
 // plugInAt connects the node's network namespace to the lab's internet.
 func (n *Node) plugInAt(ctx context.Context, p Place) (err error) {
 	in := n.lab.internet
-	n.Place, n.home, n.sw = p, n.lab.homes[p], in.sw
+	n.Place = p
+	n.home = n.lab.homes[p]
+	n.sw = in.sw
 	switch p {
 	case Public:
 		n.public, err = in.AddServer(ctx, n.ns.pid(), n.Name)

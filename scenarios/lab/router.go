@@ -70,13 +70,15 @@ func (in *Internet) addRouter(ctx context.Context, name, subnet string) (_ *Rout
 	if err != nil {
 		return nil, err
 	}
-	if r.lan, err = NewSwitch(); err != nil {
+	r.lan, err = NewSwitch()
+	if err != nil {
 		return nil, err
 	}
 	if err := r.lan.Connect(ctx, r.ns.pid(), "router", "lan", subnet+".1/24"); err != nil {
 		return nil, err
 	}
-	if r.addr, err = in.connect(ctx, r.ns.pid(), name); err != nil {
+	r.addr, err = in.connect(ctx, r.ns.pid(), name)
+	if err != nil {
 		return nil, err
 	}
 	in.mu.Lock()

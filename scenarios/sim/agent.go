@@ -142,7 +142,8 @@ func (a *agent) after(d time.Duration, do func()) { a.sim.after(d, func() { a.wh
 
 // whenAwake calls do, or waits with it until the agent is no longer paused.
 func (a *agent) whenAwake(do func()) {
-	switch wait := a.host.stopped - a.sim.now; {
+	wait := a.host.stopped - a.sim.now
+	switch {
 	case !a.running():
 	case wait > 0:
 		a.after(wait, do)
@@ -252,7 +253,8 @@ func (a *agent) tick() {
 	if tags := a.core.TagsToGossip(a.now()); tags != nil {
 		a.tags, a.tagsVersion = tags, a.tagsVersion+1
 	}
-	if a.departs = a.core.HasLeft(); a.departs {
+	a.departs = a.core.HasLeft()
+	if a.departs {
 		a.execute(a.core.Depart())
 	}
 }
@@ -260,7 +262,8 @@ func (a *agent) tick() {
 // flush puts the records that the core has written into the table.
 func (a *agent) flush() {
 	for _, r := range a.core.Outbox() {
-		if a.put(nil, r); r.Removed && isJob(r) { // a node has written a user's removal again
+		a.put(nil, r)
+		if r.Removed && isJob(r) { // a node has written a user's removal again
 			a.sim.removals = append(a.sim.removals, r)
 		}
 	}

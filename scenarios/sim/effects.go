@@ -144,7 +144,8 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 
 // fetch gets the image of a task, which takes a moment.
 func (w *worker) fetch(e effect.Fetch, done func(error)) {
-	image, takes := e.Spec.Labels.TemplateHash, w.sim.between(time.Millisecond, 400*time.Millisecond)
+	image := e.Spec.Labels.TemplateHash
+	takes := w.sim.between(time.Millisecond, 400*time.Millisecond)
 	w.after(takes, func() {
 		if !w.host.engine.fetch(image) {
 			done(errors.New("the image cannot be fetched"))
@@ -162,7 +163,9 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 		done(err)
 		return
 	}
-	called, stuck, over := false, false, false
+	called := false
+	stuck := false
+	over := false
 	finish := func(err error) {
 		if !over {
 			over = true
@@ -170,17 +173,21 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 		}
 	}
 	w.early = func() {
-		if called = stuck || w.sim.chance(0.5); called { // otherwise it is too late to stop it
+		called = stuck || w.sim.chance(0.5)
+		if called { // otherwise it is too late to stop it
 			w.after(0, func() { finish(context.Canceled) })
 		}
 	}
-	hangs, fails, deaths := engine.hanging, engine.failing || !engine.fetch(e.Spec.Labels.TemplateHash), engine.deaths
+	hangs := engine.hanging
+	fails := engine.failing || !engine.fetch(e.Spec.Labels.TemplateHash)
+	deaths := engine.deaths
 	takes := w.sim.between(20*time.Millisecond, 300*time.Millisecond) + w.sim.upTo(engine.slow+w.host.slack())
 	w.sim.after(takes, func() {
 		switch {
 		case called:
 		case hangs, engine.down, engine.deaths != deaths:
-			if stuck = true; w.cancelled {
+			stuck = true
+			if w.cancelled {
 				finish(context.Canceled)
 			}
 		case fails, len(engine.lostVolumes(volumesOf(e.Spec))) > 0:
@@ -229,7 +236,8 @@ func (w *worker) storeAll(e *effect.Store, done func(error)) {
 			if cur, ok := w.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) > 0 {
 				e.Greater = append(e.Greater, cur)
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				done(nil)
 			}
 		})

@@ -23,7 +23,10 @@ const failover = 20 * time.Second
 // replicas.
 func ledgerSpec(j *api.Job) {
 	j.Volumes = []api.Volume{{Type: "volume", Source: jobLedger, Target: "/data"}}
-	j.Copies, j.Replicas, j.CopyEvery, j.FailoverAfter = j.Replicas, 1, api.Duration(4*time.Second), api.Duration(failover)
+	j.Copies = j.Replicas
+	j.Replicas = 1
+	j.CopyEvery = api.Duration(4 * time.Second)
+	j.FailoverAfter = api.Duration(failover)
 }
 
 // requestLeases asks the voters to grant this node the leases of volumes.
@@ -49,7 +52,8 @@ func (w *worker) askReplicas(e *effect.AskReplicas, done func(error)) {
 func (w *worker) askEach(ids []api.NodeID, serve func(api.NodeID, *agent, func(func())), done func(error)) {
 	left := len(ids)
 	over := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			done(nil)
 		}
 	}
@@ -86,7 +90,8 @@ func (e *engine) snapshotTime(names []string) (at time.Time) {
 func (w *worker) promoteReplicas(e *effect.PromoteReplicas, done func(error)) {
 	engine := &w.host.engine
 	w.after(w.sim.between(50*time.Millisecond, 2*time.Second), func() {
-		if e.SnapshotTime = engine.snapshotTime(e.Volumes); e.SnapshotTime.IsZero() {
+		e.SnapshotTime = engine.snapshotTime(e.Volumes)
+		if e.SnapshotTime.IsZero() {
 			done(errors.New("there is no copy"))
 			return
 		}

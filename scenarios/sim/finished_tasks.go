@@ -29,7 +29,8 @@ func (s *Sim) checkOver(h *host, c *runtime.Container) {
 			s.violate("again", "%s starts %s, which has ended by itself", h.name, c.Labels.Task())
 		}
 	case jobRuin:
-		if s.ruins++; s.ruins > mostRuined {
+		s.ruins++
+		if s.ruins > mostRuined {
 			s.violate("again", "%s starts %s, which has failed in both forms of its job", h.name, c.Labels.Task())
 		}
 	}

@@ -35,9 +35,11 @@ func (s *Sim) checkOwn(h *host, l runtime.Labels) {
 func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string][]*runtime.Container) string {
 	for _, a := range agents {
 		slot := fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id))
-		have, rec := running[slot], agents[0].core.Slot(j.Slot(api.NodeIndex(a.id)))
+		have := running[slot]
+		rec := agents[0].core.Slot(j.Slot(api.NodeIndex(a.id)))
 		delete(running, slot)
-		switch wanted := !j.Stopped && !a.host.leaving && !a.host.draining && a.host.zone != "us"; {
+		wanted := !j.Stopped && !a.host.leaving && !a.host.draining && a.host.zone != "us"
+		switch {
 		case !wanted && len(have) > 0:
 			return "leftover:" + places(have) + " is not wanted there"
 		case !wanted, len(have) == 0 && s.full([]*agent{a}, j.Spec.Resources):

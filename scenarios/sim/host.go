@@ -77,7 +77,9 @@ func (h *host) boot() {
 	if h.agent != nil || h.left {
 		return
 	}
-	h.boots, h.leaving, h.stopped = h.boots+1, false, 0
+	h.boots = h.boots + 1
+	h.leaving = false
+	h.stopped = 0
 	h.agent = newAgent(h, fmt.Sprintf("%s-b%d", h.name, h.boots))
 	h.sim.checkAccepted(h.agent)
 	h.sim.appeared(h)
@@ -126,7 +128,9 @@ func (h *host) wipe() {
 	h.kill()
 	h.sim.lostDisk(h, disk{})
 	h.disk = disk{records: map[string]gossip.Record{}}
-	h.old, h.draining, h.zone = nil, false, ""
+	h.old = nil
+	h.draining = false
+	h.zone = ""
 	h.sim.retire(h)
 }
 

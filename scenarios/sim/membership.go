@@ -40,7 +40,8 @@ func (a *agent) misses() (changed bool) {
 		if id == a.id || m.Status != members.Alive {
 			continue
 		}
-		switch h := s.byID[id]; {
+		h := s.byID[id]
+		switch {
 		case h != nil && h.left && s.reaches(a.host, h):
 			m.Status, m.Since, changed = members.Left, a.now(), true
 		case s.now < a.wrong[id], s.now-a.link(id).seen >= detection && !a.spares(m):
@@ -94,7 +95,8 @@ func (a *agent) connections() {
 		}
 		b := h.agent
 		l := a.link(b.id)
-		switch talks := a.sim.linked(a.host, h); {
+		talks := a.sim.linked(a.host, h)
+		switch {
 		case talks && !l.connected && !h.awake():
 		case talks && !l.connected:
 			a.connected(b)
@@ -114,7 +116,11 @@ func (a *agent) connected(b *agent) {
 	if l.connected && l.boot == b.boot {
 		return
 	}
-	l.connected, l.boot, l.synced, l.broken, l.syncing = true, b.boot, false, 0, 0
+	l.connected = true
+	l.boot = b.boot
+	l.synced = false
+	l.broken = 0
+	l.syncing = 0
 	a.detector.Connected(string(b.id))
 	a.after(a.sim.upTo(50*time.Millisecond), func() { a.sync(b.id) })
 }
@@ -124,7 +130,10 @@ func (a *agent) disconnected(id api.NodeID, boot string) {
 	if !l.connected || l.boot != boot {
 		return
 	}
-	l.connected, l.synced, l.broken, l.syncing = false, false, 0, 0
+	l.connected = false
+	l.synced = false
+	l.broken = 0
+	l.syncing = 0
 	if !a.sim.bug.SlowDeath {
 		a.act(a.detector.Disconnected(string(id)))
 	}
@@ -178,7 +187,8 @@ func (a *agent) ping(act members.DetectorAction) {
 
 // pingPort pings the gossip port of a node, and waits for as long as patience says.
 func (a *agent) pingPort(id api.NodeID, patience time.Duration, then func(answers bool)) {
-	h, takes := a.sim.byID[id], a.sim.between(time.Millisecond, 5*time.Millisecond)
+	h := a.sim.byID[id]
+	takes := a.sim.between(time.Millisecond, 5*time.Millisecond)
 	if h != nil && h.load.until > 0 {
 		takes += max(0, h.stopped-a.sim.now)
 	}
@@ -207,7 +217,8 @@ func (s *Sim) dial(from *host, id api.NodeID) members.ProbeResult {
 	if h == nil || !from.dials(h) { // its address belongs to another node now, or means nothing here
 		return members.ProbeUnclear
 	}
-	switch there, back := s.cut[[2]int{from.index, h.index}], s.cut[[2]int{h.index, from.index}]; {
+	there, back := s.cut[[2]int{from.index, h.index}], s.cut[[2]int{h.index, from.index}]
+	switch {
 	case there == resetting || back == resetting:
 		return members.ProbeRefused
 	case there != open || back != open:

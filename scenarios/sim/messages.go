@@ -147,7 +147,9 @@ func (a *agent) sync(id api.NodeID) {
 	l.syncing = c.n
 	a.after(5*time.Second, func() {
 		if l.syncing == c.n {
-			l.syncing, l.behind, c.over = 0, true, true
+			l.syncing = 0
+			l.behind = true
+			c.over = true
 		}
 	})
 	a.durable(func() {
@@ -203,7 +205,8 @@ func (c *syncExchange) step(side int, m gossip.SyncMessage) bool {
 	out, err := c.sessions[side].Step(a.now(), m)
 	a.propagate(out.Merged, other.id)
 	if err != nil {
-		if c.over = true; !errors.Is(err, gossip.ErrProtocol) {
+		c.over = true
+		if !errors.Is(err, gossip.ErrProtocol) {
 			return false // it broke off, and another sync will start
 		}
 		a.sim.broken("sync of " + a.host.name + " with " + other.host.name + ": " + err.Error())

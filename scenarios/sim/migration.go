@@ -27,7 +27,8 @@ func (w *worker) dryAuction(e *effect.DryAuction, done func(error)) {
 // migrateVolumes copies volumes to another host. Data arrive only in the last pass, and are useless if a task writes to them meanwhile.
 func (w *worker) migrateVolumes(e *effect.MigrateVolumes, done func(error)) {
 	e.Incarnations, e.Existing = map[string]int64{}, nil
-	takes, from := w.sim.between(500*time.Millisecond, 5*time.Second), &w.host.engine
+	takes := w.sim.between(500*time.Millisecond, 5*time.Second)
+	from := &w.host.engine
 	if e.Last {
 		takes = w.sim.between(50*time.Millisecond, 500*time.Millisecond)
 	}

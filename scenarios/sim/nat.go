@@ -66,7 +66,8 @@ func (s *Sim) tendCrossings() {
 			if a.home == b.home {
 				continue
 			}
-			switch c := s.crossing(a, b); {
+			c := s.crossing(a, b)
+			switch {
 			case !c.open:
 				s.dialAcross(a, b, c)
 			case s.linked(a, b):

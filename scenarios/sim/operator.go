@@ -25,7 +25,10 @@ var drawnNames = jobNames[:6]
 // specOf returns the job of that name. Another version gives it another template.
 func specOf(name string, replicas, version int) api.Job {
 	j := api.NewJob()
-	j.Name, j.Driver, j.Command, j.Replicas = name, driverName, []string{"run", fmt.Sprint(version)}, replicas
+	j.Name = name
+	j.Driver = driverName
+	j.Command = []string{"run", fmt.Sprint(version)}
+	j.Replicas = replicas
 	j.Resources = api.Resources{CPUs: 800, Memory: 64 << 20}
 	j.StartTimeout = api.Duration(20 * time.Second)
 	j.StopTimeout = api.Duration(time.Second)
@@ -56,7 +59,9 @@ func specOf(name string, replicas, version int) api.Job {
 	case "annex":
 		j.Volumes = vaultVolumes()[:1]
 	case jobEach:
-		j.Type, j.Replicas, j.Constraints = api.GlobalJob, 1, []string{"node.labels.zone!=us"}
+		j.Type = api.GlobalJob
+		j.Replicas = 1
+		j.Constraints = []string{"node.labels.zone!=us"}
 	case jobSite:
 		j.Ports = []api.Port{{Published: 80, Target: 80, Mode: api.PortIngress}}
 	case jobBrief:
@@ -148,7 +153,8 @@ func (a *agent) confirm(keys []string, done func()) {
 	}
 	left := a.core.DurableDisks(a.now())
 	count := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			done()
 		}
 	}
@@ -173,12 +179,15 @@ func (a *agent) confirm(keys []string, done func()) {
 // replicate sends a record to another node, after a sync if the two have not compared tables yet. It calls durable when that node has
 // it on disk, or void if that node has a greater record. It does not send a record that has left the table by then.
 func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable func(*host), void func()) {
-	h, sent, forward := a.sim.byID[id], a.synced(id), a.inTree()
+	h := a.sim.byID[id]
+	sent := a.synced(id)
+	forward := a.inTree()
 	if cur, ok := a.table.Get(r.Key); !ok || cur.Stamp.Compare(r.Stamp) != 0 {
 		return
 	}
 	if !sent {
-		if a.sync(id); again {
+		a.sync(id)
+		if again {
 			a.after(time.Second, func() { a.replicate(id, r, false, durable, void) })
 		}
 		return

@@ -241,7 +241,8 @@ func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 		return
 	}
 	for _, o := range s.instances(slot) {
-		knows, of := s.knows[attempt(o.Labels)], gossip.Stamp{Major: o.Labels.Epoch, Mid: string(o.Labels.Node)}
+		knows := s.knows[attempt(o.Labels)]
+		of := gossip.Stamp{Major: o.Labels.Epoch, Mid: string(o.Labels.Node)}
 		if of.Compare(s.newest[slot]) < 0 || h.agent == nil || h.agent.holdsAlive(o.Labels.Node) {
 			continue
 		}

@@ -106,11 +106,13 @@ func (p *Plan) fault(rng *rand.Rand, at time.Duration, do string) Step {
 	case "isolate", "slow", "fail", "hang", "down", "mute", "pause":
 		st.For = time.Duration(rng.ExpFloat64() * float64(10*time.Second))
 	case "load":
-		st.N, st.For = drawLate(rng, longestStall), time.Duration(rng.ExpFloat64()*float64(15*time.Second))
+		st.N = drawLate(rng, longestStall)
+		st.For = time.Duration(rng.ExpFloat64() * float64(15*time.Second))
 	case "lag":
 		st.For = time.Duration(rng.ExpFloat64() * float64(3*time.Second))
 	case "ambush":
-		st.Do, st.For = ambushes[rng.IntN(len(ambushes))], time.Duration(rng.ExpFloat64()*float64(10*time.Second))
+		st.Do = ambushes[rng.IntN(len(ambushes))]
+		st.For = time.Duration(rng.ExpFloat64() * float64(10*time.Second))
 	}
 	return st
 }

@@ -31,13 +31,17 @@ func shelfSpec(j *api.Job, version int) {
 // updateReplicas brings the replicas on other hosts up to what the volumes have now.
 func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 	from, left := &w.host.engine, len(e.To)
-	e.SnapshotTime, e.Failed, e.Refused, e.Incarnations = w.now(), map[api.NodeID]string{}, nil, map[api.NodeID]map[string]int64{}
+	e.SnapshotTime = w.now()
+	e.Failed = map[api.NodeID]string{}
+	e.Refused = nil
+	e.Incarnations = map[api.NodeID]map[string]int64{}
 	snapshotTime, data := w.sim.now, map[string]int{}
 	for _, name := range e.Volumes {
 		data[name] = from.volumes[name].data
 	}
 	over := func() {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			done(nil)
 		}
 	}
@@ -53,7 +57,8 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 						continue
 					}
 					answer(func() {
-						if e.Failed[id] = "it takes no copy"; foreign {
+						e.Failed[id] = "it takes no copy"
+						if foreign {
 							e.Refused = append(e.Refused, id)
 						}
 						over()
@@ -65,7 +70,10 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 					v := to.volumes[name]
 					v.incarnation = cmp.Or(v.incarnation, incarnations[i])
 					made[name] = v.incarnation
-					v.data, v.replica, v.left, v.snapshotTime = data[name], true, false, snapshotTime
+					v.data = data[name]
+					v.replica = true
+					v.left = false
+					v.snapshotTime = snapshotTime
 					to.volumes[name] = v
 				}
 				answer(func() {
@@ -82,7 +90,9 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 
 // unreplicated says what is wrong with the replicas of jobShelf's volume once the cluster has settled, or returns "".
 func (s *Sim) unreplicated(agents []*agent) string {
-	j, replicas, used := agents[0].core.Job(jobShelf), 0, false
+	j := agents[0].core.Job(jobShelf)
+	replicas := 0
+	used := false
 	for _, a := range agents {
 		v, ok := a.host.engine.volumes[jobShelf]
 		switch {
@@ -102,7 +112,8 @@ func (s *Sim) unreplicated(agents []*agent) string {
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool {
 		return !strings.Contains(v.Reason, "orch volume rm")
 	}))
-	switch wanted := j != nil && !j.Removed; {
+	wanted := j != nil && !j.Removed
+	switch {
 	case spare > 0 && !s.planned("remove") && !s.planned("boot"):
 		return "leftover: a copy that a person does not want any more"
 	case wanted && used && replicas-spare != min(j.Spec.Copies, len(agents)-1):

@@ -92,7 +92,8 @@ func (s *Sim) hurtHolders(on map[*host]bool, promised int) {
 		return
 	}
 	for _, h := range s.hosts {
-		if promised--; on[h] && promised > 0 {
+		promised--
+		if on[h] && promised > 0 {
 			s.note("step", h.name+": wipe, an ambush")
 			h.wipe()
 			s.after(2*time.Second, h.boot)

@@ -52,7 +52,12 @@ func Run(p Plan, bug Bug, tell func(line string)) Result {
 	for _, h := range s.hosts {
 		h.kill()
 	}
-	r.Violation, r.Events, r.Starts, r.Auctions, r.Acked, r.Trace = s.violation, s.done, s.starts, s.auctions, len(s.acked), s.trace
+	r.Violation = s.violation
+	r.Events = s.done
+	r.Starts = s.starts
+	r.Auctions = s.auctions
+	r.Acked = len(s.acked)
+	r.Trace = s.trace
 	return r
 }
 
@@ -61,7 +66,9 @@ func (s *Sim) fine() bool { return s.violation == nil }
 // heal ends the chaos. It mends all hosts, or only those in Plan.Core while the rest stays cut off. It also mends all if no host in
 // Plan.Core has any records, since those would wait for the rest, or if Plan.Core is a single host among half-broken ones.
 func (s *Sim) heal() {
-	core, left, know := s.plan.Core, 0, 0
+	core := s.plan.Core
+	left := 0
+	know := 0
 	for _, i := range core {
 		if h := s.hosts[i]; !h.left && !h.leaving {
 			left++
@@ -76,10 +83,15 @@ func (s *Sim) heal() {
 	in := func(i int) bool { return core == nil || slices.Contains(core, i) }
 	clear(s.cut)
 	for i, h := range s.hosts {
-		h.engine.slow, h.engine.failing, h.engine.hanging, h.engine.down, h.engine.noImages, h.engine.ailing = 0,
-			false, false, false, false, false
+		h.engine.slow = 0
+		h.engine.failing = false
+		h.engine.hanging = false
+		h.engine.down = false
+		h.engine.noImages = false
+		h.engine.ailing = false
 		h.changed()
-		if h.outside = !in(i); h.outside {
+		h.outside = !in(i)
+		if h.outside {
 			for j := range s.hosts {
 				if j != i {
 					s.cut[[2]int{i, j}], s.cut[[2]int{j, i}] = silent, silent
@@ -126,14 +138,16 @@ func (s *Sim) forget() {
 // settle waits until everything is as it should be, and then checks that nothing more happens.
 func (s *Sim) settle() time.Duration {
 	began, why := s.now, ""
-	if s.runUntil(s.now+operatorTime, s.fine); len(s.plan.Rest) > 0 {
+	s.runUntil(s.now+operatorTime, s.fine)
+	if len(s.plan.Rest) > 0 {
 		s.runUntil(s.now+lastingTime, s.fine)
 	}
 	for s.now < began+settleTime {
 		if !s.runUntil(s.now+2*time.Second, s.fine) {
 			return 0
 		}
-		if why = s.unsettled(); why == "" {
+		why = s.unsettled()
+		if why == "" {
 			break
 		}
 	}
@@ -144,7 +158,9 @@ func (s *Sim) settle() time.Duration {
 	}
 	took := s.now - began
 	s.runUntil(s.now+5*time.Second, s.fine)
-	starts, auctions, writes := s.starts, s.auctions, s.writes
+	starts := s.starts
+	auctions := s.auctions
+	writes := s.writes
 	s.runUntil(s.now+quietTime, s.fine)
 	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.hasGlobalJob() {
 		if n := s.auctions - auctions; n > pendingMost {

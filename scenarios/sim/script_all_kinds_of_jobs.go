@@ -33,7 +33,8 @@ var _ = register(Script{
 				p.Steps = append(p.Steps, p.fault(rng, at, do))
 				continue
 			}
-			job, do := names[rng.IntN(len(names))], words[rng.IntN(len(words))]
+			job := names[rng.IntN(len(names))]
+			do := words[rng.IntN(len(words))]
 			switch {
 			case do == "secret":
 				job = "pin"

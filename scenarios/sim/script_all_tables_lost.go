@@ -48,7 +48,8 @@ func (h *host) loseTable() {
 
 // endLoss removes the note that the table is lost.
 func (h *host) endLoss() {
-	if h.loss = nil; h.agent != nil {
+	h.loss = nil
+	if h.agent != nil {
 		h.agent.core.SetTableLoss(nil)
 	}
 }

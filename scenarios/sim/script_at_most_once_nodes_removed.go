@@ -12,7 +12,9 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.Nodes = noise{}, max(p.Nodes, 4)
 		order := rng.Perm(p.Nodes)
-		awarder, only, third := order[0], order[1], order[2]
+		awarder := order[0]
+		only := order[1]
+		third := order[2]
 		for i := range p.Nodes {
 			if i != only {
 				p.add(at, i, "drain", 0)

@@ -17,7 +17,8 @@ var _ = register(Script{
 		n := 2 + rng.IntN(2)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobSite, n)
 		visit := at + 5*time.Second
-		switch at += 8 * time.Second; rng.IntN(4) {
+		at += 8 * time.Second
+		switch rng.IntN(4) {
 		case 0:
 			p.addOf(at, "owner", jobSite, "drain", 0)
 		case 1:

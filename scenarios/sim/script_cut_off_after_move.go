@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "cut-off-after-move",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
+		p.noise = noise{}
+		p.promises = promises{sturdy: true}
+		p.Nodes = 3
 		for i := 1; i < p.Nodes; i++ {
 			p.add(at, i, "drain", 0)
 			p.add(at+5*time.Second, i, "resume", 0)

@@ -11,7 +11,10 @@ var _ = register(Script{
 	Name: "data-location-expires",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.promises = promises{once: true, seamless: true}
-		p.noise, p.retention, p.forget, p.Nodes = noise{}, 3*time.Second, 1500*time.Millisecond, min(p.Nodes, 6)
+		p.noise = noise{}
+		p.retention = 3 * time.Second
+		p.forget = 1500 * time.Millisecond
+		p.Nodes = min(p.Nodes, 6)
 		away := rng.IntN(p.Nodes)
 		by := p.other(rng, away)
 		p.addWrite(at, by, "submit", "data", 1+rng.IntN(2))

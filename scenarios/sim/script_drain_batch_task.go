@@ -26,7 +26,11 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("epoch-blind", "a node refuses an award whose epoch it knows already",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.Known, st.Epoch, st.LabelEpoch = false, 0, 0 }}),
+			core.Faults{Standing: func(st *bidding.SlotView) {
+				st.Known = false
+				st.Epoch = 0
+				st.LabelEpoch = 0
+			}}),
 		plant("complete-again", "a complete task never runs again",
 			core.Faults{World: forgetComplete, Standing: func(st *bidding.SlotView) { st.Complete = false }}),
 		plant("after-stop-blind", "a slot that must not run twice is not accepted while its owner has it",

@@ -11,7 +11,9 @@ import (
 var _ = register(Script{
 	Name: "drain-with-volumes",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, prompt: 40 * time.Second}, max(p.Nodes, 3)
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, prompt: 40 * time.Second}
+		p.Nodes = max(p.Nodes, 3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 		p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
 	},

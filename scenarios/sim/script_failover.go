@@ -14,8 +14,11 @@ import (
 var _ = register(Script{
 	Name: "failover",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true}, 3+rng.IntN(3)
-		replicas, menu := 2, strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
+		p.noise = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}
+		p.promises = promises{sturdy: true}
+		p.Nodes = 3 + rng.IntN(3)
+		replicas := 2
+		menu := strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
 		if rng.IntN(2) == 0 {
 			replicas, menu = 1, append(menu, "leave")
 		}
@@ -28,7 +31,8 @@ var _ = register(Script{
 				p.add(at+away, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
 			}
 			for range rng.IntN(4) {
-				soon, by := at+time.Duration(rng.Int64N(int64(min(25*time.Second, chaosEnds-at)))), rng.IntN(p.Nodes)
+				soon := at + time.Duration(rng.Int64N(int64(min(25*time.Second, chaosEnds-at))))
+				by := rng.IntN(p.Nodes)
 				p.Steps = append(p.Steps, p.fault(rng, soon, menu[rng.IntN(len(menu))]))
 				p.add(soon+time.Duration(rng.Int64N(int64(10*time.Second))), by, "boot", 0)
 			}

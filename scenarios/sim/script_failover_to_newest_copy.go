@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "failover-to-newest-copy",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 4
+		p.noise = noise{}
+		p.promises = promises{sturdy: true}
+		p.Nodes = 4
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, 2)
 		p.add(at+10*time.Second, rng.IntN(p.Nodes), "isolate", 11*time.Second)
 		p.addOf(at+20*time.Second, "owner", jobLedger, "crash", 0)

@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "failover-with-new-members",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 7
+		p.noise = noise{}
+		p.promises = promises{sturdy: true}
+		p.Nodes = 7
 		for i := 1; i <= 3; i++ {
 			p.add(at, i, "wipe", 0)
 		}

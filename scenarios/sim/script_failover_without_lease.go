@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "failover-without-lease",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true}, 3
+		p.noise = noise{}
+		p.promises = promises{sturdy: true}
+		p.Nodes = 3
 		if rng.IntN(2) == 0 {
 			p.addWrite(at, 0, "submit", jobLedger, 2)
 			p.addWrite(at+10*time.Second, 0, "restart", jobLedger, 0)

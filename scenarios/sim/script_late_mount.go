@@ -56,7 +56,8 @@ func (h *host) tellMounts(a *agent) {
 func (a *agent) mountsOf(dirs []string) map[string]string {
 	at := map[string]string{}
 	for _, dir := range dirs {
-		if at[dir] = mountPoint; a.host.unmounted {
+		at[dir] = mountPoint
+		if a.host.unmounted {
 			at[dir] = "/"
 		}
 	}

@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "leave-during-volume-move",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, 4
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, kept: true}
+		p.Nodes = 4
 		to := rng.IntN(p.Nodes)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1)
 		p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "carry", "vault", to)

@@ -14,9 +14,13 @@ import (
 var _ = register(Script{
 	Name: "old-data-return",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, max(p.Nodes, 4)
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, kept: true}
+		p.Nodes = max(p.Nodes, 4)
 		order := rng.Perm(p.Nodes)
-		first, second, by := order[0], order[1], order[2]
+		first := order[0]
+		second := order[1]
+		by := order[2]
 		for _, i := range order[1:] {
 			p.add(at, i, "drain", 0)
 			p.add(at+4*time.Second, i, "resume", 0)

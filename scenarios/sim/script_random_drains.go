@@ -14,7 +14,9 @@ var _ = register(Script{
 	Name:  "random-drains",
 	share: 32,
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.retention, p.promises = noise{}, gossip.DefaultRetention, promises{once: true, seamless: true}
+		p.noise = noise{}
+		p.retention = gossip.DefaultRetention
+		p.promises = promises{once: true, seamless: true}
 		p.mix(rng, at, gentleSteps)
 		p.withGlobal()
 	},

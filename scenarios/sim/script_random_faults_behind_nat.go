@@ -17,7 +17,8 @@ var _ = register(Script{
 		at := p.behindNAT(rng, servers)
 		p.mix(rng, at, slices.Concat(strings.Fields("drain resume resume"), faults))
 		for range 1 + rng.IntN(2) {
-			when, away := at+time.Duration(rng.Int64N(int64(chaosEnds-at))), time.Duration(1+rng.IntN(30))*time.Second
+			when := at + time.Duration(rng.Int64N(int64(chaosEnds-at)))
+			away := time.Duration(1+rng.IntN(30)) * time.Second
 			p.add(when, rng.IntN(servers), []string{"upgrade", "reboot", "outage"}[rng.IntN(3)], min(away, chaosEnds-when))
 		}
 	},

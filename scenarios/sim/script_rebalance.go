@@ -17,7 +17,9 @@ import (
 var _ = register(Script{
 	Name: "rebalance",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, served: true}, 3+rng.IntN(2)
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, served: true}
+		p.Nodes = 3 + rng.IntN(2)
 		empty := rng.IntN(p.Nodes)
 		p.add(at, empty, "drain", 0)
 		p.addWrite(at+2*time.Second, p.other(rng, empty), "submit", "web", 3*(p.Nodes-1))
@@ -26,7 +28,8 @@ var _ = register(Script{
 		for i := range 12 {
 			p.add(at+time.Duration(2*i)*time.Second, rng.IntN(p.Nodes), "rebalance", 0)
 		}
-		switch during := at + time.Second + time.Duration(rng.Int64N(int64(8*time.Second))); rng.IntN(4) {
+		during := at + time.Second + time.Duration(rng.Int64N(int64(8*time.Second)))
+		switch rng.IntN(4) {
 		case 0:
 			p.add(at, empty, "crashtasks", 0)
 		case 1:

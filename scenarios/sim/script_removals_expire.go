@@ -12,7 +12,10 @@ var _ = register(Script{
 	Name: "removals-expire",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.promises = promises{once: true, seamless: true}
-		p.noise, p.retention, p.forget, p.Nodes = noise{}, 5*time.Second, 12*time.Second, min(p.Nodes, 5)
+		p.noise = noise{}
+		p.retention = 5 * time.Second
+		p.forget = 12 * time.Second
+		p.Nodes = min(p.Nodes, 5)
 		away := rng.IntN(p.Nodes)
 		by := p.other(rng, away)
 		p.addWrite(at, by, "submit", "web", 1+rng.IntN(2))

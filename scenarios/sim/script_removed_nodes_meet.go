@@ -14,7 +14,9 @@ var _ = register(Script{
 	Name: "removed-nodes-meet",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Nodes = 5
-		p.noise, p.retention, p.last = noise{}, 10*time.Second, true
+		p.noise = noise{}
+		p.retention = 10 * time.Second
+		p.last = true
 		hosts := rng.Perm(p.Nodes)
 		away, here := hosts[:2], hosts[2:]
 		by := here[0]

@@ -10,7 +10,8 @@ import (
 var _ = register(Script{
 	Name: "rollback-keeps-old-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, served: true, loyal: true, working: rng.IntN(2) == 0}
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, served: true, loyal: true, working: rng.IntN(2) == 0}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
 		p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
 	},

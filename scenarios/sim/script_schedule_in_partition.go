@@ -16,7 +16,9 @@ import (
 var _ = register(Script{
 	Name: "schedule-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, timed: true}, max(p.Nodes, 4)
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, timed: true}
+		p.Nodes = max(p.Nodes, 4)
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)
 		}
@@ -55,7 +57,8 @@ func (s *Sim) checkRun(h *host, c *runtime.Container) {
 // unkeptTime says that jobTimed has not run, or is not as a user has written it last, or returns "".
 func (s *Sim) unkeptTime(view *core.Core) string {
 	j := view.Job(jobTimed)
-	switch last := s.wrote[record.JobKey(jobTimed)]; {
+	last := s.wrote[record.JobKey(jobTimed)]
+	switch {
 	case j == nil || j.Removed:
 		return ""
 	case j.Stamp != last && j.Timer.Follows != last:

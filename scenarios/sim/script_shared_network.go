@@ -19,11 +19,13 @@ var _ = register(Script{
 	Name: "shared-network",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{sturdy: true}
-		sidecar, tunnels := networkJobs[1+rng.IntN(2)], 1+rng.IntN(2)
+		sidecar := networkJobs[1+rng.IntN(2)]
+		tunnels := 1 + rng.IntN(2)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTunnel, tunnels)
 		p.addWrite(at+time.Duration(rng.Int64N(int64(3*time.Second))), rng.IntN(p.Nodes), "submit", sidecar, 1+rng.IntN(3))
 		for at += 8 * time.Second; at < chaosEnds-5*time.Second; at += time.Duration(rng.Int64N(int64(10 * time.Second))) {
-			switch host := rng.IntN(p.Nodes); rng.IntN(6) {
+			host := rng.IntN(p.Nodes)
+			switch rng.IntN(6) {
 			case 0:
 				if sidecar == jobSidecar { // data could pin the sidecars away from their network owners
 					tunnels = 1 + rng.IntN(2)

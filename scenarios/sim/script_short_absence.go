@@ -14,7 +14,8 @@ var _ = register(Script{
 	Name: "short-absence",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.sturdy = noise{}, true
-		job, do := []string{"web", "patient", "freeze"}[rng.IntN(3)], "kill"
+		job := []string{"web", "patient", "freeze"}[rng.IntN(3)]
+		do := "kill"
 		if job == "web" {
 			do = "upgrade"
 		}

@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "volume-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}, promises{sturdy: true, kept: true}, 3+rng.IntN(3)
+		p.noise = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}
+		p.promises = promises{sturdy: true, kept: true}
+		p.Nodes = 3 + rng.IntN(3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
 		if rng.IntN(4) == 0 {
 			fewerReplicas(p, rng, at)

@@ -13,7 +13,8 @@ var _ = register(Script{
 	Name: "volume-made-twice",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{sturdy: true}
-		one, later := rng.IntN(p.Nodes), time.Duration(rng.Int64N(int64(100*time.Millisecond)))
+		one := rng.IntN(p.Nodes)
+		later := time.Duration(rng.Int64N(int64(100 * time.Millisecond)))
 		if rng.IntN(2) == 0 {
 			p.add(at, one, "isolate", 30*time.Second)
 			at += 20 * time.Second

@@ -13,7 +13,9 @@ import (
 var _ = register(Script{
 	Name: "volume-move-with-faults",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{lost: 0.02}, promises{sturdy: true, kept: true}, max(p.Nodes, 3)
+		p.noise = noise{lost: 0.02}
+		p.promises = promises{sturdy: true, kept: true}
+		p.Nodes = max(p.Nodes, 3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 		if rng.IntN(2) == 0 {
 			p.addWrite(at+time.Second, rng.IntN(p.Nodes), "submit", "annex", 1)

@@ -10,7 +10,9 @@ import (
 var _ = register(Script{
 	Name: "volume-removed-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises, p.Nodes = noise{}, promises{sturdy: true, kept: true}, max(p.Nodes, 4)
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, kept: true}
+		p.Nodes = max(p.Nodes, 4)
 		alone := 1 + rng.IntN(p.Nodes-2) // how many nodes are on the side without the job
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "remove", "vault", 0)

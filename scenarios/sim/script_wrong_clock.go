@@ -19,7 +19,9 @@ var _ = register(Script{
 	Name: "wrong-clock",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		const year = 366*24 + 10 // hours
-		p.noise, p.promises, p.retention = noise{}, promises{sturdy: true, timed: true}, 24*time.Hour
+		p.noise = noise{}
+		p.promises = promises{sturdy: true, timed: true}
+		p.retention = 24 * time.Hour
 		misset := Step{At: at + 2*time.Second, Do: "misset", Of: "coordinator", Job: jobTimed, Peer: -1, N: year, For: 12 * time.Second}
 		if rng.IntN(3) == 0 {
 			p.Nodes = 2
@@ -36,7 +38,8 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead": func(_ *Sim, h *host, _ Step) {
-			if h.skew = ahead; h.agent != nil {
+			h.skew = ahead
+			if h.agent != nil {
 				h.agent.skew = ahead
 			}
 		},

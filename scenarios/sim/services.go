@@ -47,7 +47,8 @@ func (s *Sim) visit(checked time.Duration) {
 func (s *Sim) openPorts(checked time.Duration) {
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
-			listens, health := c.State == runtime.Running && h.clock().Sub(c.StartedAt) >= opens, runtime.Health("")
+			listens := c.State == runtime.Running && h.clock().Sub(c.StartedAt) >= opens
+			health := runtime.Health("")
 			if c.State == runtime.Running && checked > 0 {
 				health = runtime.Healthy
 				if h.clock().Sub(c.StartedAt) < checked && !s.calm {
@@ -57,7 +58,9 @@ func (s *Sim) openPorts(checked time.Duration) {
 			if c.Address.IsValid() && listens == (len(c.Listens) > 0) && health == c.Health {
 				continue
 			}
-			c.Address, c.Listens, c.Health = netip.AddrFrom4([4]byte{10, 1, 0, 1}), []uint16{}, health
+			c.Address = netip.AddrFrom4([4]byte{10, 1, 0, 1})
+			c.Listens = []uint16{}
+			c.Health = health
 			if listens {
 				c.Listens = []uint16{80}
 			}

@@ -98,7 +98,8 @@ func (a *agent) post(id api.NodeID, recs []gossip.Record, forward bool, hold tim
 // In a small one it always does, unlike a real node, so that records arrive in more orders.
 func (a *agent) takePush(from api.NodeID, forward bool, recs ...gossip.Record) {
 	m := a.table.Merge(a.now(), recs...)
-	if a.absorb(m); forward && !a.sim.bug.NoForwarding || !a.inTree() {
+	a.absorb(m)
+	if forward && !a.sim.bug.NoForwarding || !a.inTree() {
 		a.spread(m.Changed, from)
 	}
 }
@@ -118,7 +119,8 @@ func (a *agent) askDisks(need int, over func() bool, ask func(api.NodeID)) {
 		for _, id := range left[:n] {
 			ask(id)
 		}
-		if left = left[n:]; len(left) == 0 {
+		left = left[n:]
+		if len(left) == 0 {
 			return
 		}
 		a.after(pause, func() {

@@ -243,7 +243,8 @@ func (s *Sim) cutLinks(st Step) {
 			if i == st.Host {
 				continue
 			}
-			if links = append(links, [2]int{st.Host, i}); st.Do != "cutoff" {
+			links = append(links, [2]int{st.Host, i})
+			if st.Do != "cutoff" {
 				links = append(links, [2]int{i, st.Host})
 			}
 		}

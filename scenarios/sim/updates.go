@@ -87,7 +87,8 @@ func backByMost(*core.Core) core.Faults {
 			up, all := 0, 0
 			for _, n := range w.Nodes {
 				if n.Member && !n.Left {
-					if all++; n.Up() {
+					all++
+					if n.Up() {
 						up++
 					}
 				}

@@ -220,7 +220,8 @@ func (a *agent) hold(r gossip.Record, done func()) {
 		}
 	}
 	count := func(h *host) {
-		if on[h] = true; len(on) >= a.core.DurableDisks(a.now()) {
+		on[h] = true
+		if len(on) >= a.core.DurableDisks(a.now()) {
 			end()
 		}
 	}

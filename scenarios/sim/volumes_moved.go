@@ -38,7 +38,8 @@ func (s *Sim) move(at *host, st Step) {
 		return
 	}
 	k, to := a.core.Job(st.Job).Slot(0), api.Node{}
-	names, taken := a.core.Job(st.Job).Spec.BindingVolumes(0), volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	names := a.core.Job(st.Job).Spec.BindingVolumes(0)
+	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
 		if c := a.core.World(a.now()).ReplicasOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
@@ -60,7 +61,8 @@ func (s *Sim) move(at *host, st Step) {
 		if i < 0 || st.N >= 0 {
 			return
 		}
-		if recs, err = a.core.Volumes().Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now()); err != nil {
+		recs, err = a.core.Volumes().Move(k, api.Node{ID: s.hosts[i].id, Name: s.hosts[i].name}, a.now())
+		if err != nil {
 			return
 		}
 	}

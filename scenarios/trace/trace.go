@@ -199,7 +199,10 @@ func (o *orch) choose(at int, t Task) int {
 		o.past = o.past[1:]
 	}
 	job := api.NewJob()
-	job.Name, job.Driver, job.Resources, job.Pack = "task"+strconv.Itoa(at), driver, t.Needs, o.cfg.Pack
+	job.Name = "task" + strconv.Itoa(at)
+	job.Driver = driver
+	job.Resources = t.Needs
+	job.Pack = o.cfg.Pack
 	call := bidding.Call{Wire: wire.MaxVersion, Job: job, Incarnation: 1, Slots: []int{0}}
 	lot := bidding.Lot{ID: job.Name, Call: call, Slots: []bidding.LotSlot{{Epoch: 1}}, Seed: o.rng.Uint64()}
 	lot.Candidates, _, lot.More = bidding.Shortlist(call, o.heard, o.rng.Float64)

@@ -44,7 +44,8 @@ func (p part) ulimits() {
 func (p part) logging() {
 	if l := p.Logging; l != nil {
 		var ok bool
-		if p.job.Logging, ok = Logging(l.Driver, l.Options); !ok {
+		p.job.Logging, ok = Logging(l.Driver, l.Options)
+		if !ok {
 			p.warn(p.at("logging", "driver"), IgnoredLogDriver)
 		}
 	}
@@ -115,7 +116,8 @@ func (m *maker) resolveNetworkOwners() {
 			if !ok || m.Services[owner].ContainerName != container || m.dependsOn(owner, name) {
 				continue
 			}
-			s.NetworkMode, s.DependsOn = types.ServicePrefix+owner, maps.Clone(s.DependsOn)
+			s.NetworkMode = types.ServicePrefix + owner
+			s.DependsOn = maps.Clone(s.DependsOn)
 			if s.DependsOn == nil {
 				s.DependsOn = types.DependsOnConfig{}
 			}

@@ -25,10 +25,12 @@ func (p part) resources() {
 	if d := p.Deploy; d != nil {
 		if r := d.Resources.Limits; r != nil {
 			p.job.PidsLimit = cmp.Or(r.Pids, p.job.PidsLimit)
-			limits.CPUs, limits.Memory = cmp.Or(cores(float32(r.NanoCPUs)), limits.CPUs), cmp.Or(api.Bytes(r.MemoryBytes), limits.Memory)
+			limits.CPUs = cmp.Or(cores(float32(r.NanoCPUs)), limits.CPUs)
+			limits.Memory = cmp.Or(api.Bytes(r.MemoryBytes), limits.Memory)
 		}
 		if r := d.Resources.Reservations; r != nil {
-			reserved.CPUs, reserved.Memory = cores(float32(r.NanoCPUs)), cmp.Or(api.Bytes(r.MemoryBytes), reserved.Memory)
+			reserved.CPUs = cores(float32(r.NanoCPUs))
+			reserved.Memory = cmp.Or(api.Bytes(r.MemoryBytes), reserved.Memory)
 		}
 	}
 	if limits.CPUs > 0 {
@@ -163,7 +165,8 @@ func (m *maker) values() {
 		}
 		if o.Environment != "" && o.Content == "" {
 			content, set := m.Environment[o.Environment]
-			if v.Content = []byte(content); !set {
+			v.Content = []byte(content)
+			if !set {
 				m.refuse([]string{kind, key, "environment"}, "the variable %s is not set", o.Environment)
 			}
 		}

@@ -72,7 +72,8 @@ func (p *Project) distributionOf(m bindMount, readOnly, relative bool) (h distri
 		return h, false
 	}
 	tree := false
-	switch file := info.Mode().IsRegular(); {
+	file := info.Mode().IsRegular()
+	switch {
 	case file && info.Size() <= api.MaxSecretSize:
 		ok = readOnly || isTimeZoneFile(m.source) || !isData(m.source, info)
 		return distribution{files: []config{{m.source, m.target, fileOf(info, readOnly)}}}, ok

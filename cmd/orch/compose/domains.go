@@ -56,11 +56,14 @@ func (p part) suggestDomain() {
 	var at, port string
 	var names, entries []string
 	for _, key := range sorted(p.Labels) {
-		switch value := p.Labels[key]; {
+		value := p.Labels[key]
+		switch {
 		case strings.HasPrefix(key, "traefik.http.routers.") && traefikHost.MatchString(value):
-			at, names = cmp.Or(at, key), append(names, namesInRule(value)...)
+			at = cmp.Or(at, key)
+			names = append(names, namesInRule(value)...)
 		case key == "caddy":
-			at, names = key, append(names, strings.Fields(strings.ReplaceAll(value, ",", " "))...)
+			at = key
+			names = append(names, strings.Fields(strings.ReplaceAll(value, ",", " "))...)
 		case strings.HasPrefix(key, "traefik.http.services.") && strings.HasSuffix(key, ".server.port"):
 			port = ":" + value
 		}

@@ -25,7 +25,10 @@ func (p *Project) readDrives() {
 				continue
 			}
 			if _, known := p.Volumes[m[1]]; known {
-				v.Type, v.Source, v.Target, v.Bind = types.VolumeTypeVolume, m[1], m[2], nil
+				v.Type = types.VolumeTypeVolume
+				v.Source = m[1]
+				v.Target = m[2]
+				v.Bind = nil
 				v.ReadOnly = v.ReadOnly || strings.HasPrefix(options, "ro")
 			}
 		}

@@ -31,7 +31,8 @@ func (p part) checkEngineClient() {
 	case is(restarter):
 		p.warn(p.at("image"), "orch restarts unhealthy tasks itself: leave this service out")
 	case slices.ContainsFunc(proxies, is):
-		if p.made.Finds = p.proxiedServices(); len(p.made.Finds) > 0 {
+		p.made.Finds = p.proxiedServices()
+		if len(p.made.Finds) > 0 {
 			return
 		}
 		p.warn(p.at("image"), "it finds only the containers of its own machine. For those on others, write their names into its configuration, as in http://web:80")

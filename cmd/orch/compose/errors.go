@@ -83,7 +83,8 @@ func (p *Project) locate(text string, env types.Mapping) string {
 	for _, l := range located {
 		if m := l.FindStringSubmatch(text); m != nil {
 			key := strings.NewReplacer(`service "`, "services.", "service ", "services.", `"`, "", "[", ".", "]", "").Replace(m[1])
-			path, text = strings.Split(strings.TrimPrefix(key, "."), "."), m[2]
+			path = strings.Split(strings.TrimPrefix(key, "."), ".")
+			text = m[2]
 			break
 		}
 	}

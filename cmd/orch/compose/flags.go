@@ -21,7 +21,8 @@ const (
 // Unsupported returns what orch says of a key of a service that it does not honour, such as "dns" or "volumes.bind.selinux",
 // and whether it refuses the service for that. The text is "" for other keys.
 func Unsupported(path string) (text string, refuse bool) {
-	switch k, _ := lookUp("services." + path); k.verdict {
+	k, _ := lookUp("services." + path)
+	switch k.verdict {
 	case isIgnored:
 		return "ignored: " + k.note, false
 	case isRefused:
@@ -69,7 +70,8 @@ var cdiName = regexp.MustCompile(`^[A-Za-z][\w.-]*/([A-Za-z][\w.-]*)=[\w.-]+$`)
 // other classes of the Container Device Interface, since no node says whether it has them.
 func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err error) {
 	for _, d := range all {
-		switch m := cdiName.FindStringSubmatch(d.Source); {
+		m := cdiName.FindStringSubmatch(d.Source)
+		switch {
 		case m == nil:
 			paths = append(paths, d)
 		case m[1] == "gpu":

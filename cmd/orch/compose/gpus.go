@@ -18,7 +18,8 @@ func (p part) gpus() {
 		devices = append(devices, api.Device{Source: d.Source, Target: d.Target, Permissions: d.Permissions})
 	}
 	var err error
-	if p.job.Devices, p.job.GPUs, err = SplitDevices(devices); err != nil {
+	p.job.Devices, p.job.GPUs, err = SplitDevices(devices)
+	if err != nil {
 		p.refuse(p.at("devices"), "%s", err)
 	}
 	if p.Deploy != nil && p.Deploy.Resources.Reservations != nil {

@@ -62,7 +62,8 @@ func TestReservationsOfEarlierReleases(t *testing.T) {
 		old.Resources, old.Digest, old.Secrets = earlier, "sha256:"+strings.Repeat("a", 64), slices.Clone(old.Secrets)
 		old.Secrets[0].Version = "1f"
 		tt.change(&old)
-		if s.KeepReservation(old); s.Job.Resources != tt.want {
+		s.KeepReservation(old)
+		if s.Job.Resources != tt.want {
 			t.Errorf("%s: reserves %s, want %s", what, s.Job.Resources, tt.want)
 		}
 	}

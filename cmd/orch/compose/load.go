@@ -82,7 +82,8 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		}
 	})
 	p.Named = s.Project != "" || o.Environment[consts.ComposeProjectName] != ""
-	if p.Project, err = o.LoadProject(ctx); err == nil {
+	p.Project, err = o.LoadProject(ctx)
+	if err == nil {
 		p.Project, err = readEnvFiles(p.Project)
 	}
 	if err == nil {

@@ -79,7 +79,8 @@ volumes: {pages: , logs: , cache: }
 	} {
 		got := plan.Services[i].Name + ":"
 		for _, v := range plan.Services[i].Job.Volumes {
-			if got += " " + v.Source + ":" + v.Target; v.ReadOnly {
+			got += " " + v.Source + ":" + v.Target
+			if v.ReadOnly {
 				got += ":ro"
 			}
 		}
@@ -248,7 +249,8 @@ func TestFileFromStdin(t *testing.T) {
 		strings.Repeat("#", 17<<20): "the standard input is larger than the limit of 16 MiB"} {
 		dir := write(t, "in", content)
 		var err error
-		if os.Stdin, err = os.Open(filepath.Join(dir, "in")); err != nil {
+		os.Stdin, err = os.Open(filepath.Join(dir, "in"))
+		if err != nil {
 			t.Fatal(err)
 		}
 		p, err := compose.Load(t.Context(), compose.Source{Files: []string{"-"}, Project: "shop"})

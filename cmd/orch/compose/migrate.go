@@ -31,13 +31,15 @@ func (m *maker) findMigratable() {
 			continue
 		}
 		for i, v := range s.Volumes {
-			dir, at := path.Clean(v.Source), []string{"services", name, "volumes", fmt.Sprint(i)}
+			dir := path.Clean(v.Source)
+			at := []string{"services", name, "volumes", fmt.Sprint(i)}
 			_, distributed := m.distributed[bindMount{dir, path.Clean(v.Target)}]
 			if v.Type != types.VolumeTypeBind || distributed || isSystemPath(dir) {
 				continue
 			}
 			info, err := os.Stat(dir)
-			switch other := m.nested(dir); {
+			other := m.nested(dir)
+			switch {
 			case err == nil && !info.IsDir():
 				m.refuse(at,
 					"%s is a file, and keeps the service on this machine. With %s, it has to be in a directory that the service mounts",

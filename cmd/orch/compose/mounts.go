@@ -102,10 +102,14 @@ func (p part) completeNamedVolume(v *api.Volume) {
 	}
 	key := v.Source
 	c := p.Project.Volumes[key]
-	v.Source, v.Driver, v.Options, v.External = cmp.Or(c.Name, v.Source), c.Driver, c.DriverOpts, bool(c.External)
+	v.Source = cmp.Or(c.Name, v.Source)
+	v.Driver = c.Driver
+	v.Options = c.DriverOpts
+	v.External = bool(c.External)
 	v.Data, _ = c.Extensions["x-orch-data"].(string)
 	p.job.Copies = max(p.job.Copies, p.replicaCount([]string{"volumes", key}, c.Extensions[copiesKey]))
-	switch device := c.DriverOpts["device"]; {
+	device := c.DriverOpts["device"]
+	switch {
 	case !strings.Contains(c.DriverOpts["o"], "bind"):
 	case v.Directory() == "" || p.job.Type == api.GlobalJob:
 		p.bindToMachine(device)

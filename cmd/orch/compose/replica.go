@@ -57,7 +57,9 @@ func (p *Project) resolveReplicaMounts(ctx context.Context) error {
 	}
 	details := types.ConfigDetails{WorkingDir: p.WorkingDir, ConfigFiles: []types.ConfigFile{{Content: content}}}
 	_, err = loader.LoadWithContext(ctx, details, func(o *loader.Options) {
-		o.SkipInterpolation, o.SkipResolveEnvironment, o.SkipResolveLabels = true, true, true
+		o.SkipInterpolation = true
+		o.SkipResolveEnvironment = true
+		o.SkipResolveLabels = true
 		o.SetProjectName(p.Name, true)
 	})
 	for _, v := range found {

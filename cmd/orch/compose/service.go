@@ -31,7 +31,8 @@ func (p part) at(keys ...string) []string { return append([]string{"services", p
 // service makes the job for the service c, and adds to the plan what is to warn of or to refuse. The order of its steps is the
 // order of these findings, and later steps read what earlier ones have set.
 func (m *maker) service(c types.ServiceConfig) Service {
-	if c.NetworkMode = m.networkMode(c); c.NetworkMode == "none" && len(c.Ports) > 0 {
+	c.NetworkMode = m.networkMode(c)
+	if c.NetworkMode == "none" && len(c.Ports) > 0 {
 		m.warn([]string{"services", c.Name, "ports"}, "ignored: with network_mode none, nobody can reach them")
 		c.Ports = nil
 	}
@@ -83,7 +84,8 @@ func (p part) labels() {
 		return
 	}
 	for _, key := range sorted(p.Deploy.Labels) {
-		at, value := p.at("deploy", "labels", key), p.Deploy.Labels[key]
+		at := p.at("deploy", "labels", key)
+		value := p.Deploy.Labels[key]
 		name, _, err := api.ParseLabel(key + "=" + value)
 		switch {
 		case strings.HasPrefix(key, "traefik."):
@@ -187,7 +189,8 @@ func (p part) stopGracePeriod() {
 
 // pullPolicy sets when the image is pulled.
 func (p part) pullPolicy() {
-	switch policy, _, err := p.GetPullPolicy(); {
+	policy, _, err := p.GetPullPolicy()
+	switch {
 	case err != nil:
 		p.refuse(p.at("pull_policy"), "%s", err)
 	case policy == types.PullPolicyNever, p.Build != nil: // the registry does not have it

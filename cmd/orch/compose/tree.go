@@ -72,7 +72,8 @@ func archive(w io.Writer, source string, exact bool, choose func(rel string, inf
 		if err != nil || !ok {
 			return err
 		}
-		if size += info.Size(); size > maxTree {
+		size += info.Size()
+		if size > maxTree {
 			return fmt.Errorf("%s has more than %d bytes", source, maxTree)
 		}
 		return addFile(out, name, as, info, exact)
@@ -88,7 +89,8 @@ func addFile(out *tar.Writer, name, as string, info fs.FileInfo, exact bool) err
 	link := ""
 	if info.Mode()&fs.ModeSymlink != 0 {
 		var err error
-		if link, err = os.Readlink(name); err != nil {
+		link, err = os.Readlink(name)
+		if err != nil {
 			return err
 		}
 	}
@@ -96,7 +98,9 @@ func addFile(out *tar.Writer, name, as string, info fs.FileInfo, exact bool) err
 	if err != nil {
 		return err
 	}
-	h.Name, h.Uname, h.Gname = as, "", ""
+	h.Name = as
+	h.Uname = ""
+	h.Gname = ""
 	if info.IsDir() {
 		h.Name += "/"
 	}

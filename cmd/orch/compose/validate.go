@@ -11,7 +11,8 @@ import (
 // validate runs [api.Job.Validate] on the job, and refuses each error at the key of the Compose file that has caused it.
 func (p part) validate() {
 	var e *api.Error
-	switch err := p.job.Validate(); {
+	err := p.job.Validate()
+	switch {
 	case err == nil:
 	case !errors.As(err, &e) || len(e.Fields) == 0:
 		p.refuse(p.at(), "%s", err)

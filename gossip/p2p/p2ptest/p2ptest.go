@@ -58,7 +58,8 @@ func NewTunnelHosts(t testing.TB, n int) (all []TunnelHost) {
 		})
 		testkit.Must(t, err)
 		t.Cleanup(func() { _ = l.Close() })
-		if all = append(all, TunnelHost{h, l}); len(all) > 1 {
+		all = append(all, TunnelHost{h, l})
+		if len(all) > 1 {
 			Connect(t, all[0].Host, h)
 		}
 	}

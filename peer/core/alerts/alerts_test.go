@@ -28,7 +28,8 @@ func BenchmarkAlertsOfJobs(b *testing.B) {
 			c.Take(r)
 		}
 		r, _ := j.Record(c.Now)
-		if c.Take(r); i%2 == 0 {
+		c.Take(r)
+		if i%2 == 0 {
 			a := *running
 			a.Key = j.Slot(0)
 			r, _ = a.Record(c.Now)

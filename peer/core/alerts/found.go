@@ -25,7 +25,8 @@ func VolumesElsewhere(w *world.World) []string {
 // isElsewhere reports whether tasks use the named volume on another engine, and nothing explains why this engine would have data
 // in it too. The record of a replica does not: its data lie beside the volume.
 func isElsewhere(w *world.World, name, engine string) bool {
-	primary, own := w.PrimaryOf(name), w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
+	primary := w.PrimaryOf(name)
+	own := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
 	return engine != "" && primary != nil && !primary.Shared && primary.MigrateTo == "" &&
 		(own == nil || own.Replica && !own.Removed && !own.Diverged && own.LeftAt.IsZero())
 }
@@ -149,7 +150,8 @@ func ofFound(w *world.World, n *world.Node, found bidding.Found) api.Alert {
 	name := found.Volume
 	node, primary := w.NameOf(n.ID), w.PrimaryOf(name)
 	a := api.Alert{ID: ID(api.AlertDataFound, name, n.ID.Short()), Kind: api.AlertDataFound, About: "volume " + name, Volume: name, Node: node}
-	has, flag := reason.New(reason.FoundData, node, name, found.Age()), ""
+	has := reason.New(reason.FoundData, node, name, found.Age())
+	flag := ""
 	if found.Replica {
 		has = reason.New(reason.FoundReplica, node, name, found.Age())
 	}

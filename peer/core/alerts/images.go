@@ -48,7 +48,8 @@ func needsImages(w *world.World, j *record.Job) bool {
 	needs := j.Lifecycle().Scheduled
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
-		switch a := w.Slots(k); {
+		a := w.Slots(k)
+		switch {
 		case a != nil && a.State == api.Running && a.Hash == j.Hash && w.Node(a.Owner()).Up():
 			return false
 		case a == nil:
@@ -91,7 +92,8 @@ func aboutImages(in Input) (out []api.Alert) {
 // ofImage returns the alert that an image of j is missing. Its command has to be run where the image is, or can be built.
 func ofImage(j *record.Job, image string, since time.Time) api.Alert {
 	name, _, pinned := strings.Cut(image, "@")
-	message, command := reason.New(reason.ImageNowhere, j.Spec.Name, name), fmt.Sprintf(reason.RunPush, name)
+	message := reason.New(reason.ImageNowhere, j.Spec.Name, name)
+	command := fmt.Sprintf(reason.RunPush, name)
 	if strings.HasPrefix(image, api.FilesImage) {
 		command = reason.RunRedeploy
 	} else if pinned {

@@ -44,7 +44,8 @@ func isLost(in Input, primary *record.Volume) bool {
 
 // ofLost returns the alert that a primary is lost.
 func ofLost(w *world.World, primary *record.Volume) api.Alert {
-	name, node := primary.Key.Name, w.NameOf(w.NodeOfVolume(primary))
+	name := primary.Key.Name
+	node := w.NameOf(w.NodeOfVolume(primary))
 	message := reason.New(reason.GoneForGood, name, node)
 	if slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
 		message = reason.New(reason.GoneButCopied, name, node)
@@ -56,7 +57,8 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 		}
 	}
 	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, message)
-	if a.Node = node; d.job == nil {
+	a.Node = node
+	if d.job == nil {
 		a.Command = fmt.Sprintf(reason.RunOnNode, node)
 	}
 	return a

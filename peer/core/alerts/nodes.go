@@ -123,7 +123,8 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 		var message *reason.Reason
 		switch c.Kind {
 		case api.AlertClockOff:
-			message, a.Command = reason.New(reason.ClockDiffers, a.Node, c.Detail), reason.SetClock
+			message = reason.New(reason.ClockDiffers, a.Node, c.Detail)
+			a.Command = reason.SetClock
 		case api.AlertPortClosed:
 			job, port, _ := strings.Cut(c.Subject, "/")
 			j := w.Job(job)
@@ -132,7 +133,8 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			}
 			a = nodeAlert(w, n, c.Kind, port)
 			a.Job, a.Project = job, j.Spec.Project()
-			message, a.Command = reason.New(reason.PortNotOpen, a.Node, job, c.Detail), reason.ShowService+job
+			message = reason.New(reason.PortNotOpen, a.Node, job, c.Detail)
+			a.Command = reason.ShowService + job
 			if number, _ := strconv.Atoi(port); j.HasDomainPort(number) {
 				a.Command = reason.RunDomains
 			}
@@ -140,9 +142,11 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			message = reason.New(reason.MemoryUnlimited, a.Node, c.Detail)
 			a.Command = reason.ShowTasksOn + argument(w, n)
 		case api.AlertTableFull:
-			message, a.Command = reason.New(reason.TableRefuses, a.Node), reason.ShowJobs
+			message = reason.New(reason.TableRefuses, a.Node)
+			a.Command = reason.ShowJobs
 		case api.AlertJobsSetAside:
-			message, a.Command = reason.New(reason.Quarantines, a.Node, c.Detail), reason.ShowAsideOn+argument(w, n)
+			message = reason.New(reason.Quarantines, a.Node, c.Detail)
+			a.Command = reason.ShowAsideOn + argument(w, n)
 		default:
 			continue
 		}

@@ -80,11 +80,14 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 		var message *reason.Reason
 		switch {
 		case len(s.jobs) > 0:
-			message, a.Command = reason.New(reason.AwayWithTasks, a.Node, s), reason.ShowTasksOn+argument(w, n)
+			message = reason.New(reason.AwayWithTasks, a.Node, s)
+			a.Command = reason.ShowTasksOn + argument(w, n)
 		case w.SeesHalf():
-			message, a.Command = reason.New(reason.AwayIdle, a.Node), reason.ForgetNode+argument(w, n)
+			message = reason.New(reason.AwayIdle, a.Node)
+			a.Command = reason.ForgetNode + argument(w, n)
 		default: // it may be this node that is cut off
-			message, a.Command = reason.New(reason.AwayBare, a.Node), reason.ShowNodes
+			message = reason.New(reason.AwayBare, a.Node)
+			a.Command = reason.ShowNodes
 		}
 		a.Since, a.Message = n.AbsentSince, message.String()
 		out = append(out, a)
@@ -105,7 +108,8 @@ func (away absences) count(w *world.World) {
 			if len(s.jobs) == 0 || s.jobs[len(s.jobs)-1] != j.Spec.Name {
 				s.jobs = append(s.jobs, j.Spec.Name)
 			}
-			switch bound := w.AbsentHolders(j, k) != nil; {
+			bound := w.AbsentHolders(j, k) != nil
+			switch {
 			case bound && status.FailsOver(w, j, k):
 				s.failOver++
 			case bound || j.Spec.Frozen() || j.Lifecycle().AtMostOnce:
@@ -135,7 +139,8 @@ func (s stranded) String() string {
 	if all == 1 {
 		tasks = "1 task"
 	}
-	if tasks += " (" + s.jobs.String() + ")"; len(parts) == 1 {
+	tasks += " (" + s.jobs.String() + ")"
+	if len(parts) == 1 {
 		return tasks + ", " + parts[0]
 	}
 	return tasks + ": " + strings.Join(parts, ", ")

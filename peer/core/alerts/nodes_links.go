@@ -38,7 +38,8 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		case n.Alive:
 			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3) // more is a stall of this agent
 		}
-		if broken[id] = link; link.lasted >= cutOffAfter {
+		broken[id] = link
+		if link.lasted >= cutOffAfter {
 			out = append(out, Condition{Kind: api.AlertNodeCutOff, Subject: string(id), Detail: n.Boot, Since: w.Now.Add(-link.lasted)})
 		}
 	}
@@ -58,7 +59,8 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		var since time.Time
 		for other, began := range others {
 			if more := len(others) - len(links[other]); more > 0 || more == 0 && id < other {
-				if names = append(names, w.NameOf(other)); since.IsZero() || began.Before(since) {
+				names = append(names, w.NameOf(other))
+				if since.IsZero() || began.Before(since) {
 					since = began
 				}
 			}
@@ -75,7 +77,8 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 	if inMinority(w) {
 		alive, all := w.MembersAlive()
 		a := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
-		a.Message, a.Command = reason.New(reason.InMinority, a.Node, alive-1, all-1).String(), reason.ShowNodes
+		a.Message = reason.New(reason.InMinority, a.Node, alive-1, all-1).String()
+		a.Command = reason.ShowNodes
 		out = append(out, a)
 	}
 	return out

@@ -65,7 +65,8 @@ func listed(conditions []Condition, name string) (ids []string) {
 
 // RelayedBy returns, for each relay, the sorted names of the living members that say that they reach others through it.
 func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeID][]string {
-	present, out := presentMembers(w), map[api.NodeID][]string{}
+	present := presentMembers(w)
+	out := map[api.NodeID][]string{}
 	for id, conditions := range reports {
 		for _, short := range slices.Compact(slices.Sorted(slices.Values(listed(conditions, listRelays)))) {
 			if relay := present[short]; relay != nil && w.Node(id).Alive {
@@ -110,7 +111,8 @@ func onlyRelays(in Input) (out []Event) {
 	}
 	for relay, dependents := range dependentsOfRelays(in) {
 		a := nodeAlert(w, relay, api.AlertOnlyRelay)
-		a.Message, a.Command = reason.New(reason.OnlyRelay, a.Node, namesOf(w, dependents)).String(), reason.ShowNodes
+		a.Message = reason.New(reason.OnlyRelay, a.Node, namesOf(w, dependents)).String()
+		a.Command = reason.ShowNodes
 		add(relay, a)
 	}
 	return out

@@ -26,15 +26,18 @@ func TestAlertOfAFailingReceiver(t *testing.T) {
 	down := func() bool {
 		return slices.ContainsFunc(alerts.List(alerts.Input{World: c.World(c.Now)}), func(a api.Alert) bool { return a.ID == "receiver_down/ntfy" })
 	}
-	if c.Wait(4 * time.Minute); down() {
+	c.Wait(4 * time.Minute)
+	if down() {
 		t.Error("there is an alert while its service may restart")
 	}
-	if c.Wait(2 * time.Minute); !down() {
+	c.Wait(2 * time.Minute)
+	if !down() {
 		t.Error("there is no alert after six minutes")
 	}
 	off, err := c.Editor().EditReceiver("ntfy", func(r *record.Receiver) { r.Off = true }, c.Now)
 	testkit.Must(t, err)
-	if c.Take(*off); down() {
+	c.Take(*off)
+	if down() {
 		t.Error("there is an alert although the receiver is off")
 	}
 }

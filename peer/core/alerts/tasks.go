@@ -35,10 +35,12 @@ func aboutTasks(in Input, j *record.Job) (out []api.Alert) {
 		}
 		at := slices.IndexFunc(out, func(a api.Alert) bool { return a.Kind == kind })
 		if at < 0 {
-			out, counts = append(out, ofTask(in, j, k, kind, since)), append(counts, 1)
+			out = append(out, ofTask(in, j, k, kind, since))
+			counts = append(counts, 1)
 			continue
 		}
-		if counts[at]++; since.Before(out[at].Since) {
+		counts[at]++
+		if since.Before(out[at].Since) {
 			out[at].Since = since
 		}
 	}
@@ -104,7 +106,8 @@ func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
 // troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
 // snapshot takes, or if no ingress port leads to it, or a domain does not.
 func troubleOfRunning(w *world.World, j *record.Job, a *record.Assignment) (kind api.AlertKind, since time.Time) {
-	switch changed := w.Changed(a.Key); {
+	changed := w.Changed(a.Key)
+	switch {
 	case a.Paused() && hasLasted(w, changed, placeGrace+time.Duration(j.Spec.MaxPause)):
 		return api.AlertTaskUnserved, changed
 	case (deadPort(j, a) != nil || deadDomain(j, a) != nil) && hasLasted(w, a.StartedAt, listenGrace):
@@ -188,27 +191,37 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 	runs := a != nil && a.State == api.Running && !isGone(w, a)
 	switch {
 	case kind == api.AlertTaskCrashing && (a.Crashes.Ran || !a.StartedAt.IsZero()):
-		message, command = reason.New(reason.TaskCrashes, k), reason.RunLogs
+		message = reason.New(reason.TaskCrashes, k)
+		command = reason.RunLogs
 	case kind == api.AlertTaskCrashing:
-		message, command = reason.New(reason.TaskNeverStarts, k), reason.RunTasks
+		message = reason.New(reason.TaskNeverStarts, k)
+		command = reason.RunTasks
 	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
-		message, exact = reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
+		message = reason.New(reason.TaskUnhealthy, k)
+		exact = fmt.Sprintf(reason.RunInspect, k)
 	case a != nil && isUnseen(w, j, a):
-		message, command = reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner())), reason.RunTasks
+		message = reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner()))
+		command = reason.RunTasks
 	case runs && a.Paused():
-		message, exact = reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
+		message = reason.New(reason.TaskPaused, k, w.NameOf(a.Owner()))
+		exact = fmt.Sprintf(reason.RunRestart, k)
 	case runs && deadPort(j, a) != nil:
 		p := deadPort(j, a)
-		message, exact = reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published), reason.RunServices
+		message = reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published)
+		exact = reason.RunServices
 	case runs && deadDomain(j, a) != nil:
 		d := deadDomain(j, a)
-		message, exact = reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
+		message = reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path)
+		exact = reason.RunServices
 	case a != nil && a.IsOver(j):
-		message, command = reason.New(reason.TaskOver, k, k.Job), reason.RunLogs
+		message = reason.New(reason.TaskOver, k, k.Job)
+		command = reason.RunLogs
 	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
-		message, command = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), reason.RunTasks
+		message = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k))
+		command = reason.RunTasks
 	default:
-		if message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k)); w.Awaited(j, k) != nil {
+		message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
+		if w.Awaited(j, k) != nil {
 			command = reason.RunTasks
 		}
 	}
@@ -216,7 +229,8 @@ func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since
 		message = reason.New(reason.EarlierServes, message)
 	}
 	alert := ofJob(kind, j, since, message, command)
-	if alert.Task = k.String(); a != nil && !a.State.Final() {
+	alert.Task = k.String()
+	if a != nil && !a.State.Final() {
 		alert.Node = w.NameOf(a.Owner())
 	}
 	alert.Command = cmp.Or(exact, alert.Command)

@@ -21,7 +21,8 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 	var old *record.Assignment
 	progress := j.UpdatedAt
 	for i := range w.Wanted(j) {
-		switch a := w.Slots(j.Slot(i)); {
+		a := w.Slots(j.Slot(i))
+		switch {
 		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
 		case a.Hash == j.Hash && !a.Good():
 			return nil

@@ -98,7 +98,9 @@ func aboutCopies(in Input) (out []api.Alert) {
 			if c, ok := reported(in, v, api.AlertCopyDamaged); ok || v.Damaged {
 				node := w.NameOf(w.NodeOfVolume(v))
 				a := ofVolume(api.AlertCopyDamaged, name, d, c.Since, reason.New(reason.CopyHasDamage, name, node))
-				a.ID, a.Node, a.Command = ID(a.Kind, name, w.NodesWith(v)[0].Short()), node, fmt.Sprintf(reason.RunVerify, name)
+				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
+				a.Node = node
+				a.Command = fmt.Sprintf(reason.RunVerify, name)
 				out = append(out, a)
 			}
 		}
@@ -171,7 +173,8 @@ func fewCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
 	if !d.job.Lifecycle().Scheduled { // each run is a change of the job
 		since = latest(since, d.since)
 	}
-	has, wants := len(usableReplicas(w, name)), d.job.Spec.Copies
+	has := len(usableReplicas(w, name))
+	wants := d.job.Spec.Copies
 	if has >= wants || d.fault == nil && !hasLasted(w, since, copyGrace) {
 		return nil
 	}

@@ -120,7 +120,9 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 		last := *old.Previous
 		if spec := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both versions
 			last.Replicas, last.Constraints = spec.Replicas, spec.Constraints
-			last.SpreadOver, last.MaxPerNode, last.Domains = spec.SpreadOver, spec.MaxPerNode, spec.Domains
+			last.SpreadOver = spec.SpreadOver
+			last.MaxPerNode = spec.MaxPerNode
+			last.Domains = spec.Domains
 		}
 		next.Previous = &last
 	}
@@ -193,7 +195,9 @@ func (e *Editor) incarnationAfter(spec api.Job, old *record.Job, now time.Time) 
 // nextOf returns a copy of the job version old with the next stamp, for the caller to modify.
 func (e *Editor) nextOf(old *record.Job, now time.Time) *record.Job {
 	next := *old
-	next.Rollback, next.UpdatedAt, next.Timer.Follows = nil, now.UTC(), gossip.Stamp{}
+	next.Rollback = nil
+	next.UpdatedAt = now.UTC()
+	next.Timer.Follows = gossip.Stamp{}
 	next.Stamp = e.Writer.Next(old.Stamp)
 	return &next
 }

@@ -62,12 +62,14 @@ func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job
 func (e *Editor) takesDomainPort(old, next *record.Job) error {
 	ingress := func(j *record.Job, port int) bool { return j.ShouldRun() && j.Spec.HasIngress(port) }
 	for _, port := range []int{api.HTTPPort, api.HTTPSPort} {
-		gainsDomain, gainsIngress := next.HasDomainPort(port) && !old.HasDomainPort(port), ingress(next, port) && !ingress(old, port)
+		gainsDomain := next.HasDomainPort(port) && !old.HasDomainPort(port)
+		gainsIngress := ingress(next, port) && !ingress(old, port)
 		if !gainsDomain && !gainsIngress {
 			continue
 		}
 		for _, other := range e.Index.SortedJobs() {
-			switch name := other.Spec.Name; {
+			name := other.Spec.Name
+			switch {
 			case name == next.Spec.Name:
 			case gainsDomain && ingress(other, port):
 				return api.Errorf(api.PortTaken, "job %s cannot have a domain: that needs port %d of all nodes, which belongs to %s",

@@ -49,12 +49,14 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 		// A batch job never changes. Its tasks may have run to their end, so another
 		// specification begins a new incarnation.
 		if keeps := old.KeepsRun(&spec); keeps && (spec.Schedule != old.Spec.Schedule || spec.TimeZone != old.Spec.TimeZone) {
-			if next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{}); !record.LifecycleOf(&spec).Scheduled {
+			next.Timer.Set, next.Timer.Last = now.UTC(), (time.Time{})
+			if !record.LifecycleOf(&spec).Scheduled {
 				next.Timer = record.Timer{}
 			}
 		} else if !keeps && (record.LifecycleOf(&spec).Batch || old.Lifecycle().Batch) {
 			var err error
-			if next, err = e.newIncarnation(spec, old, now); err != nil {
+			next, err = e.newIncarnation(spec, old, now)
+			if err != nil {
 				return nil, err
 			}
 			if record.LifecycleOf(&spec).Scheduled && old.Lifecycle().Scheduled {
@@ -106,7 +108,9 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 // Remove returns the change that removes a job for good.
 func Remove(name string, o api.WriteOptions) Change {
 	return edited(newChange("remove", name, o, o.Force), func(_ *Editor, j *record.Job) (bool, error) {
-		j.Removed, j.Forced, j.Stamp.Mid = true, o.Force, record.RemovedMid
+		j.Removed = true
+		j.Forced = o.Force
+		j.Stamp.Mid = record.RemovedMid
 		return true, nil
 	})
 }
@@ -142,7 +146,8 @@ func Stop(name string, o api.WriteOptions) Change {
 func Restart(name string, o api.WriteOptions) Change {
 	ch := edited(newChange("restart", name, o, nil), func(e *Editor, j *record.Job) (bool, error) {
 		if j.Stopped {
-			if j.Stopped = false; e.anyOver(j) {
+			j.Stopped = false
+			if e.anyOver(j) {
 				j.RestartSeq++
 			}
 			return true, nil

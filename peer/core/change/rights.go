@@ -12,7 +12,8 @@ import (
 // permitted returns a Forbidden error if the token of ch may not give the job old the specification next. Old is nil if there is
 // no such job. Stop, restart, scale and remove bring no specification, and need only the right to the job's project.
 func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
-	switch who := ch.By; {
+	who := ch.By
+	switch {
 	case who == nil || who.Role == api.AdminRole:
 	case ch.wants != nil:
 		all := e.Index.Rights()

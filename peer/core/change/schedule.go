@@ -38,7 +38,8 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 		j.Due = j.Schedule.Next(now)
 	}
 	without := *j
-	if without.Timer.Last = (time.Time{}); j.Schedule.Next(without.LastRun()).Equal(j.Due) && !record.InFuture(without.LastRun(), now) {
+	without.Timer.Last = time.Time{}
+	if j.Schedule.Next(without.LastRun()).Equal(j.Due) && !record.InFuture(without.LastRun(), now) {
 		j.Timer = without.Timer
 	}
 	return nil

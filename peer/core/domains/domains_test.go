@@ -252,11 +252,13 @@ func TestExposedCertificateIsReplacedOnce(t *testing.T) {
 		if c.begins() != "" {
 			t.Fatal("it is replaced while the member that is put out could open the next one")
 		}
-		if c.account = next; !c.name("a").Exposed() {
+		c.account = next
+		if !c.name("a").Exposed() {
 			t.Fatal("it does not count as exposed")
 		}
 		id, took := c.next(time.Second)
-		if c.issues(id); took != 0 || c.name("a").IsDue() {
+		c.issues(id)
+		if took != 0 || c.name("a").IsDue() {
 			t.Errorf("it is replaced after %s, and due again: %t; want at once, and once", took, c.name("a").IsDue())
 		}
 	}
@@ -279,7 +281,8 @@ func TestUnusedRecordsGo(t *testing.T) {
 	valid := count()
 	c.now = c.now.Add(2 * day)
 	expired := count()
-	if j.Removed = false; valid != 0 || expired != 2 || count() != 0 {
+	j.Removed = false
+	if valid != 0 || expired != 2 || count() != 0 {
 		t.Errorf("%d records go while it is valid, %d after that, and %d if a job has the name; want 0, 2 and 0", valid, expired, count())
 	}
 }
@@ -306,7 +309,8 @@ func TestLimitsHold(t *testing.T) {
 				}
 			}
 			if id := c.begins(); id != "" {
-				if tries = append(tries, c.now); rng.IntN(3) > 0 {
+				tries = append(tries, c.now)
+				if rng.IntN(3) > 0 {
 					c.fails(id, domains.Failure{Error: "refused"})
 				}
 			}

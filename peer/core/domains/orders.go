@@ -152,7 +152,9 @@ func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
 func (n Name) Begin(by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
 	o.Recent = append(slices.Clone(o.Recent[max(0, len(o.Recent)-triesPerHour+1):]), now)
-	o.Tries, o.By, o.Next = o.Tries+1, n.World.Self, now.Add(TryTime)
+	o.Tries = o.Tries + 1
+	o.By = n.World.Self
+	o.Next = now.Add(TryTime)
 	return n.stamped(o, by)
 }
 
@@ -217,10 +219,12 @@ func (n Name) Waits() bool {
 // to the cluster, the pause ends.
 func (n Name) Checked(fault string, by record.Writer) *record.Order {
 	o := n.Order()
-	if fault = reason.Cut(fault, maxError); !n.Waits() || fault == o.Fault {
+	fault = reason.Cut(fault, maxError)
+	if !n.Waits() || fault == o.Fault {
 		return nil
 	}
-	if o.Fault = fault; fault == "" {
+	o.Fault = fault
+	if fault == "" {
 		o.Next = time.Time{}
 	}
 	return n.stamped(o, by)
@@ -235,7 +239,8 @@ func (n Name) isFresh() bool {
 // Renew returns the record that a user wants a new certificate now, or nil if a try is under way.
 func (n Name) Renew(by record.Writer) (*record.Order, error) {
 	o := n.Order()
-	switch at := allowedAt(o, n.World.Now); {
+	at := allowedAt(o, n.World.Now)
+	switch {
 	case n.Source != api.SourceAuthority:
 		return nil, api.Errorf(api.Invalid, "orch orders no certificate for %s, whose source is %s", n.Name, n.Source)
 	case !n.Runs:
@@ -249,7 +254,10 @@ func (n Name) Renew(by record.Writer) (*record.Order, error) {
 		return nil, api.Errorf(api.Invalid, "%s has a good certificate of %s, and Let's Encrypt issues only five a week for a name",
 			n.Name, timestamp(n.Certificate().OrderedAt)).WithHint("it can be replaced when it is two days old")
 	}
-	o.Asked, o.Next, o.Error, o.Fault = true, time.Time{}, "", ""
+	o.Asked = true
+	o.Next = time.Time{}
+	o.Error = ""
+	o.Fault = ""
 	return n.stamped(o, by), nil
 }
 

@@ -114,7 +114,8 @@ func Ports(sites []Site) map[int]string {
 			if !r.Runs {
 				continue
 			}
-			if ports[api.HTTPPort] = cmp.Or(ports[api.HTTPPort], r.Job); s.Source != api.SourceNone {
+			ports[api.HTTPPort] = cmp.Or(ports[api.HTTPPort], r.Job)
+			if s.Source != api.SourceNone {
 				ports[api.HTTPSPort] = cmp.Or(ports[api.HTTPSPort], r.Job)
 			}
 		}
@@ -124,7 +125,8 @@ func Ports(sites []Site) map[int]string {
 
 // Target returns the port on which the task t takes the requests of d, or 0 if it takes none.
 func Target(d api.Domain, t api.ServiceTask) int {
-	switch want := cmp.Or(d.Port, api.HTTPPort); {
+	want := cmp.Or(d.Port, api.HTTPPort)
+	switch {
 	case !t.Ready || len(t.Ports) == 0:
 		return 0
 	case slices.Contains(t.Ports, want):

@@ -71,7 +71,8 @@ func (n Name) describeStaging(s *api.DomainStatus) {
 
 func (n Name) describeOwn(s *api.DomainStatus, own Own) {
 	s.Issuer, s.ExpiresAt = own.Issuer, record.TimeOrNil(own.NotAfter)
-	switch left := own.NotAfter.Sub(n.World.Now); {
+	left := own.NotAfter.Sub(n.World.Now)
+	switch {
 	case own.Fault != "":
 		s.State, s.Reason = api.DomainUncertified, reason.New(reason.OwnUnusable, n.Secret, own.Fault).String()
 	case left <= 0:
@@ -82,8 +83,11 @@ func (n Name) describeOwn(s *api.DomainStatus, own Own) {
 }
 
 func (n Name) describeOrdered(s *api.DomainStatus) {
-	c, o, now := n.Certificate(), n.Order(), n.World.Now
-	switch s.OrderAt = record.TimeOrNil(n.NextTry()); {
+	c := n.Certificate()
+	o := n.Order()
+	now := n.World.Now
+	s.OrderAt = record.TimeOrNil(n.NextTry())
+	switch {
 	case n.IsDue() || o.By != "":
 		s.Order, s.OrderAt = api.OrderPending, nil
 	case o.Error != "":
@@ -96,10 +100,12 @@ func (n Name) describeOrdered(s *api.DomainStatus) {
 	why := n.whyNoNext(o)
 	switch {
 	case !n.hasValid():
-		if s.State = api.DomainUncertified; o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
+		s.State = api.DomainUncertified
+		if o.Error == "" && (now.Sub(n.Since).Abs() < TryTime || o.Asked) {
 			s.State = api.DomainOrdering
 		}
-		if s.Reason = why; c != nil && !n.Unreadable {
+		s.Reason = why
+		if c != nil && !n.Unreadable {
 			s.Reason = reason.Join(reason.New(reason.HasExpired, timestamp(c.NotAfter)).String(), why)
 		}
 	case now.Before(n.dueAt()):

@@ -25,7 +25,8 @@ func FuzzDecodeDismissal(f *testing.F) {
 				t.Errorf("%q with %q was read as %+v", key, value, d)
 			}
 		}
-		if x.Drop(key); len(x.Dismissals) > 0 {
+		x.Drop(key)
+		if len(x.Dismissals) > 0 {
 			t.Errorf("%q has left the table, and stays in the index", key)
 		}
 	})

@@ -126,7 +126,8 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 	var err error
 	switch {
 	case strings.HasPrefix(r.Key, record.JobPrefix):
-		if changed, err = x.applyJob(r); (changed || err != nil) && len(x.Slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
+		changed, err = x.applyJob(r)
+		if (changed || err != nil) && len(x.Slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
 			x.Commitments++
 		}
 	case strings.HasPrefix(r.Key, "a/"):
@@ -136,19 +137,22 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 			}
 		}
 		var a *record.Assignment
-		if a, err = record.DecodeAssignment(r); err != nil {
+		a, err = record.DecodeAssignment(r)
+		if err != nil {
 			a = record.UnreadableSlot(r, err)
 		}
 		if a == nil {
 			return false
 		}
-		if a.SeenAt = at; !x.applySlot(a) {
+		a.SeenAt = at
+		if !x.applySlot(a) {
 			return false
 		}
 		changed = true
 	case strings.HasPrefix(r.Key, "h/"):
 		var pin *record.Pin
-		if pin, err = record.DecodePin(r); err != nil {
+		pin, err = record.DecodePin(r)
+		if err != nil {
 			break
 		}
 		if old := x.Pins[pin.Key]; old != nil && old.Stamp.Compare(pin.Stamp) >= 0 {
@@ -157,7 +161,8 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		Own(x.Owned, &x.Pins)[pin.Key], changed = pin, true
 	case strings.HasPrefix(r.Key, record.VolumePrefix):
 		var v *record.Volume
-		if v, err = record.DecodeVolume(r); err != nil {
+		v, err = record.DecodeVolume(r)
+		if err != nil {
 			break
 		}
 		if old := x.VolumeRecords[v.Key]; old != nil && old.Stamp.Compare(v.Stamp) >= 0 {
@@ -181,7 +186,8 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 		changed, err = x.applyDismissal(r)
 	case strings.HasPrefix(r.Key, "m/"):
 		var m *record.Member
-		if m, err = record.DecodeMember(r); err != nil {
+		m, err = record.DecodeMember(r)
+		if err != nil {
 			m = record.UnreadableMember(r)
 		}
 		if m == nil {
@@ -239,7 +245,8 @@ func (x *Index) Drop(key string) {
 		}
 		delete(x.Mine, k)
 		x.reserve(x.Slots[k.Job][k], -1)
-		if delete(x.slotsOf(k.Job), k); len(x.Slots[k.Job]) == 0 {
+		delete(x.slotsOf(k.Job), k)
+		if len(x.Slots[k.Job]) == 0 {
 			delete(x.Slots, k.Job)
 		}
 	}

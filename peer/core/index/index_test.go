@@ -192,30 +192,36 @@ func TestUnreadableRecords(t *testing.T) {
 	first.Stamp = stamp(1)
 	apply(x, first)
 	future := gossip.Record{Key: "j/web", Value: []byte(`{"format":99}`), Stamp: stamp(2)}
-	if apply(x, future); x.Job("web") == nil || x.CanRead("web") {
+	apply(x, future)
+	if x.Job("web") == nil || x.CanRead("web") {
 		t.Errorf("after an unreadable version: got %+v, want the version before it, and that it is known to be old", x.Job("web"))
 	}
 	later := future
 	later.Stamp.Major = 8
 	other := newIndex(testkit.Quiet())
-	if apply(other, first); apply(other, later) || other.Job("web") != nil || other.CanRead("web") {
+	apply(other, first)
+	if apply(other, later) || other.Job("web") != nil || other.CanRead("web") {
 		t.Errorf("after an unreadable record of a new life: got %+v, want no job, since the old life is over", other.Job("web"))
 	}
-	if apply(other, first); other.Job("web") != nil {
+	apply(other, first)
+	if other.Job("web") != nil {
 		t.Error("a record of the old life has replaced the unreadable record of the new one")
 	}
 	readable := first
 	readable.Stamp = stamp(3)
-	if apply(x, readable); x.Job("web") == nil || !x.CanRead("web") {
+	apply(x, readable)
+	if x.Job("web") == nil || !x.CanRead("web") {
 		t.Error("the readable version after the unreadable one is not used")
 	}
 	gone := gossip.Record{Key: "j/web", Value: []byte("?"),
 		Stamp: gossip.Stamp{Major: 7, Mid: record.RemovedMid, Minor: 4, Writer: "n1.b"}, Removed: true}
-	if apply(x, gone); x.Job("web") == nil || !x.Job("web").Removed || !x.CanRead("web") {
+	apply(x, gone)
+	if x.Job("web") == nil || !x.Job("web").Removed || !x.CanRead("web") {
 		t.Errorf("after an unreadable removal: got %+v, want the job removed", x.Job("web"))
 	}
 	apply(x, gossip.Record{Key: "j/api", Value: []byte("?"), Stamp: stamp(1)})
-	if x.Drop("j/api"); !x.CanRead("api") {
+	x.Drop("j/api")
+	if !x.CanRead("api") {
 		t.Error("a job that has left the table still counts as unreadable")
 	}
 

@@ -122,7 +122,8 @@ func (x *Index) setJob(name string, j *record.Job) {
 	defer x.reserveJob(name, +1)
 	jobs := Own(x.Owned, &x.Jobs)
 	if old := jobs[name]; old != nil && old.Spec.NetworkOf() != "" {
-		of, sidecars := old.Spec.NetworkOf(), Own(x.Owned, &x.Sidecars)
+		of := old.Spec.NetworkOf()
+		sidecars := Own(x.Owned, &x.Sidecars)
 		sidecars[of] = slices.DeleteFunc(slices.Clone(sidecars[of]), func(o string) bool { return o == name })
 		if len(sidecars[of]) == 0 {
 			delete(sidecars, of)

@@ -33,7 +33,8 @@ func FuzzDecodeReceiver(f *testing.F) {
 				t.Errorf("%q was read as the delivery %q", key, k)
 			}
 		}
-		if x.Drop(key); len(x.Receivers)+len(x.Deliveries) > 0 {
+		x.Drop(key)
+		if len(x.Receivers)+len(x.Deliveries) > 0 {
 			t.Errorf("%q is left after it was dropped", key)
 		}
 	})

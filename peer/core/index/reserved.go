@@ -26,7 +26,8 @@ func (x *Index) reserve(a *record.Assignment, sign int) {
 		takes = api.Resources{}.Sub(takes)
 	}
 	sum = Reserved{sum.Resources.Add(takes), sum.Tasks + sign}
-	if x.Reserved[a.Owner()] = sum; sum.Tasks == 0 {
+	x.Reserved[a.Owner()] = sum
+	if sum.Tasks == 0 {
 		delete(x.Reserved, a.Owner())
 	}
 }

@@ -92,7 +92,8 @@ func (x *Index) VersionsWith(j *record.Job, incarnation int64, hashes []string) 
 			for back := uint64(0); !is && back <= min(j.RestartSeq, restartsKnown); back++ {
 				is = spec.TemplateHash(j.RestartSeq-back) == hash
 			}
-			if known = known || is; is || stored == hash {
+			known = known || is
+			if is || stored == hash {
 				out.Versions = append(out.Versions, spec)
 			}
 		}

@@ -69,7 +69,8 @@ func (x *Index) applySlot(a *record.Assignment) (changed bool) {
 	x.noteDisplaced(old, a)
 	x.reserve(old, -1)
 	x.reserve(a, +1)
-	if x.slotsOf(a.Key.Job)[a.Key] = a; a.Involves(x.self) || old != nil && old.Involves(x.self) {
+	x.slotsOf(a.Key.Job)[a.Key] = a
+	if a.Involves(x.self) || old != nil && old.Involves(x.self) {
 		x.Commitments++
 		delete(x.Mine, a.Key)
 	}

@@ -123,7 +123,8 @@ func (x *Index) MissedBy(v *record.Volume) *record.Job {
 
 // setVolume replaces the volume record with key k, or forgets it if v is nil, and keeps x.Volumes in step.
 func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
-	records, volumes := Own(x.Owned, &x.VolumeRecords), Own(x.Owned, &x.Volumes)
+	records := Own(x.Owned, &x.VolumeRecords)
+	volumes := Own(x.Owned, &x.Volumes)
 	delete(records, k)
 	left := slices.DeleteFunc(slices.Clone(volumes[k.Name]), func(o *record.Volume) bool { return o.Key == k })
 	if v != nil {
@@ -133,7 +134,8 @@ func (x *Index) setVolume(k record.VolumeKey, v *record.Volume) {
 			slices.SortFunc(left, record.PrimaryFirst)
 		}
 	}
-	if volumes[k.Name] = left; len(left) == 0 {
+	volumes[k.Name] = left
+	if len(left) == 0 {
 		delete(volumes, k.Name)
 	}
 }

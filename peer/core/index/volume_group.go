@@ -35,7 +35,8 @@ func (x *Index) IsSplit(k record.SlotKey) bool {
 			return true
 		}
 		if primary := record.PrimaryOf(x.Volumes[name]); primary != nil && !primary.MayBeEmpty {
-			if engine = cmp.Or(engine, primary.Key.Engine); engine != primary.Key.Engine {
+			engine = cmp.Or(engine, primary.Key.Engine)
+			if engine != primary.Key.Engine {
 				return true
 			}
 		}
@@ -59,7 +60,10 @@ func (x *Index) LeadingSlot(g record.VolumeGroup) record.SlotKey {
 // together, and the index of that task. An auction of it finds a node with room for a whole volume group.
 func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
 	first := *x.Jobs[slots[0].Job]
-	first.Spec.Volumes, first.Spec.Ports, first.Spec.Resources, first.Spec.NetworkMode = nil, nil, api.Resources{}, ""
+	first.Spec.Volumes = nil
+	first.Spec.Ports = nil
+	first.Spec.Resources = api.Resources{}
+	first.Spec.NetworkMode = ""
 	for _, k := range slots {
 		j := x.Jobs[k.Job]
 		if !j.Wants(k.Slot) {

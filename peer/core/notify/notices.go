@@ -29,7 +29,10 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 	at, told := map[string]int{}, map[string]int{}
 	for i, d := range all {
 		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
-			out.WrittenAt, out.Sender, out.FailingSince, out.Error = d.WrittenAt, d.Sender, d.FailingSince, d.Error
+			out.WrittenAt = d.WrittenAt
+			out.Sender = d.Sender
+			out.FailingSince = d.FailingSince
+			out.Error = d.Error
 		}
 		out.SentAt = later(out.SentAt, d.SentAt)
 		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
@@ -109,7 +112,10 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 			i, notices = len(notices), append(notices, record.Notice{})
 		}
 		n := &notices[i]
-		n.Alert, n.SeenBy, n.Open, n.Times = a, w.Self, true, n.Times+1
+		n.Alert = a
+		n.SeenBy = w.Self
+		n.Open = true
+		n.Times = n.Times + 1
 		return true
 	}
 	for _, a := range alerts {
@@ -130,7 +136,8 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 // end closes the notices of the alerts that are over, and with them those that have been missing for nearly as long.
 func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
 	var ending []int
-	longest, unsaid := time.Duration(0), v.young(openIDs(notices))
+	longest := time.Duration(0)
+	unsaid := v.young(openIDs(notices))
 	for i, n := range notices {
 		if !n.Open || unsaid[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
 			continue
@@ -229,7 +236,9 @@ func said(notices []record.Notice, items []Item, now time.Time) []record.Notice 
 			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
 		}
 		n := &notices[i]
-		n.Told, n.Unsure, n.Times = !item.Over, false, max(n.Times-item.Times, 0)
+		n.Told = !item.Over
+		n.Unsure = false
+		n.Times = max(n.Times-item.Times, 0)
 		if item.Times > 0 {
 			n.SaidAt = wall(now)
 		}

@@ -18,7 +18,8 @@ func (c *cluster) lastWords() []string {
 	lasts := map[string]bool{}
 	for _, m := range c.heard {
 		for _, item := range m.items {
-			if lasts[item.Alert.ID] = true; item.Over {
+			lasts[item.Alert.ID] = true
+			if item.Over {
 				delete(lasts, item.Alert.ID)
 			}
 		}
@@ -65,7 +66,8 @@ func TestRandom(t *testing.T) {
 		}
 		c.down = false
 		for _, n := range c.nodes {
-			if n.side, n.doomed = 0, false; n.sender == nil {
+			n.side, n.doomed = 0, false
+			if n.sender == nil {
 				n.boot()
 			}
 		}
@@ -96,7 +98,8 @@ func TestRandom(t *testing.T) {
 				if !faults && item.Times == 0 && !told[id] {
 					fail("%s is over at %s without having begun", id, m.at)
 				}
-				if told[id], mentioned[id] = !item.Over, m.at; item.Times > 0 {
+				told[id], mentioned[id] = !item.Over, m.at
+				if item.Times > 0 {
 					began[id] = m.at
 				}
 			}

@@ -102,7 +102,8 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 				items = slices.DeleteFunc(s.times.due(d.Notices, w.Now), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
 			}
 			open := openIDs(d.Notices)
-			if opens = append(opens, open); len(items) == 0 {
+			opens = append(opens, open)
+			if len(items) == 0 {
 				continue
 			}
 			others = len(open)
@@ -171,7 +172,8 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	var wait time.Duration
 	if result.Error != "" {
 		wait = min(s.times.Poll<<min(a.failures, 10), s.times.Retry)
-		d.FailingSince, a.failures = cmp.Or(d.FailingSince, wall(w.Now)), a.failures+1
+		d.FailingSince = cmp.Or(d.FailingSince, wall(w.Now))
+		a.failures = a.failures + 1
 	} else {
 		d.FailingSince, a.failures = time.Time{}, 0
 	}

@@ -44,7 +44,9 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	auction := func(slots []int, why string, move bool) {
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
-	open, move, update := auctionedTogether(w, j, t.open), auctionedTogether(w, j, t.move), auctionedTogether(w, j, t.update)
+	open := auctionedTogether(w, j, t.open)
+	move := auctionedTogether(w, j, t.move)
+	update := auctionedTogether(w, j, t.update)
 	budget := j.Spec.MaxParallel - t.inMotion
 	updateBudget := budget - max(0, t.broken-j.Spec.MayFail(t.wanted)) - t.unproven
 	if len(open) > 0 {

@@ -30,7 +30,8 @@ func (r *rank) compute() {
 // mayAct reports whether this node may do anything about the job. It may not while it starts or leaves. Nor may a node
 // that has only just started and ranks first, unless it is the only rank.
 func (r *rank) mayAct() bool {
-	switch r.compute(); {
+	r.compute()
+	switch {
 	case r.above < 0:
 		return false // it is starting or leaving
 	case r.above == 0 && len(r.all) > 1 && r.w.Node(r.w.Self).New:

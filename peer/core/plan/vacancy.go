@@ -31,7 +31,8 @@ func Observe(w *world.World, random func() float64) map[record.SlotKey]*world.Va
 				changed[k] = &world.Vacancy{Since: w.Now, Patience: PatienceMin + time.Duration(random()*float64(PatienceJitter))}
 			} else if before.StepIn == before.StepInSince.IsZero() {
 				next := *before
-				if next.StepInSince = (time.Time{}); next.StepIn {
+				next.StepInSince = time.Time{}
+				if next.StepIn {
 					next.StepInSince = w.Now
 				}
 				changed[k] = &next

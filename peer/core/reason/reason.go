@@ -79,7 +79,8 @@ type Silence time.Duration
 
 // String returns a phrase such as "has not answered for 20 s". It rounds down, so that the text does not change all the time.
 func (s Silence) String() string {
-	switch d := time.Duration(s); {
+	d := time.Duration(s)
+	switch {
 	case d < 10*time.Second:
 		return "does not answer"
 	case d < time.Minute:

@@ -35,7 +35,8 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 	if a.AwaitsQuorum() {
 		out = []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 	}
-	switch start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok }); {
+	start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
+	switch {
 	case start && s.mustWait(k, a, containers):
 		return nil
 	case start && !s.mayWrite(k, false):

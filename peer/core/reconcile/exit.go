@@ -42,7 +42,10 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	if c.StartedAt.IsZero() {
 		code, endedItself, crashed, why = -1, false, false, "it never started" // whatever code an engine gives such a container
 	} else if s.endedUnhealthy(a, c) {
-		code, endedItself, crashed, why = -1, false, false, reason.New(reason.Unhealthy, a.HealthReport).String()
+		code = -1
+		endedItself = false
+		crashed = false
+		why = reason.New(reason.Unhealthy, a.HealthReport).String()
 	} else if c.Interrupted && (record.LifecycleOf(&spec).Batch || spec.Restart.Policy != "always") {
 		return []action.Action{s.interrupted(k, a, c)}
 	}

@@ -17,7 +17,8 @@ func TestReconcileHealth(t *testing.T) {
 	runs := func(w *localWorld, recorded, checked runtime.Health) (*record.Assignment, *action.Container) {
 		a, h := w.running(2, "c2"), w.held("c2", 2, runtime.Running)
 		a.Health, h.Health = recorded, checked
-		if a.HealthyAt = w.Now.Add(-30 * time.Second); recorded == runtime.Unhealthy {
+		a.HealthyAt = w.Now.Add(-30 * time.Second)
+		if recorded == runtime.Unhealthy {
 			a.HealthReport = "GET :80/: 503"
 		}
 		return a, h

@@ -23,7 +23,9 @@ type Leftover struct {
 // WhyEnd says why the container should be ended and removed, or returns nil if it may stay. An exited container is kept for
 // its logs, as its node would keep it, while that node may come back.
 func (o Leftover) WhyEnd() *reason.Reason {
-	labels, j, a := o.Labels, o.Job, o.Slot
+	labels := o.Labels
+	j := o.Job
+	a := o.Slot
 	switch {
 	case j == nil || j.Incarnation() < labels.Incarnation:
 		if o.IncarnationsKnown {

@@ -31,11 +31,13 @@ func TestATaskWaitsForItsDisk(t *testing.T) {
 	}
 	wantKind(t, r)
 	a.State, a.Reason, a.ReasonKind = r.State, r.Reason, r.Kind
-	if got = reconcile.Reconcile(&w.State); len(got) != 0 {
+	got = reconcile.Reconcile(&w.State)
+	if len(got) != 0 {
 		t.Errorf("once the record says so, got %v", got)
 	}
 	point = ""
-	if got = reconcile.Reconcile(&w.State); len(got) != 1 {
+	got = reconcile.Reconcile(&w.State)
+	if len(got) != 1 {
 		t.Fatalf("with the disk, got %v, want a start", got)
 	} else if _, ok := got[0].(action.Start); !ok {
 		t.Errorf("with the disk, got %v, want a start", got)

@@ -265,7 +265,8 @@ func (w *localWorld) carryOut(actions []action.Action) {
 		case action.Serve:
 			w.write(a.Key, func(rec *record.Assignment) {
 				old := rec.Earlier
-				if rec.Earlier = nil; a.Container != nil {
+				rec.Earlier = nil
+				if a.Container != nil {
 					rec.Earlier = &record.Earlier{Epoch: a.Container.Labels.Epoch, Node: me,
 						Hash: a.Container.Labels.TemplateHash, ContainerID: a.Container.ID, StartedAt: a.Container.StartedAt}
 					if a.Container.Health == runtime.Healthy {

@@ -32,7 +32,8 @@ func (s *State) strays(k record.SlotKey, containers []action.Container) []action
 		if c == own {
 			continue
 		}
-		switch why := s.whyStop(k, a, c); {
+		why := s.whyStop(k, a, c)
+		switch {
 		case c.State == runtime.Exited && (excess[c.ID] || s.mayRemove(k, c)):
 			out = append(out, action.Remove{Container: *c})
 		case s.isEnding(k, a):

@@ -120,7 +120,10 @@ type Restarts struct {
 // restartEarlierInstance returns the actions for an old instance of slot k that no longer runs. It is restarted as the restart
 // policy of its version says.
 func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
-	e, restarts, code, ended := a.Earlier, s.EarlierRestarts[k], -1, time.Time{}
+	e := a.Earlier
+	restarts := s.EarlierRestarts[k]
+	code := -1
+	ended := time.Time{}
 	if restarts.Epoch != e.Epoch {
 		restarts = Restarts{}
 	}
@@ -150,7 +153,8 @@ func (s *State) restartEarlierInstance(k record.SlotKey, a *record.Assignment, c
 		return report(false)
 	}
 	v := runtime.AfterExit(*spec, code, restarts.Count)
-	switch wait := ended.Add(v.Delay).Sub(s.Now); {
+	wait := ended.Add(v.Delay).Sub(s.Now)
+	switch {
 	case v.State != api.Running:
 		return report(false)
 	case a.State.Final() && !e.StartedAt.IsZero():

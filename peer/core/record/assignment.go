@@ -300,7 +300,8 @@ func (a *Assignment) EarlierStillRuns(j *Job) bool {
 // inherits the time since which the instance has been healthy.
 func (a *Assignment) AdoptEarlier(c *runtime.Container) {
 	if e := a.Earlier; e != nil && e.ContainerID == c.ID {
-		if a.Earlier = nil; a.Health == runtime.Healthy && !e.HealthyAt.IsZero() {
+		a.Earlier = nil
+		if a.Health == runtime.Healthy && !e.HealthyAt.IsZero() {
 			a.HealthyAt = e.HealthyAt
 		}
 	}

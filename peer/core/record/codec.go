@@ -21,7 +21,8 @@ func Encode(key string, v any, stamp gossip.Stamp, removed bool, now time.Time) 
 
 // decode parses the key of a table record with parse, and its value as the JSON of a T.
 func decode[T, K any](r gossip.Record, parse func(string) (K, error)) (v *T, key K, err error) {
-	if key, err = parse(r.Key); err != nil {
+	key, err = parse(r.Key)
+	if err != nil {
 		return nil, key, err
 	}
 	v = new(T)

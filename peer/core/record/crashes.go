@@ -21,5 +21,7 @@ func (a *Assignment) NoteCrash(now time.Time) {
 	if c.Count <= 0 || now.Sub(c.Last).Abs() > crashGap {
 		*c = Crashes{First: now.UTC()}
 	}
-	c.Count, c.Last, c.Ran = c.Count+1, now.UTC(), !a.StartedAt.IsZero()
+	c.Count = c.Count + 1
+	c.Last = now.UTC()
+	c.Ran = !a.StartedAt.IsZero()
 }

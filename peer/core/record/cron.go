@@ -149,7 +149,8 @@ func (s Schedule) Next(t time.Time) time.Time {
 		return s.nextElapsed(t)
 	}
 	for wall := onWall(t.In(s.zone)); ; {
-		if wall = s.fields.Next(wall); wall.IsZero() {
+		wall = s.fields.Next(wall)
+		if wall.IsZero() {
 			return wall
 		}
 		if at := s.at(wall); at.After(t) {
@@ -209,7 +210,8 @@ func (s Schedule) at(wall time.Time) time.Time {
 	var t time.Time
 	for _, near := range []time.Duration{day, -day} { // so that the first of two comes first
 		_, offset := wall.Add(-near).In(s.zone).Zone()
-		if t = wall.Add(-time.Duration(offset) * time.Second); onWall(t.In(s.zone)).Equal(wall) {
+		t = wall.Add(-time.Duration(offset) * time.Second)
+		if onWall(t.In(s.zone)).Equal(wall) {
 			return t.UTC()
 		}
 	}

@@ -72,6 +72,9 @@ func DecodeDelivery(r gossip.Record) (*Delivery, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Key, d.Stamp, d.Removed, d.WrittenAt = key, r.Stamp, r.Removed, time.UnixMilli(r.Time)
+	d.Key = key
+	d.Stamp = r.Stamp
+	d.Removed = r.Removed
+	d.WrittenAt = time.UnixMilli(r.Time)
 	return d, nil
 }

@@ -79,7 +79,9 @@ func (d *Dismissal) Record(now time.Time) (gossip.Record, error) {
 func DecodeDismissal(r gossip.Record) (*Dismissal, error) {
 	d, key, err := decode[Dismissal](r, ParseDismissalKey)
 	if err == nil {
-		d.Key, d.Stamp, d.Removed = key, r.Stamp, r.Removed
+		d.Key = key
+		d.Stamp = r.Stamp
+		d.Removed = r.Removed
 	}
 	return d, err
 }

@@ -51,7 +51,9 @@ func (c *Certificate) Record(now time.Time) (gossip.Record, error) {
 func DecodeCertificate(r gossip.Record) (*Certificate, error) {
 	c, name, err := decode[Certificate](r, domainAfter(CertificatePrefix))
 	if err == nil {
-		c.Name, c.Stamp, c.Removed = name, r.Stamp, r.Removed
+		c.Name = name
+		c.Stamp = r.Stamp
+		c.Removed = r.Removed
 	}
 	return c, err
 }
@@ -86,7 +88,9 @@ func (o *Order) Record(now time.Time) (gossip.Record, error) {
 func DecodeOrder(r gossip.Record) (*Order, error) {
 	o, name, err := decode[Order](r, domainAfter(OrderPrefix))
 	if err == nil {
-		o.Name, o.Stamp, o.Removed = name, r.Stamp, r.Removed
+		o.Name = name
+		o.Stamp = r.Stamp
+		o.Removed = r.Removed
 	}
 	return o, err
 }

@@ -156,7 +156,8 @@ func (j *Job) AsRead() *api.Job {
 	if j.Rollback != nil {
 		spec.RolledBack = &api.RolledBack{From: j.Rollback.From, Reason: j.Rollback.Why}
 	}
-	spec.CreatedAt, spec.UpdatedAt = time.UnixMilli(j.Incarnation()).UTC(), j.UpdatedAt
+	spec.CreatedAt = time.UnixMilli(j.Incarnation()).UTC()
+	spec.UpdatedAt = j.UpdatedAt
 	return &spec
 }
 
@@ -263,7 +264,8 @@ func DecodeJob(r gossip.Record, zones Zones) (*Job, error) {
 	j, err := ReadJob(r.Value)
 	if err != nil && r.Removed {
 		j = &Job{Spec: api.NewJob()}
-		j.Spec.Name, err = strings.TrimPrefix(r.Key, JobPrefix), nil
+		j.Spec.Name = strings.TrimPrefix(r.Key, JobPrefix)
+		err = nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("decode %.80q: %w", r.Key, err)

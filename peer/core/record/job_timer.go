@@ -28,10 +28,12 @@ type Timer struct {
 // SetDue parses the job's schedule into j.Schedule, and sets j.Due to the time of the next run, or to zero if the job is removed
 // or has no schedule. The result depends only on the record, not on a clock.
 func (j *Job) SetDue(zones Zones) (err error) {
-	if j.Due = (time.Time{}); !j.Lifecycle().Scheduled || j.Removed {
+	j.Due = time.Time{}
+	if !j.Lifecycle().Scheduled || j.Removed {
 		return nil
 	}
-	if j.Schedule, err = ParseSchedule(j.Spec, zones); err != nil {
+	j.Schedule, err = ParseSchedule(j.Spec, zones)
+	if err != nil {
 		return err
 	}
 	j.Due = j.Schedule.Next(j.LastRun())
@@ -54,7 +56,8 @@ func (j *Job) RunAt() time.Time { return j.LastRun().UTC() }
 // HasRun reports whether the scheduled run that was due at that time only seems to have been missed: the current incarnation
 // began between due and now, and then a node whose clock was behind reset the timer.
 func (j *Job) HasRun(due, now time.Time) bool {
-	began, missed := time.UnixMilli(j.Incarnation()), due.After(j.Due) || now.Sub(due) > clockSpread
+	began := time.UnixMilli(j.Incarnation())
+	missed := due.After(j.Due) || now.Sub(due) > clockSpread
 	return missed && !began.Before(due) && !began.After(now)
 }
 

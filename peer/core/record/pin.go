@@ -137,7 +137,8 @@ const pinWeeks = 4
 // one of that name, or nil; week is the unit of the delay. The caller has to give the result a new stamp.
 func (p *Pin) Expire(j *Job, week time.Duration, now time.Time) *Pin {
 	next := *p
-	switch exists := j != nil && !j.Removed; {
+	exists := j != nil && !j.Removed
+	switch {
 	case p.Removed, exists && p.Forget.IsZero():
 		return nil
 	case exists:
@@ -163,7 +164,9 @@ func (p *Pin) Record(now time.Time) (gossip.Record, error) {
 func DecodePin(r gossip.Record) (*Pin, error) {
 	p, key, err := decode[Pin](r, ParsePinKey)
 	if err == nil {
-		p.Key, p.Stamp, p.Removed = key, r.Stamp, r.Removed
+		p.Key = key
+		p.Stamp = r.Stamp
+		p.Removed = r.Removed
 	}
 	return p, err
 }

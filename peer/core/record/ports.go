@@ -69,7 +69,8 @@ func (a *Assignment) MissesPorts() bool {
 // MissingPort returns a container port on which the attempt does not listen yet, although spec publishes it as one of
 // a.RequiredPorts, on which the old instance accepts connections. It returns 0 if there is none.
 func (a *Assignment) MissingPort(spec *api.Job) int {
-	before, open := ParsePorts(a.RequiredPorts), ParsePorts(a.Listens)
+	before := ParsePorts(a.RequiredPorts)
+	open := ParsePorts(a.Listens)
 	for _, p := range spec.Ports {
 		if IsTCP(p) && slices.Contains(before, p.Published) && !slices.Contains(open, TargetOf(p)) {
 			return TargetOf(p)

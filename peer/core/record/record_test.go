@@ -284,7 +284,8 @@ func TestStoredHashIsUsed(t *testing.T) {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)
 	}
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"]}}`)
-	if j, err = record.DecodeJob(r, time.LoadLocation); err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
+	j, err = record.DecodeJob(r, time.LoadLocation)
+	if err != nil || j.Hash != j.Spec.TemplateHash(0) || j.Unknown != "" {
 		t.Errorf("got %+v, %v, want the hash of the specification", j, err)
 	}
 }

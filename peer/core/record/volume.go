@@ -193,7 +193,8 @@ func (v *Volume) WhyAside(filled bool) *reason.Reason {
 // WhyGone tells users that set-aside data are missing on the named node; v.Aside must be set. Known says that the engine still
 // knows the volume, and only its directory is missing.
 func (v *Volume) WhyGone(node string, known bool) *reason.Reason {
-	switch dir := (api.Volume{Type: "volume", Options: v.Options}).Directory(); {
+	dir := (api.Volume{Type: "volume", Options: v.Options}).Directory()
+	switch {
 	case known:
 		return reason.New(reason.AsideNoDisk, v.Aside.Why)
 	case dir != "":

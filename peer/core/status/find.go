@@ -23,7 +23,8 @@ func FindJob(w *world.World, name string, removed bool) (*record.Job, error) {
 
 // FindSlot returns the slot of a task, and its job. Typed is the id as the user has written it.
 func FindSlot(w *world.World, id api.TaskID, typed string) (j *record.Job, k record.SlotKey, err error) {
-	switch j = w.Job(id.Job); {
+	j = w.Job(id.Job)
+	switch {
 	case j == nil:
 		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
 	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil,
@@ -57,7 +58,8 @@ func FindNodeFunc(w *world.World, id string, meant func(*world.Node) bool) (*wor
 		}
 	}
 	isMember := func(n *world.Node) bool { return !n.Left }
-	if exact = prefer(prefer(exact, isMember), meant); len(exact) == 0 {
+	exact = prefer(prefer(exact, isMember), meant)
+	if len(exact) == 0 {
 		exact = prefer(begins, isMember)
 	}
 	switch len(exact) {

@@ -22,7 +22,8 @@ func History(w *world.World, j *record.Job) []api.Generation {
 			Image: spec.Image, Digest: spec.Digest, Replicas: spec.Replicas,
 			State: "replaced", Changed: []string{},
 		}
-		switch back := rollbackFrom(all[:i], v); {
+		back := rollbackFrom(all[:i], v)
+		switch {
 		case v.Job == j:
 			g.State = "current"
 		case v.Void:
@@ -63,7 +64,8 @@ func versionsOf(w *world.World, cur *record.Job) []index.Version {
 	}
 	if prev := cur.Previous; prev != nil && !slices.ContainsFunc(all, func(v index.Version) bool { return v.ETag == prev.ETag }) {
 		old := &record.Job{Spec: prev.Spec(), UpdatedAt: prev.UpdatedAt, ETag: prev.ETag, Hash: prev.Template}
-		old.Stamp.Major, old.Stamp.Minor = uint64(prev.CreatedAt.UnixMilli()), prev.Generation
+		old.Stamp.Major = uint64(prev.CreatedAt.UnixMilli())
+		old.Stamp.Minor = prev.Generation
 		all = append(all, index.Version{Job: old})
 	}
 	slices.SortStableFunc(all, func(a, b index.Version) int { return b.Stamp.Compare(a.Stamp) })

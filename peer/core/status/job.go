@@ -17,7 +17,9 @@ import (
 func Job(w *world.World, j *record.Job) api.Job {
 	out := *j.AsRead()
 	// The result must share nothing with j.
-	out.Command, out.Env, out.Labels = slices.Clone(out.Command), maps.Clone(out.Env), maps.Clone(out.Labels)
+	out.Command = slices.Clone(out.Command)
+	out.Env = maps.Clone(out.Env)
+	out.Labels = maps.Clone(out.Labels)
 	out.Coordinator = w.Coordinator(j)
 	out.Status = OfJob(w, j)
 	return out
@@ -80,7 +82,8 @@ func taskSummary(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.TaskState) *reason.Reason {
 	a := w.Slots(k)
 	var why *reason.Reason
-	switch unknown := whyUnknown(w, j, a); {
+	unknown := whyUnknown(w, j, a)
+	switch {
 	case state == api.Running && unknown != nil:
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
@@ -88,7 +91,8 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 	case state == api.Complete, state == api.Running && a.Hash == j.Hash:
 		return nil
 	case state == api.Running:
-		if why = whyStays(w, j, k); why != nil {
+		why = whyStays(w, j, k)
+		if why != nil {
 			return reason.New(reason.TaskIs, k, why)
 		}
 	case j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent:

@@ -24,14 +24,20 @@ func Node(w *world.World, n *world.Node) api.Node {
 		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
-	if out.Undialable = n.Undialable; n.Via != "" {
+	out.Undialable = n.Undialable
+	if n.Via != "" {
 		out.Via = w.NameOf(n.Via)
 	}
 	if n.Record != nil {
-		out.Labels, out.OS, out.Arch, out.GPUs = maps.Clone(n.Record.Labels), n.Record.OS, n.Record.Arch, n.Record.GPUs
+		out.Labels = maps.Clone(n.Record.Labels)
+		out.OS = n.Record.OS
+		out.Arch = n.Record.Arch
+		out.GPUs = n.Record.GPUs
 	}
 	if !n.Alive && !n.Left {
-		out.SeenAt, out.Tasks, out.Free = n.Since.UTC(), 0, api.Resources{}
+		out.SeenAt = n.Since.UTC()
+		out.Tasks = 0
+		out.Free = api.Resources{}
 		if n.Restarting {
 			out.Restarting = api.Duration(n.UnknownUntil.Sub(w.Now).Round(time.Second))
 		}
@@ -143,7 +149,8 @@ func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
 
 // lossAlarm says that n has lost its stored table, and how to go on. It returns nil if it has not.
 func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
-	switch loss := w.Loss; {
+	loss := w.Loss
+	switch {
 	case n.ID != w.Self && n.Alive && n.TableLost:
 		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
 	case n.ID != w.Self || loss == nil:

@@ -29,7 +29,8 @@ func whyDataOlder(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	if primary == nil {
 		return nil
 	}
-	failover, from := primary.Failover, w.NameOf(primary.Failover.Node)
+	failover := primary.Failover
+	from := w.NameOf(primary.Failover.Node)
 	if kept := divergedVolume(w, primary.Key.Name, failover); kept != "" {
 		return reason.New(reason.LaterKept, failover.SnapshotTime.UTC().Format(time.RFC3339), from, kept)
 	}
@@ -76,7 +77,8 @@ func whyGroupSplit(w *world.World, k record.SlotKey) *reason.Reason {
 	var first *record.Volume
 	for _, name := range w.GroupOf(k).Volumes {
 		primary := w.PrimaryOf(name)
-		if first = cmp.Or(first, primary); primary != nil && primary.Key.Engine != first.Key.Engine {
+		first = cmp.Or(first, primary)
+		if primary != nil && primary.Key.Engine != first.Key.Engine {
 			return reason.New(reason.GroupSplit, w.DescribeVolume(first), w.DescribeVolume(primary))
 		}
 	}

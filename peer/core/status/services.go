@@ -30,7 +30,8 @@ func Services(w *world.World) []api.NamedService {
 		}
 		var whyFirst *reason.Reason
 		s.Tasks, whyFirst = serviceTasks(w, j)
-		switch host := j.Spec.Hostname; {
+		host := j.Spec.Hostname
+		switch {
 		case strings.Contains(host, "."):
 			s.Hostname = host
 		case host != "" && host != s.Name: // as Docker has it
@@ -123,7 +124,8 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 		if n := w.Node(node); !n.Up() {
 			why = reason.New(reason.NodeSilent, n.Reason)
 		} else if why == nil && listens == "" && len(udp) == 0 {
-			switch why = reason.New(reason.NotListening); {
+			why = reason.New(reason.NotListening)
+			switch {
 			case j.Spec.NetworkOf() != "":
 				why = reason.New(reason.NetworkOwnerPorts, j.Spec.NetworkOf())
 			case j.Spec.Driver == "process":
@@ -135,7 +137,8 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 			Task: id.String(), Node: node, NodeName: w.NameOf(node),
 			Ports: record.ParsePorts(listens), UDPPorts: udp, Ready: why == nil, Reason: why.String(),
 		})
-		if ready = ready || why == nil; len(out) == 1 {
+		ready = ready || why == nil
+		if len(out) == 1 {
 			whyFirst = why
 		}
 	}

@@ -118,7 +118,8 @@ func whyMisplacedStays(w *world.World, j *record.Job, a *record.Assignment) *rea
 	if h == nil || !slices.Contains(h.Nodes, a.Owner()) {
 		return nil
 	}
-	switch why := w.WhyMisplaced(j, a); {
+	why := w.WhyMisplaced(j, a)
+	switch {
 	case why == nil:
 		return nil
 	case h.Sidecar:

@@ -45,13 +45,15 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t.Epoch = a.Ran()
 	t.Attempt = api.TaskID{Job: k.Job, Index: k.Slot, Epoch: t.Epoch}.String()
 	t.Serving = showOldInstance(w, k, w.Earlier(j, k))
-	if t.State = TaskState(w, j, k); t.State == api.Pending {
+	t.State = TaskState(w, j, k)
+	if t.State == api.Pending {
 		return t
 	}
 	showAttempt(w, &t, j, a)
 	if t.State == api.Lost {
 		once := whyAtMostOnce(w, j, k)
-		if setReason(&t, once); once == nil {
+		setReason(&t, once)
+		if once == nil {
 			t.Reason = reason.Join("node "+t.NodeName+" failed", waits.String())
 		}
 		t.Auction = cmp.Or(AuctionID(w, k), t.Auction)
@@ -74,11 +76,18 @@ func setReason(t *api.Task, why *reason.Reason) {
 func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
 	if a.Hash != j.Hash {
 		old := specWithHash(w, j, a.Hash)
-		t.Driver, t.Image, t.Digest, t.Resources, t.Ports = old.Driver, old.Image, old.Digest, old.Resources, slices.Clone(old.Ports)
+		t.Driver = old.Driver
+		t.Image = old.Image
+		t.Digest = old.Digest
+		t.Resources = old.Resources
+		t.Ports = slices.Clone(old.Ports)
 	}
 	t.Ports = record.PortsOn(a.PublishedOn, t.Ports)
 	t.TemplateHash, t.Node, t.ContainerID, t.PID = a.Hash, a.Owner(), a.ContainerID, a.PID
-	t.Restarts, t.Failures, t.ExitCode, t.Auction = a.Restarts, a.Failures, a.ExitCode, a.Auction
+	t.Restarts = a.Restarts
+	t.Failures = a.Failures
+	t.ExitCode = a.ExitCode
+	t.Auction = a.Auction
 	t.Unproven, t.Over = a.Unproven(), a.IsOver(j)
 	t.CreatedAt, t.StartedAt, t.FinishedAt = a.AcceptedAt, record.TimeOrNil(a.StartedAt), record.TimeOrNil(a.FinishedAt)
 	if t.State == api.Running {
@@ -121,7 +130,8 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if a.AwaitsDisk() {
 		t.Reason = reason.Join(t.Reason, w.AdviseReplica(a.Key).String())
 	}
-	switch n := w.Node(a.Owner()); {
+	n := w.Node(a.Owner())
+	switch {
 	case t.State == api.Running && !n.Up():
 		setReason(t, reason.New(reason.AsFarAsKnown, ownerAway(t.NodeName, n)))
 		t.Reason = reason.Join(t.Reason, failover)
@@ -227,7 +237,8 @@ func whyUnknown(w *world.World, j *record.Job, a *record.Assignment) *reason.Rea
 // has yet to list its containers. Its machine may have been switched off since it wrote the record. It returns nil
 // otherwise.
 func whyOwnerSilent(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	switch n := w.Node(a.Owner()); {
+	n := w.Node(a.Owner())
+	switch {
 	case n.Alive && n.State != world.StateStarting, !w.Wants(j, a.Key.Slot), TaskState(w, j, a.Key) == api.Lost:
 		return nil
 	case n.Alive:

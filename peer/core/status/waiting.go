@@ -41,7 +41,8 @@ func whyAtMostOnce(w *world.World, j *record.Job, k record.SlotKey) *reason.Reas
 		return nil
 	}
 	a, awarder := w.Slots(k), w.Node(j.Awarder.Node)
-	switch condition := w.Condition(j, k); {
+	condition := w.Condition(j, k)
+	switch {
 	case condition == world.Unserved && !w.AwarderRemains(j):
 		return reason.New(reason.AwarderLeft)
 	case condition == world.Unserved && !awarder.IsAwarderOf(j):
@@ -78,7 +79,8 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if why := w.WhyAwaits(j, k); why != nil {
 		return why
 	}
-	how, advice := reason.New(reason.StartsWithout, k), w.AdviseReplica(k)
+	how := reason.New(reason.StartsWithout, k)
+	advice := w.AdviseReplica(k)
 	if without := w.AdviseEmpty(j, k); advice != nil && without != nil {
 		advice = reason.New(reason.OneAndOther, advice, without)
 	}
@@ -246,7 +248,8 @@ func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 	if id == "" {
 		return nil
 	}
-	switch n := w.Node(id); {
+	n := w.Node(id)
+	switch {
 	case n.Up():
 		return nil
 	case successor(w, w.NameOf(id)) != "":

@@ -70,7 +70,8 @@ func PickReplica(
 			best = id
 		}
 	}
-	names, without := strings.Join(c.Volumes, ", "), w.AdviseEmpty(w.Index.Jobs[k.Job], k).String()
+	names := strings.Join(c.Volumes, ", ")
+	without := w.AdviseEmpty(w.Index.Jobs[k.Job], k).String()
 	switch {
 	case best != "":
 		return best, nil

@@ -48,13 +48,15 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 			return nil, fmt.Errorf("volume %s: the container engine has not answered yet", v.Source)
 		}
 		key, records := record.VolumeKey{Name: v.Source, Engine: m.engine}, m.index.Volumes[v.Source]
-		own, primary := m.index.Volume(key), record.PrimaryOf(records)
+		own := m.index.Volume(key)
+		primary := record.PrimaryOf(records)
 		had := false
 		if slices.Contains(binding, v.Source) && primary != nil {
 			if primary.Key != key {
 				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
 			}
-			if had = !primary.MayBeEmpty; had && primary.Driver != "" {
+			had = !primary.MayBeEmpty
+			if had && primary.Driver != "" {
 				continue
 			}
 		}

@@ -44,7 +44,8 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 // awaitsDemotion reports whether a volume on this node is an old primary whose tasks have gone on with a replica elsewhere, and that has
 // not become a replica itself yet.
 func (m *Manager) awaitsDemotion(name string) bool {
-	v, primary := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[name])
+	v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
+	primary := record.PrimaryOf(m.index.Volumes[name])
 	return v != nil && v.AwaitsDemotion && !v.Removed && primary != nil && primary.Key != v.Key && primary.LeftAt.IsZero()
 }
 
@@ -94,7 +95,8 @@ func (f *volumeFlow) demote(a action.Demote) error {
 			left := *m.index.Volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
-		if v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{}); v.Replica && v.Incarnation == 0 {
+		v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{})
+		if v.Replica && v.Incarnation == 0 {
 			v.Incarnation = int64(v.Stamp.Major) // so that the replica can be deleted, though orch did not make the volume
 		}
 		v.Diverged = v.Replica && e.Sent.IsZero()
@@ -144,7 +146,8 @@ func OwnAsides(w *world.World) (out []*record.Volume) {
 // can tell users. An empty text clears that. It writes nothing unless the node is the primary and has the lease, or awaits demotion.
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
-	if text = reason.Cut(text, maxStatusText); own == nil || own.Removed || own.Fault == text {
+	text = reason.Cut(text, maxStatusText)
+	if own == nil || own.Removed || own.Fault == text {
 		return
 	}
 	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record

@@ -97,7 +97,8 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		}
 		note(whileRunning)
 		err := f.checkNewest(a, &t)
-		if t.best = err == nil; t.best {
+		t.best = err == nil
+		if t.best {
 			note(whileRunning)
 			err = f.promote(a)
 			t.best = !errors.Is(err, errUnusable)
@@ -137,7 +138,9 @@ func (f *volumeFlow) promote(a action.Promote) error {
 // same one and room for the tasks that this node lacks. The lower node id breaks a tie. A node that is up but silent, or does not promote
 // its better replicas, is waited for only for betterReplicaWait.
 func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
-	m, find, here := f.m, &effect.AskReplicas{Volumes: a.Volumes}, &effect.ReadSnapshotTime{Volumes: a.Volumes}
+	m := f.m
+	find := &effect.AskReplicas{Volumes: a.Volumes}
+	here := &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	w := m.host.World(f.Now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
 		if v.Replica && v.Key.Engine != m.engine {
@@ -250,7 +253,8 @@ func (m *Manager) countVotes(q *record.Quorum, granted func(api.NodeID) bool) (g
 // promotedRecords returns the records that make this node the primary of a group's volumes after a failover, with an unconfirmed quorum.
 // The snapshot time of its data and the count of votes are kept for users to see.
 func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agreed, of int, now time.Time) (out []*record.Volume) {
-	w, self := m.host.World(now), api.Node{ID: m.self, Name: m.name}
+	w := m.host.World(now)
+	self := api.Node{ID: m.self, Name: m.name}
 	// A volume that no task has used yet follows the others, unless its primary is alive: a task may be starting with it there.
 	unmade := slices.DeleteFunc(slices.Clone(a.Unmade), func(name string) bool {
 		primary := w.PrimaryOf(name)
@@ -258,7 +262,8 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 	})
 	out = m.movedUnmade(w, record.VolumeGroup{Unmade: unmade}, self)
 	for _, name := range a.Volumes {
-		primary, own := record.PrimaryOf(m.index.Volumes[name]), m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		own := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 		for _, v := range m.movedToReplica(w, primary, own, self, snapshotTime, "") {
 			if v.Key == own.Key {
 				v.Quorum = &record.Quorum{
@@ -277,7 +282,8 @@ func (m *Manager) promotedRecords(a action.Promote, snapshotTime time.Time, agre
 // their snapshot time written to the table since.
 func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 	for _, name := range m.index.ReplicatedVolumes() {
-		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		slots := m.index.SlotsMounting(name)
 		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.LacksPrimary(name) && (primary == nil || w.IsReachable(primary)) {
 			delete(m.timeRecorded, name)
 			continue

@@ -22,7 +22,8 @@ func (f *volumeFlow) inspectPrimary(g record.VolumeGroup) (*effect.InspectVolume
 		return found, err
 	}
 	m.updatePrimaries(g, f.Now, func(v *record.Volume) {
-		v.Lost, v.Mounts = slices.Contains(found.Lost, v.Key.Name), found.Mounts[v.Key.Name]
+		v.Lost = slices.Contains(found.Lost, v.Key.Name)
+		v.Mounts = found.Mounts[v.Key.Name]
 		v.MayBeEmpty = v.MayBeEmpty && v.Lost // it exists now, so a later task must not start with an empty one
 		if !v.Lost {                          // it may be the primary again, since a user has removed its successor
 			v.LeftAt, v.AwaitsDemotion = time.Time{}, false
@@ -155,7 +156,8 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 			if !slices.Contains(from.volumes, primary.Key.Name) {
 				return m.migratedVolume(w, primary, on, rest)
 			}
-			own, then := cmp.Or(m.index.Volume(record.VolumeKey{Name: primary.Key.Name, Engine: w.Node(from.on).Engine()}), primary), a.To
+			own := cmp.Or(m.index.Volume(record.VolumeKey{Name: primary.Key.Name, Engine: w.Node(from.on).Engine()}), primary)
+			then := a.To
 			if from.on == a.To {
 				then = ""
 			}
@@ -178,8 +180,11 @@ func (f *volumeFlow) findFallback(a action.Migrate, replicas *world.Replicas, lo
 		if fault != nil {
 			return fallbackReplica{}, fault
 		}
-		if id, fault = PickReplica(m.host.World(f.Now), k, replicas, found, a.To); fault == nil {
-			volumes, find.Found, err = parts[id], found, nil
+		id, fault = PickReplica(m.host.World(f.Now), k, replicas, found, a.To)
+		if fault == nil {
+			volumes = parts[id]
+			find.Found = found
+			err = nil
 		}
 	}
 	if err != nil {
@@ -208,7 +213,8 @@ func (f *volumeFlow) findParts(
 			return nil, nil, err
 		}
 		for id, has := range find.Found {
-			switch best, known := found[id]; {
+			best, known := found[id]
+			switch {
 			case !known || has.SnapshotTime.After(best.SnapshotTime):
 				parts[id], found[id] = []string{name}, has
 			case has.SnapshotTime.Equal(best.SnapshotTime):

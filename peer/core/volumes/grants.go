@@ -154,7 +154,9 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 func (m *Manager) renewalFlow() *flow.Flow {
 	m.renewing = true
 	return m.flow(func(f *volumeFlow) {
-		w, primaries, ask := m.host.World(f.Now), m.withQuorum(), &effect.RequestLeases{}
+		w := m.host.World(f.Now)
+		primaries := m.withQuorum()
+		ask := &effect.RequestLeases{}
 		for _, primary := range primaries {
 			ask.Requests = append(ask.Requests, effect.LeaseRequest{Volume: primary.Key.Name, Stamp: primary.Stamp})
 			ask.To = append(ask.To, m.otherVoters(w, primary.Quorum)...)

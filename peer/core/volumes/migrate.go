@@ -58,7 +58,8 @@ func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
-		switch t := m.migrations[name]; {
+		t := m.migrations[name]
+		switch {
 		case wanted[name]:
 		case t.flow == nil:
 			m.noteMigration(t.VolumeGroup, "", nil, w.Now)
@@ -80,7 +81,8 @@ func (t *migration) matches(a action.Migrate) bool {
 func (m *Manager) cancelMigrations(volumes []string) (some bool) {
 	for _, name := range volumes {
 		if t := m.migrations[name]; t != nil && t.flow != nil {
-			if some = true; !t.committed {
+			some = true
+			if !t.committed {
 				t.flow.Cancel()
 			}
 		}
@@ -155,7 +157,8 @@ func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
 		if primary.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.NodeOfVolume(primary) {
 			return nil
 		}
-		s.From, s.Volumes = w.NodeOfVolume(primary), append(s.Volumes, name)
+		s.From = w.NodeOfVolume(primary)
+		s.Volumes = append(s.Volumes, name)
 	}
 	if s.To != "" && (s.From == "" || !w.Node(s.From).CanMigrate()) {
 		return nil

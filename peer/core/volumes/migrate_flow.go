@@ -22,7 +22,9 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 	t := m.migrations[a.Volumes[0]]
 	f := m.flow(func(f *volumeFlow) {
 		err := f.migrate(a, t)
-		t.flow, t.committed, t.handingOver = nil, false, false
+		t.flow = nil
+		t.committed = false
+		t.handingOver = false
 		if err == nil {
 			return
 		}
@@ -76,7 +78,8 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	if err != nil {
 		return err
 	}
-	name, e := m.host.World(f.Now).NameOf(to), m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
+	name := m.host.World(f.Now).NameOf(to)
+	e := m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
 	f.OnProgress = func(_ api.TaskState, detail string) {
 		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, nil, f.Now)
 	}
@@ -108,7 +111,8 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 // jobs.
 func (m *Manager) migrateEffect(g record.VolumeGroup, volumes []string, to api.NodeID, now time.Time) *effect.MigrateVolumes {
 	w := m.host.World(now)
-	e, engine := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: OutdatedOn(w, g.Slots[0], to)}, w.Node(to).Engine()
+	e := &effect.MigrateVolumes{Volumes: map[string]int64{}, To: to, Outdated: OutdatedOn(w, g.Slots[0], to)}
+	engine := w.Node(to).Engine()
 	for _, name := range volumes {
 		e.Volumes[name] = m.index.NextVolumeIncarnation(record.VolumeKey{Name: name, Engine: engine}, now)
 	}

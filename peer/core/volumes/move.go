@@ -107,14 +107,16 @@ func (m *Manager) moveVolumes(
 	w *world.World, j *record.Job, k record.SlotKey, to api.Node, promoted Promoted, now time.Time,
 ) ([]gossip.Record, error) {
 	var next []*record.Volume
-	names, engine := j.Spec.BindingVolumes(k.Slot), w.Node(to.ID).Engine()
+	names := j.Spec.BindingVolumes(k.Slot)
+	engine := w.Node(to.ID).Engine()
 	if g := w.GroupOf(k); len(promoted.SnapshotTimes) > 0 || promoted.Group { // replicas are of one snapshot, so the whole group moves
 		names = slices.Concat(g.Volumes, g.Unmade)
 	} else if err := wouldSplit(w, k, g, names, to); err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		primary, records := w.PrimaryFor(j, k, name), w.Volumes(name)
+		primary := w.PrimaryFor(j, k, name)
+		records := w.Volumes(name)
 		if primary == nil && !slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
 			continue
 		}
@@ -166,13 +168,21 @@ const notMigrated = -1
 // the old one, or nil. If to is the zero Node, the volume is given up on all nodes. Made is the incarnation of the volume on the new
 // node, or notMigrated.
 func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volume, to api.Node, made int64) (next []*record.Volume) {
-	key, records := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}, w.Volumes(name)
+	key := record.VolumeKey{Name: name, Engine: w.Node(to.ID).Engine()}
+	records := w.Volumes(name)
 	for _, v := range records {
 		left := *v
 		// The Quorum stays, for an old primary that gets this record first.
-		left.Stamp, left.MigrateTo, left.AcceptDamaged, left.Failover = m.writer.Next(v.Stamp), "", false, nil
+		left.Stamp = m.writer.Next(v.Stamp)
+		left.MigrateTo = ""
+		left.AcceptDamaged = false
+		left.Failover = nil
 		if v == primary {
-			left.LeftAt, left.SnapshotTime, left.Lost, left.Mounts, left.Demand = w.Now.UTC(), time.Time{}, false, nil, nil
+			left.LeftAt = w.Now.UTC()
+			left.SnapshotTime = time.Time{}
+			left.Lost = false
+			left.Mounts = nil
+			left.Demand = nil
 		}
 		if to.ID == "" {
 			left.Priority = record.GivenUp
@@ -189,7 +199,9 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 	}
 	chosen := m.primaryRecord(key, to, max(0, records[0].Priority)+1, w.Now)
 	if made != notMigrated {
-		chosen.Incarnation, chosen.MayBeEmpty, chosen.Driver = made, false, "local"
+		chosen.Incarnation = made
+		chosen.MayBeEmpty = false
+		chosen.Driver = "local"
 	}
 	if made != notMigrated && primary != nil {
 		chosen.Options, chosen.Demand = primary.Options, primary.Demand
@@ -216,7 +228,8 @@ func (m *Manager) movedToReplica(
 ) []*record.Volume {
 	next := m.movedVolume(w, own.Key.Name, primary, to, own.Incarnation)
 	chosen := next[len(next)-1]
-	if chosen.MigrateTo = then; primary == nil || primary.Awaited() {
+	chosen.MigrateTo = then
+	if primary == nil || primary.Awaited() {
 		return next
 	}
 	last := w.Node(w.NodesWith(primary)[0])
@@ -243,10 +256,20 @@ func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, n
 	next.Priority = chosen
 	next.MayBeEmpty = true
 	next.Filling = record.Filling{}
-	next.Replica, next.Shared, next.Unused, next.Damaged, next.Diverged, next.Lost = false, false, false, false, false, false
+	next.Replica = false
+	next.Shared = false
+	next.Unused = false
+	next.Damaged = false
+	next.Diverged = false
+	next.Lost = false
 	next.SnapshotTime, next.LeftAt = time.Time{}, time.Time{}
-	next.MigrateTo, next.AcceptDamaged, next.AwaitsDemotion = "", false, false
-	next.Quorum, next.Failover, next.Mounts, next.Demand = nil, nil, nil, nil
+	next.MigrateTo = ""
+	next.AcceptDamaged = false
+	next.AwaitsDemotion = false
+	next.Quorum = nil
+	next.Failover = nil
+	next.Mounts = nil
+	next.Demand = nil
 	return &next
 }
 

@@ -84,7 +84,8 @@ func TestRemovedVolumesAreDeleted(t *testing.T) {
 	if left := v.Volumes().Undeleted(); len(left) != 1 || left[0] != again[0] {
 		t.Errorf("before the node leaves, it has to delete %v, want %v", left, again)
 	}
-	if v.Volumes().NoteDiscarded(again[0], v.Now); len(discards()) != 0 || len(v.Volumes().Undeleted()) != 0 {
+	v.Volumes().NoteDiscarded(again[0], v.Now)
+	if len(discards()) != 0 || len(v.Volumes().Undeleted()) != 0 {
 		t.Error("the node deletes a volume again that is gone")
 	}
 	if _, err := status.Volumes(v.World(v.Now), "data"); api.CodeOf(err) != api.VolumeNotFound {

@@ -77,7 +77,8 @@ func (m *Manager) checkReplicas(w *world.World) []action.Action {
 func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	kept := map[string]bool{}
 	for _, name := range m.index.ReplicatedVolumes() {
-		primary, slots := record.PrimaryOf(m.index.Volumes[name]), m.index.SlotsMounting(name)
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		slots := m.index.SlotsMounting(name)
 		if kept[name] || primary == nil || primary.Unused || w.LacksPrimary(name) || !w.HasData(name) ||
 			primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self || len(slots) == 0 {
 			continue // without a job, the replicas stay as they are until somebody removes the volume
@@ -161,7 +162,8 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 // A node that is not ready accepts none. An update converts a replica of an earlier release, and an upgrade goes back to that release
 // if the node does not become ready.
 func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) (incarnation int64, ok bool) {
-	own, primary := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine}), record.PrimaryOf(m.index.Volumes[volume])
+	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
+	primary := record.PrimaryOf(m.index.Volumes[volume])
 	if m.bug.AcceptsAnyReplica() {
 		return 1, true
 	}
@@ -204,8 +206,12 @@ func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *
 	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
 		next.Options = primary.Options
 	}
-	next.Replica, next.Unused, next.Priority = true, true, record.GivenUp
-	next.MayBeEmpty, next.AwaitsDemotion, next.Quorum = false, false, nil
+	next.Replica = true
+	next.Unused = true
+	next.Priority = record.GivenUp
+	next.MayBeEmpty = false
+	next.AwaitsDemotion = false
+	next.Quorum = nil
 	return &next, true
 }
 
@@ -262,7 +268,9 @@ func (m *Manager) ReplicateNow(volume string, on api.NodeID, now time.Time) (kep
 			continue
 		}
 		t.due, m.replicaCheckAt = time.Time{}, time.Time{}
-		kept, busy, fault = true, t.flow != nil, t.failures[m.host.World(now).Node(on).Engine()]
+		kept = true
+		busy = t.flow != nil
+		fault = t.failures[m.host.World(now).Node(on).Engine()]
 	}
 	return kept, busy, fault
 }

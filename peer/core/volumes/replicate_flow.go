@@ -25,7 +25,8 @@ func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 	f := m.flow(func(f *volumeFlow) {
 		t.due, t.stopped = f.Now.Add(t.every), false
 		why := f.replicate(t)
-		if t.flow = nil; t.stopped {
+		t.flow = nil
+		if t.stopped {
 			t.due = time.Time{}
 			return
 		}
@@ -245,7 +246,8 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 	var recs []*record.Volume
 	for _, id := range e.To {
 		engine := engineOf[id]
-		if t.failures[engine] = e.Failed[id]; e.Failed[id] == "" {
+		t.failures[engine] = e.Failed[id]
+		if e.Failed[id] == "" {
 			t.snapshotTimes[engine] = e.SnapshotTime
 		} else if t.snapshotTimes[engine].IsZero() {
 			t.due = f.Now.Add(firstSnapshotPause)
@@ -353,7 +355,8 @@ func (m *Manager) updatePrimaries(g record.VolumeGroup, now time.Time, change fu
 	for _, name := range g.Volumes {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		next := *primary
-		if change(&next); !reflect.DeepEqual(&next, primary) {
+		change(&next)
+		if !reflect.DeepEqual(&next, primary) {
 			next.Stamp = m.writer.Next(primary.Stamp)
 			m.host.Put(next.Record, now)
 		}

@@ -64,9 +64,11 @@ func (m *Manager) MayTake(name string, has Contents) error {
 // If the engine has only a replica, the record lists that, and the tasks go on waiting: to promote it would end its history.
 func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.Time) (*record.Volume, error) {
 	key := record.VolumeKey{Name: name, Engine: m.engine}
-	former, primary := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine}), record.PrimaryOf(m.index.Volumes[name])
+	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
+	primary := record.PrimaryOf(m.index.Volumes[name])
 	own := m.index.Volume(key)
-	switch taken := own != nil && !own.Removed && !own.Replica; {
+	taken := own != nil && !own.Removed && !own.Replica
+	switch {
 	case taken && former.Awaited():
 		return m.writer.Deleted(former), nil
 	case taken, has == OnlyReplica && m.index.HasReplica(name, m.engine):
@@ -98,7 +100,8 @@ func TargetOfAwaited(w *world.World, k record.SlotKey, a *world.Awaited, to api.
 	j, replicas := w.Index.Jobs[k.Job], w.ReplicasOf(k)
 	refused := api.Errorf(api.NotMovable, "%s %s", k, w.WhyAwaits(j, k))
 	if withoutData {
-		if to = cmp.Or(to, a.Rest, w.NodeWithoutData(j, k, nil)); to == "" {
+		to = cmp.Or(to, a.Rest, w.NodeWithoutData(j, k, nil))
+		if to == "" {
 			return "", refused
 		}
 		return to, nil

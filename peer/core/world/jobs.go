@@ -60,7 +60,8 @@ func (w *World) IsDue(j *record.Job) bool {
 func (w *World) StillRuns(j *record.Job) (runs, known bool) {
 	known = true
 	for i := range w.Wanted(j) {
-		switch k := j.Slot(i); w.Condition(j, k) {
+		k := j.Slot(i)
+		switch w.Condition(j, k) {
 		case Served:
 			if !w.Node(w.Slots(k).Owner()).New {
 				return true, true

@@ -23,7 +23,8 @@ func TestImages(t *testing.T) {
 		t.Helper()
 		got, err := c.World(now).Images()
 		got = slices.DeleteFunc(got, func(name string) bool { return name == "" })
-		if slices.Sort(got); err != nil || !slices.Equal(slices.Compact(got), want) {
+		slices.Sort(got)
+		if err != nil || !slices.Equal(slices.Compact(got), want) {
 			t.Errorf("%s: Images = %q, %v, want %q", what, got, err, want)
 		}
 	}

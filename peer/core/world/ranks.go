@@ -72,7 +72,8 @@ func (r ranked) compare(o ranked) int {
 
 // rankedNodes returns the nodes that Ranks lists, in no order.
 func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
-	all, prefix := make([]ranked, 0, len(nodes)), FNV1a(FNVOffset, job+"\x00")
+	all := make([]ranked, 0, len(nodes))
+	prefix := FNV1a(FNVOffset, job+"\x00")
 	for id, n := range nodes {
 		if n.Coordinates() && n.CanRead(format) {
 			all = append(all, ranked{id, Mix(FNV1a(prefix, string(id)))})
@@ -114,7 +115,8 @@ func (c *RankCache) of(j *record.Job, nodes map[api.NodeID]*Node) []api.NodeID {
 	k := rankKey{j.Spec.Name, j.Format}
 	all, known := c.now[k]
 	if !known {
-		if all, known = c.last[k]; !known {
+		all, known = c.last[k]
+		if !known {
 			all = Ranks(j.Spec.Name, j.Format, nodes)
 		}
 		c.now[k] = all

@@ -82,7 +82,8 @@ func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 		return nil
 	}
 	rank := func(v *record.Volume) int {
-		switch n := w.Node(w.NodeOfVolume(v)); {
+		n := w.Node(w.NodeOfVolume(v))
+		switch {
 		case n.Left:
 			return 0
 		case v.Damaged:

@@ -88,7 +88,8 @@ func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *r
 // j, and nil if it could run one of them.
 func (w *World) lacksReplicasForAll(j *record.Job, slots []int, id api.NodeID) (why *reason.Reason) {
 	for _, i := range slots {
-		if why = w.LacksReplicas(j, j.Slot(i), id); why == nil {
+		why = w.LacksReplicas(j, j.Slot(i), id)
+		if why == nil {
 			return nil
 		}
 	}
@@ -112,7 +113,8 @@ func (w *World) WhyNoReplica(j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
 		on, by := w.replicaNodes(name), w.Index.JobsMounting(name)
 		replicating := slices.IndexFunc(by, func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 })
-		switch up := slices.ContainsFunc(on, (*Node).Up); {
+		up := slices.ContainsFunc(on, (*Node).Up)
+		switch {
 		case up:
 		case len(on) > 0:
 			return reason.New(reason.ReplicasAway, name, w.NameOf(on[0].ID), on[0].AbsentSince.UTC().Format(time.RFC3339))
@@ -165,8 +167,10 @@ func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Rea
 		if v == primary || !v.AwaitsDemotion && v.LeftAt.IsZero() || v.Quorum == nil || len(v.Quorum.Voters) <= 2 {
 			continue
 		}
-		n, lease := w.Node(w.NodeOfVolume(v)), time.Duration(v.Quorum.LeaseTime)
-		on, recent := "another node", w.Now.Before(v.LeftAt.Add(lease))
+		n := w.Node(w.NodeOfVolume(v))
+		lease := time.Duration(v.Quorum.LeaseTime)
+		on := "another node"
+		recent := w.Now.Before(v.LeftAt.Add(lease))
 		if primary != nil {
 			on = w.NameOf(w.NodeOfVolume(primary))
 		}

@@ -44,7 +44,8 @@ func (w *World) networkOwnerOf(j *record.Job, k record.SlotKey) (at api.NodeID, 
 	}
 	slot := owner.NetworkSlot(k.Slot)
 	a := w.Slots(slot)
-	switch e := w.Earlier(owner, slot); {
+	e := w.Earlier(owner, slot)
+	switch {
 	case !w.Wants(owner, slot.Slot):
 		return "", reason.New(reason.NetworkOwnerEnds, slot)
 	case e != nil && w.Node(e.Node).Up():

@@ -156,7 +156,8 @@ const DriverGrace = time.Minute
 func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
 	h := w.Holders(j, a.Key)
 	if h != nil {
-		switch has := slices.Contains(h.Nodes, a.Owner()); {
+		has := slices.Contains(h.Nodes, a.Owner())
+		switch {
 		case !has && w.AnyUp(h):
 			return h.Why
 		case !has, slices.Contains(w.EligibleHolders(h), a.Owner()):

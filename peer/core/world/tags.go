@@ -32,7 +32,10 @@ const (
 
 // ReadTags fills in the fields of n that the node gossips about itself, from its tags.
 func (n *Node) ReadTags(tags map[string]string) {
-	n.Name, n.State, n.Zone, n.Fault = tags[TagName], tags[TagState], tags[TagZone], tags[TagFault]
+	n.Name = tags[TagName]
+	n.State = tags[TagState]
+	n.Zone = tags[TagZone]
+	n.Fault = tags[TagFault]
 	n.Version, n.Commit, _ = strings.Cut(tags[TagVersion], "+")
 	n.Capacity, n.Free = DecodeResources(tags[TagCapacity]), DecodeResources(tags[TagFree])
 	if d := tags[TagDrivers]; d != "" {

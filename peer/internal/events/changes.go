@@ -20,15 +20,20 @@ func (b Builder) changed(before, after core.Entry, at time.Time) (e api.Event) {
 	by := ""
 	switch {
 	case after.Member != nil:
-		e, by = memberEvent(before.Member, after.Member), after.Member.By
+		e = memberEvent(before.Member, after.Member)
+		by = after.Member.By
 	case after.Volume != nil:
-		e, by = b.volumeEvent(before.Volume, after.Volume), after.Volume.By
+		e = b.volumeEvent(before.Volume, after.Volume)
+		by = after.Volume.By
 	case after.Secret != nil:
-		e, by = secretEvent(before.Secret, after.Secret), after.Secret.By
+		e = secretEvent(before.Secret, after.Secret)
+		by = after.Secret.By
 	case after.Token != nil:
-		e, by = tokenEvent(before.Token, after.Token), after.Token.By
+		e = tokenEvent(before.Token, after.Token)
+		by = after.Token.By
 	case after.Receiver != nil:
-		e, by = receiverEvent(before.Receiver, after.Receiver), after.Receiver.By
+		e = receiverEvent(before.Receiver, after.Receiver)
+		by = after.Receiver.By
 	}
 	e.Time, e.Token = at, by
 	return signed(e)

@@ -96,7 +96,8 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 		}
 		if len(some) > 0 {
 			err := j.write(some)
-			if j.report(err); disk.IsFull(err) && !ending {
+			j.report(err)
+			if disk.IsFull(err) && !ending {
 				select {
 				case <-ctx.Done():
 				case <-time.After(retryFull):
@@ -105,7 +106,8 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 			}
 		}
 		var pause <-chan time.Time
-		switch at = upto; {
+		at = upto
+		switch {
 		case len(some) == eventBatch:
 			continue
 		case ending:
@@ -133,7 +135,8 @@ func (j *Journal) report(err error) {
 func (j *Journal) write(some []api.Event) (err error) {
 	b := []byte{'\n'} // ends a line that a crash or a full disk has cut
 	for _, e := range some {
-		if b, err = appendLine(b, e); err != nil {
+		b, err = appendLine(b, e)
+		if err != nil {
 			return err
 		}
 	}
@@ -158,7 +161,8 @@ func (j *Journal) makeRoom(size int64) (err error) {
 		if err := os.MkdirAll(j.dir, 0o700); err != nil {
 			return err
 		}
-		if j.files, err = j.list(); err != nil {
+		j.files, err = j.list()
+		if err != nil {
 			return err
 		}
 	}
@@ -187,7 +191,8 @@ func (j *Journal) makeRoom(size int64) (err error) {
 	if err := j.close(); err != nil {
 		return err
 	}
-	if j.file, err = os.OpenFile(j.path(next.number), os.O_WRONLY|os.O_APPEND|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
+	j.file, err = os.OpenFile(j.path(next.number), os.O_WRONLY|os.O_APPEND|os.O_CREATE|os.O_EXCL, 0o600)
+	if err == nil {
 		j.files = append(j.files, next)
 	}
 	return err

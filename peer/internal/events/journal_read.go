@@ -37,7 +37,8 @@ func (j *Journal) read(after string, since time.Time, each func(api.Event) error
 				begun = idOf(text) == after
 				continue
 			}
-			if begun = begun || !at.Before(since.Truncate(time.Millisecond)); !begun {
+			begun = begun || !at.Before(since.Truncate(time.Millisecond))
+			if !begun {
 				continue
 			}
 			var e api.Event

@@ -51,8 +51,11 @@ func (l *Log) Add(now time.Time, events ...api.Event) {
 	l.mu.Lock()
 	for _, e := range events {
 		l.last++
-		e.ID, e.Seen, e.MonoNS = l.id(l.last), now.UTC(), now.Sub(l.started).Nanoseconds()
-		if e.Time = e.Time.UTC(); e.Time.IsZero() || e.Time.UnixMilli() == 0 {
+		e.ID = l.id(l.last)
+		e.Seen = now.UTC()
+		e.MonoNS = now.Sub(l.started).Nanoseconds()
+		e.Time = e.Time.UTC()
+		if e.Time.IsZero() || e.Time.UnixMilli() == 0 {
 			e.Time = e.Seen
 		}
 		l.kept = append(l.kept, e)
@@ -190,7 +193,8 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 	}
 	if !begun {
 		var missed bool
-		if at, missed = l.begin(f); missed {
+		at, missed = l.begin(f)
+		if missed {
 			err = each(l.streamEvent(api.EventReset, at, "events were missed: list again"))
 		} else if f.Follow {
 			err = each(l.streamEvent(api.EventMark, at, ""))

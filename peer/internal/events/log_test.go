@@ -130,7 +130,8 @@ func TestSlowReaderIsCut(t *testing.T) {
 	fill(l, 1, "web")
 	var got []string
 	err := l.Follow(t.Context(), api.EventFilter{Follow: true, After: "boot.0"}, func(e api.Event) error {
-		if got = append(got, string(e.Type)+" "+e.ID); e.ID == "boot.1" {
+		got = append(got, string(e.Type)+" "+e.ID)
+		if e.ID == "boot.1" {
 			fill(l, events.MaxEvents+10, "web")
 		}
 		return nil

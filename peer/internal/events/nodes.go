@@ -58,7 +58,8 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 		(joined && n.Status != api.NodeLeft || !joined && (before.Status != n.Status || before.Boot != n.Boot)) {
 		out = append(out, n.event(t, at, n.Why))
 	}
-	switch was := before != nil && before.Isolated; {
+	was := before != nil && before.Isolated
+	switch {
 	case n.Isolated && !was:
 		e := n.event(api.EventNodeIsolated, now, "sees none of the other nodes")
 		e.UID = UID(e.UID, now.UnixNano()) // no other node has this event

@@ -63,5 +63,7 @@ func (n *notifier) fire() {
 		n.pause = 0
 	}
 	n.pause = min(max(2*n.pause, notifyFirst), notifyEvery)
-	n.next, n.due, n.last = nil, false, now
+	n.next = nil
+	n.due = false
+	n.last = now
 }

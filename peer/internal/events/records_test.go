@@ -72,7 +72,8 @@ func restarts(n int) func(*record.Assignment) { return func(a *record.Assignment
 
 func health(h runtime.Health) func(*record.Assignment) {
 	return func(a *record.Assignment) {
-		if a.Health = h; h == runtime.Unhealthy {
+		a.Health = h
+		if h == runtime.Unhealthy {
 			a.HealthReport = "GET :80/: 503"
 		}
 	}

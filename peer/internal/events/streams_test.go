@@ -60,7 +60,8 @@ func TestAThousandStreams(t *testing.T) {
 			fill(s.log, min(500, happening-n), "web")
 			time.Sleep(100 * time.Millisecond) // then each stream has sent all events, or waits for its reader
 			begun := time.Now()
-			if s.ask(t); time.Since(begun) > 0 {
+			s.ask(t)
+			if time.Since(begun) > 0 {
 				t.Fatalf("after %d events another request waited for %v, want an answer at once", n, time.Since(begun))
 			}
 		}
@@ -199,7 +200,8 @@ func readToCut(t *testing.T, c net.Conn) {
 		case err != nil:
 			return
 		case bytes.Contains(line, []byte(`"task.running"`)):
-			if seen++; seen == happening {
+			seen++
+			if seen == happening {
 				t.Errorf("a slow reader was sent all %d events", seen)
 				return
 			}

@@ -68,10 +68,12 @@ func NewTracker(cfg TrackerConfig) *Tracker {
 // RecordChanged adds the events that follow from the change of one key of the table, and wakes those who wait for changes.
 func (t *Tracker) RecordChanged(ch core.Changed) {
 	job, lost := "", false
-	switch before, after := ch.Before, ch.After; {
+	before, after := ch.Before, ch.After
+	switch {
 	case after.Slot != nil:
 		s := t.slots[after.Slot.Key]
-		job, lost = after.Slot.Key.Job, s != nil && s.vacancy != nil && s.vacancy.Lost()
+		job = after.Slot.Key.Job
+		lost = s != nil && s.vacancy != nil && s.vacancy.Lost()
 	case after.Job != nil:
 		job = after.Job.Spec.Name
 	case before.Slot != nil:
@@ -152,7 +154,8 @@ func (t *Tracker) snapshotOf(w *world.World, n *world.Node) nodeState {
 		s.Since, s.Why = time.Time{}, "" // its events have the time of this tick
 	}
 	if r := n.Record; r != nil {
-		s.Version, s.Born = r.Stamp.Minor, time.UnixMilli(int64(r.Stamp.Major))
+		s.Version = r.Stamp.Minor
+		s.Born = time.UnixMilli(int64(r.Stamp.Major))
 		if s.Status == api.NodeLeft && r.Removed && !strings.HasPrefix(r.Stamp.Writer, string(n.ID)+".") {
 			s.Why, s.By = "removed by "+WriterOf(r.Stamp), r.By
 		}
@@ -238,7 +241,8 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 			before = *s.vacancy
 		}
 		some, is := t.builder.Vacant(before, t.vacantSlot(w, k, m.Vacancy), w.Now)
-		if out = append(out, some...); s.vacancy == nil || len(some) > 0 {
+		out = append(out, some...)
+		if s.vacancy == nil || len(some) > 0 {
 			t.cfg.Revisions.Bump(k.Job)
 		}
 		s.vacancy = &is
@@ -266,7 +270,8 @@ func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy)
 	}
 	o.Version, o.Why = j.Version(), status.WhyWaits(w, j, k).String()
 	if a := o.Record; a != nil && !a.State.Final() {
-		if o.OwnerFlaps = t.nodes[a.Owner()].Flaps; status.TaskState(w, j, k) == api.Lost {
+		o.OwnerFlaps = t.nodes[a.Owner()].Flaps
+		if status.TaskState(w, j, k) == api.Lost {
 			o.Gone, o.Why = true, "its node failed: "+w.Node(a.Owner()).Reason
 		}
 	}

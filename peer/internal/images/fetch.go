@@ -71,7 +71,8 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		}
 		found = i.Find(ctx, spec.Image, more)
 	}
-	switch name, _, pinned := strings.Cut(spec.Image, "@"); {
+	name, _, pinned := strings.Cut(spec.Image, "@")
+	switch {
 	case len(found) > 0:
 	case pullErr == nil, disk.IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong

@@ -62,7 +62,9 @@ func packFiles(to io.WriterAt, name, arch string, files io.Reader) (id string, e
 // their image, which is a hash of the archive without times, and without the owners of what everybody can read.
 func copyFiles(to io.Writer, files io.Reader) (name string, err error) {
 	sum := sha256.New()
-	in, out, hashed := tar.NewReader(files), tar.NewWriter(to), tar.NewWriter(sum)
+	in := tar.NewReader(files)
+	out := tar.NewWriter(to)
+	hashed := tar.NewWriter(sum)
 	for size := int64(0); ; {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
@@ -74,7 +76,8 @@ func copyFiles(to io.Writer, files io.Reader) (name string, err error) {
 		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeDir && h.Typeflag != tar.TypeSymlink || !filepath.IsLocal(h.Name) {
 			return "", api.Errorf(api.Invalid, "%.200q is no file, directory or symbolic link with a relative path", h.Name)
 		}
-		if size += tarBlock + int64(len(h.Name)+len(h.Linkname)) + min(h.Size, maxFiles); size > maxFiles {
+		size += tarBlock + int64(len(h.Name)+len(h.Linkname)) + min(h.Size, maxFiles)
+		if size > maxFiles {
 			return "", api.Errorf(api.TooLarge, "the files have more than %s", api.Bytes(maxFiles))
 		}
 		plain := tar.Header{
@@ -84,7 +87,8 @@ func copyFiles(to io.Writer, files io.Reader) (name string, err error) {
 		if err := out.WriteHeader(&plain); err != nil {
 			return "", unreadable(err)
 		}
-		if plain.ModTime = (time.Time{}); h.Mode&0o004 != 0 || h.Typeflag == tar.TypeSymlink {
+		plain.ModTime = time.Time{}
+		if h.Mode&0o004 != 0 || h.Typeflag == tar.TypeSymlink {
 			plain.Uid, plain.Gid = 0, 0
 		}
 		if err := hashed.WriteHeader(&plain); err != nil {

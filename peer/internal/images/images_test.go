@@ -277,7 +277,8 @@ func TestPush(t *testing.T) {
 		return true
 	}
 	n[0].mu.Unlock()
-	if image, err = n[0].FindImage(t.Context(), "app:3"); err != nil {
+	image, err = n[0].FindImage(t.Context(), "app:3")
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := n[0].Push(ctx, to, "app:3", image, func(string) {}); err == nil {

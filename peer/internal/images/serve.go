@@ -116,7 +116,8 @@ func (i *Images) Push(ctx context.Context, node peer.ID, name string, image runt
 	for {
 		var a takeResponse
 		_ = s.SetReadDeadline(time.Now().Add(2 * idleTimeout))
-		switch err := s.Receive(&a); {
+		err := s.Receive(&a)
+		switch {
 		case err != nil:
 			return err
 		case a.Error != "":

@@ -129,7 +129,8 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (l
 		case errors.Is(err, errBusy):
 			tell("waiting for " + name + ", which sends images to other nodes")
 		default:
-			if failures++; got > 0 {
+			failures++
+			if got > 0 {
 				failures = 0
 			}
 			if failures == maxFailures {
@@ -157,7 +158,8 @@ func (i *Images) fetchFrom(ctx context.Context, s Source, tell func(string)) (lo
 		return "", 0, err
 	}
 	defer part.Close()
-	if got, err = i.receive(ctx, part, s, tell); err != nil {
+	got, err = i.receive(ctx, part, s, tell)
+	if err != nil {
 		return "", got, err
 	}
 	tell("unpacking " + api.Bytes(s.Size).String())

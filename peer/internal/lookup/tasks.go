@@ -30,7 +30,8 @@ func ExplainJobs(ctx context.Context, s *state.State, jobs []api.Job) {
 		if st == nil || st.Reason != "" || st.Pending == 0 && st.State != api.JobUpdating || j.Coordinator == "" || j.Coordinator == s.ID {
 			continue
 		}
-		if asked++; asked > maxCoordinators {
+		asked++
+		if asked > maxCoordinators {
 			return
 		}
 		resp, err := rpc.Pending.Call(ctx, s.RPC, j.Coordinator, rpc.JobRequest{Job: j.Name, Incarnation: j.CreatedAt.UnixMilli()})
@@ -47,7 +48,9 @@ func Tasks(ctx context.Context, s *state.State, f api.TaskFilter) ([]api.Task, e
 	if err != nil {
 		return nil, err
 	}
-	tasks, shouldGo, coordinators := []api.Task{}, map[string]bool{}, map[string]api.NodeID{}
+	tasks := []api.Task{}
+	shouldGo := map[string]bool{}
+	coordinators := map[string]api.NodeID{}
 	for _, j := range jobs {
 		for _, k := range status.SlotsToShow(w, j, f.All) {
 			t := status.Task(w, j, k)
@@ -58,7 +61,8 @@ func Tasks(ctx context.Context, s *state.State, f api.TaskFilter) ([]api.Task, e
 			if k.Incarnation != j.Incarnation() {
 				continue // it has the id of the task that runs now
 			}
-			if shouldGo[t.ID] = status.ShouldReplace(w, j, k); shouldGo[t.ID] || Waits(t) {
+			shouldGo[t.ID] = status.ShouldReplace(w, j, k)
+			if shouldGo[t.ID] || Waits(t) {
 				coordinators[j.Spec.Name] = ""
 			}
 		}
@@ -91,7 +95,8 @@ func Task(ctx context.Context, s *state.State, id string) (api.Task, error) {
 		return api.Task{}, err
 	}
 	one := []api.Task{status.Task(w, j, k)}
-	shouldGo, coordinators := map[string]bool{one[0].ID: status.ShouldReplace(w, j, k)}, map[string]api.NodeID{tid.Job: w.Coordinator(j)}
+	shouldGo := map[string]bool{one[0].ID: status.ShouldReplace(w, j, k)}
+	coordinators := map[string]api.NodeID{tid.Job: w.Coordinator(j)}
 	if tid.Epoch != 0 && tid.Epoch != one[0].Epoch {
 		return api.Task{}, api.Errorf(api.TaskNotFound, "attempt %s is not known; the last is %s", id, one[0].Attempt)
 	}
@@ -122,7 +127,8 @@ func explainTasks(ctx context.Context, s *state.State, tasks []api.Task, shouldG
 		if coordinator == "" || coordinator == s.ID {
 			continue
 		}
-		if asked++; asked > maxCoordinators {
+		asked++
+		if asked > maxCoordinators {
 			return
 		}
 		resp, _ := rpc.Pending.Call(ctx, s.RPC, coordinator, j) // if it fails, only the reasons are missing
@@ -139,7 +145,8 @@ func explain(t *api.Task, known status.Pending) {
 	switch {
 	case known.Epoch != 0 && known.Epoch != t.Epoch: // about another attempt
 	case known.Epoch != 0:
-		if t.Stays = known.Why; known.Soon != "" {
+		t.Stays = known.Why
+		if known.Soon != "" {
 			t.Reason, t.ReasonCode = known.Soon, known.Code
 		}
 	default:

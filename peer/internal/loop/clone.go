@@ -98,7 +98,8 @@ func (l *Loop) stopCloned(ctx context.Context) {
 	var stopping sync.WaitGroup
 	for _, h := range slices.DeleteFunc(all, l.ofOriginal) {
 		stopping.Go(func() {
-			grace, log := time.Duration(h.Labels.StopTimeout), l.log.WithField("task", h.Labels.Task().String())
+			grace := time.Duration(h.Labels.StopTimeout)
+			log := l.log.WithField("task", h.Labels.Task().String())
 			limited, cancel := context.WithTimeout(ctx, grace+state.EngineWait)
 			defer cancel()
 			if err := l.state.Drivers[h.Driver].Stop(limited, h.ID, grace); err != nil && !errors.Is(err, runtime.ErrNotFound) {

@@ -104,7 +104,8 @@ func (l *Loop) noteList(driver string, err error) {
 func (l *Loop) lastContainers(driver string) (containers []action.Container, listed bool) {
 	l.state.Read(func(c *core.Core) {
 		last := c.Listing()
-		containers, listed = slices.Clone(last.Containers), !last.At.IsZero()
+		containers = slices.Clone(last.Containers)
+		listed = !last.At.IsZero()
 	})
 	return slices.DeleteFunc(containers, func(h action.Container) bool { return h.Driver != driver }), listed
 }

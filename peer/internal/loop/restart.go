@@ -15,11 +15,13 @@ import (
 // serveRestart begins to restart a task of this node, and returns the task. The next tick runs the flow that stops and starts it;
 // until that ends, nothing else is done to the slot.
 func (l *Loop) serveRestart(_ context.Context, req rpc.AttemptRequest) (_ rpc.TaskResponse, err error) {
-	k, now := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, time.Now()
+	k := record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}
+	now := time.Now()
 	var t api.Task
 	l.update(func(c *core.Core) {
 		var f *flow.Flow
-		if f, err = c.RestartTask(k, req.Epoch, now); err == nil {
+		f, err = c.RestartTask(k, req.Epoch, now)
+		if err == nil {
 			l.queued = append(l.queued, l.startFlow(f))
 			t = status.Task(c.World(now), c.Job(k.Job), k)
 		}

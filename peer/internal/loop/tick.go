@@ -82,7 +82,8 @@ func (l *Loop) tick(ctx context.Context, now time.Time) {
 	var becomesReady bool
 	l.update(func(c *core.Core) {
 		l.runObserved()
-		if becomesReady = c.Wake(now); !becomesReady {
+		becomesReady = c.Wake(now)
+		if !becomesReady {
 			work = l.decide(c, now)
 		}
 	})

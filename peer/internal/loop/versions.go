@@ -35,7 +35,8 @@ func (l *Loop) loadReplaced(c *core.Core) {
 		path := filepath.Join(dir, f.Name())
 		log := l.log.WithField("file", path)
 		job, needed := strings.CutSuffix(f.Name(), ".json")
-		if needed = needed && api.ValidJobName(job); needed { // else a crash has left it
+		needed = needed && api.ValidJobName(job)
+		if needed { // else a crash has left it
 			b, err := os.ReadFile(path)
 			if err == nil {
 				needed, err = c.LoadHistory(job, b)

@@ -26,7 +26,8 @@ func (s *watchdogState) check(ticks, locks uint64) (stuck bool) {
 		return false
 	}
 	s.still++
-	if s.held++; locks != s.locks {
+	s.held++
+	if locks != s.locks {
 		s.locks, s.held = locks, 0
 	}
 	return s.held == stuckAfter || s.still == stillAfter && s.held < stuckAfter

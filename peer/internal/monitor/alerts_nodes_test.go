@@ -137,7 +137,8 @@ func TestClusterAlertOfLowDiskLasts(t *testing.T) {
 		keeps(c, 40*time.Second, "a little more is free", lasts)
 		low.Agent.Mute(true)
 		begun := time.Now()
-		if c.Holds("the node answers nothing", lasts); time.Since(begun) > 0 {
+		c.Holds("the node answers nothing", lasts)
+		if time.Since(begun) > 0 {
 			t.Errorf("the list took %v, want no wait for another node", time.Since(begun))
 		}
 		keeps(c, 20*time.Second, "the node answers nothing", lasts)

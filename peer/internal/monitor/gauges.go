@@ -36,7 +36,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		status.CountStates(w, j, states)
 		status.CountHealth(w, j, health)
 	}
-	free, capacity := w.Node(w.Self).Free, m.state.Config.Capacity
+	free := w.Node(w.Self).Free
+	capacity := m.state.Config.Capacity
 	send := func(kind prometheus.ValueType, v float64, name, help string, labels prometheus.Labels) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, labels), kind, v)
 	}

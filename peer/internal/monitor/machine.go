@@ -114,7 +114,8 @@ func (m *machine) loadVaried() {
 
 // noteVersions notes since when the members have run different versions, also on the disk. If that fails, it tries at the next call.
 func (m *machine) noteVersions(w *world.World) {
-	if m.varied = alerts.VariedSince(w, m.varied); m.varied.Equal(m.stored) {
+	m.varied = alerts.VariedSince(w, m.varied)
+	if m.varied.Equal(m.stored) {
 		return
 	}
 	var err error

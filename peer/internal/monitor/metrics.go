@@ -54,7 +54,8 @@ func (m *Monitor) ClusterMetrics(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	w, c := m.state.View(), metrics.Cluster{Alerts: list, Nodes: map[string]bool{}}
+	w := m.state.View()
+	c := metrics.Cluster{Alerts: list, Nodes: map[string]bool{}}
 	c.Domains = m.network.Certificates(w)
 	for id, n := range w.Nodes {
 		if name := w.NameOf(id); !n.Left {
@@ -105,7 +106,8 @@ func (m *Monitor) serveMetrics(
 // jobsHere returns the jobs that have a slot on this node, or have failed here. Those with no failure are included, since
 // Prometheus sees an increase only from a value that it has scraped.
 func (m *Monitor) jobsHere(w *world.World) (out []metrics.JobOnNode) {
-	failures, restarts := m.state.Metrics.JobFailures.Counts(), m.state.Metrics.JobRestarts.Counts()
+	failures := m.state.Metrics.JobFailures.Counts()
+	restarts := m.state.Metrics.JobRestarts.Counts()
 	for _, j := range w.CurrentJobs() {
 		name := j.Spec.Name
 		if failures[name] > 0 || restarts[name] > 0 || slices.Contains(w.NodesOfJob(name), w.Self) {

@@ -65,7 +65,9 @@ func (r *reports) setOwn(conditions []alerts.Condition, w *world.World) {
 			return
 		}
 	}
-	r.own, r.seq, r.changed = conditions, r.seq+1, w.Now
+	r.own = conditions
+	r.seq = r.seq + 1
+	r.changed = w.Now
 }
 
 func (r *reports) report() alerts.Report {
@@ -141,7 +143,8 @@ func (r *reports) call(ctx context.Context, n *world.Node) bool {
 	r.take(n.ID, theirs)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.told[n.ID] = (told{n.Boot, own.Seq, old}); old {
+	r.told[n.ID] = told{n.Boot, own.Seq, old}
+	if old {
 		delete(r.heard, n.ID) // it has gone back to that release, and would never end what it has reported
 	}
 	return old || theirs.Seq > 0

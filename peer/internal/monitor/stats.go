@@ -76,11 +76,13 @@ func whomToAsk(w *world.World, f api.StatsFilter) (nodes []*world.Node, req rpc.
 	}
 	var only *world.Node
 	if f.Node != "" {
-		if only, err = status.FindNode(w, f.Node); err != nil {
+		only, err = status.FindNode(w, f.Node)
+		if err != nil {
 			return nil, req, err
 		}
 	}
-	all, owners := len(f.Names) == 0 && f.Project == "", ownersOf(w, jobs)
+	all := len(f.Names) == 0 && f.Project == ""
+	owners := ownersOf(w, jobs)
 	for id, n := range w.Nodes {
 		if !n.Left && (all || owners[id]) && (only == nil || only.ID == id) {
 			nodes = append(nodes, n)

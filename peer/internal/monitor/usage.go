@@ -64,7 +64,8 @@ func (m *meter) read(now time.Time) (api.Usage, error) {
 	}
 	c := stat.CPUTotal
 	busy := c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal
-	all, free := kibibytes(memory.MemTotal), kibibytes(memory.MemAvailable)
+	all := kibibytes(memory.MemTotal)
+	free := kibibytes(memory.MemAvailable)
 	m.last.Has = api.Resources{CPUs: api.CPUs(1000 * stdruntime.NumCPU()), Memory: all}
 	m.last.Used.Memory = all - free
 	if !m.at.IsZero() {

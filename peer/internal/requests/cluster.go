@@ -181,7 +181,9 @@ func checkJoining(j api.Joining) (identity.Secret, error) {
 // member, and the cluster never had a job. Otherwise the error says what would be lost. It may also
 // be called after Run.
 func (rq *Requests) Unbound() error {
-	nodes, jobs, removed := 0, 0, 0
+	nodes := 0
+	jobs := 0
+	removed := 0
 	for _, v := range rq.state.View().Nodes {
 		if !v.Left {
 			nodes++

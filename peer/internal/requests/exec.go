@@ -56,7 +56,8 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 	}
 	q := execRequest{Job: t.Job, Life: t.Life, Slot: t.Index, Epoch: t.Epoch, Client: c.Name, Exec: e}
 	node := t.Node
-	switch serves := t.Serving; {
+	serves := t.Serving
+	switch {
 	case t.State == api.Running && (epoch == 0 || epoch == t.Epoch):
 	case serves != nil && (epoch == 0 || serves.Attempt == api.TaskID{Job: t.Job, Index: t.Index, Epoch: epoch}.String()):
 		id, err := api.ParseTaskID(serves.Attempt)
@@ -146,7 +147,8 @@ func (rq *Requests) serveExec() {
 			var q execRequest
 			late := time.AfterFunc(execWait, func() { _ = s.Reset() })
 			err := s.Receive(&q)
-			if late.Stop(); err != nil {
+			late.Stop()
+			if err != nil {
 				return fmt.Errorf("read a command: %w", err)
 			}
 			q.Client += " through node " + rq.state.NameOf(rq.state.RPC.Caller(s))

@@ -45,7 +45,8 @@ func (rq *Requests) Explain(ctx context.Context, name string) (api.Explanation, 
 	if err != nil {
 		return e, err
 	}
-	if e.Job, err = rq.Job(ctx, id.Job); err != nil {
+	e.Job, err = rq.Job(ctx, id.Job)
+	if err != nil {
 		return e, err
 	}
 	e.Service = rq.parts.Network.ServiceOf(ctx, id.Job)

@@ -25,7 +25,8 @@ func MergeLogs(sources [][]api.LogLine, silent []time.Time, now time.Time) (out 
 		if first == nil && wait == 0 {
 			return out, waited
 		}
-		if waited += wait; first == nil {
+		waited += wait
+		if first == nil {
 			continue
 		}
 		out = append(out, first.line)
@@ -37,7 +38,8 @@ func MergeLogs(sources [][]api.LogLine, silent []time.Time, now time.Time) (out 
 
 // feed gives s the first of lines, or marks it as empty.
 func (s *logSource) feed(lines []api.LogLine) {
-	if s.full = len(lines) > 0; s.full {
+	s.full = len(lines) > 0
+	if s.full {
 		s.line = lines[0]
 	}
 }

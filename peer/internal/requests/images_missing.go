@@ -29,7 +29,8 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
 	type need struct{ image, pull string }
-	others, missing := rq.state.PeersWithDriver(w, d.Name()), map[need]*bool{}
+	others := rq.state.PeersWithDriver(w, d.Name())
+	missing := map[need]*bool{}
 	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *record.Job) bool {
 		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
 	})

@@ -54,7 +54,8 @@ func TestClusterInspect(t *testing.T) {
 		if err != nil || len(compose) != 1 || compose[0].Name != "shop-db-1" {
 			t.Errorf("docker compose has %+v on %s, %v", compose, other.Name, err)
 		}
-		if compose, err = asked.Agent.NodeCompose(t.Context(), "self"); err != nil || compose == nil || len(compose) > 0 {
+		compose, err = asked.Agent.NodeCompose(t.Context(), "self")
+		if err != nil || compose == nil || len(compose) > 0 {
 			t.Errorf("docker compose has %+v on %s, %v, want an empty list", compose, asked.Name, err)
 		}
 		c.Kill(other)

@@ -183,7 +183,8 @@ func (r *logReader) take(ctx context.Context, e logEvent) error {
 		return r.reached()
 	}
 	r.merge.open = slices.DeleteFunc(r.merge.open, func(o *logSource) bool { return o == s })
-	switch code := api.CodeOf(e.err); {
+	code := api.CodeOf(e.err)
+	switch {
 	case e.err == nil:
 		return r.reached()
 	case code == api.TaskNotFound && s.task.spare:
@@ -241,7 +242,8 @@ func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
 	if len(waiting) == 0 || r.options.Follow && r.more {
 		return nil
 	}
-	t, why := waiting[0], fmt.Sprintf("it is %s", waiting[0].state)
+	t := waiting[0]
+	why := fmt.Sprintf("it is %s", waiting[0].state)
 	if more := len(waiting) - 1; more > 0 {
 		why += fmt.Sprintf(", and %d more have not run yet", more)
 	}
@@ -254,7 +256,8 @@ func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
 // those are read.
 func (r *logReader) startNew(ctx context.Context) error {
 	now := r.revision()
-	if r.skipped++; now == r.seen && r.skipped < newRunsMost {
+	r.skipped++
+	if now == r.seen && r.skipped < newRunsMost {
 		return nil // a thousand readers should not take the node's lock for nothing
 	}
 	r.seen, r.skipped = now, 0
@@ -305,7 +308,8 @@ func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) erro
 	if old := cmp.Or(r.begun[t.run], r.latest[t.log]); old != nil {
 		s.resumed, s.last = r.begun[t.run] != nil, old.last
 	}
-	if r.begun[t.run] = s; t.log != "" {
+	r.begun[t.run] = s
+	if t.log != "" {
 		r.latest[t.log] = s
 	}
 	if !t.alive {

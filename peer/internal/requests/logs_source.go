@@ -49,7 +49,8 @@ func (r *logReader) resolve(strict bool) (tasks []logTask, err error) {
 // resolveIn is resolve with a snapshot, and the earlier attempts of slots that belong to it.
 func (r *logReader) resolveIn(w *world.World, tracker *events.Tracker, strict bool) ([]logTask, error) {
 	if r.project != "" {
-		if r.names = jobsOf(w, r.project); len(r.names) == 0 && strict {
+		r.names = jobsOf(w, r.project)
+		if len(r.names) == 0 && strict {
 			return nil, api.Errorf(api.JobNotFound, "there is no project %.80q", r.project).WithHint("orch projects lists them")
 		}
 	}
@@ -66,20 +67,23 @@ func (r *logReader) resolveIn(w *world.World, tracker *events.Tracker, strict bo
 				return nil, err
 			}
 			if k.Incarnation != j.Incarnation() { // an earlier run
-				if t.spare = true; t.run != "" {
+				t.spare = true
+				if t.run != "" {
 					out = append(out, t)
 				}
 				continue
 			}
 			if t.run == "" && id.Epoch == 0 {
-				if t, err = logTaskBefore(w, tracker, j, k, t); err != nil {
+				t, err = logTaskBefore(w, tracker, j, k, t)
+				if err != nil {
 					return nil, err
 				}
 			}
 			r.more = r.more || id.Epoch == 0 && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done
 			all := []logTask{t}
 			if e := w.Earlier(j, k); e != nil && id.Epoch == 0 {
-				if all = append(all, earlierLog(w, k, e)); t.run == "" {
+				all = append(all, earlierLog(w, k, e))
+				if t.run == "" {
 					all = all[1:] // an attempt that has not begun has no logs
 				}
 			}
@@ -252,7 +256,8 @@ func (rq *Requests) readLog(ctx context.Context, t logTask, o api.LogOptions, ea
 	for _, node := range t.nodes {
 		begun, silent := false, 0
 		err := rq.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
-			if silent++; l != nil {
+			silent++
+			if l != nil {
 				silent = 0
 			} else if begun && (o.Grep == "" || o.Follow || silent > searchHeartbeats) {
 				return nil
@@ -308,7 +313,9 @@ func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each fun
 		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}
 	err := rq.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
-		l.Task, l.Epoch, l.Node = id.Slot(), id.Epoch, rq.cfg.Name
+		l.Task = id.Slot()
+		l.Epoch = id.Epoch
+		l.Node = rq.cfg.Name
 		return each(l)
 	})
 	if errors.Is(err, runtime.ErrNotFound) {

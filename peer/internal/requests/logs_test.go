@@ -134,7 +134,8 @@ func TestClusterLogsWaitForTheReader(t *testing.T) {
 			enough := errors.New("enough")
 			n := 0
 			err := c.Nodes[0].Agent.Logs(t.Context(), []string{"web"}, api.LogOptions{Tail: -1, Follow: follow}, func(api.LogLine) error {
-				if n++; n%100 == 0 {
+				n++
+				if n%100 == 0 {
 					time.Sleep(20 * time.Second)
 				}
 				if follow && n == 1200 {

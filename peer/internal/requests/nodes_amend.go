@@ -89,7 +89,8 @@ func (rq *Requests) amend(ctx context.Context, by string, change core.Amendment)
 		if err != nil {
 			return nil, err
 		}
-		if resp.Labels = next.Labels; !changed {
+		resp.Labels = next.Labels
+		if !changed {
 			return nil, nil
 		}
 		r, err := next.Record(now)

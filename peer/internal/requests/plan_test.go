@@ -127,7 +127,8 @@ func TestClusterHistory(t *testing.T) {
 			if err != nil || got.ETag != lost || len(got.Env) != 1 {
 				t.Errorf("the version that lost: got %+v, %v", got, err)
 			}
-			if got, err = n.Agent.Generation(ctx, "web", "3"); err != nil || got.ETag != won.ETag {
+			got, err = n.Agent.Generation(ctx, "web", "3")
+			if err != nil || got.ETag != won.ETag {
 				t.Errorf("generation 3: got %s, %v, want %s", got.ETag, err, won.ETag)
 			}
 		}

@@ -71,7 +71,8 @@ func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each 
 			return err
 		}
 		for i, m := range moves {
-			if moved[m.Key]++; !done[i] || moved[m.Key] == maxMovesOfTask {
+			moved[m.Key]++
+			if !done[i] || moved[m.Key] == maxMovesOfTask {
 				failed[rebalance.Refusal{Job: m.Key.Job}] = true
 			}
 		}
@@ -159,8 +160,10 @@ func (rq *Requests) makeMoves(ctx context.Context, w *world.World, moves []rebal
 		}
 		moving.Go(func() {
 			var err error
-			if shown.State, shown.Reason, err = rq.makeMove(ctx, coordinator, m, why); err == nil {
-				if done[i] = shown.State == api.MoveDone; done[i] {
+			shown.State, shown.Reason, err = rq.makeMove(ctx, coordinator, m, why)
+			if err == nil {
+				done[i] = shown.State == api.MoveDone
+				if done[i] {
 					rq.awaitOldInstance(ctx, m, time.Duration(j.Spec.StopTimeout))
 				}
 				err = tell(shown)
@@ -191,7 +194,8 @@ func (rq *Requests) makeMove(ctx context.Context, coordinator api.NodeID, m reba
 		w := rq.state.View()
 		progress, failure = rebalance.Progress(w, m)
 		if progress == api.MoveBegun && w.Now.After(late) && w.Slots(m.Key).Epoch() <= m.Epoch {
-			progress, failure = api.MoveFailed, reason.New(reason.MoveLostNode, w.NameOf(m.To))
+			progress = api.MoveFailed
+			failure = reason.New(reason.MoveLostNode, w.NameOf(m.To))
 		}
 		return progress != api.MoveBegun
 	})

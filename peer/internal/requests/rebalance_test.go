@@ -69,7 +69,8 @@ func TestClusterRebalance(t *testing.T) {
 		c.WantStarts(begun, 1, "with a limit")
 		got = append(got, rebalance(c, c.Nodes[0], api.RebalanceOptions{})...)
 		for _, m := range moves {
-			if m.State = api.MoveDone; !slices.Contains(got, m) {
+			m.State = api.MoveDone
+			if !slices.Contains(got, m) {
 				t.Errorf("got %+v, want %+v among them", got, m)
 			}
 		}
@@ -146,7 +147,8 @@ func TestClusterRebalanceBrokenOff(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				go func() { ended <- asked.Rebalance(ctx, api.RebalanceOptions{}, func(api.TaskMove) error { return nil }) }()
-				if c.Pass(3 * time.Second); dies {
+				c.Pass(3 * time.Second)
+				if dies {
 					c.Restart(c.Nodes[0])
 				} else {
 					cancel()

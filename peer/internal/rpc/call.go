@@ -83,7 +83,8 @@ func (e *Endpoint) call(ctx context.Context, c call, take func(frame []byte) (la
 		if err != nil {
 			return e.unreachable(c.to, err)
 		}
-		if total += len(frame); total > maxResponseBytes && c.protocol != logsProtocol {
+		total += len(frame)
+		if total > maxResponseBytes && c.protocol != logsProtocol {
 			return e.unreachable(c.to, fmt.Errorf("its answer is over %d bytes", maxResponseBytes))
 		}
 		if last, err := take(frame); err != nil || last {

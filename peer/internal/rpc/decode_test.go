@@ -46,10 +46,12 @@ func passedOn[T any](t *testing.T, b []byte, read func([]byte) (T, error)) {
 	}
 	var said [2][]byte
 	for i := range said {
-		if said[i], err = json.Marshal(v); err != nil {
+		said[i], err = json.Marshal(v)
+		if err != nil {
 			t.Fatalf("%+v cannot be encoded: %v", v, err)
 		}
-		if v, err = read(said[i]); err != nil {
+		v, err = read(said[i])
+		if err != nil {
 			t.Fatalf("the encoded message cannot be read: %v\n%s", err, said[i])
 		}
 	}

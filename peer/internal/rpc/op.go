@@ -133,7 +133,8 @@ func decode[T any](frame []byte) (v T, err error) {
 }
 
 func decodeResponse[Resp any](frame []byte) (head responseHead, resp Resp, err error) {
-	if head, err = decode[responseHead](frame); err == nil {
+	head, err = decode[responseHead](frame)
+	if err == nil {
 		resp, err = decode[Resp](frame)
 	}
 	return head, resp, err

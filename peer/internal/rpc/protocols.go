@@ -49,7 +49,8 @@ func (e *Endpoint) openCall(ctx context.Context, to api.NodeID, id protocol.ID) 
 		}
 		release = func() { limit.Release(pid) }
 	}
-	if s, err = e.Open(ctx, to, responseLimits, id); err != nil {
+	s, err = e.Open(ctx, to, responseLimits, id)
+	if err != nil {
 		release()
 		return nil, nil, err
 	}

@@ -101,7 +101,9 @@ func (s *State) Claim(driver string, list []runtime.Container) []runtime.Contain
 		s.claims.noted = maps.Clone(s.claims.noted)
 		s.claims.noted[driver] = append(append([]string{}, before...), note...) // never nil
 	}
-	noted, seen, now := s.claims.noted, s.claims.others[driver], map[string]bool{}
+	noted := s.claims.noted
+	seen := s.claims.others[driver]
+	now := map[string]bool{}
 	for _, c := range others {
 		now[c.ID] = true
 	}

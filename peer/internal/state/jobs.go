@@ -102,7 +102,8 @@ func (s *State) written(r gossip.Record, disks, wanted int) (api.Written, error)
 	if err != nil {
 		return api.Written{}, err
 	}
-	now, w := time.Now(), api.Written{Disks: disks, Wanted: wanted}
+	now := time.Now()
+	w := api.Written{Disks: disks, Wanted: wanted}
 	s.Update(func(c *core.Core) {
 		c.Apply(now, []gossip.Record{r}, nil)
 		if len(j.Spec.Secrets) > 0 {

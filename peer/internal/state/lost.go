@@ -29,7 +29,8 @@ func (s *State) loss() *world.TableLoss {
 func (s *State) WatchLoss(ctx context.Context) error {
 	for {
 		s.lock()
-		lost, back := s.core.TableLoss() != nil, s.core.TableIsBack(time.Now())
+		lost := s.core.TableLoss() != nil
+		back := s.core.TableIsBack(time.Now())
 		s.unlock()
 		if !lost {
 			<-ctx.Done()

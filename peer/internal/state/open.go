@@ -58,7 +58,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 // openGossip binds the gossip port and makes the node known to others. The table has to be open. Circuits and filter are those of the
 // host, and may be nil.
 func (s *State) openGossip(ctx context.Context, circuits *p2p.Circuits, filter *p2p.Filter) (err error) {
-	if s.Membership, err = presence.New(presence.Config{
+	s.Membership, err = presence.New(presence.Config{
 		ID: string(s.ID), Boot: s.Boot, Started: s.core.Started(),
 		Bind: s.Config.Bind, Advertise: s.Config.Advertise, AdvertisePort: s.Config.AdvertisePort,
 		Port: s.Config.GossipPort, PeerPort: s.Config.PeerPort,
@@ -67,7 +67,8 @@ func (s *State) openGossip(ctx context.Context, circuits *p2p.Circuits, filter *
 		Standing: s.firstStanding(), Recorded: s.recordedAddress,
 		Outdated: world.IsFirstRelease, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
 		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Circuits: circuits, Filter: filter, Log: s.Log,
-	}); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("open gossip: %w", err)
 	}
 	if err = s.Membership.Open(ctx); err != nil {

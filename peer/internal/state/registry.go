@@ -28,7 +28,8 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, r
 	ctx, cancel := context.WithTimeout(ctx, registryWait)
 	defer cancel()
 	log := s.Log.WithField("job", ch.Name).WithField("image", ask.Image)
-	if ch.Digest, err = d.Digest(ctx, ask.Image); err != nil {
+	ch.Digest, err = d.Digest(ctx, ask.Image)
+	if err != nil {
 		log.WithError(err).Info("no registry says which image this is now, so its tag decides on each node, or the digest that the job has")
 		if errors.Is(err, runtime.ErrRefused) {
 			*refused = err.Error()

@@ -22,7 +22,8 @@ func (s *State) store(ctx context.Context, wanted int, recs []gossip.Record) (ac
 	defer cancel()
 	ack, err = s.Table.Replicate(ctx, wanted, recs...)
 	var before *gossip.StaleError
-	if stale = errors.As(err, &before); stale {
+	stale = errors.As(err, &before)
+	if stale {
 		ack.Greater, err = before.Current, nil
 	} else if errors.Is(err, gossip.ErrFull) {
 		err = api.Errorf(api.TableFull, "node %s has no room for the record: %v", s.Config.Name, err).
@@ -62,7 +63,8 @@ func (s *State) WriteRecords(
 			return nil, nil
 		}
 		ack, _, err := s.store(ctx, s.Disks(), recs)
-		switch full := errors.Is(err, replica.ErrDiskFull); {
+		full := errors.Is(err, replica.ErrDiskFull)
+		switch {
 		case err != nil && !full:
 			return nil, fmt.Errorf("store %s: %w", what, err)
 		case len(ack.Greater) > 0:

@@ -26,7 +26,9 @@ func (m *Manager) VerifyVolume(ctx context.Context, name, node string, each func
 		tell := func(v api.Verification) error {
 			telling.Lock()
 			defer telling.Unlock()
-			v.Volume, v.Node, v.NodeName = name, c.Node, c.NodeName
+			v.Volume = name
+			v.Node = c.Node
+			v.NodeName = c.NodeName
 			return each(v)
 		}
 		work.Go(func() error { return m.verifyReplica(ctx, c, tell) })
@@ -50,7 +52,8 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return nil, err
 	}
 	jobs := all[0].Jobs
-	if all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !c.Copy }); len(all) == 0 {
+	all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return !c.Copy })
+	if len(all) == 0 {
 		err := api.Errorf(api.VolumeNotFound, "volume %s has no copies, and only copies have checksums", name)
 		if len(jobs) > 0 {
 			err = err.WithHint("orch update %s --copies 1 keeps one on another machine", jobs[0])
@@ -65,7 +68,8 @@ func (m *Manager) replicasToVerify(ctx context.Context, name, node string) ([]ap
 		return nil, err
 	}
 	engine := m.state.View().Node(on.ID).Engine()
-	if all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine }); len(all) == 0 {
+	all = slices.DeleteFunc(all, func(c api.VolumeCopy) bool { return c.Node != on.ID && c.Engine != engine })
+	if len(all) == 0 {
 		return nil, api.Errorf(api.VolumeNotFound, "node %s has no copy of volume %s", on.Name, name).WithHint("orch volume ls")
 	}
 	return all, nil
@@ -83,15 +87,16 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func
 		if resp.Verification == nil {
 			return nil
 		}
-		if last = *resp.Verification; last.State.Final() {
+		last = *resp.Verification
+		if last.State.Final() {
 			return nil
 		}
 		return tell(last)
 	})
 	switch {
 	case rpc.IsUnknown(err):
-		last.State, last.Reason = api.CopyUnverified,
-			fmt.Sprintf("%s runs an earlier release, which keeps no checksums with a copy: upgrade orch on %[1]s", c.NodeName)
+		last.State = api.CopyUnverified
+		last.Reason = fmt.Sprintf("%s runs an earlier release, which keeps no checksums with a copy: upgrade orch on %[1]s", c.NodeName)
 	case err != nil:
 		last.State, last.Reason = api.CopyUnverified, err.Error()
 	case !last.State.Final():

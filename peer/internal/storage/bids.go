@@ -99,7 +99,10 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 	}
 	var names []string
 	var tableLost bool
-	m.state.Read(func(c *core.Core) { names, tableLost = c.Volumes().Unrecorded(call), c.TableLoss() != nil })
+	m.state.Read(func(c *core.Core) {
+		names = c.Volumes().Unrecorded(call)
+		tableLost = c.TableLoss() != nil
+	})
 	for _, name := range names {
 		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the survey asks again
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
@@ -135,7 +138,8 @@ func (m *Manager) LostVolumes(ctx context.Context, job string, slots []int) []st
 	var names []string
 	var j *record.Job
 	m.state.Read(func(c *core.Core) {
-		names, j = append(c.VolumesHere(job, slots), c.MayBeElsewhere(job, slots)...), c.Job(job)
+		names = append(c.VolumesHere(job, slots), c.MayBeElsewhere(job, slots)...)
+		j = c.Job(job)
 	})
 	if len(names) == 0 {
 		return nil

@@ -43,7 +43,8 @@ func (m *Manager) serveCheckDiverged(ctx context.Context, _ rpc.Empty) (resp rpc
 	}
 	for _, v := range volumes.OwnAsides(m.state.View()) {
 		var why *reason.Reason
-		switch empty, err := m.replicator.IsEmpty(ctx, v.Key.Name); {
+		empty, err := m.replicator.IsEmpty(ctx, v.Key.Name)
+		switch {
 		case errors.Is(err, runtime.ErrNoVolume):
 			why = v.WhyGone(m.cfg.Name, errors.Is(err, runtime.ErrNoDirectory))
 		case err == nil && !empty && !v.Aside.Filled:

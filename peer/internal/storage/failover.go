@@ -30,11 +30,15 @@ func (m *Manager) readSnapshotTime(ctx context.Context, e *effect.ReadSnapshotTi
 		return nil
 	}
 	var bad []string
-	if e.SnapshotTime, err = m.replicator.SnapshotTime(ctx, e.Volumes); err == nil && !e.SnapshotTime.IsZero() {
+	e.SnapshotTime, err = m.replicator.SnapshotTime(ctx, e.Volumes)
+	if err == nil && !e.SnapshotTime.IsZero() {
 		bad, err = m.replicator.Damaged(ctx, e.Volumes)
 	}
-	if e.Damaged = len(bad) > 0; errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
-		e.SnapshotTime, e.Damaged, err = time.Time{}, true, nil
+	e.Damaged = len(bad) > 0
+	if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
+		e.SnapshotTime = time.Time{}
+		e.Damaged = true
+		err = nil
 	}
 	return err
 }

@@ -59,7 +59,8 @@ const (
 func lastChange(dir string, limit int) (last time.Time) {
 	looked := 0
 	err := filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if looked++; err != nil || looked > limit {
+		looked++
+		if err != nil || looked > limit {
 			return cmp.Or(err, errors.ErrUnsupported)
 		}
 		info, err := e.Info()

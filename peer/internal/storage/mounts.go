@@ -66,7 +66,8 @@ func (m *Manager) saveMounts() error {
 // Unmounted asks the kernel at which mount points of tasks' data nothing is mounted, for [core.Core.SetUnmounted]. It is called outside
 // the core's lock, and reads nothing while all data are on the root file system.
 func (m *Manager) Unmounted() []string {
-	noted, d := m.mounted.Load(), state.DriverWith[runtime.MountDriver](m.state)
+	noted := m.mounted.Load()
+	d := state.DriverWith[runtime.MountDriver](m.state)
 	if noted == nil || d == nil {
 		return nil
 	}

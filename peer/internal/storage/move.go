@@ -31,7 +31,8 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	}
 	var to api.Node
 	if how.Node != "" {
-		if to, err = m.node(how.Node); err != nil {
+		to, err = m.node(how.Node)
+		if err != nil {
 			return api.Task{}, err
 		}
 		if status.IsAway(to.Status) {
@@ -94,7 +95,8 @@ func (mv *move) run(ctx context.Context) error {
 		return mv.startWithReplica(ctx, replicas)
 	}
 	s, err := mv.migrateTask(ctx, mv.slot, mv.to, replicas != nil)
-	switch mv.follows, mv.note = s.sent, s.note; {
+	mv.follows, mv.note = s.sent, s.note
+	switch {
 	case err != nil || s.sent:
 		return err
 	case replicas == nil || s.byHand:
@@ -146,11 +148,13 @@ func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) 
 	if err != nil {
 		return err
 	}
-	on, taken := api.Node{ID: id, Name: w.NameOf(id)}, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	on := api.Node{ID: id, Name: w.NameOf(id)}
+	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if err := mv.promote(ctx, on, replicas.Volumes, found[id].Damaged, taken); err != nil {
 		return err
 	}
-	if mv.follows = mv.to.ID != "" && id != mv.to.ID; mv.follows {
+	mv.follows = mv.to.ID != "" && id != mv.to.ID
+	if mv.follows {
 		then := "copies them to " + mv.to.Name
 		// An error is ignored here: the new primary reports it if the migration fails.
 		if there, _, _ := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: replicas.Volumes}); len(there) > 0 {
@@ -167,7 +171,9 @@ func (mv *move) startWithReplica(ctx context.Context, replicas *world.Replicas) 
 
 // startWithout has the task start with those replicas that its new node has, and with empty volumes for the rest.
 func (mv *move) startWithout(ctx context.Context, replicas *world.Replicas) error {
-	w, on, taken := mv.state.View(), mv.to, volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
+	w := mv.state.View()
+	on := mv.to
+	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if on.ID == "" {
 		id, err := volumes.NodeWithoutData(w, mv.slot)
 		if err != nil {
@@ -214,7 +220,8 @@ func (m *Manager) checkReplica(ctx context.Context, k record.SlotKey, lost []str
 
 // replicaStates asks nodes, one after the other, how recent their replicas of volumes are. Those that do not respond are left out.
 func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes []string) map[api.NodeID]effect.ReplicaState {
-	found, w := map[api.NodeID]effect.ReplicaState{}, m.state.View()
+	found := map[api.NodeID]effect.ReplicaState{}
+	w := m.state.View()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
 			continue

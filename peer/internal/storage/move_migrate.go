@@ -62,7 +62,8 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
 		case len(lost) > 0:
 			// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
-			if s.Damaged, err = m.checkReplica(ctx, k, lost, to.ID); err != nil {
+			s.Damaged, err = m.checkReplica(ctx, k, lost, to.ID)
+			if err != nil {
 				return out, err
 			}
 			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
@@ -71,7 +72,8 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 		case replicated && w.AwaitsDisk(k, s.From):
 			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
-			if out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"; len(missing) > 0 {
+			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
+			if len(missing) > 0 {
 				out.note = reason.Join(out.note, "copies "+strings.Join(missing, ", ")+" there")
 			}
 		default:
@@ -80,7 +82,8 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 		if s.Damaged {
 			out.note = reason.Join(out.note, replicaIsDamaged)
 		}
-		if out.byHand = len(missing) == 0; out.byHand {
+		out.byHand = len(missing) == 0
+		if out.byHand {
 			return out, nil
 		}
 	}

@@ -73,7 +73,9 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 		u.To = append(u.To, to)
 	}
 	updated, err := w.replicator.Update(ctx, u)
-	e.SnapshotTime, e.Failed, e.Refused = updated.At, map[api.NodeID]string{}, nil
+	e.SnapshotTime = updated.At
+	e.Failed = map[api.NodeID]string{}
+	e.Refused = nil
 	e.Incarnations, e.Newer = map[api.NodeID]map[string]int64{}, nil
 	for i, id := range e.To {
 		e.Incarnations[id] = updated.Made[u.To[i]]
@@ -84,7 +86,8 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 		if why == nil {
 			continue
 		}
-		if e.Failed[id] = why.Error(); errors.Is(why, replicate.ErrRefused) {
+		e.Failed[id] = why.Error()
+		if errors.Is(why, replicate.ErrRefused) {
 			e.Refused = append(e.Refused, id)
 		}
 	}
@@ -169,7 +172,8 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 		for _, name := range slices.Sorted(slices.Values(names)) {
 			one := v
 			if v.Shows == nil && len(names) > 1 { // whole data must not look like a transfer that was never finished
-				if one = m.describeReplicas(ctx, []string{name}); one.Shows != nil {
+				one = m.describeReplicas(ctx, []string{name})
+				if one.Shows != nil {
 					one.Reason = reason.Join(one.Reason,
 						"does not take over by itself, since the other volumes of its tasks have no copy of that moment here")
 				}
@@ -194,8 +198,8 @@ func (m *Manager) describeReplicas(ctx context.Context, names []string) api.Volu
 	case err != nil:
 		v.Reason = err.Error()
 	case found.Damaged:
-		v.Shows, v.Reason = record.TimeOrNil(found.SnapshotTime),
-			"damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
+		v.Shows = record.TimeOrNil(found.SnapshotTime)
+		v.Reason = "damaged: files are missing or differ from their checksums, and are fetched again when its home is there"
 	case found.SnapshotTime.IsZero():
 		v.Reason = "not whole yet"
 	default:

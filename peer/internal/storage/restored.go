@@ -119,7 +119,8 @@ func (m *Manager) takeVolume(ctx context.Context, d runtime.VolumeDriver, v api.
 	for more := true; more && err == nil; {
 		_, err = m.state.WriteRecords(ctx, "volume "+v.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 			next, err := c.Volumes().Take(v.Source, got, has, now)
-			if more = next != nil; !more {
+			more = next != nil
+			if !more {
 				return nil, err
 			}
 			return record.EncodeVolumes([]*record.Volume{next}, now)
@@ -134,7 +135,8 @@ func (m *Manager) contentsOf(ctx context.Context, d runtime.VolumeDriver, v api.
 		return volumes.SomeData, nil
 	}
 	if m.canCopy {
-		switch empty, err := m.replicator.IsEmpty(ctx, v.Source); {
+		empty, err := m.replicator.IsEmpty(ctx, v.Source)
+		switch {
 		case errors.Is(err, runtime.ErrNoVolume):
 			return volumes.NoData, nil
 		case errors.As(err, new(runtime.HiddenError)):

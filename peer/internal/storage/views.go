@@ -83,7 +83,8 @@ func (m *Manager) DropViews(ctx context.Context) {
 	}
 	m.views.mu.Lock()
 	for name, over := range m.views.starts {
-		if read[name] = read[name] || over.IsZero() || !over.Before(list.At); !over.IsZero() && over.Before(list.At) {
+		read[name] = read[name] || over.IsZero() || !over.Before(list.At)
+		if !over.IsZero() && over.Before(list.At) {
 			delete(m.views.starts, name)
 		}
 	}

@@ -51,7 +51,8 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) (err error
 		if err := m.mayTouchData(ctx, e.Volume); err != nil {
 			return err
 		}
-		if e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation); err == nil {
+		e.Made, err = d.MakeVolume(ctx, e.Volume, e.Incarnation)
+		if err == nil {
 			err = m.revive(ctx, e.Volume.Source)
 		}
 	case effect.DeleteVolume:

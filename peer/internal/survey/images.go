@@ -61,12 +61,14 @@ func (s *Survey) searchImages(ctx context.Context, w *world.World, known map[str
 func (s *Survey) search(ctx context.Context, name string, i *image, mayPull bool) {
 	lacking := s.cfg.Missing(ctx, name, false)
 	if lacking && mayPull && !time.Now().Before(i.askAt) {
-		i.refused, i.askAt = s.cfg.Missing(ctx, name, true), time.Now().Add(givesFor)
+		i.refused = s.cfg.Missing(ctx, name, true)
+		i.askAt = time.Now().Add(givesFor)
 		if i.refused {
 			i.askAt = time.Now().Add(refusesFor)
 		}
 	}
-	i.missing, i.searchAt = lacking && (!mayPull || i.refused), time.Now()
+	i.missing = lacking && (!mayPull || i.refused)
+	i.searchAt = time.Now()
 	if !i.missing {
 		i.searchAt = i.searchAt.Add(searchEvery)
 	}

@@ -74,7 +74,8 @@ func (s *Survey) read(ctx context.Context, volume string, r *replica) {
 	if err == nil {
 		r.Damaged = damaged
 	}
-	if r.checkAt = began.Add(checkEvery); r.Damaged || err != nil {
+	r.checkAt = began.Add(checkEvery)
+	if r.Damaged || err != nil {
 		r.checkAt = began.Add(checkShare * time.Since(began))
 	}
 }

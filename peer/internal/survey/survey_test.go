@@ -99,7 +99,8 @@ func TestOldReplica(t *testing.T) {
 func TestDamagedReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t)
-		if m.finds("while it is intact", 150*time.Minute); m.checks != 3 {
+		m.finds("while it is intact", 150*time.Minute)
+		if m.checks != 3 {
 			t.Errorf("it was checked %d times, want 3: at the start and each hour", m.checks)
 		}
 		m.damaged = true
@@ -119,7 +120,8 @@ func TestMissingImage(t *testing.T) {
 		m.hasImage = true
 		m.finds("when it was pushed", time.Minute)
 		m.hasImage, m.gives = false, true
-		if m.finds("when the registry has it", 5*time.Hour); m.registries != 2 {
+		m.finds("when the registry has it", 5*time.Hour)
+		if m.registries != 2 {
 			t.Errorf("the registry was asked %d times, want 2", m.registries)
 		}
 	})

@@ -84,7 +84,8 @@ func (s *Saver) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to 
 	if _, err := p.LoadMeta(paths.AsideFile, &as); err != nil {
 		return nil, err
 	}
-	if to = s.openEmpty(ctx, as); to == nil {
+	to = s.openEmpty(ctx, as)
+	if to == nil {
 		as = s.Name(r.Of)
 		if err := p.SaveMeta(paths.AsideFile, as); err != nil {
 			return nil, err
@@ -93,11 +94,13 @@ func (s *Saver) openTarget(ctx context.Context, p *paths.Parent, r *Record) (to 
 	r.Volume = OnSameDisk(files, as)
 	made, err := s.Engine.MakeVolume(ctx, r.Volume, time.Now().UnixMilli())
 	if err == nil && to == nil {
-		if to = s.openEmpty(ctx, as); to == nil {
+		to = s.openEmpty(ctx, as)
+		if to == nil {
 			return nil, fmt.Errorf("there is a volume %s already", as)
 		}
 	}
-	if r.Made = made.Made; err == nil {
+	r.Made = made.Made
+	if err == nil {
 		err = s.Record(ctx, *r)
 	}
 	if err != nil && to != nil {

@@ -27,7 +27,8 @@ func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
 	if _, ok := mig.cfg.Links.NodeOf(s); !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
-	in, out := gob.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
+	in := gob.NewDecoder(s.Stream)
+	out := gob.NewEncoder(s.Stream)
 	var first message
 	if err := in.Decode(&first); err != nil {
 		return err
@@ -106,7 +107,8 @@ func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 		Migrator: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
 		timeline: m.Timeline, outdated: m.Outdated,
 	}
-	if r.parent, err = paths.Open(files.Dir); err != nil {
+	r.parent, err = paths.Open(files.Dir)
+	if err != nil {
 		return nil, err
 	}
 	if !m.Sparse { // release 585abb0 sends no timeline, so assume that all replicas descend from its data

@@ -66,13 +66,16 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 	if err != nil {
 		return err
 	}
-	if s.parent, err = paths.Open(here.Dir); err != nil {
+	s.parent, err = paths.Open(here.Dir)
+	if err != nil {
 		return err
 	}
-	if s.data, err = s.parent.OpenRoot(s.parent.Data); err != nil {
+	s.data, err = s.parent.OpenRoot(s.parent.Data)
+	if err != nil {
 		return err
 	}
-	if s.client, err = stream.Open(ctx, via, to, migrateProtocol); err != nil {
+	s.client, err = stream.Open(ctx, via, to, migrateProtocol)
+	if err != nil {
 		return err
 	}
 	ancestry, err := timeline.Load(s.parent)
@@ -85,7 +88,9 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 	if err != nil {
 		return err
 	}
-	s.Foreign, s.Made, s.free = has.Foreign, has.Made, has.Free
+	s.Foreign = has.Foreign
+	s.Made = has.Made
+	s.free = has.Free
 	s.source = dirsync.NewSource(s.data, has.Has)
 	s.source.Throttled = true
 	return nil

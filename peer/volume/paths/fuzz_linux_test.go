@@ -37,7 +37,8 @@ func FuzzNotes(f *testing.F) {
 		}
 		var read, again note
 		ok, err := p.LoadMeta(paths.PromotionFile, &read)
-		if testkit.Must(t, err); !ok {
+		testkit.Must(t, err)
+		if !ok {
 			return
 		}
 		testkit.Must(t, p.SaveMeta(paths.PromotionFile, read))

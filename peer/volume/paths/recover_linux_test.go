@@ -19,7 +19,8 @@ type bindEngine struct {
 
 func (s bindEngine) VolumeFiles(context.Context, string) (files runtime.VolumeFiles, err error) {
 	files.Options = map[string]string{"type": "none", "o": "bind", "device": s.dir}
-	if files.Dir, err = filepath.EvalSymlinks(s.dir); err != nil {
+	files.Dir, err = filepath.EvalSymlinks(s.dir)
+	if err != nil {
 		return files, runtime.ErrNoDirectory
 	}
 	return files, nil

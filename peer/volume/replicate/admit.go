@@ -157,7 +157,8 @@ func (rep *Replicator) saveDiverged(ctx context.Context, a admission, files dirs
 // quoteFew formats the first three names for a message, and says how many more there are.
 func quoteFew(names []string) string {
 	text := fmt.Sprintf("%.60q", names[:min(3, len(names))])
-	if text = text[1 : len(text)-1]; len(names) > 3 {
+	text = text[1 : len(text)-1]
+	if len(names) > 3 {
 		text += fmt.Sprintf(" and %d more", len(names)-3)
 	}
 	return text
@@ -202,7 +203,8 @@ func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 				if !saved {
 					*state = following{}
 				}
-				if state.Tenure = tenure; !saved && f.first.Timelines != nil {
+				state.Tenure = tenure
+				if !saved && f.first.Timelines != nil {
 					state.Timeline = f.first.timeline(i).Resume(at)
 				}
 			})

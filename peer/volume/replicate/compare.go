@@ -50,7 +50,8 @@ type taken struct {
 // divergedFiles returns all files of a replica, and the sorted paths of those that its primary lacks. If the primary is too old to
 // compare files, all count as lacking.
 func (rep *Replicator) divergedFiles(ctx context.Context, a admission) (files dirsync.Manifest, lacking []string, err error) {
-	if files, err = manifestOf(a); err != nil {
+	files, err = manifestOf(a)
+	if err != nil {
 		return nil, nil, err
 	}
 	if !a.hasTimeline {

@@ -26,7 +26,8 @@ func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation in
 		}
 		files, err = rep.cfg.Engine.VolumeFiles(ctx, volume)
 	}
-	switch hidden := errors.As(err, new(runtime.HiddenError)); {
+	hidden := errors.As(err, new(runtime.HiddenError))
+	switch {
 	case hidden && !named:
 		return rep.reportHidden(ctx, volume, err)
 	case hidden, errors.Is(err, runtime.ErrNoDirectory):

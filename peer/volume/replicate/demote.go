@@ -118,11 +118,13 @@ func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, 
 	if now := rep.now(); !sent && at.After(now) { // at comes from another node, whose clock is ahead
 		at = now
 	}
-	if at = at.UTC().Truncate(time.Millisecond); at.Before(ancestry.Last()) {
+	at = at.UTC().Truncate(time.Millisecond)
+	if at.Before(ancestry.Last()) {
 		at = ancestry.Last()
 	}
 	f = following{Tenure: rep.known(name).Tenure, Timeline: ancestry.Resume(at), Unproven: !sent, Adopting: true}
-	if f.Adopted, err = p.Identity(); err != nil {
+	f.Adopted, err = p.Identity()
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(p.SaveMeta(paths.ReplicaStateFile, f), p.Mkdir(p.Sibling(replicaDir), 0o700)); err != nil {

@@ -23,7 +23,8 @@ type failureCounts struct {
 func (rep *Replicator) reportAttempt(volume, what string, err error) {
 	rep.failures.mu.Lock()
 	n := rep.failures.count[volume] + 1
-	if rep.failures.count[volume] = n; err == nil {
+	rep.failures.count[volume] = n
+	if err == nil {
 		delete(rep.failures.count, volume)
 	}
 	rep.failures.mu.Unlock()

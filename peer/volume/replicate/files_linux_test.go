@@ -95,7 +95,8 @@ func TestWatchedVolume(t *testing.T) {
 	if err != nil {
 		t.Skipf("the kernel reports nothing: %v", err)
 	}
-	if probe.Close(); dirsync.NewSource(root, dirsync.State{}).CtimeUnreliable() {
+	probe.Close()
+	if dirsync.NewSource(root, dirsync.State{}).CtimeUnreliable() {
 		t.Skip("the times of files prove nothing on this file system")
 	}
 	w := &writer{write: func() {
@@ -169,7 +170,8 @@ func TestSparseFileLargerThanTheDisk(t *testing.T) {
 	primary.update(t, b)
 	b.promote(t)
 	var st unix.Stat_t
-	if testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st)); st.Size != 1<<40 || st.Blocks > 100 {
+	testkit.Must(t, unix.Stat(filepath.Join(b.At("db"), "disk.img"), &st))
+	if st.Size != 1<<40 || st.Blocks > 100 {
 		t.Errorf("got %d bytes in %d sectors, want 1 TiB in a few", st.Size, st.Blocks)
 	}
 }

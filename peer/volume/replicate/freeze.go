@@ -73,7 +73,9 @@ var errPauseExceeded = errors.New("the last changes were not found in time")
 func (g *volumeGroup) pausedRound(
 	ctx context.Context, longest time.Duration, watched watchers, frozen runtime.Frozen,
 ) ([][]dirsync.Step, error) {
-	found, size, end := make([][]dirsync.Step, len(g.sources)), 0, time.Now().Add(longest)
+	found := make([][]dirsync.Step, len(g.sources))
+	size := 0
+	end := time.Now().Add(longest)
 	for i, s := range g.sources {
 		report, unwatched := watched[i].report(frozen, s.Len())
 		s.Progress = func(dirsync.Round) error {
@@ -145,6 +147,8 @@ func (b *pauseBackoff) record(now time.Time, longest time.Duration, err error) b
 		return false
 	}
 	b.tries++
-	b.until, b.maxPause, b.err = now.Add(min(minBackoff<<min(b.tries-1, 10), maxBackoff)), longest, err
+	b.until = now.Add(min(minBackoff<<min(b.tries-1, 10), maxBackoff))
+	b.maxPause = longest
+	b.err = err
 	return b.tries%resyncAfter == 0
 }

@@ -111,7 +111,8 @@ func FuzzComparison(f *testing.F) {
 		_, response := sendToNode(t, compareProtocol, stream)
 		got := compared{Busy: true}
 		for got.Busy {
-			if got = (compared{}); response.Decode(&got) != nil || got.Error != "" {
+			got = compared{}
+			if response.Decode(&got) != nil || got.Error != "" {
 				return
 			}
 		}

@@ -61,7 +61,8 @@ func (rep *Replicator) lockGroup(ctx context.Context, u Update) (g *volumeGroup,
 		return nil, nil, fmt.Errorf("%.300q cannot be copied together", names)
 	}
 	for {
-		if g, err = rep.groupOf(names); err != nil {
+		g, err = rep.groupOf(names)
+		if err != nil {
 			return nil, nil, err
 		}
 		select {
@@ -181,7 +182,8 @@ func (rep *Replicator) openVolume(ctx context.Context, name string, files runtim
 		return nil, err
 	}
 	v := &volume{parent: p, data: data, dir: files.BoundDir()}
-	if v.timeline, err = timeline.Load(p); err == nil {
+	v.timeline, err = timeline.Load(p)
+	if err == nil {
 		err = rep.removeReplica(ctx, name, p) // left over from when this node held a replica
 	}
 	if err != nil {

@@ -44,7 +44,8 @@ func (g *volumeGroup) countNames() (names int) {
 func (r *remote) sendNames(volume int, s *dirsync.Source) map[string]dirsync.Entry {
 	names := map[string]dirsync.Entry{}
 	s.Each(func(name string, e dirsync.Entry) {
-		if names[name] = e; r.version > 0 && len(names) == namesPerMessage {
+		names[name] = e
+		if r.version > 0 && len(names) == namesPerMessage {
 			if r.err == nil {
 				r.err = r.client.Send(message{Volume: volume, Part: r.ids[volume].Names(names)})
 			}

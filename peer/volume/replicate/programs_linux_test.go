@@ -127,7 +127,8 @@ func (r *rig) start(t testing.TB, p volumetest.Program, flags ...string) *atomic
 				t.Logf("the program says %q", lines.Text())
 				continue
 			}
-			if safe.Store(n); n == 1 {
+			safe.Store(n)
+			if n == 1 {
 				began <- true
 			}
 		}

@@ -48,7 +48,8 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how Pr
 	volumes = slices.Sorted(slices.Values(volumes))
 	_, end := rep.lockVolumes(ctx, volumes) // an old primary that reconnects has to wait
 	defer end()
-	if at, err = rep.SnapshotTime(ctx, volumes); err != nil {
+	at, err = rep.SnapshotTime(ctx, volumes)
+	if err != nil {
 		return at, err
 	}
 	if at.IsZero() {
@@ -256,7 +257,8 @@ func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time
 	return withRoot(p.Root, p.Data, func(data *os.Root) error {
 		room, names := int64(quickBytes), quickNames
 		files, err := dirsync.Checksums(ctx, data, func(_ string, size int64) bool {
-			if names--; names < 0 || size > room {
+			names--
+			if names < 0 || size > room {
 				return false
 			}
 			room -= size

@@ -28,7 +28,8 @@ func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
 	if !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
-	in, out := stream.NewDecoder(s.Stream), gob.NewEncoder(s.Stream)
+	in := stream.NewDecoder(s.Stream)
+	out := gob.NewEncoder(s.Stream)
 	var first message
 	if err := in.Decode(&first); err != nil {
 		return err
@@ -174,7 +175,9 @@ func (r *reply) describe(s *snapshot.Store, primary int) error {
 		return nil
 	}
 	names, err := s.Names()
-	r.Version, r.Has, r.Names = version, append(r.Has, state), append(r.Names, names)
+	r.Version = version
+	r.Has = append(r.Has, state)
+	r.Names = append(r.Names, names)
 	return err
 }
 

@@ -90,7 +90,8 @@ func (r *remote) close() {
 
 // catchUp opens the stream, sends the first message, and then sends what the replicas lack until little is left.
 func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) (err error) {
-	if r.client, err = stream.Open(ctx, cfg.Links, to, replicateProtocol); err != nil {
+	r.client, err = stream.Open(ctx, cfg.Links, to, replicateProtocol)
+	if err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, r.client.Close)
@@ -112,7 +113,8 @@ func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first mess
 		s.Throttled = true
 		s.Progress = r.progress(ctx, first.Volumes[i], has.Free, empty)
 		var names map[string]dirsync.Entry // nil for protocol version 0: files are then matched by their IDs
-		if r.version = has.Version; r.version > 0 {
+		r.version = has.Version
+		if r.version > 0 {
 			names = has.Names[i]
 		}
 		r.sources, r.ids = append(r.sources, s), append(r.ids, s.Match(names))

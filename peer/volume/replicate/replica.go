@@ -78,7 +78,8 @@ const (
 func statusOf(p *paths.Parent) (status replicaStatus, at time.Time, err error) {
 	err = withRoot(p.Root, p.Sibling(replicaDir), func(root *os.Root) error {
 		var unreadable error
-		switch at, unreadable = snapshot.Time([]*os.Root{root}); {
+		at, unreadable = snapshot.Time([]*os.Root{root})
+		switch {
 		case at.IsZero() && unreadable == nil:
 			status = incomplete
 		case snapshot.Consumed(root):
@@ -122,7 +123,8 @@ func (rep *Replicator) prepareVolume(ctx context.Context, v api.Volume, primary 
 	if len(files.Writers) > 0 {
 		return nil, 0, fmt.Errorf("there, container %s uses volume %s", strings.Join(files.Writers, ", "), name)
 	}
-	if p, err = paths.Open(files.Dir); err != nil {
+	p, err = paths.Open(files.Dir)
+	if err != nil {
 		return nil, 0, err
 	}
 	if err := rep.emptyVolume(ctx, name, p); err != nil {

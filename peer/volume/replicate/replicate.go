@@ -184,11 +184,14 @@ func (rep *Replicator) Update(ctx context.Context, u Update) (out Updated, err e
 	}
 	g.sent = 0
 	g.awaitFirstReplica(ctx, u.Progress)
-	if out.At, out.Pause, err = g.update(ctx, u); g.reconnect(u) { // all connections were dead, as after a restart of the nodes
+	out.At, out.Pause, err = g.update(ctx, u)
+	if g.reconnect(u) { // all connections were dead, as after a restart of the nodes
 		g.awaitFirstReplica(ctx, u.Progress)
 		out.At, out.Pause, err = g.update(ctx, u)
 	}
-	out.Sent, out.Made, out.Failed = g.sent, map[peer.ID]map[string]int64{}, map[peer.ID]error{}
+	out.Sent = g.sent
+	out.Made = map[peer.ID]map[string]int64{}
+	out.Failed = map[peer.ID]error{}
 	for _, id := range u.To {
 		r := g.remotes[id]
 		if r.isCaughtUp() && r.made != nil {

@@ -248,7 +248,8 @@ func TestLater(t *testing.T) {
 		var out replicate.Updated
 		var err error
 		for { // the initial sync runs in the background
-			if out, err = primary.Update(t.Context(), updateFor(b, c)); err != nil || out.Failed[c.Host.ID()] == nil {
+			out, err = primary.Update(t.Context(), updateFor(b, c))
+			if err != nil || out.Failed[c.Host.ID()] == nil {
 				break
 			}
 		}

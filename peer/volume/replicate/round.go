@@ -13,7 +13,8 @@ import (
 // awaitFirstReplica returns at once if a replica is in sync. Otherwise it waits until one node has caught up, and then half as long again
 // for the others. Unless progress is nil, it calls that twice a second.
 func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(string)) {
-	began, ticks := time.Now(), time.NewTicker(500*time.Millisecond)
+	began := time.Now()
+	ticks := time.NewTicker(500 * time.Millisecond)
 	defer ticks.Stop()
 	var late <-chan time.Time
 	for g.sources == nil {
@@ -90,7 +91,8 @@ func (g *volumeGroup) update(ctx context.Context, u Update) (at time.Time, pause
 		return g.snapshotTime, pause, err
 	}
 	fresh := slices.ContainsFunc(g.inSync(), func(r *remote) bool { return !r.hasNames })
-	if g.commit(ctx, at, g.namesMessage()); fresh {
+	g.commit(ctx, at, g.namesMessage())
+	if fresh {
 		releaseMemory(g.countNames())
 	}
 	return g.finishUpdate(at), pause, nil
@@ -118,7 +120,8 @@ func (g *volumeGroup) precopy(ctx context.Context, last bool, watched *watchers)
 // round runs one sync round for the nodes that are in sync, while programs write. It sets dirty if anything has changed.
 func (g *volumeGroup) round(ctx context.Context) error {
 	for i, s := range g.sources {
-		s.Thorough, s.Progress = true, func(dirsync.Round) error { return ctx.Err() }
+		s.Thorough = true
+		s.Progress = func(dirsync.Round) error { return ctx.Err() }
 		r, err := s.Round(false, g.send(i))
 		g.dirty = g.dirty || !r.Unchanged // even a round that fails may have sent steps
 		if err != nil {
@@ -150,14 +153,18 @@ func (g *volumeGroup) mergeCaughtUp(ctx context.Context) error {
 		if !r.isCaughtUp() || r.err != nil || r.sources == nil {
 			continue
 		}
-		if r.err = r.round(); r.err != nil { // sends what has changed since it caught up
+		r.err = r.round()
+		if r.err != nil { // sends what has changed since it caught up
 			continue
 		}
 		if r.snapshotTime.After(g.latest) {
 			g.latest = r.snapshotTime
 		}
-		if g.dirty = true; len(g.inSync()) == 0 {
-			g.sources, r.sources, g.continuous = r.sources, nil, false
+		g.dirty = true
+		if len(g.inSync()) == 0 {
+			g.sources = r.sources
+			r.sources = nil
+			g.continuous = false
 			continue
 		}
 		for i, s := range g.sources {
@@ -181,7 +188,8 @@ func (g *volumeGroup) commit(ctx context.Context, at time.Time, names func(*remo
 	for _, r := range g.inSync() {
 		calls.Go(func() {
 			m := names(r)
-			if m.At = at.UnixNano(); r.err == nil {
+			m.At = at.UnixNano()
+			if r.err == nil {
 				_, r.err = r.call(ctx, m)
 			}
 		})

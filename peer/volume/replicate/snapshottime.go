@@ -61,7 +61,8 @@ func (g *volumeGroup) recordInTimelines(at time.Time) {
 		}
 		const what = "it cannot be noted what the copies have, so after a restart a person may have to confirm this node as their home"
 		err := timeline.Save(v.parent, v.timeline)
-		if g.reportAttempt(g.names[i], what, err); err != nil {
+		g.reportAttempt(g.names[i], what, err)
+		if err != nil {
 			g.cfg.Log.WithError(err).WithField("volume", g.names[i]).Warn(what)
 		}
 	}

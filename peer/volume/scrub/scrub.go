@@ -161,7 +161,11 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 	read := func() ([]string, error) {
 		wait := speed(ctx)
 		return s.cfg.Verify(ctx, volume, func(read, size int64) error {
-			r.change(func(v *api.Verification) { v.State, v.Read, v.Size = api.CopyReading, read, size })
+			r.change(func(v *api.Verification) {
+				v.State = api.CopyReading
+				v.Read = read
+				v.Size = size
+			})
 			return wait(read, size)
 		})
 	}
@@ -170,7 +174,8 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 		return err
 	}
 	r.change(func(v *api.Verification) {
-		v.Damaged, v.Files = len(damaged), slices.Clone(damaged[:min(len(damaged), maxFiles)])
+		v.Damaged = len(damaged)
+		v.Files = slices.Clone(damaged[:min(len(damaged), maxFiles)])
 	})
 	state, why := api.CopyIntact, ""
 	if len(damaged) > 0 {

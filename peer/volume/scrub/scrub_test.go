@@ -90,8 +90,10 @@ func (d *disk) scrubber() *scrub.Scrubber {
 			d.with(volume, func(c *replica) {
 				c.asked++
 				var repaired bool
-				if repaired, says, err = c.primary(c.asked); repaired {
-					if c.noted = false; !c.failing {
+				repaired, says, err = c.primary(c.asked)
+				if repaired {
+					c.noted = false
+					if !c.failing {
 						c.damaged = nil
 					}
 				}

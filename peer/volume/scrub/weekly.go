@@ -26,7 +26,8 @@ func (s *Scrubber) Run(ctx context.Context) {
 		before := known
 		known = map[string]*schedule{}
 		for _, volume := range s.cfg.Volumes() {
-			if known[volume] = before[volume]; known[volume] == nil {
+			known[volume] = before[volume]
+			if known[volume] == nil {
 				known[volume] = &schedule{}
 			}
 			s.runIfDue(ctx, volume, known[volume])
@@ -73,7 +74,8 @@ func (s *Scrubber) runIfDue(ctx context.Context, volume string, d *schedule) {
 	defer end()
 	r := &report{now: api.Verification{Volume: volume}}
 	err = s.verify(ctx, r, true, slowly)
-	switch v := r.get(); {
+	v := r.get()
+	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		d.notBefore = time.Now().Add(errorDelay)

@@ -45,14 +45,17 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, alive func() error) err
 		return err
 	}
 	a := &adoption{store: s, names: map[string]dirsync.Entry{}, ids: map[inode]uint64{}, taken: map[uint64]bool{0: true}}
-	if a.mounted, err = mounts.Below(volume.Name()); err != nil {
+	a.mounted, err = mounts.Below(volume.Name())
+	if err != nil {
 		return err
 	}
-	if a.files, err = root.Open(filesDir); err != nil {
+	a.files, err = root.Open(filesDir)
+	if err != nil {
 		return err
 	}
 	defer a.files.Close()
-	if a.names["."], err = dirsync.Attributes(volume, "."); err != nil {
+	a.names["."], err = dirsync.Attributes(volume, ".")
+	if err != nil {
 		return err
 	}
 	x := &index{}
@@ -109,7 +112,8 @@ func (a *adoption) take(dir *os.Root, f *os.File, name string) error {
 		e.Link, err = dir.Readlink(base)
 	case info.IsDir():
 		var below *os.Root
-		if below, err = dir.OpenRoot(base); err == nil {
+		below, err = dir.OpenRoot(base)
+		if err == nil {
 			err = errors.Join(a.walk(below, name), below.Close())
 		}
 	}

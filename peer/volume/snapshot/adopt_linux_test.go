@@ -42,7 +42,8 @@ func stat(t testing.TB, path ...string) *syscall.Stat_t {
 // dieAfter returns a function for Open that fails from a step on.
 func dieAfter(steps int) func() error {
 	return func() error {
-		if steps--; steps < 0 {
+		steps--
+		if steps < 0 {
 			return errKilled
 		}
 		return nil

@@ -62,7 +62,8 @@ func (c cloner) try(patient bool) (same bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if c.committed, err = exists(c.root, committedFile); err != nil || c.committed && patient {
+	c.committed, err = exists(c.root, committedFile)
+	if err != nil || c.committed && patient {
 		return false, err
 	}
 	if complete, err := exists(c.root, indexFile); err != nil || !complete {

@@ -50,10 +50,12 @@ func CommitOrAbort(all []*Store) error {
 func (s *Store) applyOrDiscard() (applied bool, err error) {
 	s.release()
 	s.prepared = false
-	if s.complete, err = exists(s.root, indexFile); err != nil {
+	s.complete, err = exists(s.root, indexFile)
+	if err != nil {
 		return false, err
 	}
-	if applied, err = exists(s.root, committedFile); err != nil {
+	applied, err = exists(s.root, committedFile)
+	if err != nil {
 		return false, err
 	}
 	if err := s.importLegacy(); err != nil {

@@ -84,7 +84,8 @@ func (d damage) addConfirmed(root *os.Root, x *index, id uint64, f file, blocks 
 	for _, one := range blocks {
 		for b := one.From; b < min(one.To, blocksIn(f.size)); b++ {
 			if b == one.From || b%chunkBlocks == 0 {
-				if want, err = x.sums(id, b/chunkBlocks); err != nil {
+				want, err = x.sums(id, b/chunkBlocks)
+				if err != nil {
 					return err
 				}
 			}
@@ -125,7 +126,8 @@ func damageNotes(root *os.Root) ([]string, error) {
 // readDamage returns the union of all damage notes, and their file names. A note that is itself damaged counts as empty.
 func readDamage(root *os.Root) (all damage, notes []string, err error) {
 	for {
-		if notes, err = damageNotes(root); err != nil {
+		notes, err = damageNotes(root)
+		if err != nil {
 			return nil, nil, err
 		}
 		all = damage{}

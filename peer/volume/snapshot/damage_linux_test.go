@@ -198,7 +198,8 @@ func TestVerifyIsSlow(t *testing.T) {
 	corrupt(t, r.path("photo"), 299*block)
 	i, last := 0, int64(0)
 	got, err := snapshot.Verify(t.Context(), r.root, func(read, size int64) error {
-		if i++; read < last || read > size {
+		i++
+		if read < last || read > size {
 			t.Errorf("the progress is %d of %d, after %d", read, size, last)
 		}
 		last = read

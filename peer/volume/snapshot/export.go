@@ -39,7 +39,8 @@ func (s *Store) Export(to *os.Root, only func(name string) bool) error {
 		return fmt.Errorf("%s is not empty", to.Name())
 	}
 	if only != nil {
-		if only, err = withParents(x, only); err != nil {
+		only, err = withParents(x, only)
+		if err != nil {
 			return err
 		}
 	}

@@ -129,7 +129,8 @@ func (f *files) apply(why erase.Reason, s dirsync.Step) error {
 	if err := f.open(id); err != nil || anew {
 		return err
 	}
-	if s, err = f.compressor.Decompress(s); err != nil {
+	s, err = f.compressor.Decompress(s)
+	if err != nil {
 		return unreadable(deltaFile, err)
 	}
 	return erase.Do(why, s.Name, func() error {
@@ -152,7 +153,8 @@ func (f *files) open(id uint64) error {
 	if err != nil {
 		return err
 	}
-	if f.file, f.id = file, id; len(f.written) < manyFiles {
+	f.file, f.id = file, id
+	if len(f.written) < manyFiles {
 		f.written[id] = true
 	}
 	return nil

@@ -59,14 +59,16 @@ func recordsOf(root *os.Root) (all []undoRecord, err error) {
 			all = append(all, r)
 		}
 	}
-	if all, err = withLegacy(root, all); err != nil {
+	all, err = withLegacy(root, all)
+	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b undoRecord) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.next, a.next), cmp.Compare(bit(a.legacy), bit(b.legacy)))
 	})
 	for i, cover := 1, 0; i < len(all); i++ {
-		if all[i].covered = all[i].next <= all[cover].next; !all[i].covered {
+		all[i].covered = all[i].next <= all[cover].next
+		if !all[i].covered {
 			cover = i
 		}
 	}
@@ -77,7 +79,8 @@ func recordsOf(root *os.Root) (all []undoRecord, err error) {
 // file name, and is updated.
 func historyOf(root *os.Root, known map[string]recordMeta) (all []undoRecord, err error) {
 	for {
-		if all, err = recordsOf(root); err != nil {
+		all, err = recordsOf(root)
+		if err != nil {
 			return nil, err
 		}
 		for i := 0; i < len(all) && err == nil; i++ {
@@ -100,7 +103,8 @@ func (r *undoRecord) describe(root *os.Root, known map[string]recordMeta) error 
 	}
 	r.size, r.damaged = info.Size(), info.Mode()&0o200 == 0
 	var ok bool
-	if r.recordMeta, ok = known[r.name]; ok || r.legacy {
+	r.recordMeta, ok = known[r.name]
+	if ok || r.legacy {
 		return nil
 	}
 	err = readJSON(root, r.name, &r.recordMeta)
@@ -172,7 +176,8 @@ func listOnce(root *os.Root) ([]time.Time, error) {
 	}
 	times, gaps := []time.Time{at}, damage{}
 	for _, r := range slices.Backward(chain(all, at.UnixNano(), false)) {
-		if gaps, err = r.gaps(root, gaps); errors.Is(err, ErrDamaged) {
+		gaps, err = r.gaps(root, gaps)
+		if errors.Is(err, ErrDamaged) {
 			break
 		} else if err != nil {
 			return nil, err

@@ -68,7 +68,8 @@ func TestLargeLoss(t *testing.T) {
 						before = r.log()
 					}
 					for i := range photos {
-						if lose(r.files, photo(i)); updates > 1 || i == photos-1 {
+						lose(r.files, photo(i))
+						if updates > 1 || i == photos-1 {
 							time.Sleep(90 * time.Second)
 							r.log()
 						}
@@ -134,7 +135,8 @@ func TestDowntime(t *testing.T) {
 		r.log()
 		r.idle(2 * day)
 		r.wantBack(first)
-		if r.idle(2 * day); slices.Contains(r.snapshots(), first) {
+		r.idle(2 * day)
+		if slices.Contains(r.snapshots(), first) {
 			t.Error("the days before the restart do not count")
 		}
 	})
@@ -161,7 +163,8 @@ func TestRoomIsShort(t *testing.T) {
 			_, size := r.history()
 			r.store.SetFree(func() int64 { return size - 1 })
 			r.told = nil
-			if r.idle(time.Minute); len(r.snapshots()) >= len(times) || len(r.told) != 1 {
+			r.idle(time.Minute)
+			if len(r.snapshots()) >= len(times) || len(r.told) != 1 {
 				t.Fatalf("of %d moments %d are left, and the store has told %q", len(times), len(r.snapshots()), r.told)
 			}
 			if len(times) > 2 {
@@ -250,7 +253,8 @@ func TestErrorKeepsHistory(t *testing.T) {
 	for failing, err := 0, error(syscall.EIO); err != nil; failing++ {
 		step := 0
 		r.alive = func() error {
-			if step++; step == failing+1 {
+			step++
+			if step == failing+1 {
 				return syscall.EIO
 			}
 			return nil

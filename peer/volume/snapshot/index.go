@@ -57,7 +57,8 @@ func openIndex(root *os.Root, name string) (*index, error) {
 
 func (x *index) load(root *os.Root, name string) error {
 	err := x.open(root, name, &x.indexMeta)
-	if x.legacy = errors.Is(err, sstable.ErrNoTable); err != nil && !x.legacy {
+	x.legacy = errors.Is(err, sstable.ErrNoTable)
+	if err != nil && !x.legacy {
 		return err
 	}
 	decode := gob.NewDecoder(bufio.NewReader(x.files[0]))
@@ -199,7 +200,9 @@ func (x *index) namesOf(files damage) (names []string, err error) {
 
 // save writes the index to a file, and sets the file's mtime to the snapshot time. It writes a new base if the overlay has grown too large.
 func (x *index) save(root *os.Root, name string) error {
-	delta, h, most := x.Stack, x.indexMeta, int64(minOverlayBytes)
+	delta := x.Stack
+	h := x.indexMeta
+	most := int64(minOverlayBytes)
 	if h.Base != "" {
 		delta = delta[:len(delta)-1]
 		most = max(most, x.Stack[len(delta)].Size/overlayShare)
@@ -243,7 +246,8 @@ func (x *index) save(root *os.Root, name string) error {
 func (x *index) legacyNames() (any, error) {
 	n := 0
 	err := x.Scan([]byte{nameKind}, func(_, _ []byte) error {
-		if n++; n > maxLegacyNames {
+		n++
+		if n > maxLegacyNames {
 			return sstable.ErrStop
 		}
 		return nil

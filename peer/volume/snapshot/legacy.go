@@ -111,7 +111,8 @@ func (s *Store) prepareLegacy() error {
 	if err != nil {
 		return err
 	}
-	if s.pending, err = readPending(s.root, x); err != nil {
+	s.pending, err = readPending(s.root, x)
+	if err != nil {
 		return err
 	}
 	if bad, err := s.pending.completeFromSteps(s.root); err != nil || len(bad) > 0 {

@@ -88,7 +88,8 @@ func TestReleased(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if r.alive = nil; !current.IsZero() {
+			r.alive = nil
+			if !current.IsZero() {
 				listed = append(listed, current)
 				r.wantVerify()
 			}

@@ -15,8 +15,11 @@ func (u undo) then(later undo) undo {
 	if u.absent || u.renamed {
 		return u
 	}
-	if u.keptBlocks = min(u.keptBlocks, later.keptBlocks); u.keptBlocks > 0 && later.renamed {
-		later.size, later.keptBlocks, later.unsummed = u.size, u.keptBlocks, u.unsummed
+	u.keptBlocks = min(u.keptBlocks, later.keptBlocks)
+	if u.keptBlocks > 0 && later.renamed {
+		later.size = u.size
+		later.keptBlocks = u.keptBlocks
+		later.unsummed = u.unsummed
 		return later
 	}
 	return u
@@ -91,7 +94,8 @@ func (s *Store) markRecords(group []undoRecord) error {
 		if err == nil {
 			err = t.verify()
 		}
-		if t.close(); errors.Is(err, ErrDamaged) {
+		t.close()
+		if errors.Is(err, ErrDamaged) {
 			err = markDamaged(s.root, r.name)
 		}
 		if err != nil {
@@ -115,10 +119,13 @@ type cut struct {
 
 func (s *Store) writeMerged(t sstable.Stack, group []undoRecord) error {
 	meta := group[0].recordMeta
-	meta.Next, meta.Renamed, meta.Gaps = group[len(group)-1].next, 0, nil
+	meta.Next = group[len(group)-1].next
+	meta.Renamed = 0
+	meta.Gaps = nil
 	for i := len(group) - 1; i >= 0; i-- {
 		var err error
-		if meta.Gaps, err = propagateGaps(t[i:i+1], group[i].Gaps, meta.Gaps); err != nil {
+		meta.Gaps, err = propagateGaps(t[i:i+1], group[i].Gaps, meta.Gaps)
+		if err != nil {
 			return err
 		}
 	}

@@ -125,7 +125,8 @@ func (m model) survive(sound bool, do func() error) (err error) {
 			listed := m.snapshots()
 			m.wantBack(listed[m.rng.IntN(len(listed))])
 		}
-		if m.alive = nil; m.rng.IntN(2) == 0 {
+		m.alive = nil
+		if m.rng.IntN(2) == 0 {
 			m.alive = dieAfter(m.rng.IntN(40))
 		}
 	}
@@ -153,7 +154,8 @@ func (m model) run() {
 		time.Sleep(gaps[m.rng.IntN(7)])
 		before, told := m.snapshots(), len(m.told)
 		replaced[before[len(before)-1]] = time.Now()
-		if m.free = nil; m.rng.IntN(10) == 0 {
+		m.free = nil
+		if m.rng.IntN(10) == 0 {
 			m.free = func() int64 { _, size := m.history(); return max(30*block, size/2) }
 		}
 		testkit.Must(m, m.connect())
@@ -177,7 +179,8 @@ func (m model) run() {
 				m.Fatalf("turn %d: the moment %v has gone without a word", i, at)
 			}
 		}
-		if m.wantBack(m.at, now[m.rng.IntN(len(now))]); i%20 == 19 {
+		m.wantBack(m.at, now[m.rng.IntN(len(now))])
+		if i%20 == 19 {
 			m.wantBack(now...)
 		}
 	}

@@ -47,7 +47,8 @@ func (o *observer) close() {
 }
 
 func (o *observer) open() (err error) {
-	if o.index, err = openIndex(o.root, indexFile); errors.Is(err, fs.ErrNotExist) {
+	o.index, err = openIndex(o.root, indexFile)
+	if errors.Is(err, fs.ErrNotExist) {
 		if invalidated, _ := exists(o.root, damagedIndexFile); invalidated {
 			return fmt.Errorf("%w: its list of names could not be read, and its home has not sent a new one yet", ErrDamaged)
 		}
@@ -75,7 +76,8 @@ func (o *observer) readConsistent(read func() error) error {
 			err = read()
 		}
 		failure := err
-		if now, err = versionOf(o.root); err == nil && now == o.version {
+		now, err = versionOf(o.root)
+		if err == nil && now == o.version {
 			return failure
 		}
 	}
@@ -85,7 +87,8 @@ func (o *observer) readConsistent(read func() error) error {
 // confirm is like damage.confirm, but ignores the blocks that a delta in flight is changing.
 func (o *observer) confirm(suspect damage) (bad damage, err error) {
 	err = o.readConsistent(func() error {
-		if bad, err = suspect.confirm(o.root, o.index); err != nil || o.inFlight == nil {
+		bad, err = suspect.confirm(o.root, o.index)
+		if err != nil || o.inFlight == nil {
 			return err
 		}
 		for id, f := range o.inFlight.files {

@@ -52,7 +52,8 @@ func (p *pending) add(step dirsync.Step) error {
 	if err != nil {
 		return err
 	}
-	if step, err = p.compressor.Decompress(step); err != nil {
+	step, err = p.compressor.Decompress(step)
+	if err != nil {
 		return err
 	}
 	f := p.files[id]
@@ -64,7 +65,8 @@ func (p *pending) add(step dirsync.Step) error {
 		f = &pendingFile{size: old.size, minSize: old.size}
 		p.files[id] = f
 	}
-	switch f.removed = step.Do == dirsync.Remove; step.Do {
+	f.removed = step.Do == dirsync.Remove
+	switch step.Do {
 	case dirsync.Resize:
 		f.resize(step.Entry.Size)
 	case dirsync.Write:
@@ -261,7 +263,8 @@ func (p *pending) writeFiles(w *sstable.Writer) (grown, fresh int64, err error) 
 			return 0, 0, err
 		}
 		err := p.eachChunk(id, func(n int64, old, now sums) error {
-			if grown += now.bytes() - old.bytes(); f.minSize == 0 { // the old file moves to the history, so it frees no space
+			grown += now.bytes() - old.bytes()
+			if f.minSize == 0 { // the old file moves to the history, so it frees no space
 				old = nil
 			}
 			fresh += max(0, now.bytes()-old.bytes())
@@ -298,7 +301,8 @@ func (p *pending) eachChunk(id uint64, do func(n int64, old, now sums) error) er
 		now := make(sums, max(0, min(chunkBlocks, blocksIn(f.size)-n*chunkBlocks)))
 		for i := range int64(len(now)) {
 			b := n*chunkBlocks + i
-			if now[i] = f.sum(b); now[i] == unwritten && b < left {
+			now[i] = f.sum(b)
+			if now[i] == unwritten && b < left {
 				now[i] = old.at(i)
 			} else if now[i] == unwritten {
 				now[i] = zeroSum
@@ -340,7 +344,8 @@ func scanFiles(root *os.Root, before *index, alive func() error) (*pending, erro
 			f.chunks = append(f.chunks, pendingChunk{n, s})
 			return alive()
 		})
-		if c.close(); err != nil {
+		c.close()
+		if err != nil {
 			return nil, fmt.Errorf("read the copy: %w", err)
 		}
 	}

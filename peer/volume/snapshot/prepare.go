@@ -47,7 +47,8 @@ func changeTo(x *index, names map[string]dirsync.Entry) (map[string]dirsync.Entr
 			break
 		}
 		var old []byte
-		if old, err = x.Get(nameKey(name)); len(old) == 0 {
+		old, err = x.Get(nameKey(name))
+		if len(old) == 0 {
 			change[name] = e
 			known++
 		}
@@ -94,7 +95,8 @@ func (s *Store) flushDelta() error {
 func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 	var grown, fresh int64
 	changes, err := s.writeChange(func(w *sstable.Writer) (err error) {
-		if grown, fresh, err = s.pending.writeFiles(w); err != nil {
+		grown, fresh, err = s.pending.writeFiles(w)
+		if err != nil {
 			return err
 		}
 		return addNames(w, change)
@@ -105,7 +107,8 @@ func (s *Store) writeNext(at time.Time, change map[string]dirsync.Entry) error {
 	defer changes.close()
 	next := s.current.withChanges(changes.Stack)
 	next.At, next.Bytes = at.UnixNano(), next.Bytes+grown
-	if next.Difference, err = sizeOf(s.root, deltaFile); err != nil {
+	next.Difference, err = sizeOf(s.root, deltaFile)
+	if err != nil {
 		return err
 	}
 	// There must be room to apply a committed delta, even on a copy-on-write file system.

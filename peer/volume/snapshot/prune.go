@@ -105,7 +105,8 @@ func (s *Store) loadHistory(l *ledger) (*history, error) {
 // late side, so that they are kept longer.
 func (l *ledger) assignClocks(all []undoRecord) {
 	for i, r := range all {
-		if all[i].Undated = r.Undated || r.legacy; !all[i].Undated && r.Next != 0 {
+		all[i].Undated = r.Undated || r.legacy
+		if !all[i].Undated && r.Next != 0 {
 			l.Observe(r.Transition)
 		}
 	}
@@ -150,7 +151,8 @@ func (s *Store) pruneIdle() error {
 // prune drops the snapshots that the retention policy does not keep, or that take too much space. idle says that the volume has not
 // changed since the last snapshot.
 func (s *Store) prune(idle bool) error {
-	if s.prunedAt = time.Now(); s.clone {
+	s.prunedAt = time.Now()
+	if s.clone {
 		return nil
 	}
 	l, err := s.ledger()
@@ -172,7 +174,8 @@ func (s *Store) prune(idle bool) error {
 	if err := s.retryIfFull(func() error { return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, l) }); err != nil {
 		return err
 	}
-	if h, err = s.loadHistory(l); err != nil { // on a full disk, writing the ledger may have dropped records
+	h, err = s.loadHistory(l)
+	if err != nil { // on a full disk, writing the ledger may have dropped records
 		return err
 	}
 	if err := s.pruneByAge(h); err != nil && !isFull(err) { // a merge can wait until there is room
@@ -283,7 +286,8 @@ func (s *Store) evict(why string, enough func(*history) bool) error {
 			return err
 		}
 		has = len(h.usable)
-		if had = max(had, has); enough(h) || has+len(h.broken) == 0 {
+		had = max(had, has)
+		if enough(h) || has+len(h.broken) == 0 {
 			return nil
 		}
 		now := fmt.Sprint(has, len(h.broken))
@@ -294,7 +298,8 @@ func (s *Store) evict(why string, enough func(*history) bool) error {
 		if len(h.broken) > 0 {
 			err = s.drop(h.broken[0])
 		} else if err = s.keepOnly(h, h.KeepUnderPressure(h.snapshots())); isFull(err) { // there is no room to merge
-			if h, err = s.loadHistory(l); err == nil && len(h.usable) > 0 {
+			h, err = s.loadHistory(l)
+			if err == nil && len(h.usable) > 0 {
 				err = s.drop(h.usable[0])
 			}
 		}

@@ -160,7 +160,8 @@ func (r *rig) steps() (names map[string]dirsync.Entry, err error) {
 		had, sums := r.has.Sums[e.ID], []uint64(nil)
 		for one := range slices.Chunk(b, block) {
 			i, was := len(sums), xxhash.Sum64(make([]byte, block))
-			if sums = append(sums, xxhash.Sum64(one)); i < len(had) {
+			sums = append(sums, xxhash.Sum64(one))
+			if i < len(had) {
 				was = had[i]
 			}
 			if sums[i] != was {

@@ -78,7 +78,8 @@ func (s *Store) rollback(x *index, back []undoRecord, records sstable.Stack, to 
 	if err := s.files.close(); err != nil {
 		return err
 	}
-	bad, rewound := damage{}, &index{indexMeta: indexMeta{At: to.UnixNano()}}
+	bad := damage{}
+	rewound := &index{indexMeta: indexMeta{At: to.UnixNano()}}
 	changes, err := s.writeChange(func(w *sstable.Writer) error {
 		rewound.Bytes = 0
 		err := then.eachFile(func(id uint64, f file) error {
@@ -197,7 +198,8 @@ func (r *undoer) check(x *index, id uint64, f file, bad damage) error {
 	defer c.close()
 	for n := int64(0); n == 0 || n < c.end(); n++ {
 		var found damage
-		if n, found, err = compareChunk(c, x, id, f, n, r.buf); err != nil || len(found) > 0 {
+		n, found, err = compareChunk(c, x, id, f, n, r.buf)
+		if err != nil || len(found) > 0 {
 			bad.join(found)
 			return err
 		}

@@ -101,7 +101,8 @@ type stateBuilder struct {
 }
 
 func (sb *stateBuilder) begin(size int64) {
-	if sb.size = size; sb.parts == nil {
+	sb.size = size
+	if sb.parts == nil {
 		sb.parts = map[int64][]uint64{}
 	}
 	clear(sb.parts)

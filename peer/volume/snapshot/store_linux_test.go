@@ -150,7 +150,8 @@ func TestKilled(t *testing.T) {
 			}
 			at := time.Unix(int64(1000+i), 0).UTC()
 			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
-			if p.left = -1; rng.IntN(3) > 0 {
+			p.left = -1
+			if rng.IntN(3) > 0 {
 				p.left = rng.IntN(60)
 			}
 			err := p.send(at)
@@ -159,10 +160,12 @@ func TestKilled(t *testing.T) {
 			}
 			for ; err != nil; err = p.open() { // the node may crash again while it starts
 				p.stores = nil // a process that crashes closes nothing
-				if killed++; p.left != 0 {
+				killed++
+				if p.left != 0 {
 					t.Fatal(err)
 				}
-				if p.left = -1; rng.IntN(2) == 0 {
+				p.left = -1
+				if rng.IntN(2) == 0 {
 					p.left = rng.IntN(30)
 				}
 			}
@@ -176,7 +179,8 @@ func TestKilled(t *testing.T) {
 			if !current.IsZero() && rng.IntN(3) == 0 {
 				seen.add(t, p, states[current.Unix()])
 			}
-			if last = current; killed > 0 {
+			last = current
+			if killed > 0 {
 				testkit.Must(t, p.connect())
 			}
 			all, killed = all+killed, 0
@@ -236,7 +240,8 @@ func TestPast(t *testing.T) {
 			at := time.Now().UTC()
 			states[at.Unix()] = describe(t, p.at[0]) + describe(t, p.at[1])
 			testkit.Must(t, p.send(at))
-			if all = append(all, at); at.After(end) {
+			all = append(all, at)
+			if at.After(end) {
 				break
 			}
 			step := 10 * time.Hour

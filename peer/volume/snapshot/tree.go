@@ -59,7 +59,8 @@ func (s *Store) buildTree(x *index, to *os.Root, only func(string) bool, put fun
 		if only != nil && !only(name) {
 			return nil
 		}
-		set, err := dirsync.Step{Do: dirsync.SetAttributes, Name: name, Entry: e}, s.alive()
+		set := dirsync.Step{Do: dirsync.SetAttributes, Name: name, Entry: e}
+		err := s.alive()
 		switch {
 		case err != nil:
 		case name == ".":

@@ -252,10 +252,12 @@ func (r *recorder) renameUndo(id uint64, size int64) (undo, error) {
 		bad[id] = spans{{0, u.keptBlocks}}
 	}
 	if len(bad[id]) > 0 {
-		if bad, err = bad.confirm(r.store.root, r.store.current); err != nil {
+		bad, err = bad.confirm(r.store.root, r.store.current)
+		if err != nil {
 			return u, err
 		}
-		if _, u.damaged = bad[id]; len(bad[id]) > 0 {
+		_, u.damaged = bad[id]
+		if len(bad[id]) > 0 {
 			r.meta.Gaps.join(bad)
 		}
 	}

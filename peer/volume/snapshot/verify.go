@@ -31,7 +31,8 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunk), found: damage{}}
 	defer v.close()
 	v.progress = func(read int64) error {
-		if v.stop = ctx.Err(); v.stop == nil && progress != nil {
+		v.stop = ctx.Err()
+		if v.stop == nil && progress != nil {
 			v.stop = progress(min(read, v.size), v.size)
 		}
 		return v.stop
@@ -50,7 +51,8 @@ func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) 
 	if err != nil {
 		return nil, err
 	}
-	if damaged, err = v.index.namesOf(bad); err != nil {
+	damaged, err = v.index.namesOf(bad)
+	if err != nil {
 		return nil, err
 	}
 	return damaged, writeJSON(root, verifiedFile+"."+rand.Text(), verifiedFile, time.Now().UTC())
@@ -125,7 +127,8 @@ func (v *verifier) file(id uint64, size int64) error {
 	for n, more := int64(0), true; more; n++ {
 		var suspect damage
 		var err error
-		if n, suspect, more, err = v.compare(id, n); err == nil && len(suspect) > 0 { // an update may also have changed the blocks
+		n, suspect, more, err = v.compare(id, n)
+		if err == nil && len(suspect) > 0 { // an update may also have changed the blocks
 			suspect, err = v.confirm(suspect)
 			maps.DeleteFunc(suspect, func(id uint64, blocks spans) bool { _, known := v.found[id]; return known && len(blocks) == 0 })
 			bad.join(suspect)
@@ -198,7 +201,8 @@ func (v *verifier) record(r undoRecord) error {
 	if err == nil {
 		told := v.read
 		err = t.Changes(nil, nil, func(key, value []byte) error {
-			if v.read += int64(len(key) + len(value)); v.read < told+chunk {
+			v.read += int64(len(key) + len(value))
+			if v.read < told+chunk {
 				return nil
 			}
 			told = v.read

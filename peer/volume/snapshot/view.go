@@ -55,7 +55,8 @@ func (f *files) unshareIfDifferent(e dirsync.Entry) error {
 		return err
 	}
 	has, err := dirsync.Attributes(f.root, fileOf(e.ID))
-	if has.ID = e.ID; err != nil || has == e {
+	has.ID = e.ID
+	if err != nil || has == e {
 		return err
 	}
 	return f.unshare(fileOf(e.ID))

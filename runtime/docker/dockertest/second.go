@@ -96,7 +96,8 @@ func NewSecond(t testing.TB, cfg SecondConfig) *Second {
 	t.Cleanup(s.end)
 	s.Configure(cmp.Or(cfg.DaemonJSON, "{}")) // without a file it would read the machine's, which may contradict the flags
 	s.separate()
-	if s.cli, err = client.NewClientWithOpts(client.WithHost(s.Host()), client.WithAPIVersionNegotiation()); err != nil {
+	s.cli, err = client.NewClientWithOpts(client.WithHost(s.Host()), client.WithAPIVersionNegotiation())
+	if err != nil {
 		t.Fatalf("docker client: %v", err)
 	}
 	s.Start()
@@ -147,7 +148,8 @@ func (s *Second) separate() {
 		s.t.Fatalf("make namespaces: %v", err)
 	}
 	s.holderInput = in
-	if s.pid, err = bufio.NewReader(out).ReadString('\n'); err != nil {
+	s.pid, err = bufio.NewReader(out).ReadString('\n')
+	if err != nil {
 		s.t.Fatalf("make namespaces: %v", err) // the cleanup reports the reason
 	}
 	s.pid = strings.TrimSpace(s.pid)

@@ -46,7 +46,8 @@ func (r rules) after(s status, age time.Duration, err error) status {
 	if s.health == runtime.HealthStarting && age < r.grace() {
 		return s
 	}
-	if s.failures++; s.failures >= r.retries {
+	s.failures++
+	if s.failures >= r.retries {
 		s.health = runtime.Unhealthy
 	}
 	return s

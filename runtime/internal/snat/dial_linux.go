@@ -61,7 +61,8 @@ func (d *Dialer) dial(ctx context.Context, t table, client, to netip.AddrPort) (
 func (d *Dialer) next() uint16 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.last++; d.last < firstPort || d.last > lastPort {
+	d.last++
+	if d.last < firstPort || d.last > lastPort {
 		d.last = firstPort
 	}
 	return d.last

@@ -21,7 +21,10 @@ func (x *run) change(ctx context.Context, s experiment.Step) error {
 	switch s.Do {
 	case "run":
 		job = api.NewJob()
-		job.Name, job.Replicas, job.Driver, job.Command = s.Job, s.Replicas[0], "process", sleeps
+		job.Name = s.Job
+		job.Replicas = s.Replicas[0]
+		job.Driver = "process"
+		job.Command = sleeps
 		job.Resources = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20} // so that many have room
 		if s.Image != "" {
 			job.Driver, job.Command = "docker", nil

@@ -82,10 +82,12 @@ func Read(dir string) (*Result, error) {
 		return nil, fmt.Errorf("read %s: %w", filepath.Join(dir, aboutFile), err)
 	}
 	name := filepath.Join(dir, ScenarioFile)
-	if b, err = os.ReadFile(name); err != nil {
+	b, err = os.ReadFile(name)
+	if err != nil {
 		return nil, err
 	}
-	if r.File, err = experiment.Parse(name, string(b)); err != nil {
+	r.File, err = experiment.Parse(name, string(b))
+	if err != nil {
 		return nil, err
 	}
 	r.File.Nodes = r.Nodes

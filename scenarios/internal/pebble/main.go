@@ -57,11 +57,13 @@ func serve(address, dir string, lifetime time.Duration) error {
 			return err
 		}
 	}
-	failed, resolver := make(chan error), net.JoinHostPort(address, "53")
+	failed := make(chan error)
+	resolver := net.JoinHostPort(address, "53")
 	for _, network := range []string{"udp", "tcp"} {
 		go func() { failed <- dns.ListenAndServe(resolver, network, &hosts{path: filepath.Join(dir, "hosts")}) }()
 	}
-	logger, store := log.New(os.Stderr, "", log.Ltime|log.Lmicroseconds), db.NewMemoryStore()
+	logger := log.New(os.Stderr, "", log.Ltime|log.Lmicroseconds)
+	store := db.NewMemoryStore()
 	issuer := ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(lifetime.Seconds())}})
 	front := wfe.New(logger, store, va.New(logger, 80, 443, false, resolver, store), issuer, []string{"pebble.test"}, false, false, 0, 0)
 	own, err := certs.NewIssuer(bytes.Repeat([]byte{1}, 32), "pebble")
@@ -129,11 +131,14 @@ type hosts struct {
 
 func (h *hosts) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	m, ask := new(dns.Msg).SetReply(q), q.Question[0]
-	m.Authoritative, m.RecursionAvailable, m.Rcode = true, true, dns.RcodeNameError
+	m.Authoritative = true
+	m.RecursionAvailable = true
+	m.Rcode = dns.RcodeNameError
 	text, _ := os.ReadFile(h.path) // without the file, no name exists
 	for line := range strings.Lines(string(text)) {
 		if words := strings.Fields(line); len(words) == 2 && strings.EqualFold(words[1]+".", ask.Name) {
-			if m.Rcode = dns.RcodeSuccess; ask.Qtype == dns.TypeA {
+			m.Rcode = dns.RcodeSuccess
+			if ask.Qtype == dns.TypeA {
 				m.Answer = append(m.Answer, &dns.A{Hdr: dns.RR_Header{Name: ask.Name, Rrtype: dns.TypeA, Class: dns.ClassINET},
 					A: net.ParseIP(words[0])})
 			}

@@ -37,7 +37,8 @@ func startForeigners(like lab.Proc) (*foreigners, error) {
 func remarked(env []string) []string {
 	out := make([]string, len(env))
 	for i, v := range env {
-		switch name, _, _ := strings.Cut(v, "="); name {
+		name, _, _ := strings.Cut(v, "=")
+		switch name {
 		case "ORCH_CLUSTER":
 			v += "-foreign"
 		case "ORCH_DIR":

@@ -90,7 +90,8 @@ func (r *runner) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, others.end()) }()
-	if r.Before, err = vitalsOf(ctx, r.cfg.Lab); err != nil {
+	r.Before, err = vitalsOf(ctx, r.cfg.Lab)
+	if err != nil {
 		return err
 	}
 	if slices.Contains(r.cfg.Kinds, OldDisk) {
@@ -306,7 +307,8 @@ func (r *runner) clearUp(ctx context.Context) error {
 		base.memory = math.MaxInt64 / 2
 	}
 	return lab.Within(ctx, r.cfg.Settle, "the agents are as at the beginning", func(ctx context.Context) (err error) {
-		if r.After, err = vitalsOf(ctx, r.cfg.Lab); err != nil {
+		r.After, err = vitalsOf(ctx, r.cfg.Lab)
+		if err != nil {
 			return err
 		}
 		for _, name := range slices.Sorted(maps.Keys(r.After)) {

@@ -162,7 +162,8 @@ func pickKind(r *rand.Rand, kinds []Kind) Kind {
 	}
 	n := r.IntN(sum)
 	for _, k := range kinds {
-		if n -= traits[k].weight; n < 0 {
+		n -= traits[k].weight
+		if n < 0 {
 			return k
 		}
 	}

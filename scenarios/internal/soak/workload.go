@@ -53,7 +53,10 @@ func roleOf(name string) role {
 // resources of each task.
 func jobOf(name string, w want, takes api.Resources) api.Job {
 	j := api.NewJob()
-	j.Name, j.Driver, j.Replicas, j.Resources = name, "process", w.replicas, takes
+	j.Name = name
+	j.Driver = "process"
+	j.Replicas = w.replicas
+	j.Resources = takes
 	j.Command = []string{"sleep", "1000000"}
 	j.Env = map[string]string{specVar: w.spec, cpusVar: takes.CPUs.String(), memoryVar: fmt.Sprint(int64(takes.Memory))}
 	j.StopTimeout = api.Duration(2 * time.Second)
@@ -200,7 +203,8 @@ func (wl *workload) pick(name string, base claim) request {
 		}
 	}
 	r := roleOf(name)
-	switch dice := wl.draw(100); {
+	dice := wl.draw(100)
+	switch {
 	case r == once, dice < 12:
 		return wl.remove(name, base)
 	case base.stopped:
@@ -237,7 +241,8 @@ func (wl *workload) takes() api.Resources {
 }
 
 func (wl *workload) submit(name string) request {
-	w, takes := want{spec: wl.newSpec(), replicas: 1 + wl.draw(4)}, wl.takes()
+	w := want{spec: wl.newSpec(), replicas: 1 + wl.draw(4)}
+	takes := wl.takes()
 	if roleOf(name) == steady {
 		w.replicas = 4
 	}

@@ -108,7 +108,9 @@ func (m *Machine) run(t testing.TB, line, stdin string) Result {
 	defer cancel()
 	var stdout, stderr strings.Builder
 	cmd := m.Command(ctx, line)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
+	cmd.Stdin = strings.NewReader(stdin)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && (ctx.Err() != nil || !errors.As(err, &exit)) {
 		t.Fatalf("%s$ %s: %v\n%s%s", m.Name, line, errors.Join(err, ctx.Err()), &stdout, &stderr)
@@ -146,7 +148,8 @@ func (m *Machine) Must(t testing.TB, line string) string {
 func (m *Machine) Await(t testing.TB, line, pattern string) string {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
-	tick, end := time.Tick(200*time.Millisecond), time.After(patience)
+	tick := time.Tick(200 * time.Millisecond)
+	end := time.After(patience)
 	for {
 		r := m.run(t, line, "")
 		if r.Code == 0 && want.MatchString(r.Stdout) {

@@ -109,7 +109,8 @@ func (s *server) open() (err error) {
 		s.noNetwork = errors.New("networks for the nodes need root: end this lab, and make it with sudo orch lab up")
 	default:
 		cfg.Network = true
-		if s.lab, err = lab.NewLab(cfg); err == nil {
+		s.lab, err = lab.NewLab(cfg)
+		if err == nil {
 			return nil
 		}
 		s.noNetwork = fmt.Errorf("the nodes have no networks of their own: %w", err)
@@ -195,7 +196,8 @@ func (s *server) openProxy(n *lab.Node) error {
 	var l net.Listener
 	var err error
 	for port := s.cfg.Port; port < s.cfg.Port+1000; port++ {
-		if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+		l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err == nil {
 			break
 		}
 	}

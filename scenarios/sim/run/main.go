@@ -117,7 +117,10 @@ func (o *options) report(results []sim.Result) bool {
 	var settled time.Duration
 	steps, broken := map[string]int{}, []sim.Result{}
 	for _, r := range results {
-		events, starts, auctions, acked = events+r.Events, starts+r.Starts, auctions+r.Auctions, acked+r.Acked
+		events = events + r.Events
+		starts = starts + r.Starts
+		auctions = auctions + r.Auctions
+		acked = acked + r.Acked
 		settled = max(settled, r.Settled)
 		for _, st := range r.Plan.Steps {
 			steps[st.Do]++

@@ -157,7 +157,8 @@ func (a *agent) findBetterAddress(ctx context.Context, now presence.Choice) (bet
 	if !errors.Is(err, presence.ErrUnreachable) || !member.IsValid() {
 		return better, false
 	}
-	if better, found = addressTowards(ctx, member.String(), now); !found && !harmless {
+	better, found = addressTowards(ctx, member.String(), now)
+	if !found && !harmless {
 		a.Log.WithError(err).Error("a member does not reach this node, and will take it for dead again and again")
 	}
 	return better, found

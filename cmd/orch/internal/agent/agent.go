@@ -112,13 +112,15 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if a.nice, err = raisePriority(); err != nil {
+	a.nice, err = raisePriority()
+	if err != nil {
 		a.Log.WithError(err).Debug("this agent has no higher priority than other processes")
 	}
 	if err := crash.Abort(); err != nil { // after raisePriority, which writes to /proc/self
 		a.Log.WithError(err).Warn("a crash of this agent may dump a core with the secrets of the cluster")
 	}
-	if a.dir, err = identity.Open(a.DataDir); err != nil {
+	a.dir, err = identity.Open(a.DataDir)
+	if err != nil {
 		return err
 	}
 	defer func() { _ = a.dir.Close() }() // the process ends with it
@@ -143,7 +145,8 @@ func (a *agent) run(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = listener.Close() }() // the server has closed it by then
-	if listener, err = a.withTLS(listener); err != nil {
+	listener, err = a.withTLS(listener)
+	if err != nil {
 		return err
 	}
 	return a.serve(ctx, to, listener)
@@ -199,7 +202,8 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 	if err != nil {
 		return to, err
 	}
-	if to.secret, err = identity.ParseToken(token); err != nil {
+	to.secret, err = identity.ParseToken(token)
+	if err != nil {
 		return to, err
 	}
 	if !used {

@@ -85,7 +85,8 @@ func (a *agent) driverList() string {
 	var parts []string
 	for _, name := range Drivers {
 		d, ok := a.drivers[name]
-		switch v, versioned := d.(interface{ EngineVersion() string }); {
+		v, versioned := d.(interface{ EngineVersion() string })
+		switch {
 		case !ok:
 			parts = append(parts, name+" (off)")
 		case versioned && v.EngineVersion() != "":

@@ -74,7 +74,8 @@ func isOwn(host string) bool {
 	} else if host != "" && host != "localhost" {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		if ips, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host); err != nil {
+		ips, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		if err != nil {
 			return false
 		}
 	}

@@ -57,7 +57,8 @@ func TestListenUnix(t *testing.T) {
 	wantError(path, "another program (maybe an orch agent) listens there")
 	l.(*net.UnixListener).SetUnlinkOnClose(false) // as after kill -9
 	testkit.Must(t, l.Close())
-	if l, err = agent.ListenUnix(path); err != nil {
+	l, err = agent.ListenUnix(path)
+	if err != nil {
 		t.Fatalf("after a dead one: %v", err)
 	}
 	testkit.Must(t, l.Close())

@@ -54,7 +54,8 @@ func LocalAPI(dataDir string) string {
 // "".
 func FindLocalAPI() (address string) {
 	for _, dir := range socketDirs() {
-		switch found := LocalAPI(dir); {
+		found := LocalAPI(dir)
+		switch {
 		case found == "" || found == address:
 		case address != "":
 			return ""

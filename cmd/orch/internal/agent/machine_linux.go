@@ -31,11 +31,13 @@ const agentNice = -10
 // raisePriority gives this process the nice value agentNice, unless its user gave it
 // one. It returns the value that the process had. It needs CAP_SYS_NICE.
 func raisePriority() (had int, err error) {
-	if had, err = niceOf(0); err != nil || had != 0 {
+	had, err = niceOf(0)
+	if err != nil || had != 0 {
 		return had, err
 	}
 	for changed := true; changed; { // until no thread was started by one not yet changed
-		if changed, err = raiseThreads(); err != nil {
+		changed, err = raiseThreads()
+		if err != nil {
 			return had, err
 		}
 	}
@@ -65,7 +67,8 @@ func raiseThreads() (changed bool, err error) {
 		}
 		nice, err := niceOf(id)
 		if err == nil && nice != agentNice {
-			changed, err = true, unix.Setpriority(unix.PRIO_PROCESS, id, agentNice)
+			changed = true
+			err = unix.Setpriority(unix.PRIO_PROCESS, id, agentNice)
 		}
 		if err != nil && !errors.Is(err, unix.ESRCH) { // the thread may have ended
 			return false, fmt.Errorf("set the nice value to %d: %w", agentNice, err)

@@ -94,7 +94,8 @@ func (a *agent) join(ctx context.Context, n *node) error {
 	note, err := n.Join(limited, n.to.seeds)
 	switch {
 	case err == nil:
-		if n.note = note; note != "" {
+		n.note = note
+		if note != "" {
 			a.Log.Warn(note)
 		}
 		return nil
@@ -127,7 +128,8 @@ func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*p
 	if a.known.Cluster != to.secret.ClusterID() {
 		a.known.Settings = identity.Settings{} // from another cluster
 	}
-	if a.known.at, err = a.chooseAddress(ctx, to); err != nil {
+	a.known.at, err = a.chooseAddress(ctx, to)
+	if err != nil {
 		return nil, err
 	}
 	limited, cancel := to.limit(ctx)

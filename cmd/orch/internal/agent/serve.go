@@ -113,7 +113,8 @@ func (a *agent) wait(ctx context.Context, served chan error) error {
 func (a *agent) serverConfig(n *node) rest.Config {
 	cfg := rest.Config{Service: n.Peer, View: n.View, Revision: n.Revision, Tokens: n.TokenOf, Log: a.Log}
 	var err error
-	if cfg.Key, _, err = identity.ReadProofKey(a.dir.Path); err != nil {
+	cfg.Key, _, err = identity.ReadProofKey(a.dir.Path)
+	if err != nil {
 		a.Log.WithError(err).Warn("this agent cannot prove to orch join which one it is")
 	}
 	cfg.Metrics, cfg.Observe = metrics(n.Peer, a.freed, a.Version)

@@ -118,9 +118,11 @@ func IsAlive(n api.Node) bool {
 // checkAnswer adds a finding if the member n is not alive, has not reported, or is still starting or draining.
 func (c *comparison) checkAnswer(n api.Node) {
 	f := Finding{Kind: Silent, Rule: "answer", Expected: "an answer"}
-	switch r := c.Reports[n.ID]; {
+	r := c.Reports[n.ID]
+	switch {
 	case !IsAlive(n):
-		f.Found, f.Expected = withReason(string(n.Status), n.Reason), "an answer; orch node rm forgets a node that is gone for good"
+		f.Found = withReason(string(n.Status), n.Reason)
+		f.Expected = "an answer; orch node rm forgets a node that is gone for good"
 	case r.Fault != "":
 		f.Found = r.Fault
 	case n.Status == api.NodeStarting:
@@ -211,7 +213,8 @@ func (c *comparison) checkViews() {
 	for _, n := range all {
 		var yes, no []api.NodeID // who sees n alive, and who does not
 		for _, m := range c.Nodes {
-			switch alive, reports := sees[m.ID][n.ID], sees[m.ID] != nil; {
+			alive, reports := sees[m.ID][n.ID], sees[m.ID] != nil
+			switch {
 			case !reports || m.ID == n.ID:
 			case alive:
 				yes = append(yes, m.ID)
@@ -221,7 +224,8 @@ func (c *comparison) checkViews() {
 		}
 		wrong, f := no, Finding{Rule: "view", Kind: Violation, Found: n.Name + " is not alive",
 			Expected: n.Name + " is alive", Subject: string(n.ID)}
-		switch reported := c.Reports[n.ID].Digest != nil; {
+		reported := c.Reports[n.ID].Digest != nil
+		switch {
 		case reported:
 			f.Expected += ", since it answers"
 		case len(yes) >= len(no):

@@ -85,7 +85,8 @@ type History struct {
 
 // Add records the findings of a round of checks that ended at now.
 func (h *History) Add(now time.Time, found []Finding) {
-	if h.Rounds++; h.Rounds == 1 {
+	h.Rounds++
+	if h.Rounds == 1 {
 		h.first = now
 	}
 	since := make(map[string]time.Time, len(found))

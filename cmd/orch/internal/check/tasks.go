@@ -66,7 +66,8 @@ func (c *comparison) checkGlobal(j api.Job) {
 			c.checkTask(j, t)
 		}
 		if known && t.Node != "" && t.Node != n.ID {
-			f.Found, f.Expected = "runs on "+c.name(t.Node), "to run only on its own node"
+			f.Found = "runs on " + c.name(t.Node)
+			f.Expected = "to run only on its own node"
 			c.add(n.ID, f)
 		}
 	}
@@ -78,7 +79,11 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 	f := Finding{Kind: NotServed, Rule: "served", Job: t.Job, Task: t.ID, Expected: t.Desired}
 	if s := t.Serving; s != nil { // the instance of the previous attempt still runs, which is fine
 		next := t
-		t.State, t.Attempt, t.Node, t.TemplateHash, t.ContainerID = api.Running, s.Attempt, s.Node, s.TemplateHash, s.ContainerID
+		t.State = api.Running
+		t.Attempt = s.Attempt
+		t.Node = s.Node
+		t.TemplateHash = s.TemplateHash
+		t.ContainerID = s.ContainerID
 		if id, err := api.ParseTaskID(s.Attempt); err == nil {
 			t.Epoch = id.Epoch
 		}
@@ -113,7 +118,10 @@ func (c *comparison) checkTask(j api.Job, t api.Task) {
 		}
 		return
 	case t.State == api.Pending && t.Reason == "":
-		f.Kind, f.Found, f.Expected, f.MayLast = Violation, "pending, and nobody says why", t.Desired+", or a reason", explainLimit
+		f.Kind = Violation
+		f.Found = "pending, and nobody says why"
+		f.Expected = t.Desired + ", or a reason"
+		f.MayLast = explainLimit
 	default:
 		f.Found = withReason(string(t.State), t.Reason)
 	}
@@ -140,16 +148,22 @@ func (c *comparison) checkRunning(t api.Task) {
 			continue
 		}
 		if h.State != "running" {
-			f.Rule, f.Found, f.Expected = "engine", "container "+h.ID+" is "+h.State, "running"
+			f.Rule = "engine"
+			f.Found = "container " + h.ID + " is " + h.State
+			f.Expected = "running"
 			c.add(t.Node, f)
 		}
 		if h.Hash != t.TemplateHash {
-			f.Rule, f.Found, f.Expected = "template", "container "+h.ID+" is made of "+h.Hash, "of "+t.TemplateHash+", as its record says"
+			f.Rule = "template"
+			f.Found = "container " + h.ID + " is made of " + h.Hash
+			f.Expected = "of " + t.TemplateHash + ", as its record says"
 			c.add(t.Node, f)
 		}
 		return
 	}
-	f.Rule, f.Found, f.Expected = "engine", "recorded as running, and no engine of its node has it", "a container that runs"
+	f.Rule = "engine"
+	f.Found = "recorded as running, and no engine of its node has it"
+	f.Expected = "a container that runs"
 	c.add(t.Node, f)
 }
 
@@ -198,14 +212,19 @@ func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job,
 	switch {
 	case belongs(h, t):
 		if c.hasTwin(h) {
-			f.Found, f.Expected, f.MayLast = "another container of the same attempt runs", "one", 0
+			f.Found = "another container of the same attempt runs"
+			f.Expected = "one"
+			f.MayLast = 0
 			c.add(node, f)
 		}
 		return
 	case t.State == api.Complete:
 		f.Found, f.Expected = "runs, and the task is complete", "nothing of it"
 	case h.Epoch > t.Epoch:
-		f.Rule, f.Found, f.Expected, f.MayLast = "epoch", "runs", t.Attempt+" to be the last attempt, as the table says", 0
+		f.Rule = "epoch"
+		f.Found = "runs"
+		f.Expected = t.Attempt + " to be the last attempt, as the table says"
+		f.MayLast = 0
 	case t.State == api.Lost && t.Node == h.Node:
 		return // the node has just come back
 	case h.Epoch == t.Epoch && (t.Node == "" || t.Node == h.Node):

@@ -75,7 +75,8 @@ var flagValues = map[string][]string{
 func RegisterCompletion(env *Env, root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		RegisterCompletion(env, cmd)
-		switch kinds := ArgumentKinds(cmd.Use); {
+		kinds := ArgumentKinds(cmd.Use)
+		switch {
 		case cmd.ValidArgsFunction != nil, cmd.Name() == "run": // its arguments may be files
 		case len(kinds) > 0:
 			cmd.ValidArgsFunction = CompleteNames(env, kinds...)

@@ -29,7 +29,8 @@ func (d *command) checkAllowances(ctx context.Context, c cli.Client) error {
 	}
 	node := d.self
 	if len(more) > 0 && node.ID == "" {
-		if node, err = c.Node(ctx, "self"); err != nil {
+		node, err = c.Node(ctx, "self")
+		if err != nil {
 			return fmt.Errorf("cannot find out which node this machine is: %w", err)
 		}
 	}
@@ -60,7 +61,8 @@ func (d *command) needsAnywhere(ctx context.Context, c cli.Client) (needs []stri
 		if nodes == nil {
 			ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 			defer cancel()
-			if nodes, err = c.Nodes(ctx); err != nil {
+			nodes, err = c.Nodes(ctx)
+			if err != nil {
 				return nil, fmt.Errorf("cannot find out what the machines allow: %w", err)
 			}
 		}
@@ -88,7 +90,8 @@ func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node,
 	fmt.Fprintf(d.env.Stderr, "%s does not allow %s yet.%s Allow it? The agent restarts, and tasks go on. [y/N] ",
 		node.Name, strings.Join(lacks, ", "), risk)
 	answer, _ := bufio.NewReader(d.env.Stdin).ReadString('\n') // without an answer, it is no
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer != "y" && answer != "yes" {
 		return false, nil
 	}
 	if err := setAllow(d.env.AgentEnvFile(), line); err != nil {
@@ -120,7 +123,8 @@ func setAllow(file, line string) error {
 	}
 	var lines []string
 	for old := range strings.Lines(string(content)) {
-		if old = strings.TrimRight(old, "\r\n"); !strings.HasPrefix(strings.TrimSpace(old), "ORCH_ALLOW=") {
+		old = strings.TrimRight(old, "\r\n")
+		if !strings.HasPrefix(strings.TrimSpace(old), "ORCH_ALLOW=") {
 			lines = append(lines, old)
 		}
 	}

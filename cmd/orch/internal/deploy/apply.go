@@ -188,7 +188,8 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	var before progress.Status
 	_, exists := d.jobs[s.Job.Name]
 	if exists {
-		if before, err = progress.StatusOf(ctx, c, s.Job.Name); err != nil {
+		before, err = progress.StatusOf(ctx, c, s.Job.Name)
+		if err != nil {
 			return nil, err
 		}
 		j.After(before)
@@ -207,7 +208,8 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		}
 	}
 	if exists && (before.Stopped() || j.Retried || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
-		if w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
+		w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{})
+		if err != nil {
 			return nil, err
 		}
 		s.changed = true

@@ -156,7 +156,9 @@ func (d *command) read(ctx context.Context, args []string) error {
 	d.source.Dir, _ = os.Getwd() // used only in error messages
 	project, err := compose.Load(ctx, d.source)
 	if err == nil {
-		d.plan, d.dir, d.named = compose.Make(project), project.WorkingDir, project.Named
+		d.plan = compose.Make(project)
+		d.dir = project.WorkingDir
+		d.named = project.Named
 		if len(d.source.Services) > 0 {
 			d.allServices = slices.Clone(d.plan.Services)
 			err = d.plan.Select(d.source.Services)

@@ -34,7 +34,8 @@ func (d *command) passedOn(name string) (out []api.Domain) {
 // keeps them until all services run, so that no name is without a job, or free for another project.
 func (d *command) withDomainsKept(job api.Job) api.Job {
 	kept, passed := job, d.passedOn(job.Name)
-	if kept.Domains = slices.Concat(job.Domains, passed); len(passed) == 0 || kept.Validate() != nil {
+	kept.Domains = slices.Concat(job.Domains, passed)
+	if len(passed) == 0 || kept.Validate() != nil {
 		return job
 	}
 	return kept

@@ -29,7 +29,8 @@ func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	if d.self, err = c.Node(ctx, "self"); err != nil {
+	d.self, err = c.Node(ctx, "self")
+	if err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
 	d.remote = cli.OverSSH(c) || !isLocal(d.self)
@@ -105,7 +106,8 @@ func (d *command) checkPlatforms(ctx context.Context, c cli.Client) error {
 // notHere returns an error if s needs a path or a volume of this machine. It is called when node, which answers the requests, is
 // another machine.
 func notHere(s *compose.Service, node api.Node) error {
-	switch why := s.Here(); {
+	why := s.Here()
+	switch {
 	case len(s.Adopts) > 0:
 		return api.Errorf(api.Invalid,
 			"%s has to start on this machine, which has %s of its volume %s. But the node that answers, %s, is another machine",

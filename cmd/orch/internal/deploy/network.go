@@ -38,7 +38,8 @@ func (d *command) findNetworkOwners(ctx context.Context, c cli.Client) error {
 			ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 			defer cancel()
 			var err error
-			if services, err = c.Services(ctx); err != nil {
+			services, err = c.Services(ctx)
+			if err != nil {
 				return fmt.Errorf("cannot find out whose network %s uses: %w", s.Name, err)
 			}
 		}

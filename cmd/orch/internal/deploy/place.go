@@ -31,14 +31,17 @@ func (d *command) placeMonitoring(ctx context.Context, c cli.Client) (err error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	if d.self, err = c.Node(ctx, "self"); err != nil {
+	d.self, err = c.Node(ctx, "self")
+	if err != nil {
 		return fmt.Errorf("cannot find out which node this machine is: %w", err)
 	}
 	var cluster placement.Cluster
-	if cluster.Nodes, err = c.Nodes(ctx); err != nil {
+	cluster.Nodes, err = c.Nodes(ctx)
+	if err != nil {
 		return fmt.Errorf("cannot find out which machines the cluster has: %w", err)
 	}
-	if cluster.Volumes, err = readVolumes(ctx, c); err != nil {
+	cluster.Volumes, err = readVolumes(ctx, c)
+	if err != nil {
 		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
 	}
 	p := d.planner()
@@ -58,10 +61,12 @@ func (d *command) colocate(ctx context.Context, c cli.Client) (err error) {
 	reading, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	var cluster placement.Cluster
-	if cluster.Nodes, err = c.Nodes(reading); err != nil {
+	cluster.Nodes, err = c.Nodes(reading)
+	if err != nil {
 		return fmt.Errorf("cannot find out where services that share a volume can run: %w", err)
 	}
-	if cluster.Volumes, err = readVolumes(reading, c); err != nil {
+	cluster.Volumes, err = readVolumes(reading, c)
+	if err != nil {
 		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
 	}
 	d.newVolumes, err = p.Colocate(groups, cluster, func(job api.Job) api.NodeID { return d.dryAuction(ctx, c, job) })

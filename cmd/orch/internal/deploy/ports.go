@@ -83,7 +83,8 @@ func (h *portHandover) plan(ctx context.Context, c cli.Client, job api.Job, o ap
 	if err != nil {
 		return planned, err
 	}
-	if planned.Ports = ports; planned.Plan.Action == "unchanged" {
+	planned.Ports = ports
+	if planned.Plan.Action == "unchanged" {
 		planned.Plan.Action = "update"
 	}
 	return planned, nil

@@ -78,7 +78,8 @@ func followLinks(volumes []api.Volume) []api.Volume {
 // onOtherNode reports whether constraints tie the two jobs to different nodes, so that the same host path means different
 // directories.
 func onOtherNode(a, b api.Job) bool {
-	nodeA, nodeB := placement.NodeOf(a.Constraints), placement.NodeOf(b.Constraints)
+	nodeA := placement.NodeOf(a.Constraints)
+	nodeB := placement.NodeOf(b.Constraints)
 	return nodeA != "" && nodeB != "" && nodeA != nodeB
 }
 

@@ -74,10 +74,12 @@ package orch is installed, its program and unit are used.`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c := &command{env: env, log: machine.NewLog(env.Stderr), source: machine.NewSource(version, from)}
-			if c.settings, err = parseSettings(cmd, settings, len(args)); err != nil {
+			c.settings, err = parseSettings(cmd, settings, len(args))
+			if err != nil {
 				return err
 			}
-			if c.machines, err = machine.Parse(args, c.log); err != nil {
+			c.machines, err = machine.Parse(args, c.log)
+			if err != nil {
 				return err
 			}
 			defer machine.CloseAll(c.machines)
@@ -131,8 +133,10 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool
 	if err := machine.InspectAll(ctx, c.machines); err != nil {
 		return err
 	}
-	if c.seed = c.machines[0]; !isNew {
-		if c.seed, err = c.findSeed(ctx, named); err != nil {
+	c.seed = c.machines[0]
+	if !isNew {
+		c.seed, err = c.findSeed(ctx, named)
+		if err != nil {
 			return err
 		}
 	}
@@ -148,7 +152,8 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI, isNew bool
 		}
 		p, wrong := decide(cand, c.seed.Facts, c.settings)
 		if p.Send {
-			if c.programs[m], err = c.source.For(m.Arch); err != nil {
+			c.programs[m], err = c.source.For(m.Arch)
+			if err != nil {
 				wrong = append(wrong, fmt.Errorf("%s: %w", m.Name, err))
 			}
 		}
@@ -230,7 +235,8 @@ const probeScript = `probe() {
 // probe returns an error if a firewall keeps the machine from away from the TCP ports of the agent of to.
 func (c *command) probe(ctx context.Context, from, to *machine.Machine) error {
 	settings := effective(to.Facts, c.settings)
-	addresses, ports := addressesOf(to.Facts, from.Facts, c.settings), []int{settings.GossipPort(), settings.PeerPort()}
+	addresses := addressesOf(to.Facts, from.Facts, c.settings)
+	ports := []int{settings.GossipPort(), settings.PeerPort()}
 	script := probeScript
 	for _, a := range addresses {
 		for _, port := range ports {
@@ -353,7 +359,8 @@ func (c *command) start(ctx context.Context, m *machine.Machine) error {
 				key, machine.SettingsPath)
 		}
 	}
-	if m.Settings = effective(m.Facts, c.settings); p.Start {
+	m.Settings = effective(m.Facts, c.settings)
+	if p.Start {
 		m.Say("starting the agent")
 	}
 	variables := machine.Assign("unit", unit, "file", machine.SettingsPath, "keys", strings.Join(keys, "|"), "lines", lines,
@@ -401,7 +408,8 @@ func (c *command) join(ctx context.Context, m, through *machine.Machine) error {
 		if _, err = m.Run(ctx, m.Shell()+machine.Assign("peer", peer)+joinScript, token); err == nil {
 			return nil
 		}
-		if failures = append(failures, err); ctx.Err() != nil || errors.Is(err, ssh.ErrConnection) {
+		failures = append(failures, err)
+		if ctx.Err() != nil || errors.Is(err, ssh.ErrConnection) {
 			break
 		}
 		_ = m.AwaitUp(ctx, readyTimeout) // it goes back to its own cluster; if not, the next join says so

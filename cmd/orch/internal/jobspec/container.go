@@ -27,7 +27,8 @@ func (f *Flags) setSecurityOpts(job *api.Job, words []string) error {
 
 // setGPUs applies --gpus.
 func (*Flags) setGPUs(job *api.Job, text string) (err error) {
-	if job.GPUs, err = api.ParseGPUs(text); err != nil {
+	job.GPUs, err = api.ParseGPUs(text)
+	if err != nil {
 		return exit.Usagef("--gpus %s", err)
 	}
 	return nil
@@ -92,7 +93,8 @@ func (*Flags) setDevices(job *api.Job, words []string) error {
 	if err != nil {
 		return exit.Usagef("--device %s", err)
 	}
-	if job.Devices = paths; !gpus.IsZero() {
+	job.Devices = paths
+	if !gpus.IsZero() {
 		job.GPUs = gpus
 	}
 	return nil

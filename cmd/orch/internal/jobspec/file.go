@@ -20,7 +20,8 @@ func (f *Flags) readFile(job *api.Job, name string) error {
 	}
 	read := text.ReadFile
 	if name == "-" {
-		name, read = "standard input", func(string) (string, error) { return text.Read(f.Stdin) }
+		name = "standard input"
+		read = func(string) (string, error) { return text.Read(f.Stdin) }
 	}
 	saved, err := read(name)
 	if err == nil && strings.TrimSpace(saved) == "" {

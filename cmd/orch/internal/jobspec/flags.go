@@ -89,7 +89,8 @@ func (f *Flags) Change(job *api.Job) error { return f.apply(options, job) }
 
 // setSchedule applies --schedule. An empty schedule also removes the time zone.
 func (*Flags) setSchedule(job *api.Job, schedule string) error {
-	if job.Schedule = schedule; schedule == "" {
+	job.Schedule = schedule
+	if schedule == "" {
 		job.TimeZone = ""
 	}
 	return nil

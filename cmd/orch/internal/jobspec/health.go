@@ -18,7 +18,8 @@ func (f *Flags) setHealthProbe(job *api.Job) error {
 
 // disableHealthcheck applies --no-healthcheck. It fails if another flag sets up a health check.
 func (f *Flags) disableHealthcheck(job *api.Job, disable bool) error {
-	if job.Healthcheck.Disable = disable; !disable {
+	job.Healthcheck.Disable = disable
+	if !disable {
 		return nil
 	}
 	for _, name := range []string{"start-period", "retries", "timeout", "interval", "tcp", "http", "cmd"} {

@@ -63,7 +63,8 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 		options = strings.Split(parts[2], ",")
 	}
 	for _, option := range options {
-		switch key, known := volumeOptions[option]; {
+		key, known := volumeOptions[option]
+		switch {
 		case !known:
 			return v, fmt.Errorf("%q is none of ro, rw", option)
 		case key != "":
@@ -172,7 +173,8 @@ func (m *mount) set(key, value string) (err error) {
 	case "target", "destination", "dst":
 		m.Target = value
 	case "readonly", "ro":
-		if m.ReadOnly, err = strconv.ParseBool(cmp.Or(value, "true")); err != nil {
+		m.ReadOnly, err = strconv.ParseBool(cmp.Or(value, "true"))
+		if err != nil {
 			return fmt.Errorf("%s is true or false", key)
 		}
 	case "volume-driver":

@@ -35,7 +35,9 @@ func (*Flags) setProject(job *api.Job, project string) error {
 
 // setNamespaces applies --network, --pid and --ipc. Together they replace the host namespaces of job.
 func (f *Flags) setNamespaces(job *api.Job) error {
-	network, pid, ipc := valueOf[string](f, "network"), valueOf[string](f, "pid"), valueOf[string](f, "ipc")
+	network := valueOf[string](f, "network")
+	pid := valueOf[string](f, "pid")
+	ipc := valueOf[string](f, "ipc")
 	if network+pid+ipc != "" {
 		job.HostNamespaces = nil
 	}

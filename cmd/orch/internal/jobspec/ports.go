@@ -18,7 +18,9 @@ import (
 // the ports of its kind.
 func (f *Flags) setPorts(job *api.Job) error {
 	words := func(name string) []string { return expandRanges(filled(valueOf[[]string](f, name))) }
-	process, publish, ingress := job.Driver == "process", words("publish"), words("ingress")
+	process := job.Driver == "process"
+	publish := words("publish")
+	ingress := words("ingress")
 	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
 		return p.Ingress() && f.set.Changed("ingress") || !p.Ingress() && f.set.Changed("publish")
 	})
@@ -109,7 +111,8 @@ func parsePort(s string, process bool) (api.Port, error) {
 	case !both && !process:
 		return p, fmt.Errorf("write HOST:TARGET, as %s:%s", numbers, numbers)
 	case both:
-		if p.Target, err = portNumber(target); err != nil {
+		p.Target, err = portNumber(target)
+		if err != nil {
 			return p, err
 		}
 	}

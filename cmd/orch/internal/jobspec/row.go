@@ -84,7 +84,8 @@ func valueOf[T flagValue](f *Flags, name string) T { return *f.values[name].(*T)
 
 // register adds the flags of the rows to set.
 func (f *Flags) register(set *pflag.FlagSet, rows []option) {
-	if f.set = set; f.values == nil {
+	f.set = set
+	if f.values == nil {
 		f.values = map[string]any{}
 	}
 	for _, o := range rows {

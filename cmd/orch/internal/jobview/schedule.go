@@ -38,7 +38,8 @@ func PrintNextRun(env *cli.Env, job api.Job) {
 // scheduledText returns the text that follows the status of a job in a table, such as ", next run in 3m (0 3 * * *)". It returns ""
 // for a job without a schedule.
 func scheduledText(now time.Time, job api.Job) string {
-	switch next := nextRun(job); {
+	next := nextRun(job)
+	switch {
 	case job.Schedule == "":
 		return ""
 	case next.IsZero():

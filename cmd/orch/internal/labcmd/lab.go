@@ -79,7 +79,9 @@ func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
 }
 
 func newLabUpCommand(env *cli.Env) *cobra.Command {
-	count, driver, nat := 3, "process", false
+	count := 3
+	driver := "process"
+	nat := false
 	cmd := &cobra.Command{
 		Use:   "up",
 		Short: "Start a cluster on this machine",

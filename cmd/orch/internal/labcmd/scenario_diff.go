@@ -66,7 +66,8 @@ so few runs.`,
 				if err != nil {
 					return err
 				}
-				if both[i], err = results.Read(dir); err != nil {
+				both[i], err = results.Read(dir)
+				if err != nil {
 					return exit.Usagef("%v", err)
 				}
 			}

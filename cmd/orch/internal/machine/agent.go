@@ -161,7 +161,8 @@ func (m *Machine) LastWords(ctx context.Context) string {
 // Indent returns the lines of text as the end of an error: each is indented and follows a line break.
 func Indent(text string) (indented string) {
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" {
+		line = strings.TrimSpace(line)
+		if line != "" {
 			indented += "\n  " + line
 		}
 	}

@@ -178,15 +178,18 @@ func (m *Machine) Inspect(ctx context.Context) error {
 	var failed error
 	_ = Retry(ctx, answerPatience, func() error { // the facts have its error
 		var out ssh.Output
-		if out, failed = m.runAsUser(ctx, `echo "ssh $SSH_CONNECTION"; `+asRoot(factsScript), nil); failed != nil {
+		out, failed = m.runAsUser(ctx, `echo "ssh $SSH_CONNECTION"; `+asRoot(factsScript), nil)
+		if failed != nil {
 			return nil //nolint:nilerr // it ends the retries, and is returned below
 		}
-		if m.Facts, failed = parseFacts(m.Name, string(out.Stdout), time.Now()); failed != nil || m.PID == 0 {
+		m.Facts, failed = parseFacts(m.Name, string(out.Stdout), time.Now())
+		if failed != nil || m.PID == 0 {
 			return nil //nolint:nilerr // as above
 		}
 		return m.AskAgent(ctx)
 	})
-	if failed = cmp.Or(ctx.Err(), failed); failed != nil {
+	failed = cmp.Or(ctx.Err(), failed)
+	if failed != nil {
 		return m.Fail(failed, "orch needs root there: log in as root, or as a user who may use sudo without a password")
 	}
 	return nil
@@ -216,7 +219,8 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 	}
 	one := func(key string) string { return cmp.Or(lines[key]...) }
 	system, processor, _ := strings.Cut(one("system"), " ")
-	f.OS, f.Arch = strings.ToLower(system), cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[processor], processor)
+	f.OS = strings.ToLower(system)
+	f.Arch = cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[processor], processor)
 	clock, err := strconv.ParseInt(one("clock"), 10, 64)
 	if f.OS == "" || f.OS == "linux" && err != nil {
 		return f, errors.New("its shell has not run the script that orch has sent")

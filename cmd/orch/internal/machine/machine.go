@@ -163,7 +163,8 @@ func (m *Machine) Fail(err error, hint string) error {
 	case errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, ssh.ErrConnection):
-		code, hint = api.NotReady, "when ssh "+m.login()+" works, run the command again: it goes on where it has stopped"
+		code = api.NotReady
+		hint = "when ssh " + m.login() + " works, run the command again: it goes on where it has stopped"
 	}
 	return api.Errorf(code, "%s: %v", m.Name, err).WithHint("%s", hint)
 }

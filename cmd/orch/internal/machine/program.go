@@ -100,7 +100,8 @@ func (s *Source) read(arch string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read this program: %w", err)
 		}
-		if why = checkProgram(file, arch); why == nil {
+		why = checkProgram(file, arch)
+		if why == nil {
 			return file, nil
 		}
 	}
@@ -125,7 +126,8 @@ func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
 	for _, f := range files {
 		if lower := strings.ToLower(f.Name()); err == nil && (strings.Contains(lower, "checksums") || lower == "sha256sums") {
 			var list []byte
-			if list, err = os.ReadFile(filepath.Join(dir, f.Name())); err == nil && !agrees(string(list), name, archive) {
+			list, err = os.ReadFile(filepath.Join(dir, f.Name()))
+			if err == nil && !agrees(string(list), name, archive) {
 				err = fmt.Errorf("its checksum is not the one in %s", f.Name())
 			}
 		}
@@ -162,7 +164,8 @@ func unpack(archive []byte) ([]byte, error) {
 		return nil, err
 	}
 	for files := tar.NewReader(plain); ; {
-		switch h, err := files.Next(); {
+		h, err := files.Next()
+		switch {
 		case errors.Is(err, io.EOF):
 			return nil, errors.New("it has no file orch at its top")
 		case err != nil:

@@ -44,7 +44,8 @@ func (t *Table) Lines() []string {
 	var width []int
 	for n, row := range rows {
 		for i, c := range row {
-			if c = Clean(c); !t.whole[i] {
+			c = Clean(c)
+			if !t.whole[i] {
 				c = Shorten(c, t.MaxCell)
 			}
 			cells[n] = append(cells[n], c)

@@ -20,10 +20,12 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 	stuck := false // must be seen twice, since a task looks stuck for a moment between two attempts
 	runs, begun := false, j.Now()
 	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
-		if s, err = StatusOf(ctx, j.Service, j.Name); err != nil {
+		s, err = StatusOf(ctx, j.Service, j.Name)
+		if err != nil {
 			return false, err
 		}
-		if runs = len(s.Tasks) == 1 && s.Tasks[0].State == api.Running; runs {
+		runs = len(s.Tasks) == 1 && s.Tasks[0].State == api.Running
+		if runs {
 			return true, nil
 		}
 		if j.Redraw { // elsewhere, the lines would stand among the output of the program

@@ -16,7 +16,9 @@ const pushReports = 2 * time.Second
 // PushImage has the node transfer an image to other nodes, and prints the progress of each. It returns [exit.Failed] as a status
 // if a node did not get the image. The lines call the image what, such as "the image of web".
 func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string) error {
-	done, failed, told := 0, 0, map[api.NodeID]time.Time{}
+	done := 0
+	failed := 0
+	told := map[api.NodeID]time.Time{}
 	err := w.Service.PushImage(ctx, push, func(one api.ImageCopy) error {
 		text := one.Progress
 		switch {

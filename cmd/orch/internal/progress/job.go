@@ -146,7 +146,8 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcom
 		if err != nil {
 			return false, err
 		}
-		if now.Old, now.retried = old, j.Retried; j.Now().Sub(begun) < staleWait {
+		now.Old, now.retried = old, j.Retried
+		if j.Now().Sub(begun) < staleWait {
 			now.failedBefore = j.failedBefore
 		}
 		if j.Retried || slices.ContainsFunc(now.Tasks, failedLately) {

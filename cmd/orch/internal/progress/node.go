@@ -28,7 +28,8 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 			return false, err
 		}
 		status, draining = n.Status, draining || n.Status == api.NodeDraining
-		if ended = drainEnded(status, draining); ended {
+		ended = drainEnded(status, draining)
+		if ended {
 			return true, nil
 		}
 		now, err := w.tasksOn(ctx, node)

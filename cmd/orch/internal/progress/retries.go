@@ -35,7 +35,9 @@ func (j *Job) After(before Status) {
 // either no other task runs or each keeps running until its replacement is good. A global job is not restarted for some of its
 // tasks, since they may be on a node that stays broken.
 func (s Status) ShouldRetry() bool {
-	failed, refused, others := 0, 0, 0
+	failed := 0
+	refused := 0
+	others := 0
 	for _, t := range s.Tasks {
 		switch {
 		case t.Unknown != "", t.State == api.Lost:

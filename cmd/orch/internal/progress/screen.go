@@ -57,7 +57,8 @@ func (s *Screen) all() []string {
 // lines wrong.
 func (s *Screen) draw() {
 	lines := s.all()
-	if s.text, s.lines = strings.Join(lines, "\n"), len(lines); s.lines > 0 {
+	s.text, s.lines = strings.Join(lines, "\n"), len(lines)
+	if s.lines > 0 {
 		fmt.Fprintf(s.out, "\x1b[?7l%s\x1b[?7h\n", s.text)
 	}
 }

@@ -54,7 +54,8 @@ func (s *silence) lasts(now time.Time, tasks []api.Task) bool {
 	if why == "" || seen.String() != s.seen {
 		*s = silence{seen: seen.String()}
 	}
-	if s.why = why; why != "" && s.since.IsZero() {
+	s.why = why
+	if why != "" && s.since.IsZero() {
 		s.since = now
 	}
 	return why != "" && now.Sub(s.since) >= patience

@@ -28,7 +28,8 @@ type Status struct {
 func StatusOf(ctx context.Context, c api.Service, name string) (Status, error) {
 	s := Status{Name: name}
 	var err error
-	if s.Job, err = c.Job(ctx, name); err != nil {
+	s.Job, err = c.Job(ctx, name)
+	if err != nil {
 		return s, err
 	}
 	all, err := c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
@@ -78,7 +79,10 @@ func (s Status) Outcome() Outcome {
 	if s.Stopped() {
 		return Stopped
 	}
-	refused, bad, waiting, stays := 0, 0, 0, 0
+	refused := 0
+	bad := 0
+	waiting := 0
+	stays := 0
 	templates := map[string]bool{}
 	busy := s.wanted() - len(s.Tasks) + len(s.Leaving)
 	for _, t := range s.Tasks {
@@ -194,7 +198,12 @@ func (s Status) serving() (count int) {
 // summary counts the tasks: "2/3 running: 1 pending" or, during an update, "3/3 running, 1 up to date: 2 to be replaced".
 func (s Status) summary() string {
 	var open, failing []string
-	done, replace, sick, fresh, unknown, by := 0, 0, 0, 0, 0, map[api.TaskState]int{}
+	done := 0
+	replace := 0
+	sick := 0
+	fresh := 0
+	unknown := 0
+	by := map[api.TaskState]int{}
 	for _, t := range s.Tasks {
 		switch {
 		case t.Unknown != "":

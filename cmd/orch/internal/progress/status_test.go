@@ -35,12 +35,15 @@ func TestHealthy(t *testing.T) {
 		if got := s.Outcome(); got != c.want {
 			t.Errorf("health %q, checks %+v: got %d, want %d", c.health, c.job.Healthcheck, got, c.want)
 		}
-		if one.HealthReport = "the image has no curl"; c.health == "" {
-			if s.Tasks = []api.Task{one}; s.Outcome() != progress.Reached {
+		one.HealthReport = "the image has no curl"
+		if c.health == "" {
+			s.Tasks = []api.Task{one}
+			if s.Outcome() != progress.Reached {
 				t.Errorf("without its program, the check counts: got %d", s.Outcome())
 			}
 		}
-		if s.Healthy = false; s.Outcome() != progress.Reached {
+		s.Healthy = false
+		if s.Outcome() != progress.Reached {
 			t.Errorf("health %q: got %d, although nobody waits for it", c.health, s.Outcome())
 		}
 	}

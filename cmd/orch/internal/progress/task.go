@@ -13,11 +13,14 @@ import (
 // UntilRestarted waits until a single task runs again. Restarted is the task from the response to the restart request. If the task
 // does not run, it prints why and returns the exit code as an error.
 func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
-	id, refused, failed := restarted.ID, "", ""
+	id := restarted.ID
+	refused := ""
+	failed := ""
 	var quiet silence
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, id)
-		if t = withUnknown(t); hasFailed(t) {
+		t = withUnknown(t)
+		if hasFailed(t) {
 			failed = t.Attempt
 		}
 		if t.State == api.Running && t.Restarts < restarted.Restarts && reasonCode(t) == api.ReasonNotRestarted {
@@ -56,7 +59,8 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	said := map[string]bool{}
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, moved.ID)
-		if t = withUnknown(t); err == nil {
+		t = withUnknown(t)
+		if err == nil {
 			last = t
 		}
 		if hasFailed(t) {

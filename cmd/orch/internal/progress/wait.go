@@ -50,7 +50,8 @@ func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, err
 		one, cancel := context.WithTimeout(limited, pollTimeout)
 		done, err := once(one)
 		cancel()
-		switch now := w.Now(); {
+		now := w.Now()
+		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil && done:

@@ -120,7 +120,8 @@ func find(saved string, err error) (string, error) {
 	}
 	found := joinToken.FindAllString(saved, -1)
 	slices.Sort(found)
-	switch found = slices.Compact(found); len(found) {
+	found = slices.Compact(found)
+	switch len(found) {
 	case 0:
 	case 1:
 		return found[0], nil

@@ -123,7 +123,8 @@ func (c *command) confirm(ctx context.Context, end *ending) error {
 	if !c.yes && !c.env.IsTerminal(c.env.Stdin) {
 		return &exit.UsageError{Text: end.warning(), Hint: end.advice() + ". Then add --yes, since nobody can be asked here"}
 	}
-	if c.log.Say("%s.", end.warning()); c.yes {
+	c.log.Say("%s.", end.warning())
+	if c.yes {
 		return nil
 	}
 	c.log.Say("hint: %s", end.advice())

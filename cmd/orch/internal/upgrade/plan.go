@@ -115,7 +115,8 @@ func compareTasks(node api.NodeID, before, after []api.Task) (stopped, unsure []
 		if was.Node != node || was.State != api.Running || was.Desired != "running" || i < 0 {
 			continue
 		}
-		switch now := after[i]; {
+		now := after[i]
+		switch {
 		case now.Desired != "running" || now.TemplateHash != was.TemplateHash || now.State == api.Complete:
 		case now.Unknown != "":
 			unsure = append(unsure, fmt.Sprintf("%s is unknown (%s)", now.ID, now.Unknown))

@@ -66,7 +66,8 @@ this command restarts the agents in turn. Units and settings stay as they are.`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.log, c.source = machine.NewLog(env.Stderr), machine.NewSource(version, from)
-			if c.machines, err = machine.Parse(args, c.log); err != nil {
+			c.machines, err = machine.Parse(args, c.log)
+			if err != nil {
 				return err
 			}
 			defer machine.CloseAll(c.machines)
@@ -102,7 +103,8 @@ func (c *command) check(ctx context.Context, named *machine.NamedAPI) error {
 			continue
 		}
 		var err error
-		if c.programs[m], err = c.source.For(m.Arch); err != nil {
+		c.programs[m], err = c.source.For(m.Arch)
+		if err != nil {
 			err = fmt.Errorf("%s: %w", m.Name, err)
 		} else {
 			err = checkVersions(m.Name, m.Agent.Version, c.source.Version, c.downgrade)
@@ -296,7 +298,8 @@ func swap(ctx context.Context, m *machine.Machine, variables string) error {
 	if err != nil {
 		return m.Fail(err, "run orch upgrade again. journalctl -u orch -u "+unit+", there, says what has happened")
 	}
-	gap, log := o.Gap.Round(100*time.Millisecond).Seconds(), machine.Indent(o.Log)
+	gap := o.Gap.Round(100 * time.Millisecond).Seconds()
+	log := machine.Indent(o.Log)
 	switch o.Word {
 	case "up":
 		m.Say("the agent was ready after %.1fs", gap)

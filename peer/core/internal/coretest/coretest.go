@@ -26,7 +26,10 @@ var Now = time.Unix(1_700_000_000, 0)
 // Job returns version 1 of a job of incarnation 7.
 func Job(name string, replicas int) *record.Job {
 	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Command, spec.Replicas = name, "process", []string{"sleep", "1d"}, replicas
+	spec.Name = name
+	spec.Driver = "process"
+	spec.Command = []string{"sleep", "1d"}
+	spec.Replicas = replicas
 	return &record.Job{Spec: spec, Stamp: gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}, Hash: spec.TemplateHash(0)}
 }
 

@@ -44,7 +44,8 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 	var held []action.Container
 	for i := range jobs {
 		spec := api.NewJob()
-		if spec.Name, spec.Driver = fmt.Sprintf("job-%d", i), "fake"; i >= jobs-waiting {
+		spec.Name, spec.Driver = fmt.Sprintf("job-%d", i), "fake"
+		if i >= jobs-waiting {
 			spec.Resources.Memory = 9 << 30
 		}
 		Create(t, f.Core, f.Table, spec, f.Now)

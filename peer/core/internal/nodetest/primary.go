@@ -56,8 +56,10 @@ func NewPrimary(t *testing.T, copies int, reads string, change func(*api.Job)) *
 	}
 	c.SetEngine("engineofn1")
 	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Volumes, spec.Copies = "db", "fake",
-		[]api.Volume{{Type: "volume", Source: "data", Target: "/data"}}, copies
+	spec.Name = "db"
+	spec.Driver = "fake"
+	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
+	spec.Copies = copies
 	if change != nil {
 		change(&spec)
 	}

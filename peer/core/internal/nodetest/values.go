@@ -39,7 +39,9 @@ func ID(name string) api.NodeID {
 // MountingJob returns job web, whose tasks write to a directory of their node.
 func MountingJob() api.Job {
 	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Image = "web", "fake", "pg"
+	spec.Name = "web"
+	spec.Driver = "fake"
+	spec.Image = "pg"
 	spec.Volumes = []api.Volume{{Type: "bind", Source: "/srv", Target: "/data"}}
 	return spec
 }

@@ -35,7 +35,9 @@ func NewVolumeNode(t *testing.T) *VolumeNode {
 	v.Core, v.Table, _ = NewCore(t, v.Now, &others)
 	v.SetEngine(OwnEngine)
 	spec := api.NewJob()
-	spec.Name, spec.Driver, spec.Volumes = "db", "fake", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
+	spec.Name = "db"
+	spec.Driver = "fake"
+	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
 	v.JobRecord = Create(t, v.Core, v.Table, spec, v.Now)
 	v.Key = v.Job("db").Slot(0)
 	return v

@@ -66,7 +66,8 @@ func TestQueriesNameWhatIsExported(t *testing.T) {
 		known := slices.Clone(targetLabels)
 		for _, name := range metricName.FindAllString(text, -1) {
 			labels, ok := labelsOf[name]
-			if known = append(known, labels...); !ok && !slices.Contains(targetLabels, name) {
+			known = append(known, labels...)
+			if !ok && !slices.Contains(targetLabels, name) {
 				t.Errorf("there is no metric %s: %s", name, text)
 			}
 		}

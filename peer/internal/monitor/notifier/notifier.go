@@ -101,13 +101,15 @@ func (n *Notifier) poll(ctx context.Context) []notify.Send {
 			return resp.Readiness
 		})
 		var err error
-		if alerts, err = n.alerts(ctx); err != nil || ctx.Err() != nil {
+		alerts, err = n.alerts(ctx)
+		if err != nil || ctx.Err() != nil {
 			return nil
 		}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if w = n.state.View(); on { // the other nodes may have taken seconds to answer
+	w = n.state.View()
+	if on { // the other nodes may have taken seconds to answer
 		n.sender.Look(w, alerts)
 	}
 	defer n.store()

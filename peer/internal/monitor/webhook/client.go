@@ -64,7 +64,8 @@ func withoutURL(err error) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Errorf("it cannot be reached: %w", errno)
 	}
-	switch timeout, ok := errors.AsType[net.Error](err); {
+	timeout, ok := errors.AsType[net.Error](err)
+	switch {
 	case ok && timeout.Timeout():
 		return fmt.Errorf("it did not answer within %s", Timeout)
 	case errors.Is(err, http.ErrSchemeMismatch):

@@ -57,7 +57,8 @@ func newRequest(ctx context.Context, rawURL string, format api.ReceiverFormat, m
 			return nil, errors.New("this release does not know its format: upgrade the node")
 		}
 		var err error
-		if body, err = json.Marshal(v); err != nil {
+		body, err = json.Marshal(v)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -42,7 +42,8 @@ func (m Message) title() string {
 		}
 		return fmt.Sprintf("%d alerts", n)
 	}
-	switch lasting, over := m.lasting(), len(m.Items)-m.lasting(); {
+	lasting, over := m.lasting(), len(m.Items)-m.lasting()
+	switch {
 	case len(m.Items) == 0:
 		return "orch: test"
 	case lasting == 0 && m.Others > 0:
@@ -83,7 +84,8 @@ func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
 
 // describe returns the lines about one alert.
 func describe(item notify.Item) string {
-	sentence, flaps := oneLine(item.Alert.Message, maxSentence), item.Again || item.Times > 1
+	sentence := oneLine(item.Alert.Message, maxSentence)
+	flaps := item.Again || item.Times > 1
 	since := item.Alert.Since.UTC().Format("Jan 2 15:04 MST")
 	over := fmt.Sprintf("OVER for %s. It was: %s", oneLine(item.Alert.About, maxAbout), sentence)
 	switch {

@@ -12,7 +12,8 @@ import (
 
 // FormatOf returns the format that a URL tells, or JSON.
 func FormatOf(u *url.URL) api.ReceiverFormat {
-	host, path := strings.ToLower(u.Hostname()), strings.TrimSuffix(u.Path, "/")
+	host := strings.ToLower(u.Hostname())
+	path := strings.TrimSuffix(u.Path, "/")
 	discord := isDiscord(u)
 	switch {
 	case host == "hooks.slack.com", host == "hooks.slack-gov.com", discord && strings.HasSuffix(path, "/slack"):

@@ -212,7 +212,8 @@ func (c *Client) order(ctx context.Context, name string, replaces *Bundle) (*Bun
 	if err != nil {
 		return nil, err
 	}
-	if order, err = c.acme.FinalizeOrder(ctx, account, order, request); err != nil {
+	order, err = c.acme.FinalizeOrder(ctx, account, order, request)
+	if err != nil {
 		return nil, err
 	}
 	chains, err := c.acme.GetCertificateChain(ctx, account, order.Certificate)

@@ -115,9 +115,13 @@ func (c *Certifier) sealedOf(w *world.World, s domains.Site) *opened {
 	var name, version string
 	var value record.SealedValue
 	if cert := w.Index.Certificate(s.Name); s.Source == api.SourceAuthority && cert != nil {
-		name, version, value = record.CertificateSeal(s.Name), fmt.Sprint(cert.Stamp), record.SealedValue{Sealed: cert.Sealed}
+		name = record.CertificateSeal(s.Name)
+		version = fmt.Sprint(cert.Stamp)
+		value = record.SealedValue{Sealed: cert.Sealed}
 	} else if secret := w.Index.Secret(s.Secret); s.Source == api.SourceSecret && secret != nil {
-		name, version, value = secret.Name, fmt.Sprint(secret.Stamp), secret.Values[0]
+		name = secret.Name
+		version = fmt.Sprint(secret.Stamp)
+		value = secret.Values[0]
 	} else {
 		return nil
 	}
@@ -173,7 +177,8 @@ func (c *Certifier) Certificate(site string) (cert *tls.Certificate) {
 // Challenge returns the answer to the ACME challenge at a path of the named site. It returns false for other paths, and for sites whose
 // certificates orch does not order: their tasks may order their own.
 func (c *Certifier) Challenge(site, path string) (answer string, ok bool) {
-	if answer, ok = c.checker.Account.Answer(path); !ok || c.current.Load().sources[site].kind != api.SourceAuthority {
+	answer, ok = c.checker.Account.Answer(path)
+	if !ok || c.current.Load().sources[site].kind != api.SourceAuthority {
 		return "", false
 	}
 	return answer, true

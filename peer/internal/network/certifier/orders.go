@@ -41,7 +41,9 @@ type progress struct {
 func (c *Certifier) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	names, ended, busy := map[string]*progress{}, make(chan *progress, atOnce), 0
+	names := map[string]*progress{}
+	ended := make(chan *progress, atOnce)
+	busy := 0
 	tidy := time.NewTicker(tidyEvery)
 	defer tidy.Stop()
 	for {
@@ -73,7 +75,9 @@ func (c *Certifier) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case p := <-ended:
-			p.busy, p.dueSince, busy = false, time.Time{}, busy-1
+			p.busy = false
+			p.dueSince = time.Time{}
+			busy = busy - 1
 		case <-tidy.C:
 			c.tidy(ctx)
 		case <-wake:
@@ -101,7 +105,8 @@ func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 	case n.MayBegin(p.dueSince):
 		return func(ctx context.Context) { c.try(ctx, n) }
 	case n.Waits() && !now.Before(p.checkAt):
-		if p.checkAt = now.Add(checkEvery); c.state.Config.Profile == presence.ProfileFast {
+		p.checkAt = now.Add(checkEvery)
+		if c.state.Config.Profile == presence.ProfileFast {
 			p.checkAt = now.Add(checkEvery / 10)
 		}
 		if n.Turn() == 0 {
@@ -157,7 +162,8 @@ func (c *Certifier) try(ctx context.Context, n domains.Name) {
 	if !ofSame {
 		replaces = nil
 	}
-	client, log := c.client(n.World), c.state.Log.WithField("domain", n.Name)
+	client := c.client(n.World)
+	log := c.state.Log.WithField("domain", n.Name)
 	got, err := client.Order(trying, n.Name, replaces)
 
 	storing, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTime) // a certificate must not be lost

@@ -59,7 +59,8 @@ type balancer struct{ *Proxy }
 
 func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := exchangeOf(r)
-	until, mayRepeat := x.began.Add(holdTime), x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
+	until := x.began.Add(holdTime)
+	mayRepeat := x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 	if x.body != nil {
 		r = r.WithContext(r.Context()) // a shallow copy
 		r.Body = x.body                // the reverse proxy has wrapped it in one that a transport can close
@@ -80,7 +81,8 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 		if !slices.Contains(x.failed, b) {
 			x.failed = append(x.failed, b)
 		}
-		switch unsent := errors.As(err, new(dialError)) && (x.body == nil || !x.body.begun.Load()); {
+		unsent := errors.As(err, new(dialError)) && (x.body == nil || !x.body.begun.Load())
+		switch {
 		case unsent:
 		case mayRepeat:
 			mayRepeat, until = false, time.Now().Add(holdTime) // it may have waited long for a node that has died

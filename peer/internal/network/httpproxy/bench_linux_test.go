@@ -52,7 +52,8 @@ func beProxy(address, upstream, dir string) error {
 	l, err := net.Listen("tcp", address)
 	for err == nil {
 		var c net.Conn
-		if c, err = l.Accept(); err == nil {
+		c, err = l.Accept()
+		if err == nil {
 			p.Serve(c, true)
 		}
 	}

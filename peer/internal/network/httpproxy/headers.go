@@ -44,7 +44,8 @@ func clientOf(r *http.Request, trusted []netip.Prefix) client {
 		return slices.ContainsFunc(trusted, func(network netip.Prefix) bool { return network.Contains(ip) })
 	}
 	c := client{address: addressOf(r.RemoteAddr), https: r.TLS != nil}
-	if c.chain, c.proxied = c.address.String(), isTrusted(c.address); !c.proxied {
+	c.chain, c.proxied = c.address.String(), isTrusted(c.address)
+	if !c.proxied {
 		return c
 	}
 	if said := r.Header.Values("X-Forwarded-Proto"); len(said) > 0 {
@@ -58,7 +59,9 @@ func clientOf(r *http.Request, trusted []netip.Prefix) client {
 		if !before.IsValid() || !isTrusted(c.address) {
 			break
 		}
-		c.address, c.chain, rest = before, before.String()+", "+c.chain, rest[:max(at, 0)]
+		c.address = before
+		c.chain = before.String() + ", " + c.chain
+		rest = rest[:max(at, 0)]
 	}
 	return c
 }

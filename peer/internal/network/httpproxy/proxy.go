@@ -208,7 +208,8 @@ var errNoTask = errors.New("no task is ready")
 // failed answers a request that no task has answered.
 func failed(w http.ResponseWriter, r *http.Request, err error) {
 	status, why := http.StatusBadGateway, "the task has not answered"
-	switch cause := context.Cause(r.Context()); {
+	cause := context.Cause(r.Context())
+	switch {
 	case errors.Is(cause, fairlimit.ErrOverLimit):
 		status, why = http.StatusServiceUnavailable, "too many requests are open"
 	case cause != nil:
@@ -217,7 +218,8 @@ func failed(w http.ResponseWriter, r *http.Request, err error) {
 		status, why = http.StatusServiceUnavailable, err.Error()
 	}
 	x := exchangeOf(r)
-	if x.count(status); x.body != nil && r.ProtoMajor == 1 {
+	x.count(status)
+	if x.body != nil && r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close") // the rest of the body must not pass for the next request
 	}
 	http.Error(w, why, status)

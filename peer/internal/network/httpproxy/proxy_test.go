@@ -209,7 +209,8 @@ func TestPathKeepsItsEscapes(t *testing.T) {
 	for path, want := range map[string]string{"/a%2Fb": "/a%2Fb", "/a%2Fb|c": "/a%2Fb%7Cc", "/%2F\"ä[1]": "/%2F%22%C3%A4[1]"} {
 		in := httptest.NewRequestWithContext(context.WithValue(t.Context(), exchangeKey{}, &exchange{}), "GET", path, nil)
 		r := &httputil.ProxyRequest{In: in, Out: in.Clone(in.Context())}
-		if rewrite(r); r.Out.URL.RequestURI() != want {
+		rewrite(r)
+		if r.Out.URL.RequestURI() != want {
 			t.Errorf("the task gets %s for %s, want %s", r.Out.URL.RequestURI(), path, want)
 		}
 	}
@@ -284,7 +285,8 @@ func TestRequestWaitsForATask(t *testing.T) {
 		for _, names := range [][]string{nil, {"refuses"}} {
 			r.ready(names...)
 			began := time.Now()
-			if r.is("when none is", r.get(shop), "503"); time.Since(began) != holdTime {
+			r.is("when none is", r.get(shop), "503")
+			if time.Since(began) != holdTime {
 				t.Errorf("it has waited for %s, want %s", time.Since(began), holdTime)
 			}
 		}
@@ -309,7 +311,8 @@ func TestOnlyReadsAreRepeated(t *testing.T) {
 		r.ready("dies")
 		read, write := r.later("GET", ""), r.later("POST", "")
 		r.ready("web")
-		if time.Sleep(time.Hour); len(read)+len(write) > 0 {
+		time.Sleep(time.Hour)
+		if len(read)+len(write) > 0 {
 			t.Error("a request has ended since its task was no longer ready")
 		}
 		r.gone = "dies"
@@ -320,7 +323,8 @@ func TestOnlyReadsAreRepeated(t *testing.T) {
 		crashes := 0
 		r.task("crashes", func(http.ResponseWriter, *http.Request) { crashes++; panic(http.ErrAbortHandler) })
 		r.ready("crashes")
-		if r.is("a GET that crashes each task", r.get(shop), "502"); crashes != 2 {
+		r.is("a GET that crashes each task", r.get(shop), "502")
+		if crashes != 2 {
 			t.Errorf("it was sent %d times, want 2", crashes)
 		}
 	})

@@ -97,7 +97,8 @@ func (d directory) lookUp(from Task, name string) (s *api.NamedService, each boo
 
 // named resolves the names of a whole service, that is, all that find knows except those with the prefix "tasks.".
 func (d directory) named(from Task, name string) *api.NamedService {
-	project, name := projectOf(from.Project), strings.ToLower(name)
+	project := projectOf(from.Project)
+	name = strings.ToLower(name)
 	first, rest, dotted := strings.Cut(name, ".") // names of services have no dot
 	if s := d.names[nameKey{rest, first}]; s != nil {
 		return s

@@ -112,7 +112,8 @@ func Open(cfg Config) *Mesh {
 		ready: map[servicePort]time.Time{}, listenErrors: map[endpoint]string{},
 	}
 	m.traffic.services, m.connections = map[string]*Stats{}, fairlimit.New(MaxConnections())
-	m.sessions, m.sockets = fairlimit.NewRolling(maxSessions(fileLimit())), make(chan struct{}, 16)
+	m.sessions = fairlimit.NewRolling(maxSessions(fileLimit()))
+	m.sockets = make(chan struct{}, 16)
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
@@ -265,7 +266,8 @@ func (m *Mesh) prepare(project string) (netip.Addr, error) {
 	}
 	m.apply()
 	m.save()
-	switch at := dnsAt(e.Address); {
+	at := dnsAt(e.Address)
+	switch {
 	case !e.Address.IsValid():
 		return netip.Addr{}, errFull
 	case m.opened[at] == nil:

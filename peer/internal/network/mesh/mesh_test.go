@@ -214,7 +214,8 @@ func TestTaskThatDoesNotAnswer(t *testing.T) {
 		t.Errorf("%d refusals, the last for %q, and it answers: %t; want 1 for %q", s.Refused, s.Refusal, s.Recovered, want)
 	}
 	f.start("shop-db.0@1", 5432)
-	if n.call(shop, "db", 5432); !n.Stats()["shop-db"].Recovered {
+	n.call(shop, "db", 5432)
+	if !n.Stats()["shop-db"].Recovered {
 		t.Error("the task answers, and the figures do not say so")
 	}
 }

@@ -164,7 +164,10 @@ func (m *Mesh) refuse(name string, t target, reason error) {
 			m.cfg.Log.WithField("service", name).WithError(reason).Info("a connection reached no task")
 		}
 		s.Refused++
-		s.Refusal, s.RefusedAt, s.refused, s.Recovered = reason.Error(), now, t, false
+		s.Refusal = reason.Error()
+		s.RefusedAt = now
+		s.refused = t
+		s.Recovered = false
 	})
 }
 

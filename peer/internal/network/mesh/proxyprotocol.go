@@ -30,9 +30,13 @@ func (m *Mesh) connect(ctx context.Context, client net.Conn, user string, t targ
 // proxyHeader returns the line that names a client in version 1 of the PROXY protocol. All servers with that protocol
 // read this version.
 func proxyHeader(from, to netip.AddrPort) string {
-	family, source, target := "TCP4", from.Addr().Unmap(), to.Addr().Unmap()
+	family := "TCP4"
+	source := from.Addr().Unmap()
+	target := to.Addr().Unmap()
 	if source.Is6() {
-		family, source, target = "TCP6", source.WithZone(""), target.WithZone("")
+		family = "TCP6"
+		source = source.WithZone("")
+		target = target.WithZone("")
 	}
 	return fmt.Sprintf("PROXY %s %s %s %d %d\r\n", family, source, target, from.Port(), to.Port())
 }

@@ -37,7 +37,8 @@ func (m *Mesh) publishListenErrors(p *plan) {
 	for at, fault := range m.listenErrors {
 		name := p.nameOf(p.endpoints[at])
 		faults := all[name]
-		if faults.all = append(faults.all, fault); at.kind != ingressPort {
+		faults.all = append(faults.all, fault)
+		if at.kind != ingressPort {
 			faults.inner = append(faults.inner, fault)
 		} else {
 			if faults.ingress == nil {
@@ -58,7 +59,8 @@ func (m *Mesh) Stats() map[string]Stats {
 	out := m.traffic.all()
 	for name, faults := range *m.unopened.Load() {
 		s := out[name]
-		s.ListenErrors, s.InnerListenErrors = slices.Sorted(slices.Values(faults.all)), slices.Sorted(slices.Values(faults.inner))
+		s.ListenErrors = slices.Sorted(slices.Values(faults.all))
+		s.InnerListenErrors = slices.Sorted(slices.Values(faults.inner))
 		out[name] = s
 	}
 	return out

@@ -49,7 +49,8 @@ func (p *plan) addTasks(s *api.NamedService, b *addressBook) {
 		if e == nil {
 			continue
 		}
-		if p.tasks[slot] = e.Address; !t.Ready || !e.Address.IsValid() {
+		p.tasks[slot] = e.Address
+		if !t.Ready || !e.Address.IsValid() {
 			continue
 		}
 		for k, ports := range map[endpointKind][]int{serviceTCP: t.Ports, serviceUDP: t.UDPPorts} {

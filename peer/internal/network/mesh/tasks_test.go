@@ -108,7 +108,8 @@ func TestManyTasks(t *testing.T) {
 	}
 	m, err := n.ask("udp", shop, "tasks.worker.", dns.TypeA, 0)
 	testkit.Must(t, err)
-	if m.Compress = true; !m.Truncated || m.Len() > dns.MinMsgSize {
+	m.Compress = true
+	if !m.Truncated || m.Len() > dns.MinMsgSize {
 		t.Errorf("the answer over UDP has %d bytes, and truncated is %t; want at most 512, and true", m.Len(), m.Truncated)
 	}
 	if got := n.addresses(shop, "db"); len(got) != 1 {

@@ -26,7 +26,9 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 		id            uint64
 		changed, size int64
 	}
-	out, sums, buf := Manifest{}, map[version]uint64{}, make([]byte, ioSize)
+	out := Manifest{}
+	sums := map[version]uint64{}
+	buf := make([]byte, ioSize)
 	err := walk(root, false, func(dir *directory, base, name string, st fileStat) error {
 		e, err := dir.entry(base, st)
 		if err != nil {
@@ -35,7 +37,8 @@ func Checksums(ctx context.Context, root *os.Root, only func(name string, size i
 		item := Item{Entry: e}
 		if v := (version{st.id, st.ctime, st.Size}); e.ID != 0 && (only == nil || only(name, e.Size)) {
 			if sums[v] == 0 {
-				if sums[v], err = checksum(ctx, dir, base, st, buf); err != nil && !isMoved(err) {
+				sums[v], err = checksum(ctx, dir, base, st, buf)
+				if err != nil && !isMoved(err) {
 					return err
 				}
 			}

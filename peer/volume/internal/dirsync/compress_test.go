@@ -29,7 +29,8 @@ func TestPacker(t *testing.T) {
 		if got, err := to.Decompress(packed); err != nil || !bytes.Equal(got.Data, tt.data) {
 			t.Errorf("%s: got other data back, or %v", tt.name, err)
 		}
-		if packed.Packed++; len(tt.data) > 0 {
+		packed.Packed++
+		if len(tt.data) > 0 {
 			if _, err := to.Decompress(packed); err == nil {
 				t.Errorf("%s: a step with a wrong size was unpacked", tt.name)
 			}

@@ -60,7 +60,8 @@ func openTop(root *os.Root) (*directory, error) {
 	}
 	d := &directory{file: f, name: "."}
 	st, err := statAt(f, "", false)
-	if d.rootDevice = st.device; err == nil {
+	d.rootDevice = st.device
+	if err == nil {
 		d.mounts, err = mounts.Below("/proc/self/fd/" + strconv.Itoa(int(f.Fd()))) // root may have been renamed
 	}
 	if err != nil && !st.mountKnown {
@@ -99,7 +100,8 @@ func (d *directory) stat(base string) (fileStat, error) {
 	case base != "." && (st.mount || listed && !st.mountKnown): // mountinfo also lists mounts that other mounts cover
 		return fileStat{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
 	}
-	st.id, st.mount = idOf(d.rootDevice, st.device, st.inode), false
+	st.id = idOf(d.rootDevice, st.device, st.inode)
+	st.mount = false
 	return st, nil
 }
 
@@ -141,7 +143,8 @@ func (d *directory) enter(base string, id uint64) (*directory, error) {
 
 // entry completes st, the fileStat of the name base, to an [Entry]: it adds the file ID, the link target and the extended attributes.
 func (d *directory) entry(base string, st fileStat) (e Entry, err error) {
-	switch e = st.Entry; {
+	e = st.Entry
+	switch {
 	case st.mount:
 	case e.Mode&fs.ModeSymlink != 0:
 		buf := make([]byte, 4096) // PATH_MAX
@@ -159,7 +162,8 @@ func (d *directory) entry(base string, st fileStat) (e Entry, err error) {
 			return e, err
 		}
 		defer f.Close()
-		if e.Extended, err = readXattrs(f); err != nil {
+		e.Extended, err = readXattrs(f)
+		if err != nil {
 			return e, fmt.Errorf("%s: %w", f.Name(), err)
 		}
 	}

@@ -101,7 +101,8 @@ func (x *index) matchFiles(names map[string]Entry) map[uint64]uint64 {
 	ids, taken := map[uint64]uint64{}, map[uint64]bool{0: true}
 	left := slices.Sorted(maps.Keys(names))
 	for _, like := range matchKeys {
-		if left = slices.DeleteFunc(left, func(name string) bool { return taken[names[name].ID] }); len(left) == 0 {
+		left = slices.DeleteFunc(left, func(name string) bool { return taken[names[name].ID] })
+		if len(left) == 0 {
 			break
 		}
 		offered := make(map[matchKey]uint64, len(left))

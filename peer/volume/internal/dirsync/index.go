@@ -80,7 +80,9 @@ func (f *inode) entry() Entry {
 		e.ID = f.id
 	}
 	if f.extra != nil {
-		e.Device, e.Link, e.Extended = f.extra.device, f.extra.link, f.extra.extended
+		e.Device = f.extra.device
+		e.Link = f.extra.link
+		e.Extended = f.extra.extended
 	}
 	return e
 }
@@ -134,7 +136,8 @@ func (x *index) lookup(name string) *inode {
 
 // touch records that the Entry of a node was added, removed or changed.
 func (x *index) touch(n *node) {
-	if x.differs = true; x.changes != nil {
+	x.differs = true
+	if x.changes != nil {
 		x.changes[n.path()] = true
 	}
 }
@@ -142,7 +145,12 @@ func (x *index) touch(n *node) {
 // set updates an inode from an Entry and its allocated bytes, and touches all its names if the Entry differs.
 func (x *index) set(f *inode, e Entry, room int64) {
 	same := f.entry() == e
-	f.mode, f.uid, f.gid, f.size, f.mtime, f.extra = e.Mode, e.UID, e.GID, e.Size, e.Modified, nil
+	f.mode = e.Mode
+	f.uid = e.UID
+	f.gid = e.GID
+	f.size = e.Size
+	f.mtime = e.Modified
+	f.extra = nil
 	if r := (inodeExtra{e.Size - room, e.Device, e.Link, e.Extended}); r != (inodeExtra{}) {
 		f.extra = new(r)
 	}
@@ -157,7 +165,8 @@ func (x *index) set(f *inode, e Entry, room int64) {
 // link returns a new node for the inode f. The caller must insert it among the children of parent.
 func (x *index) link(parent *node, base string, f *inode) *node {
 	n := &node{parent: parent, base: base, inode: f, next: f.names}
-	if f.names = n; f.id != 0 {
+	f.names = n
+	if f.id != 0 {
 		if x.inodes[f.mode.Type()] == nil {
 			x.inodes[f.mode.Type()] = map[uint64]*inode{}
 		}
@@ -184,7 +193,8 @@ func (x *index) unlink(n *node) {
 	for *at != n {
 		at = &(*at).next
 	}
-	if *at = n.next; f.names == nil && f.mode.IsRegular() {
+	*at = n.next
+	if f.names == nil && f.mode.IsRegular() {
 		x.orphans = append(x.orphans, f)
 	} else if f.names == nil {
 		delete(x.inodes[f.mode.Type()], f.id)

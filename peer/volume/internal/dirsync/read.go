@@ -107,7 +107,8 @@ func (r *reader) dispatch(f *inode, jobs chan<- chunkJob) error {
 	}
 	defer in.release()
 	if !r.quiescent { // otherwise the file stays unread: flushing it would keep programs waiting
-		if f.trust, err = f.settle(in.File, r.quietBefore); err != nil && !isMoved(err) {
+		f.trust, err = f.settle(in.File, r.quietBefore)
+		if err != nil && !isMoved(err) {
 			return err
 		}
 	}
@@ -162,7 +163,8 @@ func (r *reader) work(jobs <-chan chunkJob) {
 		read, err := r.readChunk(j, buf)
 		j.file.release()
 		r.record(j.file.inode, read, err)
-		if owed += time.Since(began); r.source.Throttled && !r.quiescent && owed >= minSleep {
+		owed += time.Since(began)
+		if r.source.Throttled && !r.quiescent && owed >= minSleep {
 			<-time.After(owed)
 			owed = 0
 		}
@@ -177,7 +179,8 @@ func (r *reader) readChunk(j chunkJob, buf []byte) (read int64, err error) {
 			copy(b, zeros)
 		} else {
 			n, err := j.file.ReadAt(b, offset)
-			if read += int64(n); errors.Is(err, io.EOF) {
+			read += int64(n)
+			if errors.Is(err, io.EOF) {
 				return read, errMoved // the file became shorter
 			} else if err != nil {
 				return read, err
@@ -209,7 +212,8 @@ func compare(sums []uint64, b []byte, put func(at int, data []byte) error) error
 	from := -1 // the offset at which the current run begins, or -1
 	for at := 0; at < len(b); at += block {
 		sum := xxhash.Sum64(b[at:min(at+block, len(b))])
-		switch differs := sum != sums[at/block] || sum == unknown; {
+		differs := sum != sums[at/block] || sum == unknown
+		switch {
 		case differs && from < 0:
 			from = at
 		case !differs && from >= 0:

@@ -67,7 +67,8 @@ func TestReportedChanges(t *testing.T) {
 			}
 			testkit.Must(t, os.RemoveAll(out)) // else the numbers of links would differ
 			testkit.Must(t, os.Mkdir(out, 0o700))
-			if p.equal(); t.Failed() {
+			p.equal()
+			if t.Failed() {
 				t.Fatalf("seed %d, pause %d", seed, i)
 			}
 		}

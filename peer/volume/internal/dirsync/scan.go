@@ -76,7 +76,8 @@ func (s scanner) refresh(dir *directory, base string, f *inode, st fileStat) err
 		return err
 	}
 	s.set(f, e, min(st.allocated, st.Size))
-	if f.racy = racy; !same {
+	f.racy = racy
+	if !same {
 		f.ctime, f.ctimeSeen, f.trust = st.ctime, uptime(), unread
 	}
 	return nil
@@ -126,7 +127,8 @@ func (s scanner) rescanReported(root *os.Root, r *watch.Report) error {
 		return err
 	}
 	defer top.close()
-	if s.top, err = s.visit(top, nil, ".", s.top, false); err != nil {
+	s.top, err = s.visit(top, nil, ".", s.top, false)
+	if err != nil {
 		return err
 	}
 	suspects := s.suspects(r)

@@ -46,7 +46,8 @@ func (f *inode) isQuiet(horizon int64) bool {
 // settle returns the trust that a read of the file deserves if it begins now. It first flushes dirty pages, so that every later write
 // changes the ctime: through mmap, only the first write to a clean page does.
 func (f *inode) settle(in *os.File, horizon int64) (trust, error) {
-	racy, quiet := f.isRacy(f.ctime, time.Now()), f.isQuiet(horizon)
+	racy := f.isRacy(f.ctime, time.Now())
+	quiet := f.isQuiet(horizon)
 	if err := flush(in); err != nil {
 		return unread, err
 	}

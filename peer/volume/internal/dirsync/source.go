@@ -106,7 +106,8 @@ func (s *Source) scan(p roundOptions, unreliableCtime bool) error {
 func (s *Source) sweep() {
 	for _, f := range s.orphans {
 		if f.names == nil && s.files[f.id] == f {
-			if delete(s.files, f.id); f.stored {
+			delete(s.files, f.id)
+			if f.stored {
 				s.store.gone = append(s.store.gone, f.id)
 			}
 		}
@@ -137,7 +138,8 @@ func (s *Source) progress(r Round) error {
 
 // importState moves what the target had before the first round into the index, so that it is not sent again.
 func (s *Source) importState() {
-	if s.imported = true; s.store != nil {
+	s.imported = true
+	if s.store != nil {
 		s.importStoreState()
 	} else {
 		s.importTreeState()
@@ -201,7 +203,8 @@ func (f *inode) resize(name string, send func(Step) error) error {
 // resized records that the target's file has a new size, and drops the block hashes that this invalidates.
 func (f *inode) resized(size int64) {
 	if size < f.targetSize {
-		if f.sums.truncate(size); size%block != 0 {
+		f.sums.truncate(size)
+		if size%block != 0 {
 			// The old hash would match again if the source got its old content back before the next read.
 			f.sums.invalidate(size/block, size)
 		}

@@ -23,7 +23,8 @@ func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
 	state, err := p.target.SparseState()
 	testkit.Must(t, err)
 	var wire bytes.Buffer
-	if testkit.Must(t, gob.NewEncoder(&wire).Encode(state)); wire.Len() > 10<<10 {
+	testkit.Must(t, gob.NewEncoder(&wire).Encode(state))
+	if wire.Len() > 10<<10 {
 		t.Errorf("the state of the copy has %d bytes, want at most 10 KiB", wire.Len())
 	}
 	p.connect()

@@ -45,7 +45,8 @@ func (s *Source) importStoreState() {
 			continue // the entry "." of the store itself
 		}
 		f := s.files[back.id(there)]
-		if s.importFile(f, old); f != nil {
+		s.importFile(f, old)
+		if f != nil {
 			f.stored = true
 		} else {
 			s.store.gone = append(s.store.gone, back.id(there))

@@ -37,7 +37,8 @@ func (s *store) connect(dir string) *dirsync.Source {
 
 func (s *store) apply(step dirsync.Step) error {
 	name := filepath.Join(s.dir, s.ids.Step(step).Name)
-	switch s.sent += step.Len(); step.Do {
+	s.sent += step.Len()
+	switch step.Do {
 	case dirsync.Create:
 		return os.WriteFile(name, nil, 0o600)
 	case dirsync.Remove:
@@ -132,7 +133,8 @@ func TestStoresWithAnyIDs(t *testing.T) {
 				}
 				maps.Copy(s.names, s.ids.Names(changes))
 				maps.DeleteFunc(s.names, func(_ string, e dirsync.Entry) bool { return e == dirsync.Entry{} })
-				if s.equal(dir); t.Failed() {
+				s.equal(dir)
+				if t.Failed() {
 					t.Fatalf("seed %d, pause %d", seed, i)
 				}
 			}
@@ -172,7 +174,8 @@ func TestStoreWithoutNames(t *testing.T) {
 	s.fill(dir)
 	s.names = nil
 	s.fill(dir)
-	if s.equal(dir); s.sent != 0 {
+	s.equal(dir)
+	if s.sent != 0 {
 		t.Errorf("got %d bytes sent, want none", s.sent)
 	}
 }

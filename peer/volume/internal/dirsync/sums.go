@@ -64,7 +64,8 @@ func (s *sums) put(n int64, listed []uint64) {
 	if s.many == nil {
 		s.many = &chunked{first: []uint64{s.only[0]}}
 	}
-	switch m := s.many; {
+	m := s.many
+	switch {
 	case n == 0:
 		m.first = listed
 	case len(listed) == 0:
@@ -86,7 +87,8 @@ func (s *sums) chunks() []int64 {
 
 // list returns the hashes of all blocks of chunk n in a file of that size, adding those of unlisted blocks. The caller may change them.
 func (s *sums) list(n, size int64) []uint64 {
-	listed, want := s.of(n), int(min(perChunk, blocksIn(size)-n*perChunk))
+	listed := s.of(n)
+	want := int(min(perChunk, blocksIn(size)-n*perChunk))
 	if len(listed) < want {
 		listed = slices.Grow(listed, want-len(listed))
 		for len(listed) < want {

@@ -124,7 +124,8 @@ func CopySparse(to, from *os.File) error {
 	}
 	for at := int64(0); err == nil && at < info.Size(); {
 		var begin int64
-		if begin, err = from.Seek(at, unix.SEEK_DATA); errors.Is(err, unix.ENXIO) {
+		begin, err = from.Seek(at, unix.SEEK_DATA)
+		if errors.Is(err, unix.ENXIO) {
 			return nil // there are only holes left
 		}
 		if err == nil {

@@ -81,7 +81,8 @@ func (t *Target) Apply(s Step) error {
 	if err := t.closeFile(); err != nil {
 		return err
 	}
-	name, parked := path.Join(Dir, s.Name), path.Join(parkDir, strconv.FormatUint(s.Entry.ID, 10))
+	name := path.Join(Dir, s.Name)
+	parked := path.Join(parkDir, strconv.FormatUint(s.Entry.ID, 10))
 	switch s.Do {
 	case Remove:
 		return erase.File(erase.Unfinished, t.root, name)
@@ -116,7 +117,8 @@ func (t *Target) write(s Step) (err error) {
 		if err := t.closeFile(); err != nil {
 			return err
 		}
-		if t.file, err = t.open(path.Join(Dir, s.Name)); err != nil {
+		t.file, err = t.open(path.Join(Dir, s.Name))
+		if err != nil {
 			return err
 		}
 		t.name = s.Name

@@ -58,7 +58,9 @@ func (s *Source) importTreeState() {
 
 // syncNames sends the steps that remove, rename and create names until the target has those of the source, and that resize its files.
 func (t *treeSync) syncNames() error {
-	has, at, parked := t.source.target.Entries, map[uint64]string{}, map[uint64]bool{}
+	has := t.source.target.Entries
+	at := map[uint64]string{}
+	parked := map[uint64]bool{}
 	t.touched = map[string]bool{}
 	alive := map[uint64]bool{}
 	for _, e := range t.now {
@@ -83,7 +85,8 @@ func (t *treeSync) syncNames() error {
 		e := t.now[name]
 		if _, ok := has[name]; !ok && name != "." {
 			step := Step{Do: Create, Name: name, Entry: e}
-			switch from := at[e.ID]; {
+			from := at[e.ID]
+			switch {
 			case e.ID == 0:
 			case from != "":
 				step.Do, step.From = Hardlink, from
@@ -96,7 +99,8 @@ func (t *treeSync) syncNames() error {
 				return err
 			}
 		}
-		if at[e.ID] = name; e.ID == 0 {
+		at[e.ID] = name
+		if e.ID == 0 {
 			continue
 		}
 		if err := t.source.files[e.ID].resize(name, t.send); err != nil {

@@ -28,7 +28,8 @@ const (
 func LateWrite(t testing.TB, name string) (land func()) {
 	t.Helper()
 	var on unix.Statfs_t
-	if testkit.Must(t, unix.Statfs(name, &on)); on.Type != unix.EXT4_SUPER_MAGIC {
+	testkit.Must(t, unix.Statfs(name, &on))
+	if on.Type != unix.EXT4_SUPER_MAGIC {
 		t.Skip("the directories of tests are not on ext4")
 	}
 	fd, _, errno := unix.Syscall(unix.SYS_USERFAULTFD, unix.O_CLOEXEC, 0, 0)

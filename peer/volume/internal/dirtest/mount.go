@@ -26,7 +26,8 @@ func Bind(t testing.TB, from, at string) {
 // either fails.
 func Disk(t testing.TB, mkfs ...string) string {
 	t.Helper()
-	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	image := filepath.Join(t.TempDir(), "image")
+	dir := t.TempDir()
 	testkit.Write(t, image, "")
 	testkit.Must(t, os.Truncate(image, 256<<20))
 	for _, command := range [][]string{append(mkfs, image), {"mount", "-o", "loop", image, dir}} {

@@ -22,7 +22,8 @@ type Decoder struct {
 // NewDecoder returns a Decoder that reads from r. It may read ahead.
 func NewDecoder(r io.Reader) *Decoder {
 	d := &Decoder{}
-	d.check, d.decode = gob.NewDecoder(io.TeeReader(r, &d.read)), gob.NewDecoder(&d.read)
+	d.check = gob.NewDecoder(io.TeeReader(r, &d.read))
+	d.decode = gob.NewDecoder(&d.read)
 	return d
 }
 

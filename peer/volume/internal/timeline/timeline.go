@@ -55,7 +55,8 @@ func (t Timeline) Resume(at time.Time) Timeline {
 	if n := len(out); n > 0 {
 		out[n-1].To = min(out[n-1].To, at.UnixNano()-1)
 	}
-	if out = append(out, Span{at.UnixNano(), at.UnixNano()}); len(out) <= maxSpans {
+	out = append(out, Span{at.UnixNano(), at.UnixNano()})
+	if len(out) <= maxSpans {
 		return out
 	}
 	gap := func(i int) int64 { return out[i].From - out[i-1].To }

@@ -21,7 +21,8 @@ func (r *Report) AddOpen(pids []int, limit int) error {
 		if err != nil && !gone(err) {
 			return err
 		}
-		if limit -= len(links); limit < 0 {
+		limit -= len(links)
+		if limit < 0 {
 			return ErrOverflow
 		}
 		for _, link := range links {

@@ -60,7 +60,8 @@ func (w *Watcher) Report() *Report { return &w.report }
 func (w *Watcher) Collect() error {
 	for w.err == nil {
 		n, err := unix.Read(w.events, w.buf)
-		switch w.read += max(n, 0); {
+		w.read += max(n, 0)
+		switch {
 		case errors.Is(err, unix.EAGAIN):
 			return nil
 		case errors.Is(err, unix.EINTR):
@@ -80,7 +81,8 @@ func (w *Watcher) add(h handle, base string) error {
 	f, ok := w.known[h]
 	if !ok {
 		var err error
-		if f, err = w.resolve(h); err != nil {
+		f, err = w.resolve(h)
+		if err != nil {
 			return err
 		}
 		w.known[h] = f
@@ -131,7 +133,8 @@ func decode(events []byte, add func(h handle, base string) error) error {
 		if len(events) < head || events[4] != unix.FANOTIFY_METADATA_VERSION {
 			return errMalformed
 		}
-		end, records := int(order.Uint32(events)), int(order.Uint16(events[6:]))
+		end := int(order.Uint32(events))
+		records := int(order.Uint16(events[6:]))
 		if records < head || end < records || end > len(events) {
 			return errMalformed
 		}
@@ -154,11 +157,13 @@ func decodeRecords(records []byte, add func(h handle, base string) error) error 
 		if len(records) < head {
 			return errMalformed
 		}
-		end, size := int(order.Uint16(records[2:])), int(order.Uint32(records[12:]))
+		end := int(order.Uint16(records[2:]))
+		size := int(order.Uint32(records[12:]))
 		if size <= 0 || size > end-head || end > len(records) {
 			return errMalformed
 		}
-		h, base := handle{int32(order.Uint32(records[16:])), string(records[head : head+size])}, ""
+		h := handle{int32(order.Uint32(records[16:])), string(records[head : head+size])}
+		base := ""
 		if records[0] == unix.FAN_EVENT_INFO_TYPE_DFID_NAME {
 			base, _, _ = strings.Cut(string(records[head+size:end]), "\x00")
 		}

@@ -79,7 +79,8 @@ func (l Loss) weight() int64 {
 func (l *Ledger) Observe(t Transition) {
 	var before Transition
 	if l.Last != nil {
-		if before = *l.Last; t.At <= before.At {
+		before = *l.Last
+		if t.At <= before.At {
 			return
 		}
 	}
@@ -114,7 +115,11 @@ func (l *Loss) follow(before, t Transition, jump bool) {
 	case jump && !deletion && !beginning:
 		l.Ended = true
 	case t.Lost >= l.First.Lost/jumpFactor:
-		l.Last, l.Clock, l.Most, l.Bytes, l.Least = t.At, t.Clock, max(l.Most, t.Lost), l.Bytes+t.Lost, min(l.Least, t.After)
+		l.Last = t.At
+		l.Clock = t.Clock
+		l.Most = max(l.Most, t.Lost)
+		l.Bytes = l.Bytes + t.Lost
+		l.Least = min(l.Least, t.After)
 		if t.Clock-l.First.Clock <= time.Hour {
 			l.Early = l.Bytes
 		}

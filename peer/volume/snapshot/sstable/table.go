@@ -55,7 +55,8 @@ type page struct {
 // Open opens the table that ends at the offset end.
 func Open(in io.ReaderAt, end int64) (*Table, error) {
 	var trailer [trailerSize]byte
-	if end -= trailerSize; end < 0 {
+	end -= trailerSize
+	if end < 0 {
 		return nil, ErrNoTable
 	}
 	if err := readAt(in, trailer[:], end); err != nil {
@@ -74,7 +75,8 @@ func Open(in io.ReaderAt, end int64) (*Table, error) {
 	}
 	t := &Table{Size: end + trailerSize - at[0], in: in, begin: at[0], dirAt: at[1], dirEnd: at[2]}
 	var err error
-	if t.Meta, err = t.read(at[2], end); err != nil {
+	t.Meta, err = t.read(at[2], end)
+	if err != nil {
 		return nil, err
 	}
 	return t, nil
@@ -131,7 +133,8 @@ func (t *Table) readDirectory() error {
 			return errMalformed
 		}
 		p := page{begin: at, end: at + int64(size)}
-		if p.first, b, err = cut(b[n:]); err != nil {
+		p.first, b, err = cut(b[n:])
+		if err != nil {
 			return err
 		}
 		pages, at = append(pages, p), p.end
@@ -170,14 +173,16 @@ func (c *cursor) next() (err error) {
 			return nil
 		}
 		if t.cached == nil || t.last != c.page {
-			if t.cached, err = t.read(t.pages[c.page].begin, t.pages[c.page].end); err != nil {
+			t.cached, err = t.read(t.pages[c.page].begin, t.pages[c.page].end)
+			if err != nil {
 				return err
 			}
 			t.last = c.page
 		}
 		c.rest = t.cached
 	}
-	if c.key, c.rest, err = cut(c.rest); err == nil {
+	c.key, c.rest, err = cut(c.rest)
+	if err == nil {
 		c.value, c.rest, err = cut(c.rest)
 	}
 	return err

@@ -34,7 +34,8 @@ func (w *Writer) Add(key, value []byte) error {
 		return fmt.Errorf("the key %.300q of a table comes after %.300q", key, w.last)
 	}
 	w.last = append(w.last[:0], key...)
-	if w.keys++; w.keys == 1 {
+	w.keys++
+	if w.keys == 1 {
 		w.first = append(w.first[:0], key...)
 	}
 	w.page = appendField(appendField(w.page, key), value)
@@ -65,7 +66,8 @@ func (w *Writer) endPage() error {
 // Close finishes the table, with meta as its [Table.Meta]. It does not close the underlying writer.
 func (w *Writer) Close(meta []byte) error {
 	failure := w.endPage()
-	directory, meta := seal(w.directory), seal(bytes.Clone(meta))
+	directory := seal(w.directory)
+	meta = seal(bytes.Clone(meta))
 	end := bytes.Join([][]byte{directory, meta}, nil)
 	for _, n := range []uint64{w.written, uint64(len(directory)), uint64(len(meta))} {
 		end = binary.LittleEndian.AppendUint64(end, n)

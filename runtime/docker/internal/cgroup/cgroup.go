@@ -135,7 +135,8 @@ func blockIO(dir, file, reads, writes string) *api.BlockIO {
 	if err != nil {
 		return nil
 	}
-	total, words := new(api.BlockIO), strings.Fields(strings.ReplaceAll(text, "=", " "))
+	total := new(api.BlockIO)
+	words := strings.Fields(strings.ReplaceAll(text, "=", " "))
 	for i := 1; i < len(words); i++ {
 		switch words[i-1] {
 		case reads:

@@ -147,7 +147,8 @@ func (e *Engine) dial(ctx context.Context) (*Conn, error) {
 		Rootless: slices.Contains(info.SecurityOptions, "name=rootless"), RemapsUsers: slices.Contains(info.SecurityOptions, "name=userns"),
 	}
 	if versions.GreaterThanOrEqualTo(ping.APIVersion, originAPI) {
-		if conn.OriginClient, err = e.NewClient(client.WithVersion(originAPI)); err != nil {
+		conn.OriginClient, err = e.NewClient(client.WithVersion(originAPI))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -14,7 +14,8 @@ func canonical(name string) (string, bool) {
 		return parsed.String(), true // "sha256:…", an ID
 	}
 	if digested, ok := ref.(reference.Digested); ok { // then the tag has no effect
-		if ref, err = reference.WithDigest(reference.TrimNamed(ref), digested.Digest()); err != nil {
+		ref, err = reference.WithDigest(reference.TrimNamed(ref), digested.Digest())
+		if err != nil {
 			return "", false
 		}
 		return ref.String(), true

@@ -20,7 +20,8 @@ func (s *Store) Prepare(ctx context.Context, name, policy string, progress func(
 			return err
 		})
 		var other *PlatformError
-		switch isOther := errors.As(err, &other); {
+		isOther := errors.As(err, &other)
+		switch {
 		case isOther && policy == "never":
 			return nil
 		case isOther:

@@ -81,7 +81,8 @@ func (s *Store) RemoveFiles(ctx context.Context) error {
 // takeInventory asks the engine for its images, which of them containers use, and how full its disk is. It leaves Needed empty.
 func (s *Store) takeInventory(ctx context.Context, conn *engine.Conn) (inv inventory, err error) {
 	inv = inventory{Now: time.Now(), Used: map[string]bool{}}
-	if inv.Images, err = conn.ImageList(ctx, imagetypes.ListOptions{SharedSize: true}); err != nil {
+	inv.Images, err = conn.ImageList(ctx, imagetypes.ListOptions{SharedSize: true})
+	if err != nil {
 		return inv, err
 	}
 	containers, err := conn.ContainerList(ctx, container.ListOptions{All: true})

@@ -92,7 +92,8 @@ func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here str
 			return err
 		}
 		defer answer.Body.Close()
-		if here, err = readLoad(answer.Body); err != nil {
+		here, err = readLoad(answer.Body)
+		if err != nil {
 			return err
 		}
 		if _, err := conn.ImageInspect(ctx, id); err == nil {
@@ -108,7 +109,8 @@ func (s *Store) Load(ctx context.Context, id string, archive *os.File) (here str
 func readLoad(body io.Reader) (id string, err error) {
 	for in := json.NewDecoder(body); ; {
 		var m struct{ Stream, Error string }
-		switch err := in.Decode(&m); {
+		err := in.Decode(&m)
+		switch {
 		case errors.Is(err, io.EOF) && id == "":
 			return "", errors.New("the docker engine does not say which image it has loaded")
 		case errors.Is(err, io.EOF):

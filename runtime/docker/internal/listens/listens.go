@@ -165,7 +165,9 @@ func (t *task) poll(now time.Time) {
 		return
 	}
 	ports := []uint16{} // nil would mean that nobody knows
-	t.loopback, t.sockets, t.lastFullPoll = 0, 0, now
+	t.loopback = 0
+	t.sockets = 0
+	t.lastFullPoll = now
 	for _, name := range []string{"tcp", "tcp6"} {
 		f, err := os.Open(folder + name)
 		if err != nil {
@@ -173,7 +175,9 @@ func (t *task) poll(now time.Time) {
 		}
 		some, private, sockets := readListens(f)
 		f.Close()
-		ports, t.loopback, t.sockets = append(ports, some...), t.loopback+private, t.sockets+sockets
+		ports = append(ports, some...)
+		t.loopback = t.loopback + private
+		t.sockets = t.sockets + sockets
 	}
 	slices.Sort(ports)
 	t.ports = slices.Compact(ports)

@@ -21,7 +21,8 @@ func TestPoll(t *testing.T) {
 	polled := &task{pid: syscall.Gettid(), firstPoll: began}
 	polled.poll(began)
 	now := began.Add(time.Minute)
-	if polled.poll(now); !polled.lastFullPoll.Equal(began) {
+	polled.poll(now)
+	if !polled.lastFullPoll.Equal(began) {
 		t.Errorf("got a full poll after %s without a new socket, want none", polled.lastFullPoll.Sub(began))
 	}
 	for _, step := range []struct {

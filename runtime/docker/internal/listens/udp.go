@@ -24,7 +24,8 @@ func (s *Tracker) ListensUDP(at netip.AddrPort) bool {
 			continue
 		}
 		if now := time.Now(); !slices.Contains(t.udpPorts, at.Port()) && now.Sub(t.lastUDPPoll) >= udpPause {
-			t.udpPorts, t.lastUDPPoll = udpPorts("/proc/"+strconv.Itoa(t.pid)+"/net/"), now
+			t.udpPorts = udpPorts("/proc/" + strconv.Itoa(t.pid) + "/net/")
+			t.lastUDPPoll = now
 		}
 		return slices.Contains(t.udpPorts, at.Port())
 	}

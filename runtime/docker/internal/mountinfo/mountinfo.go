@@ -20,7 +20,8 @@ func FileSystem(mounts, path string) (at, kind string) {
 	path = filepath.Clean(path)
 	for line := range strings.Lines(mounts) {
 		before, after, ok := strings.Cut(line, " - ")
-		fields, types := strings.Fields(before), strings.Fields(after)
+		fields := strings.Fields(before)
+		types := strings.Fields(after)
 		if !ok || len(fields) < 5 || len(types) == 0 {
 			continue
 		}

@@ -37,7 +37,9 @@ func askHelper(ctx context.Context, name, server string) (registrytypes.AuthConf
 	defer cancel()
 	var out, said limitedBuffer
 	cmd := exec.CommandContext(ctx, program, "get")
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(server), &out, &said
+	cmd.Stdin = strings.NewReader(server)
+	cmd.Stdout = &out
+	cmd.Stderr = &said
 	cmd.WaitDelay = time.Second // for processes that it has started
 	if home, err := cliconfig.HomeDir(); err == nil {
 		cmd.Env = append(os.Environ(), "HOME="+home) // some have their own files there

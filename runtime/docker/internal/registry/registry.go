@@ -127,7 +127,8 @@ func fromFile(c cliconfig.File, domain string) (registrytypes.AuthConfig, error)
 			if err != nil || !ok {
 				return registrytypes.AuthConfig{}, fmt.Errorf("the credentials for %s are not user:password in base64", key)
 			}
-			out.Username, out.Password = user, strings.TrimRight(password, "\x00")
+			out.Username = user
+			out.Password = strings.TrimRight(password, "\x00")
 		}
 		if out.Username != "" || out.IdentityToken != "" {
 			return out, nil

@@ -42,7 +42,9 @@ func take(address string) error {
 		return err
 	}
 	defer conn.Close()
-	buf, bytes, began := make([]byte, 256<<10), 0, time.Now()
+	buf := make([]byte, 256<<10)
+	bytes := 0
+	began := time.Now()
 	for time.Since(began) < takeTime {
 		n, err := conn.Read(buf)
 		if err != nil {

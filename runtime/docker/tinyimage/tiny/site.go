@@ -33,7 +33,8 @@ func site(port string) error {
 		c, err := websocket.Accept(w, r, nil)
 		for err == nil {
 			var text []byte
-			if _, text, err = c.Read(r.Context()); err == nil {
+			_, text, err = c.Read(r.Context())
+			if err == nil {
 				err = c.Write(r.Context(), websocket.MessageText, text)
 			}
 		}

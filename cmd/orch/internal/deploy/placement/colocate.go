@@ -80,7 +80,8 @@ func (p *Planner) mergeConstraints(g Group, hasData bool, nodes []api.Node) erro
 	for _, s := range g {
 		all, each = append(all, s.Job.Constraints...), each && fits(s.Job.Constraints)
 	}
-	if all = slices.Compact(slices.Sorted(slices.Values(all))); each && len(all) > 0 && !fits(all) {
+	all = slices.Compact(slices.Sorted(slices.Values(all)))
+	if each && len(all) > 0 && !fits(all) {
 		if hasData {
 			return nil
 		}

@@ -32,7 +32,8 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 	}
 	for _, s := range g {
 		for _, v := range s.Adopts {
-			to.Node, exists[v.Source] = cmp.Or(to.Node, p.Self.ID), true
+			to.Node = cmp.Or(to.Node, p.Self.ID)
+			exists[v.Source] = true
 		}
 	}
 	all := g.volumes()
