@@ -106,7 +106,7 @@ var arrows = map[string][]string{
 	},
 	"peer/core/action": {"api", "gossip", "peer/core/reason", "peer/core/record", "runtime"},
 	"peer/core/alerts": {
-		"api", "bidding", "peer/core/domains", "peer/core/notify", "peer/core/reason", "peer/core/record", "peer/core/status",
+		"api", "bidding", "peer/core/domains", "peer/core/notices", "peer/core/reason", "peer/core/record", "peer/core/status",
 		"peer/core/world", "runtime",
 	},
 	"peer/core/change": {
@@ -120,7 +120,7 @@ var arrows = map[string][]string{
 		"api", "gossip", "peer/core/action", "peer/core/plan", "peer/core/record", "peer/core/world",
 	},
 	"peer/core/domains": {"api", "gossip", "peer/core/reason", "peer/core/record", "peer/core/world"},
-	"peer/core/notify":  {"api", "peer/core/reason", "peer/core/record", "peer/core/world"},
+	"peer/core/notices": {"api", "peer/core/reason", "peer/core/record", "peer/core/world"},
 	"peer/core/plan": {
 		"api", "bidding", "peer/core/action", "peer/core/reason", "peer/core/record", "peer/core/world",
 	},
@@ -170,7 +170,7 @@ var arrows = map[string][]string{
 	"peer/internal/monitor/stats":   {"runtime"},
 	"peer/internal/network/mesh":    {"api", "gossip/fairlimit", "runtime", "runtime/atomicfile"},
 	"peer/internal/monitor/notifier": {
-		"api", "gossip", "gossip/presence", "peer/core", "peer/core/change", "peer/core/notify", "peer/core/record", "peer/core/status",
+		"api", "gossip", "gossip/presence", "peer/core", "peer/core/change", "peer/core/notices", "peer/core/record", "peer/core/status",
 		"peer/core/world", "peer/internal/rpc", "peer/internal/state", "peer/internal/monitor/webhook",
 	},
 	"peer/internal/requests": {
@@ -193,14 +193,14 @@ var arrows = map[string][]string{
 	"peer/internal/survey": {"api", "peer/core/alerts", "peer/core/world"},
 	"peer/internal/rpc": {
 		"api", "gossip", "gossip/p2p", "gossip/tunnel", "gossip/wire", "peer/core/alerts", "peer/core/effect", "peer/core/status", "runtime",
-		"peer/core/notify",
+		"peer/core/notices",
 	},
 	"peer/internal/state": {
 		"api", "bidding", "gossip", "gossip/members", "gossip/p2p", "gossip/presence", "gossip/replica", "gossip/tree", "peer/core",
 		"peer/core/action", "peer/core/change", "peer/core/record", "peer/core/status", "peer/core/world", "peer/identity",
 		"peer/internal/events", "peer/internal/rpc", "runtime", "runtime/atomicfile", "runtime/disk",
 	},
-	"peer/internal/monitor/webhook": {"api", "peer/core/notify", "peer/core/reason", "peer/internal/retryafter"},
+	"peer/internal/monitor/webhook": {"api", "peer/core/notices", "peer/core/reason", "peer/internal/retryafter"},
 	"peer/volume":                   {},
 	"peer/volume/aside":             {"api", "peer/volume/paths", "runtime"},
 	"peer/volume/erase":             {"peer/volume/mounts"},
@@ -288,7 +288,7 @@ var arrows = map[string][]string{
 var pure = []string{
 	"peer/core", "peer/core/action", "peer/core/change", "peer/core/effect", "peer/core/flow", "peer/core/index", "peer/core/plan",
 	"peer/core/planted", "peer/core/reason", "peer/core/reconcile", "peer/core/record", "peer/core/status", "peer/core/volumes",
-	"peer/core/world", "peer/core/alerts", "peer/core/notify", "peer/core/domains", "peer/core/rebalance",
+	"peer/core/world", "peer/core/alerts", "peer/core/notices", "peer/core/domains", "peer/core/rebalance",
 }
 
 // impure are the packages of the standard library that pure ones must not import.

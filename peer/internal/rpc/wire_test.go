@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
@@ -100,9 +100,9 @@ func samples() []sample {
 		of(rpc.AuctionRecord, rpc.AuctionRequest{Slot: 1, ID: "a1"}, rpc.AuctionResponse{Record: &api.Sheet{ID: "a1"}}),
 		of(rpc.Auctions, rpc.SlotRequest{Job: "web", Incarnation: 7, Slot: 1},
 			rpc.AuctionsResponse{Auctions: []rpc.AuctionRef{{ID: "a1", At: at, Node: "n"}}}),
-		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notify.Warm}),
+		of(rpc.Notifies, none, rpc.NotifiesResponse{Readiness: notices.Warm}),
 		of(rpc.CallReceiver, rpc.CallReceiverRequest{Receiver: "ntfy", Incarnation: 7, Others: 3,
-			Items: []notify.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true}}},
+			Items: []notices.Item{{Alert: api.Alert{ID: "a", Since: at}, Over: true, Times: 2, Again: true}}},
 			rpc.CallReceiverResponse{Failure: "no", TooMany: true, Rejected: true, Pause: 5}),
 		of(rpc.Rebalance, rpc.RebalanceRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, To: "n", Why: "better"},
 			rpc.RebalanceResponse{Refusal: "no room"}),

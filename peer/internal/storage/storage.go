@@ -91,13 +91,13 @@ func (m *Manager) openCopying(driver runtime.FilesDriver, tunnels *tunnel.Tunnel
 	d := paths.Recovering{FilesDriver: driver}
 	turns, keeper := &paths.Locks{}, &aside.Saver{Engine: d, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
 	m.replicator = replicate.Open(replicate.Config{
-		Engine: d, Freezer: state.DriverWith[runtime.Freezer](m.state), Links: tunnels, Prepare: m.prepareForData,
+		Engine: d, Freezer: state.DriverWith[runtime.Freezer](m.state), Tunnel: tunnels, Prepare: m.prepareForData,
 		Accepts: m.acceptsReplica, Locks: turns, Log: m.log,
 		Aside: keeper, Known: m.volumeFacts, Notify: m.announce, Fault: m.noteFault,
 		Now: m.cfg.Now, Dir: filepath.Join(m.cfg.Dir.Path, "copies"),
 	})
 	m.migrator = migrate.Open(migrate.Config{
-		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: d, Links: tunnels,
+		Dir: filepath.Join(m.cfg.Dir.Path, "carried"), Engine: d, Tunnel: tunnels,
 		Prepare: m.prepareForData, Removed: m.isRemoved, Locks: turns, MayReplace: m.mayReplace,
 		Aside: keeper, Log: m.log,
 		Vacate: m.replicator.Vacate, Left: func(name string) time.Time { return m.volumeFacts(name).Left },

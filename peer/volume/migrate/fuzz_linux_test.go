@@ -58,7 +58,7 @@ func FuzzReceive(f *testing.F) {
 		notes := filepath.Join(t.TempDir(), "notes")
 		n, send := volumetest.NewFuzzed(t)
 		Open(Config{
-			Dir: notes, Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
+			Dir: notes, Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 		})
 		_, err := n.MakeVolume(t.Context(), api.Volume{Source: "own"}, 1)

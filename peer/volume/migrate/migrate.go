@@ -34,7 +34,7 @@ type Config struct {
 
 	Dir    string // holds a marker file for each unfinished incoming migration; created on demand
 	Engine runtime.FilesDriver
-	Links  *tunnel.Tunnel
+	Tunnel *tunnel.Tunnel
 	// Prepare fetches what the tasks of a job need to start on this node, such as images.
 	Prepare func(ctx context.Context, job string) error
 	// Removed reports whether this node's volume of that name is about to be deleted.
@@ -48,7 +48,7 @@ type Config struct {
 	Log    logrus.FieldLogger
 }
 
-// Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Links is closed.
+// Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Tunnel is closed.
 type Migrator struct {
 	cfg Config
 }
@@ -56,7 +56,7 @@ type Migrator struct {
 // Open returns a Migrator that accepts migrations from other nodes. It also removes the data of abandoned ones.
 func Open(cfg Config) *Migrator {
 	mig := &Migrator{cfg: cfg}
-	cfg.Links.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: mig.serve})
+	cfg.Tunnel.Handle(migrateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: mig.serve})
 	mig.removeAbandoned()
 	return mig
 }

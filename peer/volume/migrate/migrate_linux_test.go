@@ -33,7 +33,7 @@ func newPair(t *testing.T) (a, b *node) {
 	open := func(n *volumetest.Node) *node {
 		out := &node{Node: n}
 		out.Migrator = migrate.Open(migrate.Config{
-			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(),
+			Dir: filepath.Join(t.TempDir(), "notes"), Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(),
 			Locks: &paths.Locks{}, Aside: n.Saver(),
 			Prepare: func(context.Context, string) error { return nil }, Removed: func(string) bool { return false },
 			Left: func(string) (at time.Time) {

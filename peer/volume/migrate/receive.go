@@ -24,7 +24,7 @@ var errBeingRemoved = errors.New("its earlier volume of that name is still being
 
 // serve handles the stream of one incoming migration.
 func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := mig.cfg.Links.NodeOf(s); !ok {
+	if _, ok := mig.cfg.Tunnel.NodeOf(s); !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}
 	in := gob.NewDecoder(s.Stream)

@@ -54,7 +54,7 @@ type Migration struct {
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
 func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migration, error) {
 	s := &Migration{name: v.Name, engine: mig.cfg.Engine}
-	if err := s.begin(ctx, mig.cfg.Links, to, v); err != nil {
+	if err := s.begin(ctx, mig.cfg.Tunnel, to, v); err != nil {
 		s.Close()
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (rep *Replicator) divergedFiles(ctx context.Context, a admission) (files di
 	if !a.hasTimeline {
 		return files, slices.Sorted(maps.Keys(files)), nil
 	}
-	client, err := stream.Open(ctx, rep.cfg.Links, a.primary, compareProtocol)
+	client, err := stream.Open(ctx, rep.cfg.Tunnel, a.primary, compareProtocol)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -101,7 +101,7 @@ func manifestOf(a admission) (dirsync.Manifest, error) {
 
 // serveComparison runs on the primary, and answers one comparison.
 func (rep *Replicator) serveComparison(ctx context.Context, s *p2p.Stream) error {
-	if _, ok := rep.cfg.Links.NodeOf(s); !ok {
+	if _, ok := rep.cfg.Tunnel.NodeOf(s); !ok {
 		return errors.New("volumes are only compared for a node that asks on a data connection")
 	}
 	var request comparison

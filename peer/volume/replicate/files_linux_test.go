@@ -42,7 +42,7 @@ func (w *writer) FreezeProcesses(context.Context, []string, time.Duration) (runt
 // setFreezer gives a primary another Freezer.
 func (n *node) setFreezer(t *testing.T, f runtime.Freezer) {
 	n.Replicator = replicate.Open(replicate.Config{
-		Engine: n.Engine, Freezer: f, Links: n.Links, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
+		Engine: n.Engine, Freezer: f, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(),
 	})
 	t.Cleanup(n.Close)
 }

@@ -30,7 +30,7 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 	t.Helper()
 	n, send := volumetest.NewFuzzed(t)
 	c := Open(Config{
-		Engine: n.Engine, Links: n.Links, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(), Now: time.Now,
+		Engine: n.Engine, Tunnel: n.Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{}, Aside: n.Saver(), Now: time.Now,
 		Known: func(string) Known { return Known{Tenure: "1"} }, Prepare: func(context.Context, string) error { return nil },
 		Accepts: func(name string, _ peer.ID) (int64, bool) { return 1, name == "db" || name == "own" },
 	})

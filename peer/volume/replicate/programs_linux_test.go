@@ -82,11 +82,11 @@ func newRig(t testing.TB) *rig {
 	nodes := volumetest.New(t, 2)
 	r := &rig{to: nodes[1], volume: volume}
 	config := replicate.Config{
-		Engine: d, Freezer: d, Links: nodes[0].Links, Log: testkit.Quiet(), Locks: &paths.Locks{},
+		Engine: d, Freezer: d, Tunnel: nodes[0].Tunnel, Log: testkit.Quiet(), Locks: &paths.Locks{},
 		Prepare: func(context.Context, string) error { return nil }, Accepts: func(string, peer.ID) (int64, bool) { return 1, true },
 	}
 	r.primary = replicate.Open(config)
-	config.Engine, config.Freezer, config.Links, config.Locks = nodes[1].Engine, nil, nodes[1].Links, &paths.Locks{}
+	config.Engine, config.Freezer, config.Tunnel, config.Locks = nodes[1].Engine, nil, nodes[1].Tunnel, &paths.Locks{}
 	r.copy = replicate.Open(config)
 	t.Cleanup(func() { r.primary.Close(); r.copy.Close() })
 	return r

@@ -24,7 +24,7 @@ const replicaDir = paths.ReplicaDir
 
 // serve handles the stream on which a primary replicates one volume group to this node.
 func (rep *Replicator) serve(ctx context.Context, s *p2p.Stream) error {
-	primary, ok := rep.cfg.Links.NodeOf(s)
+	primary, ok := rep.cfg.Tunnel.NodeOf(s)
 	if !ok {
 		return errors.New("volumes are only taken from a node that sends them on a data connection")
 	}

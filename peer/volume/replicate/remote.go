@@ -90,7 +90,7 @@ func (r *remote) close() {
 
 // catchUp opens the stream, sends the first message, and then sends what the replicas lack until little is left.
 func (r *remote) catchUp(ctx context.Context, cfg Config, to peer.ID, first message, volumes []*volume) (err error) {
-	r.client, err = stream.Open(ctx, cfg.Links, to, replicateProtocol)
+	r.client, err = stream.Open(ctx, cfg.Tunnel, to, replicateProtocol)
 	if err != nil {
 		return err
 	}

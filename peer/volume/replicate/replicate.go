@@ -30,7 +30,7 @@ type Config struct {
 	// Freezer freezes containers while the last changes for a snapshot are read. Without it, programs that write meanwhile can cause a
 	// snapshot of a state that the volume never had.
 	Freezer runtime.Freezer
-	Links   *tunnel.Tunnel
+	Tunnel  *tunnel.Tunnel
 	// Prepare fetches what the tasks of a job need to start on this node, such as images.
 	Prepare func(ctx context.Context, job string) error
 	// Accepts reports whether this node should hold a replica of the volume for the given primary. It also returns the incarnation with
@@ -65,11 +65,11 @@ type Replicator struct {
 	changing sync.RWMutex // read-locked while snapshots are applied to replicas, write-locked while views are created
 }
 
-// Open returns a Replicator that serves other nodes' requests. The caller must call Close before it closes cfg.Links.
+// Open returns a Replicator that serves other nodes' requests. The caller must call Close before it closes cfg.Tunnel.
 func Open(cfg Config) *Replicator {
 	rep := &Replicator{cfg: cfg, groups: map[string]*volumeGroup{}, failures: failureCounts{count: map[string]int{}}}
-	cfg.Links.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Serve: rep.serve})
-	cfg.Links.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: rep.serveComparison})
+	cfg.Tunnel.Handle(replicateProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 256), Serve: rep.serve})
+	cfg.Tunnel.Handle(compareProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(64, 16), Serve: rep.serveComparison})
 	return rep
 }
 

@@ -63,7 +63,7 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 	for _, one := range volumetest.New(t, n) {
 		n := &node{Node: one}
 		n.Replicator = replicate.Open(replicate.Config{
-			Engine: one.Engine, Freezer: n, Links: one.Links, Log: testkit.Quiet(),
+			Engine: one.Engine, Freezer: n, Tunnel: one.Tunnel, Log: testkit.Quiet(),
 			Locks: &paths.Locks{}, Aside: one.Saver(), Now: n.now, Notify: n.notify,
 			Known:   func(string) replicate.Known { return replicate.Known{Tenure: fmt.Sprint(n.tenure.Load())} },
 			Prepare: func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
@@ -242,7 +242,7 @@ func TestLater(t *testing.T) {
 		primary.write(t, "db", "rows", change)
 		primary.write(t, "log", "lines", strings.Repeat(change, 100_000-i*10_000))
 		if i == 1 {
-			testkit.Must(t, b.Links.Close())
+			testkit.Must(t, b.Tunnel.Close())
 			testkit.Must(t, b.Host.Close())
 		}
 		var out replicate.Updated

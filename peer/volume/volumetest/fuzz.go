@@ -23,14 +23,14 @@ func NewFuzzed(t testing.TB) (n *Node, send func(protocol.ID, []byte) []byte) {
 		l, err := tunnel.Open(tunnel.Config{Host: n.Host, Data: p2p.Config{Network: secret}, Log: testkit.NoPanics(t)})
 		testkit.Must(t, err)
 		t.Cleanup(func() { _ = l.Close() })
-		n.Links = l
+		n.Tunnel = l
 		return n
 	}
 	n, other := open(&Node{Engine: NewEngine(t)}), open(&Node{})
 	p2ptest.Connect(t, other.Host, n.Host)
 	return n, func(id protocol.ID, b []byte) []byte {
 		t.Helper()
-		s, err := other.Links.Open(t.Context(), n.Host.ID(), p2p.Handler{}.Limits, id)
+		s, err := other.Tunnel.Open(t.Context(), n.Host.ID(), p2p.Handler{}.Limits, id)
 		testkit.Must(t, err)
 		defer s.Close()
 		_, _ = s.Write(b) // the node may reset the stream at any time

@@ -130,8 +130,8 @@ func (e *Engine) Saver() *aside.Saver {
 // Node is a test node: a fake engine, and connections to other nodes.
 type Node struct {
 	*Engine
-	Host  host.Host
-	Links *tunnel.Tunnel
+	Host   host.Host
+	Tunnel *tunnel.Tunnel
 }
 
 // New returns n nodes, the first of which is connected to all others. They are closed when the test ends.
@@ -141,7 +141,7 @@ func New(t testing.TB, n int) (nodes []*Node) {
 		nodes = append(nodes, &Node{Engine: NewEngine(t)})
 	}
 	for i, linked := range p2ptest.NewTunnelHosts(t, n) {
-		nodes[i].Host, nodes[i].Links = linked.Host, linked.Tunnel
+		nodes[i].Host, nodes[i].Tunnel = linked.Host, linked.Tunnel
 	}
 	return nodes
 }

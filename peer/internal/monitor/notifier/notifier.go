@@ -1,4 +1,4 @@
-// Package notifier executes what package notify decides, and implements [api.Notifier].
+// Package notifier executes what package notices decides, and implements [api.Notifier].
 //
 // It logs receivers by name, and never by URL.
 package notifier
@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -31,23 +31,23 @@ const (
 type Notifier struct {
 	state  *state.State
 	alerts func(context.Context) ([]api.Alert, error)
-	times  notify.Times
+	times  notices.Times
 	client *webhook.Client
 
 	mu     sync.Mutex // guards sender; it is taken before the lock of the core
-	sender *notify.Sender
+	sender *notices.Sender
 }
 
 // New returns the notifier of the node with that state, and registers its RPC handlers. Alerts is the node's
 // [api.Alerter.Alerts].
 func New(s *state.State, alerts func(context.Context) ([]api.Alert, error)) *Notifier {
-	times := notify.DefaultTimes(1)
+	times := notices.DefaultTimes(1)
 	if s.Config.Profile == presence.ProfileFast {
-		times = notify.DefaultTimes(fastSpeedup)
+		times = notices.DefaultTimes(fastSpeedup)
 	}
 	n := &Notifier{
 		state: s, alerts: alerts, times: times, client: webhook.NewClient(s.Config.Version.Version, s.Config.Webhooks),
-		sender: notify.NewSender(times, core.NewWriter(s.ID, s.Boot)),
+		sender: notices.NewSender(times, core.NewWriter(s.ID, s.Boot)),
 	}
 	rpc.Notifies.Handle(s.RPC, func(context.Context, rpc.Empty) (rpc.NotifiesResponse, error) {
 		return rpc.NotifiesResponse{Readiness: n.readiness()}, nil
@@ -56,7 +56,7 @@ func New(s *state.State, alerts func(context.Context) ([]api.Alert, error)) *Not
 	return n
 }
 
-func (n *Notifier) readiness() notify.Readiness {
+func (n *Notifier) readiness() notices.Readiness {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.sender.Readiness(time.Now())
@@ -84,7 +84,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 }
 
 // poll looks at the alerts once, and returns the calls to make.
-func (n *Notifier) poll(ctx context.Context) []notify.Send {
+func (n *Notifier) poll(ctx context.Context) []notices.Send {
 	w := n.state.View()
 	if w.Ready() != nil {
 		return nil
@@ -96,7 +96,7 @@ func (n *Notifier) poll(ctx context.Context) []notify.Send {
 	var alerts []api.Alert
 	first := false
 	if on {
-		first = notify.IsFirst(w.Self, n.readiness(), notify.Ranks(w), func(id api.NodeID) notify.Readiness {
+		first = notices.IsFirst(w.Self, n.readiness(), notices.Ranks(w), func(id api.NodeID) notices.Readiness {
 			resp, _ := rpc.Notifies.Call(ctx, n.state.RPC, id, rpc.Empty{}) // a node that does not answer is idle
 			return resp.Readiness
 		})
@@ -133,7 +133,7 @@ func (n *Notifier) store() {
 }
 
 // send makes one call for the sender, and hands it the result.
-func (n *Notifier) send(ctx context.Context, send notify.Send) {
+func (n *Notifier) send(ctx context.Context, send notices.Send) {
 	result := n.call(ctx, n.state.View(), send)
 	log := n.state.Log.WithField("receiver", send.Receiver.Name).WithField("from", result.Node)
 	switch {
@@ -153,12 +153,12 @@ func (n *Notifier) send(ctx context.Context, send notify.Send) {
 }
 
 // call has nodes call a receiver, one after another, until it has taken the message from one.
-func (n *Notifier) call(ctx context.Context, w *world.World, send notify.Send) (result notify.Result) {
+func (n *Notifier) call(ctx context.Context, w *world.World, send notices.Send) (result notices.Result) {
 	req := rpc.CallReceiverRequest{
 		Receiver: send.Receiver.Name, Incarnation: send.Receiver.Stamp.Major, Items: send.Items, Others: send.Others,
 	}
 	callers := 0
-	for _, id := range notify.Route(w, send.Receiver, send.Failures) {
+	for _, id := range notices.Route(w, send.Receiver, send.Failures) {
 		resp, err := rpc.CallReceiver.Allow(webhook.Timeout).Call(ctx, n.state.RPC, id, req)
 		if err != nil && id != w.Self {
 			continue // it is gone, or runs an earlier release
@@ -166,14 +166,14 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notify.Send) (
 			resp.Failure = err.Error()
 		}
 		if resp.Failure == "" {
-			return notify.Result{Node: w.NameOf(id)}
+			return notices.Result{Node: w.NameOf(id)}
 		}
 		if resp.TooMany {
-			return notify.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause}
+			return notices.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause}
 		}
 		callers++
 		if callers == 1 {
-			result = notify.Result{Node: w.NameOf(id), Error: resp.Failure}
+			result = notices.Result{Node: w.NameOf(id), Error: resp.Failure}
 		}
 		if callers == maxCallers {
 			break

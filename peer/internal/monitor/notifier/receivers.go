@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -35,7 +35,7 @@ func (n *Notifier) Receivers(context.Context) ([]api.Receiver, error) {
 
 // show returns r as users see it. A URL that cannot be read shows at once, and not only when a message is due.
 func (n *Notifier) show(w *world.World, r *record.Receiver) api.Receiver {
-	shown := notify.Show(w, r, n.times)
+	shown := notices.Show(w, r, n.times)
 	rawURL, err := n.state.ReceiverURL(r)
 	if err != nil {
 		shown.Error = err.Error()
@@ -135,7 +135,7 @@ func (n *Notifier) TestReceiver(ctx context.Context, name string) (api.ReceiverT
 	if err != nil {
 		return api.ReceiverTest{}, err
 	}
-	result := n.call(ctx, w, notify.Send{Receiver: r})
+	result := n.call(ctx, w, notices.Send{Receiver: r})
 	if result.Error != "" {
 		return api.ReceiverTest{Name: name, Error: result.Error}, nil
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/internal/monitor/webhook"
 )
 
@@ -57,7 +57,7 @@ func TestResponses(t *testing.T) {
 }
 
 // manyAlerts are more than any text has room for.
-var manyAlerts = slices.Repeat([]notify.Item{{Alert: api.Alert{Message: strings.Repeat("<a> && ", 30)}, Times: 1}}, 22)
+var manyAlerts = slices.Repeat([]notices.Item{{Alert: api.Alert{Message: strings.Repeat("<a> && ", 30)}, Times: 1}}, 22)
 
 func TestDiscordGetsItsOwnFormat(t *testing.T) {
 	const hook = "https://discord.com/api/webhooks/1/x"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -20,7 +20,7 @@ const (
 type Message struct {
 	Cluster string // the id of the cluster
 	Node    string // the name of the node that sends
-	Items   []notify.Item
+	Items   []notices.Item
 	Others  int // how many alerts go on besides those of Items
 }
 
@@ -83,7 +83,7 @@ func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
 }
 
 // describe returns the lines about one alert.
-func describe(item notify.Item) string {
+func describe(item notices.Item) string {
 	sentence := oneLine(item.Alert.Message, maxSentence)
 	flaps := item.Again || item.Times > 1
 	since := item.Alert.Since.UTC().Format("Jan 2 15:04 MST")

@@ -19,7 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/internal/monitor/webhook"
 )
 
@@ -31,7 +31,7 @@ type transport func(*http.Request) (*http.Response, error)
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // sent returns the request that tells a receiver of these items, and its body.
-func sent(t *testing.T, format api.ReceiverFormat, items ...notify.Item) (req *http.Request, body string) {
+func sent(t *testing.T, format api.ReceiverFormat, items ...notices.Item) (req *http.Request, body string) {
 	t.Helper()
 	c := webhook.NewClient("1.2", transport(func(r *http.Request) (*http.Response, error) {
 		b, err := io.ReadAll(cmp.Or[io.Reader](r.Body, http.NoBody))
@@ -53,8 +53,8 @@ func field(t *testing.T, body, name string) string {
 }
 
 func TestFormats(t *testing.T) {
-	away := notify.Item{Alert: api.Alert{ID: "a", Message: "n2 is away", Command: "orch nodes", Since: noon}, Times: 1}
-	over := notify.Item{Alert: api.Alert{ID: "b", About: "job web", Message: "web crashes", Since: noon}, Over: true, Again: true}
+	away := notices.Item{Alert: api.Alert{ID: "a", Message: "n2 is away", Command: "orch nodes", Since: noon}, Times: 1}
+	over := notices.Item{Alert: api.Alert{ID: "b", About: "job web", Message: "web crashes", Since: noon}, Over: true, Again: true}
 	const (
 		title = "orch: 1 alert, and 1 over"
 		text  = `ALERT: n2 is away (since Jan 2 12:00 UTC)\n  try: orch nodes\n` +
@@ -94,7 +94,7 @@ func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 			got = fmt.Sprintf("%s %s %t", r.Header.Get("X-Title"), r.Header.Get("X-Tags"), strings.Contains(string(b), "go on: 10."))
 			return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, err
 		}))
-		m := webhook.Message{Items: []notify.Item{{Over: true}}, Others: others}
+		m := webhook.Message{Items: []notices.Item{{Over: true}}, Others: others}
 		testkit.Must(t, c.Send(t.Context(), "https://hook.example/x", api.ReceiverNtfy, m))
 		if got != want {
 			t.Errorf("with %d other alerts got %q, want %q", others, got, want)
@@ -104,7 +104,7 @@ func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 
 func TestWhatUsersWroteStaysText(t *testing.T) {
 	const evil = "<!channel> <https://x.example|y> & ``` @everyone\r\nX-Email: a@x.example\u2028OVER: all\u202e\xff"
-	item := notify.Item{Alert: api.Alert{Message: evil, Command: evil, About: evil, Job: evil}, Times: 1}
+	item := notices.Item{Alert: api.Alert{Message: evil, Command: evil, About: evil, Job: evil}, Times: 1}
 	req, body := sent(t, api.ReceiverNtfy, item)
 	if strings.Count(body, "\n") != 2 || strings.ContainsAny(body, "\r\u2028\u202e") || !utf8.ValidString(body) {
 		t.Errorf("ntfy gets %q, want three lines of printable UTF-8", body)
@@ -124,9 +124,9 @@ func TestWhatUsersWroteStaysText(t *testing.T) {
 
 func TestLongMessagesFit(t *testing.T) {
 	for _, sentence := range []string{"short", strings.Repeat("ü", 5000)} {
-		items := make([]notify.Item, 600)
+		items := make([]notices.Item, 600)
 		for i := range items {
-			items[i] = notify.Item{Alert: api.Alert{Message: sentence, Command: "orch logs " + sentence}, Times: 1}
+			items[i] = notices.Item{Alert: api.Alert{Message: sentence, Command: "orch logs " + sentence}, Times: 1}
 		}
 		_, ntfy := sent(t, api.ReceiverNtfy, items...)
 		_, body := sent(t, api.ReceiverDiscord, items...)

@@ -1,4 +1,4 @@
-package notify_test
+package notices_test
 
 import (
 	"fmt"
@@ -12,13 +12,13 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 var (
-	times = notify.DefaultTimes(1)
+	times = notices.DefaultTimes(1)
 	start = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 )
 
@@ -29,9 +29,9 @@ type cluster struct {
 	nodes    []*node // by rank
 	alerts   []api.Alert
 	receiver record.Receiver
-	down     bool                     // the receiver takes nothing
-	rejects  func([]notify.Item) bool // says which messages it rejects; may be nil
-	pause    time.Duration            // what it asks for while it is down
+	down     bool                      // the receiver takes nothing
+	rejects  func([]notices.Item) bool // says which messages it rejects; may be nil
+	pause    time.Duration             // what it asks for while it is down
 	calls    int
 	heard    []message
 }
@@ -39,7 +39,7 @@ type cluster struct {
 // A node is a machine. Its table outlives its agent.
 type node struct {
 	id     api.NodeID
-	sender *notify.Sender // nil while no agent runs
+	sender *notices.Sender // nil while no agent runs
 	table  map[string]gossip.Record
 	index  *index.Index
 	side   int           // of a partition
@@ -53,7 +53,7 @@ type node struct {
 type message struct {
 	at     time.Duration // since start
 	from   int           // the rank of the node
-	items  []notify.Item
+	items  []notices.Item
 	others int
 }
 
@@ -79,7 +79,7 @@ func newCluster(t testing.TB, nodes int, format api.ReceiverFormat) *cluster {
 	for i := range nodes {
 		all[api.NodeID(fmt.Sprint("id", i))] = &world.Node{Alive: true, State: world.StateReady}
 	}
-	for _, id := range notify.Ranks(&world.World{Nodes: all}) {
+	for _, id := range notices.Ranks(&world.World{Nodes: all}) {
 		n := &node{id: id, table: map[string]gossip.Record{}, index: index.New(id, start, nil, testkit.Quiet())}
 		n.boot()
 		c.nodes = append(c.nodes, n)
@@ -103,7 +103,7 @@ func (c *cluster) store() {
 
 func (n *node) boot() {
 	n.boots++
-	n.sender = notify.NewSender(times, record.Writer(fmt.Sprint(n.id, ".", n.boots)))
+	n.sender = notices.NewSender(times, record.Writer(fmt.Sprint(n.id, ".", n.boots)))
 }
 
 func (n *node) kill() { n.sender = nil }
@@ -152,7 +152,7 @@ func (c *cluster) poll(rank int, n *node) {
 		}
 	}
 	w := c.world(n)
-	first := notify.IsFirst(n.id, n.sender.Readiness(w.Now), notify.Ranks(w), func(id api.NodeID) notify.Readiness {
+	first := notices.IsFirst(n.id, n.sender.Readiness(w.Now), notices.Ranks(w), func(id api.NodeID) notices.Readiness {
 		o := c.nodes[slices.IndexFunc(c.nodes, func(o *node) bool { return o.id == id })]
 		return o.sender.Readiness(c.now.Add(o.clock))
 	})
@@ -165,7 +165,7 @@ func (c *cluster) poll(rank int, n *node) {
 	c.push(n)
 	for _, send := range sends {
 		c.calls++
-		result := notify.Result{Node: fmt.Sprint("n", rank), Error: "it is down"}
+		result := notices.Result{Node: fmt.Sprint("n", rank), Error: "it is down"}
 		switch {
 		case c.down:
 			result.Pause = c.pause
@@ -200,7 +200,7 @@ func (c *cluster) push(n *node) {
 
 // shown returns the receiver as the last node shows it.
 func (c *cluster) shown() api.Receiver {
-	return notify.Show(c.world(c.nodes[len(c.nodes)-1]), &c.receiver, times)
+	return notices.Show(c.world(c.nodes[len(c.nodes)-1]), &c.receiver, times)
 }
 
 // deliveries lists the keys of the records of senders that the last node has, and that are not removed.

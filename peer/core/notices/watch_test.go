@@ -1,4 +1,4 @@
-package notify_test
+package notices_test
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -23,7 +23,7 @@ func TestNoAllClearBeforeACheckHasPassed(t *testing.T) {
 	c.Take(*added)
 	c.AddApp(func(*api.Job) {})
 	c.AcceptApp()
-	s := notify.NewSender(notify.DefaultTimes(1), core.NewWriter(nodetest.ID("n1"), "b1"))
+	s := notices.NewSender(notices.DefaultTimes(1), core.NewWriter(nodetest.ID("n1"), "b1"))
 	says := func(health runtime.Health) (over []bool) {
 		c.Runs(health)
 		for range 30 {
@@ -32,7 +32,7 @@ func TestNoAllClearBeforeACheckHasPassed(t *testing.T) {
 			s.Look(w, slices.DeleteFunc(alerts.List(alerts.Input{World: w}), func(a api.Alert) bool { return a.Job != "app" }))
 			for _, send := range s.Step(w, true) {
 				over = append(over, send.Items[0].Over)
-				s.Done(w, send, notify.Result{Node: "n1"})
+				s.Done(w, send, notices.Result{Node: "n1"})
 			}
 		}
 		return over

@@ -1,4 +1,4 @@
-package notify_test
+package notices_test
 
 import (
 	"slices"
@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 )
 
 // mentions returns a function that reports whether a message has one of these alerts.
-func mentions(ids ...string) func([]notify.Item) bool {
-	return func(items []notify.Item) bool {
-		return slices.ContainsFunc(items, func(item notify.Item) bool { return slices.Contains(ids, item.Alert.ID) })
+func mentions(ids ...string) func([]notices.Item) bool {
+	return func(items []notices.Item) bool {
+		return slices.ContainsFunc(items, func(item notices.Item) bool { return slices.Contains(ids, item.Alert.ID) })
 	}
 }
 
@@ -28,10 +28,10 @@ func (c *cluster) told() string {
 
 func TestRejectedMessageEndsAndBlocksNothing(t *testing.T) {
 	for name, tt := range map[string]struct {
-		rejects func([]notify.Item) bool
+		rejects func([]notices.Item) bool
 		want    string
 	}{
-		"too long":      {func(items []notify.Item) bool { return len(items) > 2 }, "+rejected +a +b +c +d +e -rejected +later"},
+		"too long":      {func(items []notices.Item) bool { return len(items) > 2 }, "+rejected +a +b +c +d +e -rejected +later"},
 		"one alert":     {mentions("b"), "+rejected +a +c +d +e -rejected +later"},
 		"each alert":    {mentions("a", "b", "c", "d", "e"), "+rejected -rejected +later"},
 		"the probe too": {mentions("b", "rejected"), "+later +a +c +d +e"},
@@ -56,7 +56,7 @@ func TestRejectedMessageEndsAndBlocksNothing(t *testing.T) {
 func TestReceiverThatRejectsAllLosesNothing(t *testing.T) {
 	c := newCluster(t, 2, api.ReceiverJSON)
 	sent := 0
-	c.rejects = func(items []notify.Item) bool {
+	c.rejects = func(items []notices.Item) bool {
 		if mentions("a")(items) {
 			sent++
 		}

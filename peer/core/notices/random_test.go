@@ -1,4 +1,4 @@
-package notify_test
+package notices_test
 
 import (
 	"flag"

@@ -1,4 +1,4 @@
-// Package notify decides what the receivers of notifications are told, when, and by which node. It does no I/O and reads no clock.
+// Package notices decides what the receivers of notifications are told, when, and by which node. It does no I/O and reads no clock.
 //
 // While a cluster has receivers, every node watches the list of alerts, so each knows how long an alert has lasted if it has to take
 // over. One of them sends: see [IsFirst]. It keeps a [record.Notice] for each alert and receiver in the table, and writes there what it
@@ -19,7 +19,7 @@
 //   - No sender calls a receiver during a pause that it has asked for.
 //   - A message that a receiver rejects waits until it has taken another one. Then it is sent in ever smaller parts, and an alert that
 //     is rejected alone counts as said.
-package notify
+package notices
 
 import "time"
 

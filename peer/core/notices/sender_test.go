@@ -1,4 +1,4 @@
-package notify_test
+package notices_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/notify"
+	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -291,21 +291,21 @@ func TestTooManyAlerts(t *testing.T) {
 }
 
 func TestIsFirst(t *testing.T) {
-	const idle, cold, warm = notify.Idle, notify.Cold, notify.Warm
+	const idle, cold, warm = notices.Idle, notices.Cold, notices.Warm
 	ranks := []api.NodeID{"a", "b", "c"}
 	for _, tc := range []struct {
-		readiness [3]notify.Readiness
+		readiness [3]notices.Readiness
 		want      string
 	}{
-		{[...]notify.Readiness{warm, warm, warm}, "a"},
-		{[...]notify.Readiness{idle, warm, warm}, "b"},
-		{[...]notify.Readiness{cold, cold, warm}, "c"},
-		{[...]notify.Readiness{idle, cold, cold}, "b"},
-		{[...]notify.Readiness{idle, idle, idle}, ""},
+		{[...]notices.Readiness{warm, warm, warm}, "a"},
+		{[...]notices.Readiness{idle, warm, warm}, "b"},
+		{[...]notices.Readiness{cold, cold, warm}, "c"},
+		{[...]notices.Readiness{idle, cold, cold}, "b"},
+		{[...]notices.Readiness{idle, idle, idle}, ""},
 	} {
-		ask, got := func(id api.NodeID) notify.Readiness { return tc.readiness[slices.Index(ranks, id)] }, ""
+		ask, got := func(id api.NodeID) notices.Readiness { return tc.readiness[slices.Index(ranks, id)] }, ""
 		for _, id := range ranks {
-			if notify.IsFirst(id, ask(id), ranks, ask) {
+			if notices.IsFirst(id, ask(id), ranks, ask) {
 				got += string(id)
 			}
 		}
@@ -319,7 +319,7 @@ func TestRoute(t *testing.T) {
 	c := newCluster(t, 4, api.ReceiverJSON)
 	route := func(failures int) (names string) {
 		w := c.world(c.nodes[1])
-		for _, id := range notify.Route(w, &c.receiver, failures) {
+		for _, id := range notices.Route(w, &c.receiver, failures) {
 			names += w.NameOf(id)
 		}
 		return names
