@@ -1,4 +1,4 @@
-// Package timing has pauses that end with a context.
+// Package timing has pauses that end with a context, and pauses that grow between tries.
 package timing
 
 import (
