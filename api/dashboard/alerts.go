@@ -2,13 +2,15 @@ package dashboard
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"slices"
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var alertSource = optional.Interface[alertLister]{Missing: "this node has no list of alerts"}
 
 // headlineAlerts is how many alerts stand above the nodes. The others are in a view of their own.
 const headlineAlerts = 6
@@ -33,11 +35,7 @@ type alertLister interface {
 
 // listAlerts asks the service what needs attention.
 func (p *Page) listAlerts(ctx context.Context) alertList {
-	alerts := []api.Alert(nil)
-	err := errors.New("this node has no list of alerts")
-	if s, ok := p.service.(alertLister); ok {
-		alerts, err = s.Alerts(ctx)
-	}
+	alerts, err := optional.Read(alertSource, alertLister.Alerts)(p.service, ctx)
 	if err != nil {
 		return alertList{Unknown: sentence(err.Error())}
 	}

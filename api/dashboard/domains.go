@@ -6,7 +6,10 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var domainServer = optional.Interface[api.DomainServer]{Missing: "this node has no domains"}
 
 // A domain is one path of a name that leads to a job.
 type domain struct {
@@ -29,13 +32,12 @@ func (d domain) Bad() bool {
 
 // domainsOf returns the domains of a job, or none if the node does not tell them in time.
 func (p *Page) domainsOf(ctx context.Context, job api.Job) (out []domain) {
-	server, ok := p.service.(api.DomainServer)
-	if !ok || len(job.Domains) == 0 {
+	if len(job.Domains) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, extraWait)
 	defer cancel()
-	all, _ := server.Domains(ctx) // the view does without
+	all, _ := optional.Read(domainServer, api.DomainServer.Domains)(p.service, ctx) // the view does without
 	for _, d := range job.Domains {
 		if at := slices.IndexFunc(all, func(s api.DomainStatus) bool { return s.Name == d.Name }); at >= 0 {
 			out = append(out, domain{all[at], d.Path})

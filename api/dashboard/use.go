@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var statsReader = optional.Interface[api.StatsReader]{Missing: "this node does not measure tasks"}
 
 // extraWait is how long a view waits for what it can do without: the use of tasks, their last lines, and the volumes of a job.
 const extraWait = 2 * time.Second
@@ -25,8 +28,8 @@ type uses struct {
 
 // uses asks what the tasks use that f selects.
 func (p *Page) uses(ctx context.Context, f api.StatsFilter) (u uses) {
-	s, ok := p.service.(api.StatsReader)
-	if !ok {
+	s, err := statsReader.Of(p.service)
+	if err != nil {
 		return u
 	}
 	ctx, cancel := context.WithTimeout(ctx, extraWait)

@@ -5,23 +5,60 @@ import (
 	"net/http"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var listAlerts = jsonRoute((*Server).alerts, route{id: "listAlerts", method: "GET", path: "/v1/alerts",
-	fails: []api.Code{api.NotReady, api.NotSupported},
-	about: "list what needs attention, each with the command that helps; an empty list means that all is well"})
+var (
+	alerter   = optional.Interface[api.Alerter]{Missing: "this server has no alerts"}
+	alertList = optional.Interface[alertLister]{Missing: alerter.Missing}
+)
 
-func (s *Server) alerts(_ http.ResponseWriter, r *http.Request) ([]api.Alert, error) {
-	lister, ok := s.cfg.Service.(interface {
-		Alerts(context.Context) ([]api.Alert, error)
+// An alertLister is a Service that lists alerts, whether or not it can dismiss them.
+type alertLister interface {
+	Alerts(ctx context.Context) ([]api.Alert, error)
+}
+
+// Routes about alerts.
+var (
+	listAlerts = readRoute(optional.Read(alertList, alertLister.Alerts), route{
+		id: "listAlerts", method: "GET", path: "/v1/alerts",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "list what needs attention, each with the command that helps; an empty list means that all is well",
 	})
-	if !ok {
-		return nil, api.Errorf(api.NotSupported, "this server has no alerts")
-	}
-	return lister.Alerts(r.Context())
+	dismissAlerts = jsonRoute((*Server).dismiss, route{
+		id: "dismissAlerts", method: "POST", path: "/v1/alerts/dismiss",
+		rights: rights{read: no, deploy: stored},
+		in:     api.Dismissal{}, optional: true, example: `{"ids":["rolled_back/web"]}`,
+		fails: []api.Code{api.Invalid, api.NotReady, api.NotSupported, api.Stale, api.TableFull},
+		about: `end alerts about past events, and list them: {"ids":["rolled_back/web"]}, or without ids all that are about jobs`,
+	})
+)
+
+func init() {
+	register(230, listAlerts, dismissAlerts)
 }
 
 // Alerts implements api.Alerter.
 func (c *Client) Alerts(ctx context.Context) ([]api.Alert, error) {
 	return listAlerts.call(ctx, c, request{})
+}
+
+var _ api.Alerter = (*Client)(nil)
+
+func (s *Server) dismiss(w http.ResponseWriter, r *http.Request) ([]api.Alert, error) {
+	service, err := alerter.Of(s.cfg.Service)
+	if err != nil {
+		return nil, err
+	}
+	var d api.Dismissal
+	if err := readOptional(w, r, &d); err != nil {
+		return nil, err
+	}
+	return service.DismissAlerts(r.Context(), d)
+}
+
+// DismissAlerts implements api.Alerter.
+func (c *Client) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.Alert, error) {
+	return dismissAlerts.call(ctx, c, request{body: d})
 }

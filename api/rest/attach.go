@@ -6,12 +6,25 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/coder/websocket"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/attach"
 )
+
+var attachTask = route{
+	id: "attachTask", method: "GET", path: pathExec,
+	rights: rights{read: no, deploy: insideJob},
+	media:  textOnly, status: http.StatusSwitchingProtocols, handle: (*Server).attach,
+	fails: append(slices.Clone(execErrors), api.BadRequest),
+	about: "a WebSocket that runs a command with input, a terminal and signals",
+}
+
+func init() {
+	register(80, attachTask)
+}
 
 // attach runs a command over a WebSocket. The first message has the command, and package attach
 // describes the others. Errors are messages too, since the status is sent before the command is

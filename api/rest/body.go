@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"mime"
 	"net/http"
@@ -106,4 +107,26 @@ func readNoBody(w http.ResponseWriter, r *http.Request) error {
 		return api.Errorf(api.BadRequest, "%s %s takes no body", r.Method, r.URL.Path)
 	}
 	return nil
+}
+
+// readValid reads and validates a body.
+func readValid[T validator](s *Server, w http.ResponseWriter, r *http.Request) (body T, err error) {
+	if err := readJSON(w, r, &body); err != nil {
+		return body, s.hintVersion(r, err)
+	}
+	return body, body.Validate()
+}
+
+// hintVersion adds the version of this node to an error about an unknown field, since other nodes
+// may be newer and know the field.
+func (s *Server) hintVersion(r *http.Request, err error) error {
+	var e *api.Error
+	if !errors.As(err, &e) || e.Code != api.UnknownField {
+		return err
+	}
+	v, failed := s.cfg.Service.Version(r.Context())
+	if failed != nil {
+		return err
+	}
+	return e.WithHint("this node runs orch %s", v.Version)
 }

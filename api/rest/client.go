@@ -21,6 +21,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+var _ api.Service = (*Client)(nil)
+
 // ErrUnreachable is wrapped by the error of a Client if no address answered. A write has then not
 // been sent at all. For a read it also means that the connection broke.
 var ErrUnreachable = errors.New("no orch API can be reached")

@@ -1,6 +1,6 @@
 // Package rest carries an [api.Service] over HTTP. [Server] answers requests with a Service, and
-// [Client] is a Service that sends its calls to a Server. Both use one table of routes (routes.go)
-// and one table of error codes and statuses (problem.go).
+// [Client] is a Service that sends its calls to a Server. Both use the same routes (route.go), each
+// declared with its rights in the file of its feature, and one table of error codes and statuses (problem.go).
 //
 // The JSON is that of package api. An error is an RFC 9457 problem with a code, and its status is
 // never 2xx. Every response names the node that gave it, unless the client has not sent the token

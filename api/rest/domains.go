@@ -2,56 +2,44 @@ package rest
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var domainServer = optional.Interface[api.DomainServer]{Missing: "this server has no domains"}
 
 // Routes about domains.
 var (
-	listDomains = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.DomainStatus, error) {
-		d, err := asDomainServer(s.cfg.Service)
-		if err != nil {
-			return nil, err
-		}
-		return d.Domains(r.Context())
-	}, route{id: "listDomains", method: "GET", path: "/v1/domains", fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "list the names that jobs have as domains, with their certificates and what is wrong"})
-	renewDomain = nameRoute(ofDomains(api.DomainServer.RenewDomain), route{id: "renewDomain", method: "POST",
-		path: "/v1/domains/{name}/renew", fails: []api.Code{api.DomainNotFound, api.Invalid, api.Stale, api.NotReady, api.NotSupported},
-		about: "order a new certificate for a name now"})
-	getDomainSettings = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) (api.DomainSettings, error) {
-		d, err := asDomainServer(s.cfg.Service)
-		if err != nil {
-			return api.DomainSettings{}, err
-		}
-		return d.DomainSettings(r.Context())
-	}, route{id: "getDomainSettings", method: "GET", path: "/v1/domain-settings", fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "the certificate authority, the trusted proxies, and the root certificate of private names"})
-	setDomainSettings = validRoute(ofDomains(api.DomainServer.SetDomainSettings), route{id: "setDomainSettings", method: "PUT",
-		path: "/v1/domain-settings", fails: []api.Code{api.Stale, api.TableFull, api.NotReady, api.NotSupported},
-		about: `replace the settings of all domains: {"trusted_proxies":["192.0.2.0/24"]}`})
+	listDomains = readRoute(optional.Read(domainServer, api.DomainServer.Domains), route{
+		id: "listDomains", method: "GET", path: "/v1/domains",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "list the names that jobs have as domains, with their certificates and what is wrong",
+	})
+	renewDomain = nameRoute(optional.Call(domainServer, api.DomainServer.RenewDomain), route{
+		id: "renewDomain", method: "POST", path: "/v1/domains/{name}/renew",
+		rights: adminsOnly,
+		fails:  []api.Code{api.DomainNotFound, api.Invalid, api.Stale, api.NotReady, api.NotSupported},
+		about:  "order a new certificate for a name now",
+	})
+	getDomainSettings = readRoute(optional.Read(domainServer, api.DomainServer.DomainSettings), route{
+		id: "getDomainSettings", method: "GET", path: "/v1/domain-settings",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "the certificate authority, the trusted proxies, and the root certificate of private names",
+	})
+	setDomainSettings = validRoute(optional.Call(domainServer, api.DomainServer.SetDomainSettings), route{
+		id: "setDomainSettings", method: "PUT", path: "/v1/domain-settings",
+		rights:  adminsOnly,
+		example: `{"trusted_proxies":["192.0.2.0/24"]}`,
+		fails:   []api.Code{api.Stale, api.TableFull, api.NotReady, api.NotSupported},
+		about:   `replace the settings of all domains: {"trusted_proxies":["192.0.2.0/24"]}`,
+	})
 )
 
-// asDomainServer returns s as an api.DomainServer, or a NotSupported error.
-func asDomainServer(s api.Service) (api.DomainServer, error) {
-	if d, ok := s.(api.DomainServer); ok {
-		return d, nil
-	}
-	return nil, api.Errorf(api.NotSupported, "this server has no domains")
-}
-
-// ofDomains turns a method of api.DomainServer into a function of an api.Service.
-func ofDomains[In, Out any](
-	do func(api.DomainServer, context.Context, In) (Out, error),
-) func(api.Service, context.Context, In) (Out, error) {
-	return func(s api.Service, ctx context.Context, in In) (out Out, err error) {
-		d, err := asDomainServer(s)
-		if err != nil {
-			return out, err
-		}
-		return do(d, ctx, in)
-	}
+func init() {
+	register(180, listDomains, renewDomain, getDomainSettings, setDomainSettings)
 }
 
 // Domains implements api.DomainServer.

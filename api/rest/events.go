@@ -1,7 +1,10 @@
 package rest
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +17,22 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+var taskParam = parameter{name: "task", schema: schema{Type: "string"},
+	about: "a task (web.3) or one attempt at it (web.3@2)"}
+
+var getEvents = route{
+	id: "getEvents", method: "GET", path: "/v1/events",
+	rights: allRoles,
+	query:  []parameter{sinceParam, untilParam, afterParam, limitParam, typeParam, jobParam, taskParam, nodeParam, followParam},
+	out:    api.Event{}, media: eventsOrLines, handle: (*Server).events,
+	fails: []api.Code{api.NotReady, api.TooMany},
+	about: "a stream of events; since=10m, after=ID, type=task,node.failed; with follow=false it ends after the kept events, and with limit=500 it is a page of them",
+}
+
+func init() {
+	register(250, getEvents)
+}
 
 const mediaEvents = "text/event-stream"
 
@@ -182,6 +201,105 @@ func (o *eventWriter) flush() error {
 	}
 	if err := o.rc.Flush(); !errors.Is(err, http.ErrNotSupported) { // a recorder, or a wrapper without Flush
 		return err
+	}
+	return nil
+}
+
+// Limits of a client that follows events or waits for a job.
+const (
+	streamTimeout  = 3 * keepAliveEvery     // a stream of events that sends nothing for this long is dead
+	responseMargin = 200 * time.Millisecond // how long before its deadline a client wants the response to a wait
+	maxUIDs        = 200                    // how many of the latest events a client recognizes when it gets them again
+	retryPause     = 250 * time.Millisecond // between two tries
+	retryGiveUp    = 30 * time.Second       // how long to try while no node answers
+)
+
+// Events implements api.Service.
+//
+// If a stream that it follows breaks, it connects to the same node again or, if that is gone, to
+// the next one. There it passes on an EventReset, followed by the events since then that the new
+// node has kept. It leaves out events that it has passed on already, with one exception: nodes may
+// learn of events in different orders, so after a new event about a task it repeats known ones
+// about the same task, and the last event that the reader gets is the latest. Events fails if it
+// reaches no node for a while.
+func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
+	var lost time.Time  // when the last stream broke off, until there is a new one
+	var passed []string // the UIDs of the last events that were passed on
+	for {
+		begun, changed := false, map[string]bool{} // the tasks, jobs and nodes with new events in this stream
+		err := c.readEvents(ctx, f, func(e api.Event) error {
+			f.After = e.ID
+			f.Since = e.Time.Add(-time.Second)
+			begun = true
+			if e.UID != "" {
+				subject := cmp.Or(e.Task, e.Job, string(e.Node))
+				if slices.Contains(passed, e.UID) && !changed[subject] {
+					return nil
+				}
+				changed[subject] = true
+				passed = append(passed[max(0, len(passed)-maxUIDs):], e.UID)
+			}
+			if err := each(e); err != nil {
+				return &stopped{err}
+			}
+			return nil
+		})
+		var stop *stopped
+		var refused *api.Error
+		switch {
+		case errors.As(err, &stop):
+			return stop.err
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil && !f.Until.IsZero() && !time.Now().Before(f.Until):
+			return nil
+		case !f.Follow, errors.As(err, &refused) && refused.Code != api.NotReady:
+			return err
+		case begun:
+			lost = time.Time{}
+		case lost.IsZero():
+			lost = time.Now()
+		case time.Since(lost) > retryGiveUp:
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+// stopped wraps an error of the caller's function, to tell it from errors of the stream.
+type stopped struct{ err error }
+
+func (s *stopped) Error() string { return s.err.Error() }
+
+// readEvents reads one stream of events to its end.
+func (c *Client) readEvents(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	dead := time.AfterFunc(streamTimeout, cancel)
+	defer dead.Stop()
+	res, err := getEvents.send(ctx, c, request{query: eventParameters(f), accept: mediaLines})
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close() // ends the stream if it goes on
+	lines := bufio.NewScanner(res.Body)
+	lines.Buffer(nil, maxLogEntry)
+	for lines.Scan() {
+		dead.Reset(streamTimeout)
+		var e api.Event
+		if err := json.Unmarshal(lines.Bytes(), &e); err != nil || e.Type == "" {
+			return fmt.Errorf("events: the answer is not in the form of orch's API: %.200q", lines.Text())
+		}
+		if err := each(e); err != nil {
+			return err
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("events: the connection broke: %w", err)
 	}
 	return nil
 }

@@ -10,6 +10,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+var execInTask = route{
+	id: "execInTask", method: "POST", path: pathExec,
+	rights: rights{read: no, deploy: insideJob},
+	in:     api.Exec{}, example: `{"command":["ls","-l","/data"]}`,
+	out: api.ExecEntry{}, media: textOrLines, handle: (*Server).exec,
+	fails: execErrors,
+	about: `run a command in a running task, or in the only one of a job: {"command":["ls","-l"]}; the answer is its output, and the trailer Orch-Exit-Code its exit code`,
+}
+
+func init() {
+	register(70, execInTask)
+}
+
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.
 const headerExitCode = "Orch-Exit-Code"
 

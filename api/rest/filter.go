@@ -1,8 +1,6 @@
 package rest
 
 import (
-	"cmp"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -99,54 +97,7 @@ func oneOf[T ~string](q url.Values, key string, values ...T) (T, error) {
 	if value == "" || slices.Contains(values, value) {
 		return value, nil
 	}
-	names := make([]string, len(values))
-	for i, v := range values {
-		names[i] = string(v)
-	}
+	names := texts(values)
 	return "", api.Errorf(api.BadQuery, "%s=%.40q is not a known value%s", key, string(value), didYouMean(string(value), names)).
 		WithHint("write one of %s", strings.Join(names, ", "))
-}
-
-func (s *Server) jobs(w http.ResponseWriter, r *http.Request) ([]api.Job, error) {
-	q := r.URL.Query()
-	f, err := readJobFilter(q)
-	if err != nil {
-		return nil, err
-	}
-	jobs, err := s.cfg.Service.Jobs(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	page, more := f.apply(jobs)
-	if more {
-		w.Header().Set("Link", nextPage(q, page[len(page)-1].Name))
-	}
-	return page, nil
-}
-
-// services lists the services, or those of one project.
-func (s *Server) services(_ http.ResponseWriter, r *http.Request) ([]api.NamedService, error) {
-	all, err := s.cfg.Service.Services(r.Context())
-	if project := r.URL.Query().Get("project"); project != "" {
-		all = slices.DeleteFunc(all, func(one api.NamedService) bool { return cmp.Or(one.Project, api.DefaultProject) != project })
-	}
-	return all, err
-}
-
-// nodes lists the nodes that have the status and the labels in the query.
-func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, error) {
-	q := r.URL.Query()
-	status, err := oneOf(q, "status", api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
-		api.NodeDrained, api.NodeFailed, api.NodeLeft)
-	if err != nil {
-		return nil, err
-	}
-	labels, err := readLabels(q)
-	if err != nil {
-		return nil, err
-	}
-	nodes, err := s.cfg.Service.Nodes(r.Context())
-	return slices.DeleteFunc(nodes, func(n api.Node) bool {
-		return status != "" && n.Status != status || !matchesAll(labels, n.Labels)
-	}), err
 }

@@ -6,10 +6,54 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var (
+	imageParam = parameter{name: "image", schema: schema{Type: "string"},
+		about: "the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"}
+	imageIDParam = parameter{name: "image_id", schema: schema{Type: "string"},
+		about: "the ID of the image in the archive, sha256:…; none for files"}
+)
+
+var (
+	imageLoader  = optional.Interface[api.ImageLoader]{Missing: "this server takes no images"}
+	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not look for images"}
+)
+
+// Routes about images.
+var (
+	pushImage = route{
+		id: "pushImage", method: "POST", path: "/v1/images/push",
+		rights: rights{read: no, deploy: yes}, // only of files, see [mayHandOut]
+		in:     api.ImagePush{}, example: `{"image":"app:1","nodes":["n2"]}`,
+		out: api.ImageCopy{}, media: linesOnly, handle: (*Server).pushImage,
+		fails: append(slices.Clone(nodeErrors), api.ImageNotFound, api.NotReady, api.TooMany),
+		about: `hand an image of this node to others: {"image":"app:1","nodes":["n2"]}; without nodes, to all. The answer says how far each is`,
+	}
+	loadImage = jsonRoute((*Server).loadImage, route{
+		id: "loadImage", method: "POST", path: "/v1/images/load",
+		rights:  rights{read: no, deploy: yes}, // only of files, see [mayHandOut]
+		query:   []parameter{imageParam, imageIDParam},
+		archive: true,
+		fails:   []api.Code{api.NotReady, api.TooMany},
+		about:   "give this node an image, which it removes once no job needs it; the body is what docker save writes for image_id, as application/x-tar",
+	})
+	listMissingImages = readRoute(optional.Read(imageChecker, api.ImageChecker.MissingImages), route{
+		id: "listMissingImages", method: "GET", path: "/v1/images/missing",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "list the images that jobs need, that no live node has, and that no registry gives",
+	})
+)
+
+func init() {
+	register(200, pushImage, loadImage, listMissingImages)
+}
 
 // mediaTar is the media type of an archive in a request.
 const mediaTar = "application/x-tar"
@@ -55,9 +99,9 @@ func (s *Server) loadImage(w http.ResponseWriter, r *http.Request) (api.ImageLoa
 	if err := load.Validate(); err != nil {
 		return load, err
 	}
-	loader, ok := s.cfg.Service.(api.ImageLoader)
-	if !ok {
-		return load, api.Errorf(api.NotSupported, "this server takes no images")
+	loader, err := imageLoader.Of(s.cfg.Service)
+	if err != nil {
+		return load, err
 	}
 	rc := http.NewResponseController(w)
 	ctx, end, err := s.beginStream(r, rc)
@@ -91,4 +135,9 @@ func (b longBody) Read(p []byte) (n int, err error) {
 func (c *Client) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
 	_, err := loadImage.call(ctx, c, request{query: parameters("image", load.Image, "image_id", load.ID), archive: archive})
 	return err
+}
+
+// MissingImages implements api.ImageChecker.
+func (c *Client) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
+	return listMissingImages.call(ctx, c, request{})
 }

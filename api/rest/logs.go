@@ -1,18 +1,69 @@
 package rest
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+var (
+	grepParam = parameter{name: "grep", schema: schema{Type: "string", MaxLength: api.MaxGrep},
+		about: "only lines that have this text, which tail then counts; if the text has no capitals, they do not matter in the lines either; it is no regular expression"}
+	streamParam = parameter{name: "stream", schema: schema{Type: "string"},
+		about: "stdout, stderr, or both separated by a comma"}
+	tailParam = parameter{name: "tail", schema: schema{Type: "string"},
+		about: "how many of the last lines of each task, or all; 100 if it is missing"}
+	timestampsParam = parameter{name: "timestamps", schema: schema{Type: "boolean"},
+		about: "write the time in RFC 3339 before each line of text"}
+)
+
+// logQuery is the parameters that all routes for logs have.
+var logQuery = []parameter{followParam, tailParam, sinceParam, untilParam, streamParam, timestampsParam, grepParam}
+
+// Routes about logs. Programs can write secrets to their logs, so a token for one project does not show those of
+// the others.
+var (
+	getTaskLogs = route{
+		id: "getTaskLogs", method: "GET", path: "/v1/tasks/{id}/logs",
+		rights: rights{read: yes, deploy: ownJobs},
+		query:  logQuery,
+		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfOne,
+		fails: logErrors,
+		about: "the logs of a task; tail=100|all, since and until=10m|RFC 3339|Unix time, stream=stdout,stderr, follow, timestamps, grep=TEXT",
+	}
+	getJobLogs = route{
+		id: "getJobLogs", method: "GET", path: "/v1/jobs/{name}/logs",
+		rights: rights{read: yes, deploy: ownJobs},
+		query:  logQuery,
+		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfOne,
+		fails: logErrors,
+		about: "the logs of all tasks of a job, ordered by time",
+	}
+	getLogs = route{
+		id: "getLogs", method: "GET", path: "/v1/logs",
+		rights: rights{read: yes, deploy: ownLogs},
+		query:  append([]parameter{nameParam, projectParam}, logQuery...),
+		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfSeveral,
+		fails: logErrors,
+		about: "the logs of several jobs and tasks, ordered by time; name=web,db.0, or project=shop for all its jobs",
+	}
+)
+
+func init() {
+	register(50, getTaskLogs, getJobLogs, getLogs)
+}
 
 const (
 	mediaLines = "application/x-ndjson" // one JSON object a line
@@ -271,4 +322,62 @@ func (o *lineWriter) trailer() {
 	if len(o.faults) > 0 {
 		o.w.Header().Set(headerLogFaults, strings.Join(o.faults, "; "))
 	}
+}
+
+// Logs implements api.Service. If the connection to the node breaks, it fails, after it has passed
+// on the lines that it got.
+func (c *Client) Logs(ctx context.Context, names []string, o api.LogOptions, each func(api.LogLine) error) error {
+	q := request{query: logParameters(o), accept: mediaLines}
+	rt := getLogs
+	switch {
+	case o.Project != "":
+		q.query.Set("project", o.Project)
+	case len(names) != 1:
+		q.query.Set("name", strings.Join(names, ","))
+	case api.ValidJobName(names[0]):
+		rt, q.name = getJobLogs, names[0]
+	default:
+		rt, q.name = getTaskLogs, names[0]
+	}
+	res, err := rt.send(ctx, c, q)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close() // ends the stream if it goes on
+	lines := bufio.NewScanner(res.Body)
+	lines.Buffer(nil, maxLogEntry)
+	for lines.Scan() {
+		if len(lines.Bytes()) == 0 {
+			continue // only shows that the connection works
+		}
+		var l api.LogLine
+		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
+			return fmt.Errorf("the answer is not in the form of orch's API: %w", err)
+		}
+		if l.Fault != nil && l.Task == "" && l.Node == "" {
+			return l.Fault
+		}
+		if err := each(l); err != nil {
+			return err
+		}
+	}
+	switch err := lines.Err(); {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("the connection broke: %w", err)
+	case err != nil:
+		return fmt.Errorf("read logs: %w", err)
+	}
+	return nil
+}
+
+// logParameters returns the query for o.
+func logParameters(o api.LogOptions) url.Values {
+	tail := strconv.Itoa(o.Tail)
+	if o.Tail < 0 {
+		tail = "all"
+	}
+	return parameters("tail", tail, "follow", trueOrEmpty(o.Follow), "since", timeOrEmpty(o.Since),
+		"until", timeOrEmpty(o.Until), "stream", strings.Join(o.Streams, ","), "grep", o.Grep)
 }

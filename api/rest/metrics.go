@@ -6,20 +6,38 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var metricsSource = optional.Interface[metricsReader]{Missing: "this server has no metrics of other nodes"}
 
 // Routes by which Prometheus reaches all nodes through one. Each node is a target of its own, so that one which is dead or slow shows
 // as down, and takes no series of the others with it.
 var (
-	listMetricsTargets = jsonRoute((*Server).metricsTargets, route{id: "listMetricsTargets", method: "GET", path: "/v1/metrics/targets",
-		about: "list targets for http_sd_configs of Prometheus: the cluster and each member, all at the address of this request"})
-	getMetricsOfCluster = route{id: "getMetricsOfCluster", method: "GET", path: "/v1/metrics/cluster", media: textOnly,
-		handle: (*Server).metricsOfCluster, fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "the metrics of the whole cluster, for Prometheus: alerts, members and jobs"}
-	getMetricsOfNode = route{id: "getMetricsOfNode", method: "GET", path: "/v1/metrics/nodes/{id}", media: textOnly,
-		handle: (*Server).metricsOfNode, fails: append(slices.Clone(nodeCallErrors), api.NotSupported, api.TooMany),
-		about: "the metrics of any node, for Prometheus: those of its /metrics, what its tasks use, its copies and its disks"}
+	listMetricsTargets = jsonRoute((*Server).metricsTargets, route{
+		id: "listMetricsTargets", method: "GET", path: "/v1/metrics/targets",
+		rights: allRoles,
+		about:  "list targets for http_sd_configs of Prometheus: the cluster and each member, all at the address of this request",
+	})
+	getMetricsOfCluster = route{
+		id: "getMetricsOfCluster", method: "GET", path: "/v1/metrics/cluster",
+		rights: allRoles,
+		media:  textOnly, handle: (*Server).metricsOfCluster,
+		fails: []api.Code{api.NotReady, api.NotSupported},
+		about: "the metrics of the whole cluster, for Prometheus: alerts, members and jobs",
+	}
+	getMetricsOfNode = route{
+		id: "getMetricsOfNode", method: "GET", path: "/v1/metrics/nodes/{id}",
+		rights: allRoles,
+		media:  textOnly, handle: (*Server).metricsOfNode,
+		fails: append(slices.Clone(nodeCallErrors), api.NotSupported, api.TooMany),
+		about: "the metrics of any node, for Prometheus: those of its /metrics, what its tasks use, its copies and its disks",
+	}
 )
+
+func init() {
+	register(130, listMetricsTargets, getMetricsOfCluster, getMetricsOfNode)
+}
 
 // A metricsReader is a Service that has metrics in the text format of Prometheus, as that of a node does.
 type metricsReader interface {
@@ -80,9 +98,9 @@ func (s *Server) metricsOfNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) writeMetrics(w http.ResponseWriter, read func(metricsReader) ([]byte, error)) error {
-	reader, ok := s.cfg.Service.(metricsReader)
-	if !ok {
-		return api.Errorf(api.NotSupported, "this server has no metrics of other nodes")
+	reader, err := metricsSource.Of(s.cfg.Service)
+	if err != nil {
+		return err
 	}
 	text, err := read(reader)
 	if err != nil {

@@ -2,10 +2,12 @@ package rest
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var notifier = optional.Interface[api.Notifier]{Missing: "this server sends no notifications"}
 
 var (
 	receiverErrors      = []api.Code{api.ReceiverNotFound, api.NotReady, api.NotSupported}
@@ -14,50 +16,52 @@ var (
 
 // Routes about the receivers of notifications. No response has the URL of one.
 var (
-	listReceivers = jsonRoute(func(s *Server, _ http.ResponseWriter, r *http.Request) ([]api.Receiver, error) {
-		n, err := asNotifier(s.cfg.Service)
-		if err != nil {
-			return nil, err
-		}
-		return n.Receivers(r.Context())
-	}, route{id: "listReceivers", method: "GET", path: "/v1/receivers", fails: []api.Code{api.NotReady, api.NotSupported},
-		about: "list the webhooks that are told of alerts, without their URLs"})
-	addReceiver = validRoute(notifying(api.Notifier.AddReceiver), route{id: "addReceiver", method: "POST", path: "/v1/receivers",
-		fails: []api.Code{api.NotReady, api.NotSupported, api.Stale, api.TableFull, api.ClockOff},
-		about: `add a webhook that is told when alerts begin and end: {"url":"https://ntfy.example/TOPIC","format":"ntfy"}`})
-	removeReceiver = nameRoute(notifying(api.Notifier.RemoveReceiver), route{id: "removeReceiver", method: "DELETE",
-		path: "/v1/receivers/{name}", fails: receiverWriteErrors, about: "remove a receiver"})
-	turnReceiverOn = nameRoute(switching(true), route{id: "turnReceiverOn", method: "POST",
-		path: "/v1/receivers/{name}/on", fails: receiverWriteErrors, about: "send to a receiver again"})
-	turnReceiverOff = nameRoute(switching(false), route{id: "turnReceiverOff", method: "POST",
-		path: "/v1/receivers/{name}/off", fails: receiverWriteErrors, about: "send a receiver nothing, and keep it"})
-	testReceiver = nameRoute(notifying(api.Notifier.TestReceiver), route{id: "testReceiver", method: "POST",
-		path: "/v1/receivers/{name}/test", fails: receiverErrors,
-		about: "send a receiver a test message; the answer says whether it took it"})
+	listReceivers = readRoute(optional.Read(notifier, api.Notifier.Receivers), route{
+		id: "listReceivers", method: "GET", path: "/v1/receivers",
+		rights: adminsOnly,
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "list the webhooks that are told of alerts, without their URLs",
+	})
+	addReceiver = validRoute(optional.Call(notifier, api.Notifier.AddReceiver), route{
+		id: "addReceiver", method: "POST", path: "/v1/receivers",
+		rights:  adminsOnly,
+		example: `{"format":"ntfy","url":"https://ntfy.example/TOPIC"}`,
+		fails:   []api.Code{api.NotReady, api.NotSupported, api.Stale, api.TableFull, api.ClockOff},
+		about:   `add a webhook that is told when alerts begin and end: {"url":"https://ntfy.example/TOPIC","format":"ntfy"}`,
+	})
+	removeReceiver = nameRoute(optional.Call(notifier, api.Notifier.RemoveReceiver), route{
+		id: "removeReceiver", method: "DELETE", path: "/v1/receivers/{name}",
+		rights: adminsOnly,
+		fails:  receiverWriteErrors,
+		about:  "remove a receiver",
+	})
+	turnReceiverOn = nameRoute(switching(true), route{
+		id: "turnReceiverOn", method: "POST", path: "/v1/receivers/{name}/on",
+		rights: adminsOnly,
+		fails:  receiverWriteErrors,
+		about:  "send to a receiver again",
+	})
+	turnReceiverOff = nameRoute(switching(false), route{
+		id: "turnReceiverOff", method: "POST", path: "/v1/receivers/{name}/off",
+		rights: adminsOnly,
+		fails:  receiverWriteErrors,
+		about:  "send a receiver nothing, and keep it",
+	})
+	testReceiver = nameRoute(optional.Call(notifier, api.Notifier.TestReceiver), route{
+		id: "testReceiver", method: "POST", path: "/v1/receivers/{name}/test",
+		rights: adminsOnly,
+		fails:  receiverErrors,
+		about:  "send a receiver a test message; the answer says whether it took it",
+	})
 )
 
-// asNotifier returns s as an api.Notifier, or a NotSupported error.
-func asNotifier(s api.Service) (api.Notifier, error) {
-	if n, ok := s.(api.Notifier); ok {
-		return n, nil
-	}
-	return nil, api.Errorf(api.NotSupported, "this server sends no notifications")
-}
-
-// notifying turns a method of api.Notifier into a function of an api.Service.
-func notifying[In, Out any](do func(api.Notifier, context.Context, In) (Out, error)) func(api.Service, context.Context, In) (Out, error) {
-	return func(s api.Service, ctx context.Context, in In) (out Out, err error) {
-		n, err := asNotifier(s)
-		if err != nil {
-			return out, err
-		}
-		return do(n, ctx, in)
-	}
+func init() {
+	register(190, listReceivers, addReceiver, removeReceiver, turnReceiverOn, turnReceiverOff, testReceiver)
 }
 
 // switching returns the function that turns the named receiver on or off.
 func switching(on bool) func(api.Service, context.Context, string) (api.Receiver, error) {
-	return notifying(func(n api.Notifier, ctx context.Context, name string) (api.Receiver, error) {
+	return optional.Call(notifier, func(n api.Notifier, ctx context.Context, name string) (api.Receiver, error) {
 		return n.SwitchReceiver(ctx, name, on)
 	})
 }

@@ -26,12 +26,3 @@ func (s *Server) observe(w *response, r *http.Request, took time.Duration) {
 	}
 	s.cfg.Observe(strings.TrimSuffix(cmp.Or(w.route, "none"), "{$}"), method, w.status, took)
 }
-
-func (s *Server) metrics(w http.ResponseWriter, r *http.Request) error {
-	if s.cfg.Metrics == nil {
-		return writeText(w, "")
-	}
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)) // a recorder in tests has none
-	s.cfg.Metrics.ServeHTTP(w, r)
-	return nil
-}

@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -10,63 +11,17 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-// parameters describes the parameters in the query, path and header of requests, by name.
-var parameters = map[string]struct {
+// requestHeaders describes the headers of requests, by name.
+var requestHeaders = map[string]struct {
 	schema object
 	about  string
 }{
-	"after": {object{"type": "string"},
-		"for jobs: only those whose names sort after this one; for events: only those after the event with this id, like the header Last-Event-ID"},
-	"label": {object{"type": "array", "items": object{"type": "string"}}, "KEY or KEY=VALUE; if given several times, all must match"},
-	"limit": {object{"type": "integer", "minimum": 1},
-		"how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"},
-	"max": {object{"type": "integer", "minimum": 0}, "how many moves at most, those that gain most; all if it is missing or 0"},
-	"project": {object{"type": "string"},
-		"only jobs with this value of the label orch.project, or only services of this project; for logs: those of all its jobs, with follow also of jobs that are added"},
-	"port":   {object{"type": "integer", "minimum": 1, "maximum": 65535}, "the TCP port of the task"},
-	"status": {object{"type": "string"}, "the state of a job, or the status of a node"},
-	"type": {object{"type": "string"},
-		"for jobs: service, batch or global; for events: types (task.running) and families (task), separated by commas"},
-	"all":    {object{"type": "boolean"}, "also list tasks that have ended and are no longer needed"},
-	"follow": {object{"type": "boolean"}, "keep the stream open for new lines or events"},
-	"for":    {object{"type": "string", "enum": api.Goals()}, "the state to wait for"},
-	"id": {object{"type": "string"},
-		"for tasks: a task (web.3) or one attempt at it (web.3@2); for nodes: an id, a unique prefix of it, a short id or a unique name"},
-	"job": {object{"type": "string"}, "the name of a job"},
-	"name": {object{"type": "string"},
-		"the name of a job, a service, a volume, a secret, a token, a receiver or a domain; for logs and stats: the names of jobs and tasks, separated by commas"},
-	"node":  {object{"type": "string"}, "the id, short id or name of a node"},
-	"since": {object{"type": "string"}, "a duration before now (10m), a time in RFC 3339, or seconds since 1970"},
-	"state": {object{"type": "string", "enum": []string{"pending", "accepted", "pulling", "starting",
-		"running", "stopping", "stopped", "failed", "complete", "lost"}}, "the state of a task"},
-	"stream": {object{"type": "string"}, "stdout, stderr, or both separated by a comma"},
-	"grep": {object{"type": "string", "maxLength": api.MaxGrep},
-		"only lines that have this text, which tail then counts; if the text has no capitals, they do not matter in the lines either; it is no regular expression"},
-	"tail":    {object{"type": "string"}, "how many of the last lines of each task, or all; 100 if it is missing"},
-	"task":    {object{"type": "string"}, "a task (web.3) or one attempt at it (web.3@2)"},
-	"timeout": {object{"type": "string"}, "how long to wait: 60s, 2m or a number of seconds; at most 5m"},
-	"wait": {object{"type": "string"},
-		"how long to wait until the answer differs from the one in If-None-Match, such as 30s; at most 5m"},
-	"until": {object{"type": "string"}, "in the same form as since; a followed stream ends then"},
-
-	"image": {object{"type": "string"},
-		"the name that the image gets. If it begins with orch-files:, the body has the files that orch deploy has named so, and the role deploy may send it"},
-	"image_id": {object{"type": "string"}, "the ID of the image in the archive, sha256:…; none for files"},
-
-	"n":          {object{"type": "integer", "minimum": 0}, "0 for the latest auction, 1 for the one before it, and so on"},
-	"timestamps": {object{"type": "boolean"}, "write the time in RFC 3339 before each line of text"},
-
-	"dry_run":    {object{"type": "boolean"}, "store nothing, and answer with the job as it would be, and with its plan; for a port: connect to nothing, and close the WebSocket at once"},
-	"generation": {object{"type": "string"}, "an earlier version of the job, by generation or ETag"},
-	// For writes to jobs.
-	"force": {object{"type": "boolean"}, "kill the tasks without asking them to end first"},
 	"If-Match": {object{"type": "string"},
 		"ETags, or * for any; if the job has none of them, the answer is 412 and nothing changes"},
 	"If-None-Match": {object{"type": "string"}, "with *, the answer is 412 if there is a job of that name"},
@@ -78,70 +33,50 @@ var parameters = map[string]struct {
 		"identifies the request; a request that is sent again with the same key, to any node, is carried out only once"},
 }
 
-// examples has a value of each type in a request or an answer, by the name of its schema.
+// examples has a value of each type in an answer, by the name of its schema. Routes have those of requests.
 var examples = map[string]any{
-	"MovingSpec":       object{"node": "n2"},
-	"Aside":            oneAside(),
-	"Cluster":          oneCluster(),
-	"Container":        oneContainer(),
-	"ComposeContainer": oneComposeContainer(),
-	"DrainingSpec":     object{"timeout": "1h"},
-	"Digest":           oneDigest(),
-	"Explanation":      exampleExplanation(),
-	"ExecSpec":         object{"command": []string{"ls", "-l", "/data"}},
-	"ExecEntry":        api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
-	"ImagePushSpec":    object{"image": "app:1", "nodes": []string{"n2"}},
-	"ImageLoad":        api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
-	"ImageCopy":        api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
-	"Joined":           api.Joined{Cluster: oneCluster()},
-	"JoiningSpec":      api.Joining{Token: "orch-join-1-…", Peers: []string{"203.0.113.7"}, Timeout: api.Duration(9 * time.Second)},
-	"Generation":       generations()[0],
-	"Job":              exampleJob(),
-	"JobSpec": object{"name": "web", "image": "nginx:1.27", "replicas": 3,
-		"resources": object{"cpus": 0.25}, "ports": []any{object{"target": 80, "published": 8080}}},
-	"Leaving":             object{"force": false},
-	"LogEntry":            api.LogLine{Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout", Line: "listening on 80"},
-	"Node":                oneNode(),
-	"Problem":             exampleProblem(),
-	"RestoringSpec":       object{"job": "nightly"},
-	"RotationSpec":        object{"without": []string{"n2"}, "revoke": []string{"ci"}},
-	"VolumeCreationSpec":  object{"name": "pgdata-old", "from": "pgdata", "at": "2026-01-02T03:00:00Z"},
-	"Usage":               oneUsage(),
-	"Rotated":             oneRotated(),
-	"Scaling":             object{"replicas": 5},
-	"Session":             api.Session{Token: "orch-session-1-…", ExpiresAt: noon},
-	"Sheet":               oneSheet(),
-	"Task":                oneTask(),
-	"Version":             oneVersion(),
-	"Event":               oneEvent(),
-	"NamedService":        oneService(),
-	"MissingImage":        oneMissingImage(),
-	"DismissalSpec":       object{"ids": []string{"rolled_back/web"}},
-	"Alert":               oneAlert(),
-	"TaskMove":            oneMove(api.MovePlanned),
-	"RebalanceProgress":   object{"move": oneMove(api.MoveDone)},
-	"Verification":        verified()[1],
-	"VolumeCopy":          oneVolume(),
-	"Secret":              oneSecret(),
-	"NewSecret":           object{"value": "aHVudGVyMg=="},
-	"Token":               oneToken(),
-	"NewToken":            api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},
-	"TokenRequestSpec":    object{"name": "ci", "role": "deploy", "projects": []string{"shop"}, "expires": "720h"},
-	"Receiver":            api.Receiver{Name: "ntfy", Format: api.ReceiverNtfy, Host: "ntfy.example", CreatedAt: noon, Sender: "n1"},
-	"ReceiverRequestSpec": object{"url": "https://ntfy.example/TOPIC", "format": "ntfy"},
-	"ReceiverTest":        api.ReceiverTest{Name: "ntfy", Sender: "n1"},
+	"Aside":             oneAside(),
+	"Cluster":           oneCluster(),
+	"Container":         oneContainer(),
+	"ComposeContainer":  oneComposeContainer(),
+	"Digest":            oneDigest(),
+	"Explanation":       exampleExplanation(),
+	"ExecEntry":         api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
+	"ImageLoad":         api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
+	"ImageCopy":         api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
+	"Joined":            api.Joined{Cluster: oneCluster()},
+	"Generation":        generations()[0],
+	"Job":               exampleJob(),
+	"LogEntry":          api.LogLine{Time: noon, Task: "web.0", Epoch: 2, Node: "n1", Stream: "stdout", Line: "listening on 80"},
+	"Node":              oneNode(),
+	"Problem":           exampleProblem(),
+	"Usage":             oneUsage(),
+	"Rotated":           oneRotated(),
+	"Session":           api.Session{Token: "orch-session-1-…", ExpiresAt: noon},
+	"Sheet":             oneSheet(),
+	"Task":              oneTask(),
+	"Version":           oneVersion(),
+	"Event":             oneEvent(),
+	"NamedService":      oneService(),
+	"MissingImage":      oneMissingImage(),
+	"Alert":             oneAlert(),
+	"TaskMove":          oneMove(api.MovePlanned),
+	"RebalanceProgress": object{"move": oneMove(api.MoveDone)},
+	"Verification":      verified()[1],
+	"VolumeCopy":        oneVolume(),
+	"Secret":            oneSecret(),
+	"Token":             oneToken(),
+	"NewToken":          api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},
+	"Receiver":          api.Receiver{Name: "ntfy", Format: api.ReceiverNtfy, Host: "ntfy.example", CreatedAt: noon, Sender: "n1"},
+	"ReceiverTest":      api.ReceiverTest{Name: "ntfy", Sender: "n1"},
 	"DomainStatus": api.DomainStatus{
 		Name: "shop.example.org", State: api.DomainReady, Source: api.SourceAuthority, Issuer: "Let's Encrypt",
 		Routes: []api.DomainRoute{{Job: "web", Domain: api.Domain{Name: "shop.example.org", Port: 8080}}},
 	},
-	"DomainSettings":     api.DomainSettings{Authority: api.DefaultAuthority},
-	"DomainSettingsSpec": object{"trusted_proxies": []string{"192.0.2.0/24"}},
-	"Waited":             rest.WaitedFor(exampleJob()),
-
-	"Stats":         oneStats(),
-	"MetricsTarget": exampleTarget(),
-
-	"LabelChangeSpec": object{"disk": "ssd", "zone": nil},
+	"DomainSettings": api.DomainSettings{Authority: api.DefaultAuthority},
+	"Waited":         rest.WaitedFor(exampleJob()),
+	"Stats":          oneStats(),
+	"MetricsTarget":  exampleTarget(),
 }
 
 func exampleJob() api.Job {
@@ -243,8 +178,12 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 	codes := slices.Concat(always, rt.Fails)
 	o := object{"operationId": rt.ID, "summary": rt.About, "parameters": parametersOf(t, rt)}
 	if rt.In != nil {
+		body := s.of(reflect.TypeOf(rt.In), true)
+		if ref, ok := body["$ref"].(string); ok && rt.Example != "" {
+			s.named[strings.TrimPrefix(ref, "#/components/schemas/")].(object)["example"] = json.RawMessage(rt.Example)
+		}
 		o["requestBody"] = object{"required": !rt.Optional,
-			"content": object{"application/json": object{"schema": s.of(reflect.TypeOf(rt.In), true)}}}
+			"content": object{"application/json": object{"schema": body}}}
 		codes = append(codes, api.BadRequest, api.UnknownField, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
 	} else if rt.Archive {
 		o["requestBody"] = object{"required": true,
@@ -272,31 +211,32 @@ var wildcard = regexp.MustCompile(`\{(\w+)\}`)
 func parametersOf(t *testing.T, rt rest.Route) []any {
 	t.Helper()
 	list := []any{}
-	add := func(in, name string) {
-		p, ok := parameters[name]
-		if !ok {
-			t.Errorf("%s %s: openapi_test.go does not describe the parameter %s", rt.Method, rt.Path, name)
-		}
-		one := object{"in": in, "name": name, "schema": p.schema, "description": p.about}
-		if in == "path" {
-			one["required"] = true
-		}
-		list = append(list, one)
-	}
 	for _, m := range wildcard.FindAllStringSubmatch(rt.Path, -1) {
-		add("path", m[1])
+		at := slices.IndexFunc(rest.Wildcards(), func(p rest.Parameter) bool { return p.Name == m[1] })
+		if at < 0 {
+			t.Fatalf("%s %s: the wildcard is %s, want id or name", rt.Method, rt.Path, m[1])
+		}
+		p := rest.Wildcards()[at]
+		list = append(list, object{"in": "path", "name": p.Name, "schema": p.Schema, "description": p.About, "required": true})
 	}
-	for _, name := range rt.Query {
-		add("query", name)
+	for _, p := range rt.Parameters {
+		if p.About == "" || p.Schema.Type == "" {
+			t.Errorf("%s %s: the parameter %s lacks a description or a type", rt.Method, rt.Path, p.Name)
+		}
+		list = append(list, object{"in": "query", "name": p.Name, "schema": p.Schema, "description": p.About})
+	}
+	addHeader := func(name string) {
+		h := requestHeaders[name]
+		list = append(list, object{"in": "header", "name": name, "schema": h.schema, "description": h.about})
 	}
 	if rt.Write {
 		for _, name := range []string{"If-Match", "If-None-Match", "Idempotency-Key"} {
-			add("header", name)
+			addHeader(name)
 		}
 	}
 	if rt.Method == http.MethodPut {
-		add("header", "Orch-Format")
-		add("header", "Orch-Digest")
+		addHeader("Orch-Format")
+		addHeader("Orch-Digest")
 	}
 	return list
 }

@@ -13,12 +13,26 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/forward"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var forwardPort = route{id: "forwardPort", method: "GET", path: "/v1/tasks/{id}/port-forward", query: []string{"port", "dry_run"},
-	media: textOnly, status: http.StatusSwitchingProtocols, handle: (*Server).forward,
+var portParam = parameter{name: "port", schema: schema{Type: "integer", Minimum: new(1), Maximum: 65535},
+	about: "the TCP port of the task"}
+
+var portForwarder = optional.Interface[taskDialer]{Missing: "this server forwards no ports"}
+
+var forwardPort = route{
+	id: "forwardPort", method: "GET", path: "/v1/tasks/{id}/port-forward",
+	rights: rights{read: no, deploy: insideJob},
+	query:  []parameter{portParam, dryRunParam},
+	media:  textOnly, status: http.StatusSwitchingProtocols, handle: (*Server).forward,
 	fails: append(slices.Clone(execErrors), api.BadRequest, api.NotSupported),
-	about: "a WebSocket that carries one TCP connection to a port of a task, or of any task of a job"}
+	about: "a WebSocket that carries one TCP connection to a port of a task, or of any task of a job",
+}
+
+func init() {
+	register(90, forwardPort)
+}
 
 // A taskDialer is a Service that connects to ports of tasks, as that of a node does.
 type taskDialer interface {
@@ -39,14 +53,15 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request) error {
 		return api.Errorf(api.BadQuery, "the parameter port must be a number from 1 to 65535")
 	}
 	dry, err := boolParameter(r.URL.Query(), "dry_run")
-	dialer, ok := s.cfg.Service.(taskDialer)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case r.Header.Get("Upgrade") == "":
+	}
+	if r.Header.Get("Upgrade") == "" {
 		return api.Errorf(api.BadRequest, "this path is for WebSockets").WithHint("orch port-forward uses it")
-	case !ok:
-		return api.Errorf(api.NotSupported, "this server forwards no ports")
+	}
+	dialer, err := portForwarder.Of(s.cfg.Service)
+	if err != nil {
+		return err
 	}
 	ctx, done, err := s.beginStream(r, http.NewResponseController(w))
 	if err != nil {

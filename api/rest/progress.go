@@ -8,6 +8,9 @@ import (
 	"net/http"
 )
 
+// maxLogEntry is how many bytes one line of a stream of JSON lines can have.
+const maxLogEntry = 1 << 20
+
 // writeProgress streams the progress of a long request: it writes a line of JSON each time that do calls each.
 func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do func(ctx context.Context, each func(T) error) error) error {
 	out := &eventWriter{w: w, rc: http.NewResponseController(w), media: mediaLines}

@@ -3,7 +3,6 @@ package rest
 import (
 	"maps"
 	"math"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -36,19 +35,6 @@ func checkQuery(raw string, known []string) error {
 		}
 	}
 	return nil
-}
-
-// taskFilter reads which tasks a request asks for.
-func taskFilter(r *http.Request) (api.TaskFilter, error) {
-	q := r.URL.Query()
-	all, err := boolParameter(q, "all")
-	if err != nil {
-		return api.TaskFilter{}, err
-	}
-	f := api.TaskFilter{Job: q.Get("job"), Node: q.Get("node"), All: all}
-	f.State, err = oneOf(q, "state", api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running,
-		api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)
-	return f, err
 }
 
 // logOptions reads which log lines a request asks for.

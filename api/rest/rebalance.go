@@ -7,17 +7,35 @@ import (
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
+var maxParam = parameter{name: "max", schema: schema{Type: "integer", Minimum: new(0)},
+	about: "how many moves at most, those that gain most; all if it is missing or 0"}
+
+var rebalancer = optional.Interface[api.Rebalancer]{Missing: "this server does not rebalance"}
+
 var (
-	planRebalance = jsonRoute((*Server).planRebalance, route{id: "planRebalance", method: "GET", path: "/v1/rebalance",
-		query: []string{"max"}, fails: []api.Code{api.NotReady, api.NotSupported, api.NewerRelease},
-		about: "list the moves that a rebalance would make, with both scores, and the tasks that may not move; max=3"})
-	rebalance = route{id: "rebalance", method: "POST", path: "/v1/rebalance",
-		query: []string{"max"}, media: linesOnly, out: rebalanceProgress{}, handle: (*Server).rebalance,
+	planRebalance = jsonRoute((*Server).planRebalance, route{
+		id: "planRebalance", method: "GET", path: "/v1/rebalance",
+		rights: allRoles,
+		query:  []parameter{maxParam},
+		fails:  []api.Code{api.NotReady, api.NotSupported, api.NewerRelease},
+		about:  "list the moves that a rebalance would make, with both scores, and the tasks that may not move; max=3",
+	})
+	rebalance = route{
+		id: "rebalance", method: "POST", path: "/v1/rebalance",
+		rights: adminsOnly, // it moves the tasks of all projects
+		query:  []parameter{maxParam},
+		out:    rebalanceProgress{}, media: linesOnly, handle: (*Server).rebalance,
 		fails: []api.Code{api.NotReady, api.NotSupported, api.NewerRelease, api.TooMany},
-		about: "move tasks to nodes that an auction would clearly prefer now; max=3. The answer says when each move begins and ends"}
+		about: "move tasks to nodes that an auction would clearly prefer now; max=3. The answer says when each move begins and ends",
+	}
 )
+
+func init() {
+	register(220, planRebalance, rebalance)
+}
 
 // rebalanceProgress is one line of the answer to a rebalance. If no line has done or error, the node has stopped before the end.
 type rebalanceProgress struct {
@@ -26,11 +44,11 @@ type rebalanceProgress struct {
 	Error string        `json:"error,omitempty"` // why the rebalance was broken off
 }
 
-// rebalancer returns the service of s as an api.Rebalancer, and the options in the query of r.
-func (s *Server) rebalancer(r *http.Request) (_ api.Rebalancer, o api.RebalanceOptions, err error) {
-	service, ok := s.cfg.Service.(api.Rebalancer)
-	if !ok {
-		return nil, o, api.Errorf(api.NotSupported, "this server does not rebalance")
+// readRebalance returns the service of s as an api.Rebalancer, and the options in the query of r.
+func (s *Server) readRebalance(r *http.Request) (_ api.Rebalancer, o api.RebalanceOptions, err error) {
+	service, err := rebalancer.Of(s.cfg.Service)
+	if err != nil {
+		return nil, o, err
 	}
 	if q := r.URL.Query(); q.Has("max") {
 		o.Max, err = strconv.Atoi(q.Get("max"))
@@ -42,7 +60,7 @@ func (s *Server) rebalancer(r *http.Request) (_ api.Rebalancer, o api.RebalanceO
 }
 
 func (s *Server) planRebalance(_ http.ResponseWriter, r *http.Request) ([]api.TaskMove, error) {
-	service, o, err := s.rebalancer(r)
+	service, o, err := s.readRebalance(r)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +72,7 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) error {
 	if err := readNoBody(w, r); err != nil {
 		return err
 	}
-	service, o, err := s.rebalancer(r)
+	service, o, err := s.readRebalance(r)
 	if err != nil {
 		return err
 	}

@@ -12,57 +12,24 @@ import (
 // A rule returns an error if the holder of a token may not send a request.
 type rule func(s *Server, r *http.Request, who api.Token) error
 
-// rights says what the roles read and deploy may do. An admin may do everything. A route that is not in this table is
-// only for admins, and a test fails until it is here.
+// rights says whether the roles read and deploy may use a route. An admin may do everything. A route that states
+// no rights is only for admins, and fails a test.
 //
 // Whoever may read a job does not see the values of its variables, unless the token has the job: see [hidden]. The rules
 // here need only the request and the job that it names. All that depends on the rest of the cluster, or on the form in which a
 // task really runs, the node asks of package peer/internal/rights.
-var rights = map[string]struct{ read, deploy rule }{
-	"getIndex": {yes, yes}, "getOpenAPI": {yes, yes}, "getHealth": {yes, yes},
-	"getReady": {yes, yes}, "getMetrics": {yes, yes}, "getVersion": {yes, yes},
-	"createSessionCode": {yes, yes}, "createSession": {yes, yes}, // a browser that gets one may do what the caller may
+type rights struct{ read, deploy rule }
 
-	"listJobs": {yes, yes}, "getJob": {yes, yes}, "getJobHistory": {yes, yes},
-	"listTasksOfJob": {yes, yes}, "waitJob": {yes, yes}, "explainJob": {yes, yes},
-	"createJob": {no, stored}, "putJob": {no, stored}, "removeJob": {no, ownJobs},
-	"scaleJob": {no, ownJobs}, "stopJob": {no, ownJobs}, "restartJob": {no, ownJobs},
-
-	"listTasks": {yes, yes}, "getTask": {yes, yes}, "getTaskAuction": {yes, yes}, "explainTask": {yes, yes},
-	"getStats": {yes, yes}, "listMetricsTargets": {yes, yes}, "getMetricsOfCluster": {yes, yes}, "getMetricsOfNode": {yes, yes},
-	"restartTask": {no, ownJobs}, "moveTask": {no, insideJob},
-	// Programs can write secrets to their logs, so a token for one project does not show those of the others.
-	"getTaskLogs": {yes, ownJobs}, "getJobLogs": {yes, ownJobs}, "getLogs": {yes, ownLogs},
-	// A command sees all that its task has.
-	"execInTask": {no, insideJob}, "attachTask": {no, insideJob}, "forwardPort": {no, insideJob},
-
-	"listServices": {yes, yes}, "getService": {yes, yes},
-	"listDomains": {yes, yes}, "getDomainSettings": {yes, yes}, "setDomainSettings": {no, no}, "renewDomain": {no, no},
-	"listVolumes": {yes, yes}, "getVolume": {yes, yes}, "createVolume": {no, no}, "removeVolume": {no, ownVolume},
-	"verifyVolume": {no, ownVolume}, // it keeps disks busy, and names files
-	"listSecrets":  {yes, yes}, "getSecret": {yes, yes}, "setSecret": {no, ownSecret}, "removeSecret": {no, ownSecret},
-	"listReceivers": {no, no}, "addReceiver": {no, no}, "removeReceiver": {no, no},
-	"turnReceiverOn": {no, no}, "turnReceiverOff": {no, no}, "testReceiver": {no, no},
-	"listTokens": {no, no}, "createToken": {no, no}, "removeToken": {no, no},
-	"listMissingImages": {yes, yes},
-	"pushImage":         {no, yes}, "loadImage": {no, yes}, // only of files, see [mayHandOut]
-
-	"listNodes": {yes, yes}, "getNode": {yes, yes}, "listUsage": {yes, yes},
-	"listContainersOfNode": {yes, yes}, "listComposeOfNode": {yes, yes},
-	"getDigestOfNode": {yes, yes}, "listNodesSeenByNode": {yes, yes}, "listAsideOfNode": {yes, yes}, "restoreJob": {no, no},
-	"forgetNode": {no, no}, "drainNode": {no, no}, "cordonNode": {no, no}, "resumeNode": {no, no}, "labelNode": {no, no},
-
-	"planRebalance": {yes, yes}, "rebalance": {no, no}, // it moves the tasks of all projects
-
-	"listAlerts": {yes, yes}, "dismissAlerts": {no, stored},
-
-	"getCluster": {yes, yes}, "getEvents": {yes, yes}, "joinCluster": {no, no}, "rotateSecret": {no, no}, "leaveCluster": {no, no},
-}
+// The rights that most routes have.
+var (
+	allRoles   = rights{read: yes, deploy: yes}
+	adminsOnly = rights{read: no, deploy: no}
+)
 
 // permit returns a Forbidden error if the caller may not send r, which is for the route rt.
 func (s *Server) permit(rt route, r *http.Request) error {
 	who := api.CallerOf(r.Context())
-	may := rights[rt.id]
+	may := rt.rights
 	check := no
 	switch {
 	case who.Role == api.AdminRole || rt.path == pathHealth:

@@ -29,7 +29,7 @@ func withTokens(cfg *rest.Config) {
 	}
 }
 
-// TestEveryRouteHasRights fails for a new route until the table in rights.go says which roles may use it.
+// TestEveryRouteHasRights fails for a new route until it says which roles may use it.
 func TestEveryRouteHasRights(t *testing.T) {
 	var ids []string
 	for _, rt := range rest.Routes() {
@@ -38,7 +38,7 @@ func TestEveryRouteHasRights(t *testing.T) {
 	got := rest.Rights()
 	slices.Sort(ids)
 	slices.Sort(got)
-	equal(t, "the routes in the table of rights", got, ids)
+	equal(t, "the routes that state their rights", got, ids)
 }
 
 // projects returns a service with a job of the project shop and one of blog. Their variables and the options of their

@@ -11,21 +11,26 @@ import (
 )
 
 // A route is one method of one path. The server, the client, openapi.json and the page at / are
-// all made from it.
+// all made from it. The file of a feature declares its routes beside their methods of [Client], and passes them
+// to [register]. After a change, generate openapi.json:
+//
+//	UPDATE_GOLDEN=1 go test ./api/rest -run OpenAPI
 type route struct {
-	id       string     // the operationId in openapi.json
-	method   string     // GET includes HEAD
-	path     string     // a pattern of http.ServeMux, with at most one wildcard
-	query    []string   // the parameters that the query can have; others are refused
-	in       any        // a value of the type of the JSON body; nil if there is no body
-	optional bool       // the body can be left out
-	archive  bool       // the body is a tar archive of any size
-	out      any        // a value of the type of the JSON response; nil if the response is text
-	media    []string   // the media types that the response can have; the first is the default, and nil means JSON
-	status   int        // of a successful response; 0 means 200. A write to a job answers 201 only if it has created the job
-	write    bool       // the route changes a job, and its response says how many nodes have the change on disk
-	fails    []api.Code // the errors of this route, besides those that every request can get
-	about    string     // one line for people
+	id       string      // the operationId in openapi.json
+	method   string      // GET includes HEAD
+	path     string      // a pattern of http.ServeMux, with at most one wildcard
+	rights   rights      // who may use it besides admins
+	query    []parameter // the parameters that the query can have; others are refused
+	in       any         // a value of the type of the JSON body; nil if there is no body
+	example  string      // of the JSON body, for openapi.json
+	optional bool        // the body can be left out
+	archive  bool        // the body is a tar archive of any size
+	out      any         // a value of the type of the JSON response; nil if the response is text
+	media    []string    // the media types that the response can have; the first is the default, and nil means JSON
+	status   int         // of a successful response; 0 means 200. A write to a job answers 201 only if it has created the job
+	write    bool        // the route changes a job, and its response says how many nodes have the change on disk
+	fails    []api.Code  // the errors of this route, besides those that every request can get
+	about    string      // one line for people
 	handle   func(*Server, http.ResponseWriter, *http.Request) error
 }
 
@@ -118,8 +123,8 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 		if err != nil {
 			return api.Written{}, err
 		}
-		o.Force, err = boolParameter(r.URL.Query(), "force")
-		if err != nil { // only removeJob can have it
+		o.Force, err = boolParameter(r.URL.Query(), "force") // only removeJob can have it
+		if err != nil {
 			return api.Written{}, err
 		}
 		return do(s.cfg.Service, r.Context(), r.PathValue("name"), o)
@@ -156,6 +161,15 @@ func storeRoute(do func(api.Service, context.Context, api.Job, api.WriteOptions)
 
 // pathName returns the name or id in the path of r, or "".
 func pathName(r *http.Request) string { return cmp.Or(r.PathValue("name"), r.PathValue("id")) }
+
+// queryNames returns the names of the parameters that the query can have.
+func (rt route) queryNames() []string {
+	var names []string
+	for _, p := range rt.query {
+		names = append(names, p.name)
+	}
+	return names
+}
 
 // mediaTypes returns the media types that the response can have.
 func (rt route) mediaTypes() []string {
@@ -202,4 +216,18 @@ func (rt routeTo[Out]) call(ctx context.Context, c *Client, q request) (Out, err
 	defer res.Body.Close()
 	err = decodeResponse(res, &out)
 	return out, err
+}
+
+// jobOrTask returns the job or the task in the path of r. It checks which of them it is, since the
+// methods of api.Service that get it accept both.
+func jobOrTask(r *http.Request) (string, error) {
+	if id := r.PathValue("id"); id != "" {
+		_, err := api.ParseTaskID(id)
+		return id, err
+	}
+	name := r.PathValue("name")
+	if !api.ValidJobName(name) {
+		return "", api.Errorf(api.JobNotFound, "no job is named %.80q", name)
+	}
+	return name, nil
 }

@@ -28,23 +28,42 @@ var secretErrors = []api.Code{api.SecretNotFound, api.NotReady}
 
 // Routes about secrets. None returns a value.
 var (
-	listSecrets = readRoute(api.Service.Secrets,
-		route{id: "listSecrets", method: "GET", path: "/v1/secrets", fails: []api.Code{api.NotReady},
-			about: "list secrets and configs, without their values"})
-	getSecret = nameRoute(api.Service.Secret, route{id: "getSecret", method: "GET", path: "/v1/secrets/{name}", fails: secretErrors,
-		about: "one secret, without its value"})
+	listSecrets = readRoute(api.Service.Secrets, route{
+		id: "listSecrets", method: "GET", path: "/v1/secrets",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady},
+		about:  "list secrets and configs, without their values",
+	})
+	getSecret = nameRoute(api.Service.Secret, route{
+		id: "getSecret", method: "GET", path: "/v1/secrets/{name}",
+		rights: allRoles,
+		fails:  secretErrors,
+		about:  "one secret, without its value",
+	})
 	setSecret = bodyRoute(func(s api.Service, ctx context.Context, name string, in newSecret) (api.Secret, error) {
 		if err := s.SetSecret(ctx, name, in.Value); err != nil {
 			return api.Secret{}, err
 		}
 		return s.Secret(ctx, name)
-	}, route{id: "setSecret", method: "PUT", path: "/v1/secrets/{name}",
-		fails: append([]api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff}, secretErrors...),
-		about: `create a secret or give it another value, in base64: {"value":"aHVudGVyMg=="}; the tasks that use it are replaced step by step`})
-	removeSecret = nameRoute(api.Service.RemoveSecret, route{id: "removeSecret", method: "DELETE", path: "/v1/secrets/{name}",
+	}, route{
+		id: "setSecret", method: "PUT", path: "/v1/secrets/{name}",
+		rights:  rights{read: no, deploy: ownSecret},
+		example: `{"value":"aHVudGVyMg=="}`,
+		fails:   append([]api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff}, secretErrors...),
+		about:   `create a secret or give it another value, in base64: {"value":"aHVudGVyMg=="}; the tasks that use it are replaced step by step`,
+	})
+	removeSecret = nameRoute(api.Service.RemoveSecret, route{
+		id: "removeSecret", method: "DELETE", path: "/v1/secrets/{name}",
+		rights: rights{read: no, deploy: ownSecret},
 		fails: append([]api.Code{api.SecretInUse, api.Stale, api.TableFull, api.NewerRelease},
-			secretErrors...), about: "remove a secret that no job uses"})
+			secretErrors...),
+		about: "remove a secret that no job uses",
+	})
 )
+
+func init() {
+	register(160, listSecrets, getSecret, setSecret, removeSecret)
+}
 
 // Secrets implements api.Service.
 func (c *Client) Secrets(ctx context.Context) ([]api.Secret, error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"net/http"
 	"path"
 	"runtime/debug"
@@ -207,13 +206,13 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 			if err := s.permit(rt, r); err != nil {
 				return err
 			}
-			if err := checkRequest(r, rt.query); err != nil {
+			if err := checkRequest(r, rt.queryNames()); err != nil {
 				return err
 			}
 			if err := checkAccept(r, rt.mediaTypes()); err != nil {
 				return err
 			}
-			if slices.Contains(rt.query, "wait") {
+			if slices.Contains(rt.queryNames(), "wait") {
 				return s.watch(rt, w, r)
 			}
 			return rt.handle(s, w, r)
@@ -257,19 +256,4 @@ func isPage(r *http.Request) bool {
 // noSuchPath returns the error for a path that does not exist.
 func noSuchPath(r *http.Request) *api.Error {
 	return api.Errorf(api.NotFound, "there is nothing at %.200q", r.URL.Path).WithHint("GET / lists the paths")
-}
-
-// index answers with a list of all routes for people.
-func (s *Server) index(w http.ResponseWriter, _ *http.Request) error {
-	var b strings.Builder
-	b.WriteString("This is the HTTP API of orch, a container scheduler without a master. Every node can answer every request.\n\n")
-	for _, rt := range s.routes {
-		query := ""
-		if len(rt.query) > 0 {
-			query = "?" + strings.Join(rt.query, "&")
-		}
-		fmt.Fprintf(&b, "%-6s  %s\n        %s\n", rt.method, strings.TrimSuffix(rt.path, "{$}")+query, rt.about)
-	}
-	b.WriteString("\nBodies are application/json. Errors are application/problem+json (RFC 9457).\n")
-	return writeText(w, b.String())
 }

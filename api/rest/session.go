@@ -16,6 +16,25 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+// Routes by which browsers sign in.
+var (
+	createCode = jsonRoute((*Server).signInCode, route{
+		id: "createSessionCode", method: "POST", path: "/v1/session/code",
+		rights: allRoles, // a browser that gets one may do what the caller may
+		about:  "make a code that works once, with which a browser gets a session: open / with it behind #",
+	})
+	createSession = jsonRoute((*Server).signIn, route{
+		id: "createSession", method: "POST", path: "/v1/session",
+		rights: allRoles, // a browser that gets one may do what the caller may
+		fails:  []api.Code{api.NotSupported},
+		about:  "make a session, whose token is good on every node for a day, or until the session ends that asks; the request can have a code in place of a token",
+	})
+)
+
+func init() {
+	register(20, createCode, createSession)
+}
+
 // This file signs browsers in to the dashboard. A browser keeps no token of the cluster. Instead, somebody who can use the API gets a
 // sign-in code for it. The browser exchanges the code for a session, and sends that in the header Authorization. There is no cookie,
 // since browsers send those to every port of a machine, so also to containers.

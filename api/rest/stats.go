@@ -8,17 +8,27 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
-var getStats = jsonRoute((*Server).stats, route{id: "getStats", method: "GET", path: "/v1/stats",
-	query: []string{"name", "project", "node"},
-	fails: slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
-	about: "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0"})
+var statsReader = optional.Interface[api.StatsReader]{Missing: "this server does not measure tasks"}
+
+var getStats = jsonRoute((*Server).stats, route{
+	id: "getStats", method: "GET", path: "/v1/stats",
+	rights: allRoles,
+	query:  []parameter{nameParam, projectParam, nodeParam},
+	fails:  slices.Concat(taskErrors, nodeErrors, []api.Code{api.NewerRelease, api.NotSupported}),
+	about:  "the CPU, memory, network and disk that running tasks use now, and the nodes that do not say; name=web,db.0",
+})
+
+func init() {
+	register(120, getStats)
+}
 
 func (s *Server) stats(_ http.ResponseWriter, r *http.Request) (api.Stats, error) {
-	reader, ok := s.cfg.Service.(api.StatsReader)
-	if !ok {
-		return api.Stats{}, api.Errorf(api.NotSupported, "this server does not measure tasks")
+	reader, err := statsReader.Of(s.cfg.Service)
+	if err != nil {
+		return api.Stats{}, err
 	}
 	q := r.URL.Query()
 	f := api.StatsFilter{Project: q.Get("project"), Node: q.Get("node")}

@@ -10,15 +10,30 @@ var tokenErrors = []api.Code{api.NotReady, api.Stale}
 
 // Routes about tokens for the API. Only the response to createToken has the token itself.
 var (
-	listTokens = readRoute(api.Service.Tokens, route{id: "listTokens", method: "GET", path: "/v1/tokens", fails: []api.Code{api.NotReady},
-		about: "list tokens for this API, without their values"})
-	createToken = validRoute(api.Service.CreateToken, route{id: "createToken", method: "POST", path: "/v1/tokens",
-		fails: append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),
-		about: `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; only this answer has its value`})
-	removeToken = nameRoute(api.Service.RemoveToken, route{id: "removeToken", method: "DELETE", path: "/v1/tokens/{name}",
-		fails: append([]api.Code{api.TokenNotFound, api.TableFull}, tokenErrors...),
-		about: "remove a token; it stops working on all nodes"})
+	listTokens = readRoute(api.Service.Tokens, route{
+		id: "listTokens", method: "GET", path: "/v1/tokens",
+		rights: adminsOnly,
+		fails:  []api.Code{api.NotReady},
+		about:  "list tokens for this API, without their values",
+	})
+	createToken = validRoute(api.Service.CreateToken, route{
+		id: "createToken", method: "POST", path: "/v1/tokens",
+		rights:  adminsOnly,
+		example: `{"expires":"720h","name":"ci","projects":["shop"],"role":"deploy"}`,
+		fails:   append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),
+		about:   `create a token: {"name":"ci","role":"deploy","projects":["shop"],"expires":"720h"}; only this answer has its value`,
+	})
+	removeToken = nameRoute(api.Service.RemoveToken, route{
+		id: "removeToken", method: "DELETE", path: "/v1/tokens/{name}",
+		rights: adminsOnly,
+		fails:  append([]api.Code{api.TokenNotFound, api.TableFull}, tokenErrors...),
+		about:  "remove a token; it stops working on all nodes",
+	})
 )
+
+func init() {
+	register(170, listTokens, createToken, removeToken)
+}
 
 // Tokens implements api.Service.
 func (c *Client) Tokens(ctx context.Context) ([]api.Token, error) {

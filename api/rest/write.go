@@ -1,6 +1,8 @@
 package rest
 
 import (
+	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -103,4 +105,23 @@ func getWritten(h http.Header) api.Written {
 		wr.Disks, wr.Wanted = d, w
 	}
 	return wr
+}
+
+// write calls a route that changes a job. It gives the request an idempotency key if it has none,
+// so that it can be sent to another endpoint when it is unknown whether it arrived.
+func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api.Written, error) {
+	if q.opts.Key == "" {
+		q.opts.Key = rand.Text()
+	}
+	res, err := rt.send(ctx, c, q)
+	if err != nil {
+		return api.Written{}, err
+	}
+	defer res.Body.Close()
+	wr := getWritten(res.Header)
+	if err := decodeResponse(res, &wr.Job); err != nil {
+		return api.Written{}, fmt.Errorf("the write was accepted, but: %w", err)
+	}
+	wr.Job.Durability = nil // the same as Disks and Wanted
+	return wr, nil
 }

@@ -1,0 +1,325 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+var (
+	forParam = parameter{name: "for", schema: schema{Type: "string", Enum: texts(api.Goals())},
+		about: "the state to wait for"}
+	forceParam = parameter{name: "force", schema: schema{Type: "boolean"},
+		about: "kill the tasks without asking them to end first"}
+	generationParam = parameter{name: "generation", schema: schema{Type: "string"},
+		about: "an earlier version of the job, by generation or ETag"}
+	timeoutParam = parameter{name: "timeout", schema: schema{Type: "string"},
+		about: "how long to wait: 60s, 2m or a number of seconds; at most 5m"}
+)
+
+// jobExample is the example of the routes that store a job.
+const jobExample = `{"image":"nginx:1.27","name":"web","ports":[{"published":8080,"target":80}],"replicas":3,"resources":{"cpus":0.25}}`
+
+// Routes about jobs.
+var (
+	listJobs = jsonRoute((*Server).jobs, route{
+		id: "listJobs", method: "GET", path: pathJobs,
+		rights: allRoles,
+		query:  []parameter{typeParam, statusParam, labelParam, projectParam, limitParam, afterParam, waitParam},
+		about:  "list jobs; filter with label=KEY or label=KEY=VALUE; with limit=N, the header Link has the next page",
+	})
+	createJob = storeRoute(api.Service.Submit, route{
+		id: "createJob", method: "POST", path: pathJobs,
+		rights:  rights{read: no, deploy: stored},
+		query:   []parameter{dryRunParam},
+		example: jobExample,
+		fails:   []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
+		about:   `create a job: {"name":"web","image":"nginx","replicas":3}`,
+	})
+	getJob = jsonRoute((*Server).job, route{
+		id: "getJob", method: "GET", path: pathJob,
+		rights: allRoles,
+		query:  []parameter{generationParam, waitParam},
+		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
+		about:  "one job; with generation=N, an earlier version of it",
+	})
+	getJobHistory = jsonRoute((*Server).history, route{
+		id: "getJobHistory", method: "GET", path: "/v1/jobs/{name}/history",
+		rights: allRoles,
+		fails:  jobErrors,
+		about:  "the versions of a job that this node knows",
+	})
+	putJob = storeRoute(api.Service.Put, route{
+		id: "putJob", method: "PUT", path: pathJob,
+		rights:  rights{read: no, deploy: stored},
+		query:   []parameter{dryRunParam},
+		example: jobExample,
+		fails:   []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
+		about:   "create a job or replace its specification; If-Match and If-None-Match make it conditional",
+	})
+	removeJob = nameWriteRoute(api.Service.Remove, route{
+		id: "removeJob", method: "DELETE", path: pathJob,
+		rights: rights{read: no, deploy: ownJobs},
+		query:  []parameter{forceParam},
+		fails:  jobWriteErrors,
+		about:  "remove a job and stop its tasks; force=true kills them at once",
+	})
+	scaleJob = bodyWriteRoute(func(s api.Service, ctx context.Context, name string, in scaling, o api.WriteOptions) (api.Written, error) {
+		return s.Scale(ctx, name, *in.Replicas, o)
+	}, route{
+		id: "scaleJob", method: "POST", path: "/v1/jobs/{name}/scale",
+		rights:  rights{read: no, deploy: ownJobs},
+		example: `{"replicas":5}`,
+		fails:   append(slices.Clone(jobWriteErrors), api.NotScalable, api.PortTaken),
+		about:   `set the number of replicas: {"replicas":5}`,
+	})
+	stopJob = nameWriteRoute(api.Service.Stop, route{
+		id: "stopJob", method: "POST", path: "/v1/jobs/{name}/stop",
+		rights: rights{read: no, deploy: ownJobs},
+		fails:  jobWriteErrors,
+		about:  "stop the tasks of a job, and keep the job",
+	})
+	restartJob = nameWriteRoute(api.Service.Restart, route{
+		id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart",
+		rights: rights{read: no, deploy: ownJobs},
+		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken),
+		about:  "start a stopped job, or replace the tasks of a running one",
+	})
+	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{
+		id: "listTasksOfJob", method: "GET", path: "/v1/jobs/{name}/tasks",
+		rights: allRoles,
+		query:  []parameter{nodeParam, stateParam, allParam, waitParam},
+		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
+		about:  "the tasks of one job",
+	})
+	waitJob = jsonRoute((*Server).waitJob, route{
+		id: "waitJob", method: "GET", path: "/v1/jobs/{name}/wait",
+		rights: allRoles,
+		query:  []parameter{forParam, timeoutParam},
+		fails:  []api.Code{api.JobNotFound, api.Invalid, api.NotReady},
+		about:  "wait for a job; for=running|complete|gone, timeout=60s",
+	})
+)
+
+func init() {
+	register(30, listJobs, createJob, getJob, getJobHistory, putJob, removeJob, scaleJob, stopJob, restartJob,
+		listTasksOfJob, waitJob)
+}
+
+func (s *Server) jobs(w http.ResponseWriter, r *http.Request) ([]api.Job, error) {
+	q := r.URL.Query()
+	f, err := readJobFilter(q)
+	if err != nil {
+		return nil, err
+	}
+	jobs, err := s.cfg.Service.Jobs(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	page, more := f.apply(jobs)
+	if more {
+		w.Header().Set("Link", nextPage(q, page[len(page)-1].Name))
+	}
+	return page, nil
+}
+
+func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err error) {
+	name := r.PathValue("name")
+	if which := r.URL.Query().Get("generation"); which != "" {
+		job, err = s.generation(r, which)
+	} else {
+		job, err = s.cfg.Service.Job(r.Context(), name)
+	}
+	if err == nil {
+		setETag(w, job)
+	}
+	return job, err
+}
+
+// store reads a job from the body and stores it with do. With ?dry_run=true, it answers with a plan
+// instead.
+func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Service,
+	context.Context, api.Job, api.WriteOptions) (api.Written, error)) error {
+	job, o, err := s.readJob(w, r)
+	if err != nil {
+		return err
+	}
+	dry, err := boolParameter(r.URL.Query(), "dry_run")
+	if err != nil {
+		return err
+	}
+	if dry {
+		planned, err := s.cfg.Service.Plan(r.Context(), job, r.Method == http.MethodPost, o)
+		if err != nil {
+			return err
+		}
+		setETag(w, planned)
+		return writeJSON(w, http.StatusOK, planned)
+	}
+	wr, err := do(s.cfg.Service, r.Context(), job, o)
+	if err != nil {
+		return err
+	}
+	return writeWritten(w, wr)
+}
+
+// readJob reads a valid job and the conditions of the write. If there is a name in the path, the
+// job gets that name, and the body can have no other.
+func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, api.WriteOptions, error) {
+	job, name := api.NewJob(), r.PathValue("name")
+	job.Name = name
+	o, err := writeOptions(r)
+	if err != nil {
+		return job, o, err
+	}
+	err = s.hintVersion(r, readJSON(w, r, &job))
+	job = job.Spec()
+	if err != nil {
+		return job, o, mergeFaults(err, job.Validate())
+	}
+	if name != "" && job.Name != name {
+		e := api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q", job.Name, name).
+			WithHint("leave out the name in the body, or use the path of that job")
+		e.Fields = []api.FieldError{{Pointer: "#/name", Detail: "must be the same as in the path, or left out"}}
+		return job, o, e
+	}
+	return job, o, job.Validate()
+}
+
+// scaling is the body of a request to scale a job.
+type scaling struct {
+	Replicas *int `json:"replicas"`
+}
+
+// Validate returns an Invalid error if the number of replicas is missing or out of range.
+func (b scaling) Validate() error {
+	if n := b.Replicas; n != nil && *n >= 0 && *n <= api.MaxReplicas {
+		return nil
+	}
+	e := api.Errorf(api.Invalid, "the request to scale is not valid")
+	e.Fields = []api.FieldError{{Pointer: "#/replicas", Detail: fmt.Sprintf("is needed, from 0 to %d", api.MaxReplicas)}}
+	return e
+}
+
+// tasksOfJob lists the tasks of one job, and fails if there is no such job.
+func (s *Server) tasksOfJob(_ http.ResponseWriter, r *http.Request) ([]api.Task, error) {
+	f, err := taskFilter(r)
+	if err != nil {
+		return nil, err
+	}
+	job, err := s.cfg.Service.Job(r.Context(), r.PathValue("name"))
+	if err != nil {
+		return nil, err
+	}
+	f.Job = job.Name
+	return s.cfg.Service.Tasks(r.Context(), f)
+}
+
+// Submit implements api.Service.
+func (c *Client) Submit(ctx context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, createJob, request{body: job.Spec(), opts: o})
+}
+
+// Put implements api.Service.
+func (c *Client) Put(ctx context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, putJob, request{name: job.Name, body: job.Spec(), opts: o})
+}
+
+// Jobs implements api.Service.
+func (c *Client) Jobs(ctx context.Context) ([]api.Job, error) {
+	return listJobs.call(ctx, c, request{})
+}
+
+// Job implements api.Service.
+func (c *Client) Job(ctx context.Context, name string) (api.Job, error) {
+	return getJob.call(ctx, c, request{name: name})
+}
+
+// Plan implements api.Service.
+func (c *Client) Plan(ctx context.Context, job api.Job, create bool, o api.WriteOptions) (api.Job, error) {
+	rt := putJob
+	if create {
+		rt = createJob
+	}
+	return rt.call(ctx, c, request{name: job.Name, query: parameters("dry_run", "true"), body: job.Spec(), opts: o})
+}
+
+// History implements api.Service.
+func (c *Client) History(ctx context.Context, name string) ([]api.Generation, error) {
+	return getJobHistory.call(ctx, c, request{name: name})
+}
+
+// Generation implements api.Service.
+func (c *Client) Generation(ctx context.Context, name, which string) (api.Job, error) {
+	return getJob.call(ctx, c, request{name: name, query: url.Values{"generation": {which}}})
+}
+
+// Remove implements api.Service.
+func (c *Client) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, removeJob, request{name: name, query: parameters("force", trueOrEmpty(o.Force)), opts: o})
+}
+
+// Scale implements api.Service.
+func (c *Client) Scale(ctx context.Context, name string, replicas int, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, scaleJob, request{name: name, body: scaling{Replicas: &replicas}, opts: o})
+}
+
+// Stop implements api.Service.
+func (c *Client) Stop(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, stopJob, request{name: name, opts: o})
+}
+
+// Restart implements api.Service.
+func (c *Client) Restart(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, restartJob, request{name: name, opts: o})
+}
+
+// WaitJob implements api.Service. If the node that it waits at dies or restarts, it goes on at
+// another one, or at the same one when that is back. If it reaches no node at first, it fails at
+// once.
+func (c *Client) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
+	job.Name = name
+	answered := false  // a node has answered; the first request asks for a response at once
+	var lost time.Time // since when no node answers
+	for ctx.Err() == nil {
+		timeout := defaultWait
+		if end, ok := ctx.Deadline(); ok { // leave some time for the response
+			timeout = min(timeout, max(0, time.Until(end)-responseMargin))
+		}
+		last := timeout == 0
+		if !answered {
+			timeout = 0
+		}
+		q := url.Values{"for": {string(goal)}, "timeout": {timeout.String()}}
+		answer, err := waitJob.call(ctx, c, request{name: name, query: q})
+		if err == nil {
+			if answer.Job != nil {
+				job, reached = *answer.Job, answer.Reached
+			}
+			if reached || last || goal != api.GoalGone && job.Over() {
+				return job, reached, nil
+			}
+			answered, lost = true, time.Time{}
+			continue
+		}
+		if lost.IsZero() {
+			lost = time.Now()
+		}
+		away := api.CodeOf(err) == api.NotReady || answered && errors.Is(err, ErrUnreachable)
+		if ctx.Err() == nil && (!away || time.Since(lost) > retryGiveUp) {
+			return job, false, err
+		}
+		answered = answered || away
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryPause):
+		}
+	}
+	return job, false, nil
+}

@@ -1,0 +1,199 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Routes about nodes.
+var (
+	listNodes = jsonRoute((*Server).nodes, route{
+		id: "listNodes", method: "GET", path: "/v1/nodes",
+		rights: allRoles,
+		query:  []parameter{statusParam, labelParam, waitParam},
+		about:  "list nodes",
+	})
+	getNode = nameRoute(api.Service.Node, route{
+		id: "getNode", method: "GET", path: "/v1/nodes/{id}",
+		rights: allRoles,
+		query:  []parameter{waitParam},
+		fails:  nodeErrors,
+		about:  "one node, by id, prefix of an id, short id or name",
+	})
+	forgetNode = nameRoute(api.Service.RemoveNode, route{
+		id: "forgetNode", method: "DELETE", path: "/v1/nodes/{id}",
+		rights: adminsOnly,
+		fails:  append(slices.Clone(nodeErrors), api.NodeAlive, api.NotReady),
+		about:  "remove a dead node from the cluster",
+	})
+	drainNode = bodyRoute(api.Service.DrainNode, route{
+		id: "drainNode", method: "POST", path: "/v1/nodes/{id}/drain",
+		rights:   adminsOnly,
+		optional: true, example: `{"timeout":"1h"}`,
+		status: 202,
+		fails:  nodeWriteErrors,
+		about:  `move the tasks of a node to other nodes and give it no new ones; with {"timeout":"1h"}, tasks that no other node has taken by then are stopped`,
+	})
+	cordonNode = nameRoute(api.Service.CordonNode, route{
+		id: "cordonNode", method: "POST", path: "/v1/nodes/{id}/cordon",
+		rights: adminsOnly,
+		fails:  nodeWriteErrors,
+		about:  "give a node no new tasks; it keeps those that it has",
+	})
+	resumeNode = nameRoute(api.Service.ResumeNode, route{
+		id: "resumeNode", method: "POST", path: "/v1/nodes/{id}/resume",
+		rights: adminsOnly,
+		fails:  nodeWriteErrors,
+		about:  "let a drained or cordoned node take tasks again",
+	})
+	labelNode = bodyRoute(api.Service.LabelNode, route{
+		id: "labelNode", method: "PATCH", path: "/v1/nodes/{id}/labels",
+		rights:  adminsOnly,
+		example: `{"disk":"ssd","zone":null}`,
+		fails:   nodeWriteErrors,
+		about:   `set labels of a node: {"disk":"ssd","zone":null}; null removes a label that was set here`,
+	})
+	listUsage = readRoute(api.Service.Usage, route{
+		id: "listUsage", method: "GET", path: "/v1/usage",
+		rights: allRoles,
+		about:  "how much of their CPUs and memory the machines of the nodes use now",
+	})
+	listContainersOfNode = nameRoute(api.Service.NodeContainers, route{
+		id: "listContainersOfNode", method: "GET", path: "/v1/nodes/{id}/containers",
+		rights: allRoles,
+		fails:  nodeCallErrors,
+		about:  "the containers and processes of a node, as its drivers report them",
+	})
+	listComposeOfNode = nameRoute(api.Service.NodeCompose, route{
+		id: "listComposeOfNode", method: "GET", path: "/v1/nodes/{id}/compose",
+		rights: allRoles,
+		fails:  append(slices.Clone(nodeCallErrors), api.NotSupported),
+		about:  "the containers of docker compose on a node that run, or start again with its engine",
+	})
+	getDigestOfNode = nameRoute(api.Service.NodeDigest, route{
+		id: "getDigestOfNode", method: "GET", path: "/v1/nodes/{id}/digest",
+		rights: allRoles,
+		fails:  nodeCallErrors,
+		about:  "the digest of a node's table; nodes with the same digest have the same table",
+	})
+	listNodesSeenByNode = nameRoute(api.Service.NodeView, route{
+		id: "listNodesSeenByNode", method: "GET", path: "/v1/nodes/{id}/view",
+		rights: allRoles,
+		fails:  nodeCallErrors,
+		about:  "list nodes, as the named node sees them",
+	})
+	listAsideOfNode = nameRoute(api.Service.NodeAsides, route{
+		id: "listAsideOfNode", method: "GET", path: "/v1/nodes/{id}/aside",
+		rights: allRoles,
+		fails:  nodeCallErrors,
+		about:  "the jobs that a node set aside when it came back after a long absence and the others did not know them",
+	})
+	restoreJob = bodyWriteRoute(api.Service.Restore, route{
+		id: "restoreJob", method: "POST", path: "/v1/nodes/{id}/aside/restore",
+		rights:  adminsOnly,
+		example: `{"job":"nightly"}`,
+		status:  201,
+		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.PortTaken,
+			api.KeyReused),
+		about: `restore a job that a node has set aside: {"job":"web"}`,
+	})
+)
+
+func init() {
+	register(210, listNodes, getNode, forgetNode, drainNode, cordonNode, resumeNode, labelNode, listUsage,
+		listContainersOfNode, listComposeOfNode, getDigestOfNode, listNodesSeenByNode, listAsideOfNode, restoreJob)
+}
+
+// nodes lists the nodes that have the status and the labels in the query.
+func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, error) {
+	q := r.URL.Query()
+	status, err := oneOf(q, "status", api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
+		api.NodeDrained, api.NodeFailed, api.NodeLeft)
+	if err != nil {
+		return nil, err
+	}
+	labels, err := readLabels(q)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := s.cfg.Service.Nodes(r.Context())
+	return slices.DeleteFunc(nodes, func(n api.Node) bool {
+		return status != "" && n.Status != status || !matchesAll(labels, n.Labels)
+	}), err
+}
+
+// Nodes implements api.Service.
+func (c *Client) Nodes(ctx context.Context) ([]api.Node, error) {
+	return listNodes.call(ctx, c, request{})
+}
+
+// Node implements api.Service.
+func (c *Client) Node(ctx context.Context, id string) (api.Node, error) {
+	return getNode.call(ctx, c, request{name: id})
+}
+
+// RemoveNode implements api.Service.
+func (c *Client) RemoveNode(ctx context.Context, id string) (api.Node, error) {
+	return forgetNode.call(ctx, c, request{name: id})
+}
+
+// CordonNode implements api.Service.
+func (c *Client) CordonNode(ctx context.Context, id string) (api.Node, error) {
+	return cordonNode.call(ctx, c, request{name: id})
+}
+
+// ResumeNode implements api.Service.
+func (c *Client) ResumeNode(ctx context.Context, id string) (api.Node, error) {
+	return resumeNode.call(ctx, c, request{name: id})
+}
+
+// DrainNode implements api.Service.
+func (c *Client) DrainNode(ctx context.Context, id string, d api.Draining) (api.Node, error) {
+	return drainNode.call(ctx, c, request{name: id, body: d})
+}
+
+// LabelNode implements api.Service.
+func (c *Client) LabelNode(ctx context.Context, id string, change api.LabelChange) (api.Node, error) {
+	return labelNode.call(ctx, c, request{name: id, body: change})
+}
+
+// Usage implements api.Service.
+func (c *Client) Usage(ctx context.Context) ([]api.Usage, error) {
+	return listUsage.call(ctx, c, request{})
+}
+
+// NodeContainers implements api.Service.
+func (c *Client) NodeContainers(ctx context.Context, node string) ([]api.Container, error) {
+	return listContainersOfNode.call(ctx, c, request{name: node})
+}
+
+// NodeCompose implements api.Service.
+func (c *Client) NodeCompose(ctx context.Context, node string) ([]api.ComposeContainer, error) {
+	return listComposeOfNode.call(ctx, c, request{name: node})
+}
+
+// NodeDigest implements api.Service.
+func (c *Client) NodeDigest(ctx context.Context, node string) (api.Digest, error) {
+	return getDigestOfNode.call(ctx, c, request{name: node})
+}
+
+// NodeView implements api.Service.
+func (c *Client) NodeView(ctx context.Context, node string) ([]api.Node, error) {
+	return listNodesSeenByNode.call(ctx, c, request{name: node})
+}
+
+// NodeAsides implements api.Service.
+func (c *Client) NodeAsides(ctx context.Context, node string) ([]api.Aside, error) {
+	return listAsideOfNode.call(ctx, c, request{name: node})
+}
+
+// AsidePath returns the path of the jobs that a node has quarantined ("set aside") after a long absence.
+func AsidePath(node api.NodeID) string { return listAsideOfNode.url(string(node), nil) }
+
+// Restore implements api.Service.
+func (c *Client) Restore(ctx context.Context, node string, r api.Restoring, o api.WriteOptions) (api.Written, error) {
+	return c.write(ctx, restoreJob, request{name: node, body: r, opts: o})
+}

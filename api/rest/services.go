@@ -1,0 +1,49 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Routes about services.
+var (
+	listServices = jsonRoute((*Server).services, route{
+		id: "listServices", method: "GET", path: "/v1/services",
+		rights: allRoles,
+		query:  []parameter{projectParam},
+		about:  "list services: the names by which tasks reach them, and which tasks take connections",
+	})
+	getService = nameRoute(api.Service.NamedService, route{
+		id: "getService", method: "GET", path: "/v1/services/{name}",
+		rights: allRoles,
+		fails:  []api.Code{api.JobNotFound, api.AmbiguousName},
+		about:  "one service: db, db.shop in the project shop, or the name of its job",
+	})
+)
+
+func init() {
+	register(140, listServices, getService)
+}
+
+// services lists the services, or those of one project.
+func (s *Server) services(_ http.ResponseWriter, r *http.Request) ([]api.NamedService, error) {
+	all, err := s.cfg.Service.Services(r.Context())
+	if project := r.URL.Query().Get("project"); project != "" {
+		all = slices.DeleteFunc(all, func(one api.NamedService) bool { return cmp.Or(one.Project, api.DefaultProject) != project })
+	}
+	return all, err
+}
+
+// Services implements api.Service.
+func (c *Client) Services(ctx context.Context) ([]api.NamedService, error) {
+	return listServices.call(ctx, c, request{})
+}
+
+// NamedService implements api.Service.
+func (c *Client) NamedService(ctx context.Context, name string) (api.NamedService, error) {
+	return getService.call(ctx, c, request{name: name})
+}

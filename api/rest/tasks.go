@@ -1,0 +1,90 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// Routes about tasks.
+var (
+	listTasks = jsonRoute((*Server).tasks, route{
+		id: "listTasks", method: "GET", path: "/v1/tasks",
+		rights: allRoles,
+		query:  []parameter{jobParam, nodeParam, stateParam, allParam, waitParam},
+		fails:  []api.Code{api.JobNotFound, api.NewerRelease},
+		about:  "list tasks; with all=true also those that have ended and are no longer needed",
+	})
+	getTask = nameRoute(api.Service.Task, route{
+		id: "getTask", method: "GET", path: "/v1/tasks/{id}",
+		rights: allRoles,
+		query:  []parameter{waitParam},
+		fails:  taskErrors,
+		about:  "one task (web.3), or one attempt at it (web.3@2)",
+	})
+	restartTask = nameRoute(api.Service.RestartTask, route{
+		id: "restartTask", method: "POST", path: "/v1/tasks/{id}/restart",
+		rights: rights{read: no, deploy: ownJobs},
+		fails:  append(slices.Clone(taskErrors), api.NotRunning, api.NotReady, api.NodeUnreachable),
+		about:  "restart a task on its node",
+	})
+	moveTask = bodyRoute(api.Service.MoveTask, route{
+		id: "moveTask", method: "POST", path: "/v1/tasks/{id}/move",
+		rights:   rights{read: no, deploy: insideJob},
+		optional: true, example: `{"node":"n2"}`,
+		fails: slices.Concat(taskErrors, nodeWriteErrors, []api.Code{api.NotMovable, api.Stale, api.TableFull}),
+		about: `move a task that is bound to the node with its data: {"node":"n2"}, which copies its named volumes, or {} if its node is lost. It starts with a whole copy if there is one, unless without_data is true`,
+	})
+)
+
+func init() {
+	register(40, listTasks, getTask)
+	register(100, restartTask, moveTask)
+}
+
+func (s *Server) tasks(_ http.ResponseWriter, r *http.Request) ([]api.Task, error) {
+	f, err := taskFilter(r)
+	if err != nil {
+		return nil, err
+	}
+	return s.cfg.Service.Tasks(r.Context(), f)
+}
+
+// taskStates are the values of the parameter state.
+var taskStates = []api.TaskState{api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running,
+	api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost}
+
+// taskFilter reads which tasks a request asks for.
+func taskFilter(r *http.Request) (api.TaskFilter, error) {
+	q := r.URL.Query()
+	all, err := boolParameter(q, "all")
+	if err != nil {
+		return api.TaskFilter{}, err
+	}
+	f := api.TaskFilter{Job: q.Get("job"), Node: q.Get("node"), All: all}
+	f.State, err = oneOf(q, "state", taskStates...)
+	return f, err
+}
+
+// Tasks implements api.Service.
+func (c *Client) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
+	return listTasks.call(ctx, c,
+		request{query: parameters("job", f.Job, "node", f.Node, "state", string(f.State), "all", trueOrEmpty(f.All))})
+}
+
+// Task implements api.Service.
+func (c *Client) Task(ctx context.Context, id string) (api.Task, error) {
+	return getTask.call(ctx, c, request{name: id})
+}
+
+// RestartTask implements api.Service.
+func (c *Client) RestartTask(ctx context.Context, id string) (api.Task, error) {
+	return restartTask.call(ctx, c, request{name: id})
+}
+
+// MoveTask implements api.Service.
+func (c *Client) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task, error) {
+	return moveTask.call(ctx, c, request{name: id, body: m})
+}

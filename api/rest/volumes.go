@@ -1,0 +1,106 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
+)
+
+var volumeVerifier = optional.Interface[api.VolumeVerifier]{Missing: "this server does not verify volumes"}
+
+// Routes about named volumes.
+var (
+	listVolumes = readRoute(api.Service.Volumes, route{
+		id: "listVolumes", method: "GET", path: "/v1/volumes",
+		rights: allRoles,
+		fails:  []api.Code{api.NotReady},
+		about:  "list named volumes, and the nodes that have them",
+	})
+	getVolume = nameRoute(api.Service.Volume, route{
+		id: "getVolume", method: "GET", path: "/v1/volumes/{name}",
+		rights: allRoles,
+		fails:  volumeErrors,
+		about:  "the copies of one named volume, first the one that tasks use",
+	})
+	createVolume = bodyRoute(func(s api.Service, ctx context.Context, _ string, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+		return s.CreateVolume(ctx, v)
+	}, route{
+		id: "createVolume", method: "POST", path: "/v1/volumes",
+		rights:  adminsOnly,
+		example: `{"at":"2026-01-02T03:00:00Z","from":"pgdata","name":"pgdata-old"}`,
+		fails: append(slices.Clone(nodeErrors), api.VolumeDiffers, api.VolumeNotFound,
+			api.Invalid, api.NotReady, api.NodeUnreachable, api.Stale, api.TableFull),
+		about: `make a named volume, or use one that the engine has: {"name":"pgdata","node":"n2"}; tasks that mount it run there. With from and at, it gets the data that the copies of another volume had then`,
+	})
+	removeVolume = jsonRoute(func(s *Server, w http.ResponseWriter, r *http.Request) ([]api.VolumeCopy, error) {
+		if err := readNoBody(w, r); err != nil {
+			return nil, err
+		}
+		return s.cfg.Service.RemoveVolume(r.Context(), pathName(r), r.URL.Query().Get("node"))
+	}, route{
+		id: "removeVolume", method: "DELETE", path: "/v1/volumes/{name}",
+		rights: rights{read: no, deploy: ownVolume},
+		query:  []parameter{nodeParam},
+		fails:  append(slices.Concat(volumeErrors, nodeErrors), api.VolumeInUse, api.NewerRelease, api.Stale, api.TableFull),
+		about:  "remove a named volume that no job uses, with its data; with node=n2, only there",
+	})
+	verifyVolume = route{
+		id: "verifyVolume", method: "POST", path: "/v1/volumes/{name}/verify",
+		rights: rights{read: no, deploy: ownVolume}, // it keeps disks busy, and names files
+		query:  []parameter{nodeParam},
+		out:    api.Verification{}, media: linesOnly, handle: (*Server).verifyVolume,
+		fails: slices.Concat(volumeErrors, nodeErrors, []api.Code{api.NotSupported, api.TooMany}),
+		about: "read the copies of a named volume against their checksums, and fetch again what differs; with node=n2, only there. The answer says how far each node is",
+	}
+)
+
+func init() {
+	register(150, listVolumes, getVolume, createVolume, removeVolume, verifyVolume)
+}
+
+// verifyVolume has the replicas of a volume verified, and streams the progress of the nodes as JSON lines.
+func (s *Server) verifyVolume(w http.ResponseWriter, r *http.Request) error {
+	if err := readNoBody(w, r); err != nil {
+		return err
+	}
+	verifier, err := volumeVerifier.Of(s.cfg.Service)
+	if err != nil {
+		return err
+	}
+	return writeProgress(s, w, r, func(ctx context.Context, each func(api.Verification) error) error {
+		return verifier.VerifyVolume(ctx, pathName(r), r.URL.Query().Get("node"), each)
+	})
+}
+
+// Volumes implements api.Service.
+func (c *Client) Volumes(ctx context.Context) ([]api.VolumeCopy, error) {
+	return listVolumes.call(ctx, c, request{})
+}
+
+// Volume implements api.Service.
+func (c *Client) Volume(ctx context.Context, name string) ([]api.VolumeCopy, error) {
+	return getVolume.call(ctx, c, request{name: name})
+}
+
+// CreateVolume implements api.Service.
+func (c *Client) CreateVolume(ctx context.Context, v api.VolumeCreation) ([]api.VolumeCopy, error) {
+	return createVolume.call(ctx, c, request{body: v})
+}
+
+// RemoveVolume implements api.Service.
+func (c *Client) RemoveVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
+	return removeVolume.call(ctx, c, request{name: name, query: parameters("node", node)})
+}
+
+// VerifyVolume implements api.VolumeVerifier.
+func (c *Client) VerifyVolume(ctx context.Context, name, node string, each func(api.Verification) error) error {
+	q := request{name: name, query: url.Values{}}
+	if node != "" {
+		q.query.Set("node", node)
+	}
+	return readProgress(ctx, c, verifyVolume, q, each)
+}
