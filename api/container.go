@@ -370,7 +370,8 @@ func (j Job) validateUlimits(bad *fieldErrors) {
 		if _, err := (&units.Ulimit{Name: name}).GetRlimit(); err != nil {
 			bad.add(at, "%.40q is not a limit that Docker can set, such as nofile, nproc, core, memlock or stack", name)
 		}
-		if l.Soft < -1 || l.Hard < -1 || l.Hard != -1 && (l.Soft == -1 || l.Soft > l.Hard) {
+		softAboveHard := l.Hard != -1 && (l.Soft == -1 || l.Soft > l.Hard)
+		if l.Soft < -1 || l.Hard < -1 || softAboveHard {
 			bad.add(at, "the soft limit must be from 0 to the hard limit; -1 is no limit")
 		}
 	}

@@ -102,7 +102,9 @@ func (d Domain) String() string {
 // spec returns d with its names as DNS compares them, and its path without a slash at the end.
 func (d Domain) spec() Domain {
 	canonical := func(name string) string { return strings.TrimSuffix(strings.ToLower(name), ".") }
-	d.Name, d.Redirect, d.Path = canonical(d.Name), canonical(d.Redirect), strings.TrimRight(d.Path, "/")
+	d.Name = canonical(d.Name)
+	d.Redirect = canonical(d.Redirect)
+	d.Path = strings.TrimRight(d.Path, "/")
 	return d
 }
 
@@ -148,6 +150,13 @@ func (d Domain) check() error {
 		return errors.New(`a path begins with /, has at most 256 bytes and none of *?#%,:\ or spaces; it includes all that is below it`)
 	case d.Port < 0 || d.Port > 65535:
 		return errors.New("the port is not from 1 to 65535")
+	}
+	return d.checkCertificate()
+}
+
+// checkCertificate returns an error if d, which is canonical and has a valid name, cannot get its certificate.
+func (d Domain) checkCertificate() error {
+	switch {
 	case d.Cert != "" && !ValidSecretName(d.Cert):
 		return errors.New("cert= names a secret, and not a file: orch secret create NAME FILE makes one of the chain and the key")
 	case d.Cert != "" && d.HTTP:
@@ -169,12 +178,20 @@ func checkDomainName(name string) error {
 		return errors.New("write the name as DNS has it, in Punycode (xn--)")
 	}
 	for label := range strings.SplitSeq(strings.TrimPrefix(name, "*."), ".") {
-		bad := strings.ContainsFunc(label, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' })
-		if bad || label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' || len(name) > 253 {
+		if !validDNSLabel(label) || len(name) > 253 {
 			return errors.New("a name has letters, digits and hyphens, with dots between them: write " + domainForm)
 		}
 	}
 	return nil
+}
+
+// validDNSLabel reports whether label can stand between the dots of a host name in lower case.
+func validDNSLabel(label string) bool {
+	if label == "" || len(label) > 63 {
+		return false
+	}
+	forbidden := func(c rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789-", c) }
+	return !strings.ContainsFunc(label, forbidden) && label[0] != '-' && label[len(label)-1] != '-'
 }
 
 // ValidDomainName reports whether s is the name of a domain as the cluster stores it.

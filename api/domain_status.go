@@ -85,11 +85,19 @@ const (
 	maxAuthorityRoot  = 32 << 10
 )
 
+// validDirectoryURL reports whether text can be the URL of an ACME directory.
+func validDirectoryURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || len(text) > MaxReceiverURL {
+		return false
+	}
+	return u.Scheme == "https" && u.Host != "" && u.User == nil
+}
+
 // Validate returns an Invalid error with all that is wrong with s.
 func (s DomainSettings) Validate() error {
 	var bad fieldErrors
-	if u, err := url.Parse(s.Authority); s.Authority != "" &&
-		(err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || len(s.Authority) > MaxReceiverURL) {
+	if s.Authority != "" && !validDirectoryURL(s.Authority) {
 		bad.add("authority", "must be the URL of an ACME directory, which begins with https:// and has no password")
 	}
 	if s.AuthorityRoot != "" && (len(s.AuthorityRoot) > maxAuthorityRoot || !x509.NewCertPool().AppendCertsFromPEM([]byte(s.AuthorityRoot))) {

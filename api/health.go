@@ -29,7 +29,8 @@ type Healthcheck struct {
 
 // IsZero reports whether no field of h is set, so that the image decides about health checks.
 func (h Healthcheck) IsZero() bool {
-	return len(h.Test) == 0 && !h.ByNode() && h.Interval == 0 && h.Timeout == 0 && h.Retries == 0 && h.StartPeriod == 0 && !h.Disable
+	defaultTiming := h.Interval == 0 && h.Timeout == 0 && h.Retries == 0 && h.StartPeriod == 0
+	return len(h.Test) == 0 && !h.ByNode() && defaultTiming && !h.Disable
 }
 
 // ByNode reports whether the node makes the check itself, from outside of the task.
@@ -79,8 +80,15 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 	case kinds == 0 && j.Driver == "process" && !h.IsZero():
 		bad.add("healthcheck", "test, http or tcp is missing: a process has no image that says what to check")
 	}
+	h.validateProbe(bad)
+	h.validateTiming(bad)
+}
+
+// validateProbe checks what a health check runs or connects to.
+func (h Healthcheck) validateProbe(bad *fieldErrors) {
 	u, err := url.ParseRequestURI("http://" + h.HTTP)
-	if h.HTTP != "" && (err != nil || h.Port() == 0 || u.User != nil || strings.Contains(h.HTTP, "#")) {
+	validURL := err == nil && u.User == nil && !strings.Contains(h.HTTP, "#")
+	if h.HTTP != "" && (!validURL || h.Port() == 0) {
 		bad.add("healthcheck/http",
 			"%.80q is not a port and a path (write it like :8080/ready, or example.org:8080/ready to send that name as the header Host)",
 			h.HTTP)
@@ -89,9 +97,14 @@ func (j Job) validateHealthcheck(bad *fieldErrors) {
 		bad.add("healthcheck/tcp", "%.80q is not a port (write it like :5432)", h.TCP)
 	}
 	checkWords(bad, "healthcheck/test", h.Test)
-	if len(h.Test) > 0 && (len(h.Test) == 1 || h.Test[1] == "" || h.Test[0] != "CMD" && h.Test[0] != "CMD-SHELL") {
+	isCommand := len(h.Test) > 1 && h.Test[1] != "" && (h.Test[0] == "CMD" || h.Test[0] == "CMD-SHELL")
+	if len(h.Test) > 0 && !isCommand {
 		bad.add("healthcheck/test", `write ["CMD", PROGRAM, ARGUMENT...] or ["CMD-SHELL", LINE]`)
 	}
+}
+
+// validateTiming checks how often and how long a health check is made.
+func (h Healthcheck) validateTiming(bad *fieldErrors) {
 	for _, d := range []struct {
 		name  string
 		value Duration

@@ -248,49 +248,65 @@ func (t Task) endedForGood() bool { return !t.Runs() && (t.Over || t.State == Co
 // once: as complete, running or failed, and otherwise as pending. A task with health checks runs once
 // one has passed. A task of which nobody knows whether it still runs counts as pending.
 func (j Job) StatusOf(tasks iter.Seq[Task]) Status {
-	var s Status
-	done := 0
-	old := 0
-	unknown := 0
-	s.Over = j.Type != BatchJob
+	c := j.countTasks(tasks)
+	c.State = j.stateOf(c)
+	return c.Status
+}
+
+// taskCounts is the numbers of a Status, and the others that decide the state of a job.
+type taskCounts struct {
+	Status
+	done    int // complete tasks
+	old     int // running tasks that are of another version, or have yet to prove this one
+	unknown int // pending tasks that may still run
+}
+
+// countTasks counts the tasks of j as [Job.StatusOf] describes.
+func (j Job) countTasks(tasks iter.Seq[Task]) taskCounts {
+	var c taskCounts
+	c.Over = j.Type != BatchJob
 	for t := range tasks {
-		s.Wanted++
-		s.Over = s.Over && t.endedForGood()
+		c.Wanted++
+		c.Over = c.Over && t.endedForGood()
 		switch {
 		case t.State == Complete:
-			done++
+			c.done++
 		case t.State == Running && t.Unknown != "" && t.Serving == nil:
-			s.Pending++
-			unknown++
+			c.Pending++
+			c.unknown++
 		case t.Runs() && !t.Tried():
-			s.Running++
+			c.Running++
 			if t.Unproven || t.TemplateHash != j.Template || t.Serving != nil && t.Serving.TemplateHash != j.Template {
-				old++
+				c.old++
 			}
 		case j.Fails(t):
-			s.Failed++
+			c.Failed++
 		default:
-			s.Pending++
+			c.Pending++
 		}
 	}
-	s.Over = s.Over && s.Wanted > 0
+	c.Over = c.Over && c.Wanted > 0
+	return c
+}
+
+// stateOf returns the state of j if c counts its tasks.
+func (j Job) stateOf(c taskCounts) JobState {
 	switch {
-	case (j.Type == BatchJob || s.Over) && done == s.Wanted:
-		s.State = JobComplete
-	case (j.Once() || s.Over) && s.Failed > 0 && s.Failed+done == s.Wanted:
-		s.State = JobFailed
-	case s.Running+done == s.Wanted && old > 0:
-		s.State = JobUpdating
-	case s.Running+done == s.Wanted:
-		s.State = JobRunning
-	case s.Running+done+unknown > 0:
-		s.State = JobDegraded
-	case s.Failed > 0:
-		s.State = JobFailed
+	case (j.Type == BatchJob || c.Over) && c.done == c.Wanted:
+		return JobComplete
+	case (j.Once() || c.Over) && c.Failed > 0 && c.Failed+c.done == c.Wanted:
+		return JobFailed
+	case c.Running+c.done == c.Wanted && c.old > 0:
+		return JobUpdating
+	case c.Running+c.done == c.Wanted:
+		return JobRunning
+	case c.Running+c.done+c.unknown > 0:
+		return JobDegraded
+	case c.Failed > 0:
+		return JobFailed
 	default:
-		s.State = JobPending
+		return JobPending
 	}
-	return s
 }
 
 // UpdateConfig says how tasks are replaced when their job changes. Names and values are those of

@@ -267,7 +267,9 @@ func parseExposed(text string) (first, last int, protocol string, err error) {
 		last, err = strconv.Atoi(to)
 	}
 	protocol = cmp.Or(protocol, "tcp")
-	if err != nil || first < 1 || last < first || last > 65535 || protocol != "tcp" && protocol != "udp" {
+	validRange := err == nil && 1 <= first && first <= last && last <= 65535
+	validProtocol := protocol == "tcp" || protocol == "udp"
+	if !validRange || !validProtocol {
 		return 0, 0, "", fmt.Errorf("%.80q is not a port: write 8125/udp, or 5000-5010/udp for a range", text)
 	}
 	return first, last, protocol, nil

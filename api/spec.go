@@ -209,7 +209,10 @@ func (o *option) keepFormat(format int, j, old *Job) {
 		o.of(j).Set(o.of(old))
 	}
 	for _, v := range o.values {
-		if v.format == format && v.keep != nil && (v.in == nil || v.in(*old) && !v.in(*j)) {
+		if v.format != format || v.keep == nil {
+			continue
+		}
+		if v.in == nil || v.in(*old) && !v.in(*j) {
 			v.keep(j, *old)
 		}
 	}

@@ -45,7 +45,11 @@ func (j Job) BothWrite(o Job) string {
 // written returns the mounts of j to which its tasks write data that must not be lost.
 func (j Job) written() []Volume {
 	return slices.DeleteFunc(slices.Clone(j.Volumes), func(v Volume) bool {
-		return v.ReadOnly || v.OfImage() || v.OfNode() && noData.MatchString(v.Source) || j.isScratch(v)
+		if v.ReadOnly || v.OfImage() {
+			return true
+		}
+		holdsNoData := v.OfNode() && noData.MatchString(v.Source)
+		return holdsNoData || j.isScratch(v)
 	})
 }
 
@@ -55,7 +59,10 @@ func (v Volume) shares(o Volume) bool {
 		return true
 	}
 	a, b := v.hostPath(), o.hostPath()
-	return a != "" && b != "" && (a == b || strings.HasPrefix(a, b+"/") || strings.HasPrefix(b, a+"/"))
+	if a == "" || b == "" {
+		return false
+	}
+	return a == b || strings.HasPrefix(a, b+"/") || strings.HasPrefix(b, a+"/")
 }
 
 // hostPath returns the directory or file of the node that v mounts: for a named volume the one that its options bind, or "" if
@@ -163,8 +170,11 @@ func NamedVolume(name, dir string) Volume {
 // Directory returns the directory of the node that a named volume stands for, as the options of Docker's own driver say, or ""
 // if the engine chooses where its data are.
 func (v Volume) Directory() string {
+	if !v.Named() || v.hasPlugin() || v.Options["o"] != "bind" {
+		return ""
+	}
 	dir := v.Options["device"]
-	if !v.Named() || v.hasPlugin() || v.Options["o"] != "bind" || !path.IsAbs(dir) || path.Clean(dir) != dir || dir == "/" {
+	if !path.IsAbs(dir) || path.Clean(dir) != dir || dir == "/" {
 		return ""
 	}
 	for key, value := range v.Options {
@@ -186,7 +196,8 @@ func (v Volume) hasPlugin() bool { return v.Driver != "" && v.Driver != "local" 
 // is on one node and not on the network.
 func (j Job) StaysOnNode(name string) bool {
 	return slices.ContainsFunc(j.Volumes, func(v Volume) bool {
-		return v.Named() && (v.hasPlugin() || v.Data != "") && !v.Anywhere() && Job{Volumes: []Volume{v}}.Mounts(name)
+		saysWhere := v.hasPlugin() || v.Data != ""
+		return v.Named() && saysWhere && !v.Anywhere() && Job{Volumes: []Volume{v}}.Mounts(name)
 	})
 }
 

@@ -52,6 +52,11 @@ type SlotView struct {
 	CanKeep         bool   // one of the containers runs and is up to date, so it can serve as the new instance
 }
 
+// servedByOther reports whether the slot's record says that a node other than self runs or starts the task.
+func (st SlotView) servedByOther(self api.NodeID) bool {
+	return st.Known && st.Served && st.Owner != self
+}
+
 // Verdict is a bidder's decision about one awarded slot.
 type Verdict struct {
 	Accept    bool
@@ -94,7 +99,7 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 		return Verdict{Refusal: st.DataElsewhere}
 	}
 	// The owner may have accepted the slot although the auctioneer has not heard so.
-	if st.Job.Frozen() && st.Known && st.Served && st.OwnerUnreachable && st.Owner != b.ID {
+	if st.Job.Frozen() && st.servedByOther(b.ID) && st.OwnerUnreachable {
 		return Verdict{
 			Refusal: refuseFor(time.Second, CodeFrozen, "%s may run on %s, which is out of reach", taskName(st, slot), st.Owner.Short()),
 		}
@@ -108,7 +113,7 @@ func Consider(aw Award, slot AwardSlot, st SlotView, b Bidder) Verdict {
 		return Verdict{Refusal: refusal}
 	}
 	v := decideByCapacity(slot, st, b)
-	runsElsewhere := st.Job.StopFirst() && st.Known && st.Served && st.OwnerAlive && st.Owner != b.ID
+	runsElsewhere := st.Job.StopFirst() && st.servedByOther(b.ID) && st.OwnerAlive
 	switch {
 	case !v.Accept:
 	case (v.StopFirst || runsElsewhere) && st.NotPrepared != nil:
@@ -128,10 +133,11 @@ func decideByEpoch(slot AwardSlot, st SlotView, self api.NodeID) (v Verdict, dec
 	if st.Known {
 		known = max(known, st.Epoch)
 	}
+	acceptedBefore := st.Known && st.Epoch == slot.Epoch && st.Owner == self && st.Served
 	switch {
 	case st.Complete:
 		return Verdict{Refusal: refuse(CodeComplete, RetryNever, "%s is complete", taskName(st, slot))}, true
-	case st.Known && st.Epoch == slot.Epoch && st.Owner == self && st.Served && known == slot.Epoch:
+	case acceptedBefore && known == slot.Epoch:
 		return Verdict{Accept: true, Already: true}, true
 	case slot.Epoch <= known: // this includes an award without an epoch
 		return Verdict{

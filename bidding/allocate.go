@@ -133,6 +133,15 @@ func newAllocation(curves []Curve, rules Rules) *allocation {
 	return a
 }
 
+// before reports whether z gets a slot before o: it has fewer instances, or as many and the better offer. Both must
+// have an offer.
+func (z *zoneOffers) before(o *zoneOffers) bool {
+	if z.instances != o.instances {
+		return z.instances < o.instances
+	}
+	return z.curves[0].compare(o.curves[0].offer) < 0
+}
+
 // placeBeside gives slot to the node with the best next score in the zone with fewest instances. It
 // passes over barred nodes, and those whose offers are in avoid.
 func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
@@ -143,8 +152,7 @@ func (a *allocation) placeBeside(slot int, avoid []offer) (Placement, bool) {
 				slices.ContainsFunc(avoid, func(o offer) bool { return o.node == z.curves[0].node })) {
 				z.passed = append(z.passed, heap.Pop(&z.curves).(*curveHead))
 			}
-			if len(z.curves) > 0 && (best == nil || z.instances < best.instances ||
-				z.instances == best.instances && z.curves[0].compare(best.curves[0].offer) < 0) {
+			if len(z.curves) > 0 && (best == nil || z.before(best)) {
 				best = z
 			}
 		}

@@ -243,7 +243,9 @@ func (a *Auction) giveUp(seq uint64, why string, now time.Time) {
 	}
 	for _, p := range s.slots {
 		row, slot := &a.rows[p.row], a.slots[p.Slot]
-		row.Outcome, row.Reason, row.TookMS = "silent", why, milliseconds(now.Sub(s.at))
+		row.Outcome = "silent"
+		row.Reason = why
+		row.TookMS = milliseconds(now.Sub(s.at))
 		slot.refuse(s.to, refusal)
 		slot.unanswered = slot.Epoch
 		slot.Epoch++

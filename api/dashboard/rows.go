@@ -130,5 +130,7 @@ func crashes(t api.Task, alerts alertList) bool {
 // failing reports whether the output of the task may say what is wrong with it.
 func (r taskRow) failing() bool {
 	t := r.Task
-	return r.Class == "bad" && t.State != api.Lost || (r.Class == "busy" || t.State == api.Pending) && t.Restarts+t.Failures > 0
+	broken := r.Class == "bad" && t.State != api.Lost
+	retrying := (r.Class == "busy" || t.State == api.Pending) && t.Restarts+t.Failures > 0
+	return broken || retrying
 }

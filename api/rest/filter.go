@@ -39,13 +39,18 @@ func readJobFilter(q url.Values) (f jobFilter, err error) {
 	return f, err
 }
 
+// selects reports whether j passes the filter, whatever its limit.
+func (f jobFilter) selects(j api.Job) bool {
+	hasType := f.kind == "" || j.Type == f.kind
+	hasStatus := f.status == "" || j.Status != nil && j.Status.State == f.status
+	return j.Name > f.after && hasType && hasStatus && matchesAll(f.labels, j.Labels)
+}
+
 // apply returns the selected jobs, and whether there are more of them than the limit. The jobs must
 // be sorted by name.
 func (f jobFilter) apply(jobs []api.Job) (page []api.Job, more bool) {
 	for _, j := range jobs {
-		wanted := j.Name > f.after && (f.kind == "" || j.Type == f.kind) && matchesAll(f.labels, j.Labels) &&
-			(f.status == "" || j.Status != nil && j.Status.State == f.status)
-		if !wanted {
+		if !f.selects(j) {
 			continue
 		}
 		if f.limit > 0 && len(page) == f.limit {

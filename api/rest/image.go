@@ -120,7 +120,8 @@ type longBody struct {
 }
 
 func (b longBody) Read(p []byte) (n int, err error) {
-	if err = b.ctx.Err(); err == nil {
+	err = b.ctx.Err()
+	if err == nil {
 		_ = b.rc.SetReadDeadline(time.Now().Add(bodyTimeout)) // a recorder in tests has none
 		n, err = b.body.Read(p)
 		_ = b.rc.SetReadDeadline(time.Time{})

@@ -39,8 +39,9 @@ var (
 		rights:  rights{read: no, deploy: stored},
 		query:   []parameter{dryRunParam},
 		example: jobExample,
-		fails:   []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
-		about:   `create a job: {"name":"web","image":"nginx","replicas":3}`,
+		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound,
+			api.Stale, api.KeyReused, api.NewerRelease},
+		about: `create a job: {"name":"web","image":"nginx","replicas":3}`,
 	})
 	getJob = jsonRoute((*Server).job, route{
 		id: "getJob", method: "GET", path: pathJob,
@@ -60,8 +61,9 @@ var (
 		rights:  rights{read: no, deploy: stored},
 		query:   []parameter{dryRunParam},
 		example: jobExample,
-		fails:   []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound, api.Stale, api.KeyReused, api.NewerRelease},
-		about:   "create a job or replace its specification; If-Match and If-None-Match make it conditional",
+		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound,
+			api.Stale, api.KeyReused, api.NewerRelease},
+		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional",
 	})
 	removeJob = nameWriteRoute(api.Service.Remove, route{
 		id: "removeJob", method: "DELETE", path: pathJob,

@@ -113,7 +113,8 @@ func TestExamples(t *testing.T) {
 					s = s.Items.Value
 				}
 				if s.Type.Is("object") && s.Example == nil && len(s.Properties) > 0 {
-					t.Errorf("no example of what %s has as %s: the route has that of a request, openapi_test.go that of an answer", op.OperationID, media)
+					t.Errorf("no example of what %s has as %s: the route has that of a request, openapi_test.go that of an answer",
+						op.OperationID, media)
 				}
 			}
 		}

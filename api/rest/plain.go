@@ -21,8 +21,9 @@ const warnEvery = time.Hour
 // says in X-Forwarded-Proto that it has got the request over TLS.
 func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if !s.cfg.TLS || !who.known || r.TLS != nil || err != nil ||
-		from.Addr().Unmap().IsLoopback() || r.Header.Get("X-Forwarded-Proto") == "https" {
+	remote := err == nil && !from.Addr().Unmap().IsLoopback()
+	encrypted := r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
+	if !s.cfg.TLS || !who.known || !remote || encrypted {
 		return
 	}
 	w.Header().Set(headerPlain, plainWarning)
