@@ -37,7 +37,7 @@ func (b *Backup) missed(old *Backup) []string {
 	}
 	var subjects []string
 	for _, was := range old.Records {
-		subject := subjectOf(was.Key)
+		subject := record.SubjectOf(was.Key)
 		if subject == "" {
 			continue
 		}
@@ -53,30 +53,6 @@ func (b *Backup) missed(old *Backup) []string {
 	}
 	slices.Sort(subjects)
 	return slices.Compact(subjects)
-}
-
-// subjectOf returns what users call the thing that has this key, or "" if a restore can do without its latest record.
-func subjectOf(key string) string {
-	if key == record.DomainSettingsKey {
-		return "the settings of domains"
-	}
-	kind, name, _ := strings.Cut(key, "/")
-	switch kind + "/" {
-	case record.JobPrefix:
-		return "job " + name
-	case record.SecretPrefix:
-		return "secret " + name
-	case record.TokenPrefix:
-		return "API token " + name
-	case record.ReceiverPrefix:
-		return "receiver " + name
-	case record.CertificatePrefix:
-		return "the certificate of " + name
-	case record.VolumePrefix:
-		volume, _, _ := strings.Cut(name, "/")
-		return "volume " + volume
-	}
-	return ""
 }
 
 // changeStamp returns the stamp of r without the writes that nodes make all the time, also when they are cut off: the runs of a

@@ -11,7 +11,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
@@ -45,7 +44,8 @@ func Rebuild(b *Backup, f Founder) ([]gossip.Record, *Report, error) {
 	r.addVolumes()
 	r.addPins()
 	r.add((&record.Member{ID: f.Node, Stamp: r.stamp()}).Record(f.Now)) // a node without one would wait for other members
-	r.add(record.Encode(record.OriginKey, r.origin, r.stamp(), false, f.Now))
+	r.origin.Stamp = r.stamp()
+	r.add(r.origin.Record(f.Now))
 
 	slices.SortStableFunc(r.report.Bound, func(a, b Binding) int { return strings.Compare(a.Job, b.Job) })
 	r.report.Images = slices.Compact(slices.Sorted(slices.Values(r.report.Images)))
@@ -82,62 +82,60 @@ func (r *rebuild) add(next gossip.Record, err error) {
 	r.out, r.err = append(r.out, next), cmp.Or(r.err, err, next.Check())
 }
 
-var errUnknownKind = errors.New("this release does not know such records")
-
-// read takes in one record of the former cluster. Those that depend on no others go into the new table at once.
+// read takes in one record of the former cluster. It names only the kinds that are restored together with others, or
+// merely reported.
 func (r *rebuild) read(old gossip.Record) error {
-	has := func(prefix string) bool { return strings.HasPrefix(old.Key, prefix) }
-	switch {
-	case has(record.JobPrefix):
+	switch record.PrefixOf(old.Key) {
+	case record.JobPrefix:
 		return r.readJob(old)
-	case has(record.SecretPrefix):
+	case record.SecretPrefix:
 		return r.addSecret(old)
-	case has(record.ReceiverPrefix):
-		return r.addReceiver(old)
-	case has(record.CertificatePrefix):
-		return r.addCertificate(old)
-	case old.Key == record.DomainSettingsKey:
-		s, err := record.DecodeDomainSettings(old)
-		if err == nil {
-			s.Exposed, s.Stamp = "", r.stamp() // the new cluster must not revoke what the former one serves
-			r.add(s.Record(r.Now))
-		}
-		return err
-	case has(record.TokenPrefix):
+	case record.TokenPrefix:
 		return r.readToken(old)
-	case has(record.VolumePrefix):
+	case record.VolumePrefix:
 		v, err := record.DecodeVolume(old)
 		if err == nil {
 			r.volumes[v.Key.Name] = append(r.volumes[v.Key.Name], v)
 		}
 		return err
-	case record.IsPin(old.Key):
+	case record.PinPrefix:
 		pin, err := record.DecodePin(old)
 		if err == nil {
 			r.pins[pin.Key] = pin
 		}
 		return err
-	case has("a/"):
+	case record.SlotPrefix:
 		a, err := record.DecodeAssignment(old)
 		if err == nil {
 			r.slots = append(r.slots, a)
 		}
 		return err
-	case has(record.MemberKey("")):
+	case record.MemberPrefix:
 		if m, err := record.DecodeMember(old); err == nil { // only its name is of use
 			r.nodes[m.ID] = m.Name
 		}
 		return nil
-	case has(record.RunsPrefix), has(record.DeliveryPrefix), has(record.DismissalPrefix), has(record.OrderPrefix):
-		return nil // they are about events in the former cluster
-	case old.Key == record.OriginKey:
+	case record.OriginKey:
 		o, err := record.DecodeOrigin(old)
 		if err == nil {
 			r.origin.Clusters = append(r.origin.Clusters, o.Clusters...)
 		}
 		return err
 	}
-	return errUnknownKind
+	return r.addDeclared(old)
+}
+
+// addDeclared adds what its [record.Kind] makes of a record that depends on no others.
+func (r *rebuild) addDeclared(old gossip.Record) error {
+	v, err := record.Restore(old, r.reseal, r.stamp())
+	if v == nil {
+		return err
+	}
+	if to, ok := v.(*record.Receiver); ok {
+		r.report.Receivers = append(r.report.Receivers, to.Name)
+	}
+	r.add(v.Record(r.Now))
+	return nil
 }
 
 func (r *rebuild) readJob(old gossip.Record) error {
@@ -156,12 +154,11 @@ func (r *rebuild) readJob(old gossip.Record) error {
 }
 
 func (r *rebuild) readToken(old gossip.Record) error {
-	var t record.Token
-	if err := wire.Unmarshal(old.Value, &t); err != nil || t.Expired(r.Now) {
+	t, err := record.DecodeToken(old)
+	if err != nil || t.Expired(r.Now) {
 		return err
 	}
-	name := strings.TrimPrefix(old.Key, record.TokenPrefix)
-	r.report.Tokens = append(r.report.Tokens, api.Token{Name: name, Role: t.Role, Projects: t.Projects, Allow: t.Allow, Domains: t.Domains})
+	r.report.Tokens = append(r.report.Tokens, api.Token{Name: t.Name, Role: t.Role, Projects: t.Projects, Allow: t.Allow, Domains: t.Domains})
 	return nil
 }
 
@@ -174,12 +171,11 @@ func (r *rebuild) addSecret(old gossip.Record) error {
 	next := &record.Secret{Name: s.Name, UpdatedAt: s.UpdatedAt, Project: s.Project, Stamp: r.stamp()}
 	versions := map[string]string{}
 	for i, v := range s.Values {
-		value, ok := r.unseal(s.Name, v)
+		sealed, ok := r.reseal(s.Name, v)
 		if !ok && i == 0 {
 			return errors.New("no key of the cluster opens this secret")
 		}
 		if ok { // else a job that names this earlier value gets the current one
-			sealed := r.Seal(s.Name, value)
 			sealed.Length = len(sealed.Sealed)
 			next.Values, versions[v.Version] = append(next.Values, sealed), sealed.Version
 		}
@@ -190,44 +186,14 @@ func (r *rebuild) addSecret(old gossip.Record) error {
 	return nil
 }
 
-// addReceiver adds a receiver of notifications that is switched off, with its URL sealed anew.
-func (r *rebuild) addReceiver(old gossip.Record) error {
-	to, err := record.DecodeReceiver(old)
-	if err != nil {
-		return err
-	}
-	url, ok := r.unseal(record.ReceiverSeal(to.Name), to.SealedURL())
-	if !ok {
-		return errors.New("no key of the cluster opens its URL")
-	}
-	to.URL, to.Off, to.Stamp = r.Seal(record.ReceiverSeal(to.Name), url).Sealed, true, r.stamp()
-	r.report.Receivers = append(r.report.Receivers, to.Name)
-	r.add(to.Record(r.Now))
-	return nil
-}
-
-// addCertificate adds the certificate of a domain, sealed anew.
-func (r *rebuild) addCertificate(old gossip.Record) error {
-	c, err := record.DecodeCertificate(old)
-	if err != nil {
-		return err
-	}
-	content, ok := r.unseal(record.CertificateSeal(c.Name), record.SealedValue{Sealed: c.Sealed})
-	if !ok {
-		return errors.New("no key of the cluster opens this certificate")
-	}
-	c.Sealed, c.Stamp.Writer = r.Seal(record.CertificateSeal(c.Name), content).Sealed, r.stamp().Writer
-	r.add(c.Record(r.Now))
-	return nil
-}
-
-func (r *rebuild) unseal(name string, v record.SealedValue) ([]byte, bool) {
+// reseal is the [record.Sealer] from the keys of the former cluster to that of the new one.
+func (r *rebuild) reseal(name string, v record.SealedValue) (record.SealedValue, bool) {
 	for _, key := range r.keys {
 		if value, err := key.Open(name, v); err == nil {
-			return value, true
+			return r.Seal(name, value), true
 		}
 	}
-	return nil, false
+	return v, false
 }
 
 // addJob adds a stopped incarnation of the job old, which has never had a task.

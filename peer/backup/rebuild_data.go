@@ -86,7 +86,10 @@ func (r *rebuild) addPins() {
 		if len(pin.Sources)+len(pin.Anonymous) == 0 {
 			continue
 		}
-		pin.Node, pin.Unused, pin.Key, pin.Stamp = record.FormerNode, true, k, r.stamp()
+		pin.Node = record.FormerNode
+		pin.Unused = true
+		pin.Key = k
+		pin.Stamp = r.stamp()
 		r.add(pin.Record(r.Now))
 		if j := r.jobs[k.Job]; j != nil {
 			r.describePin(&j.Spec, pin)

@@ -85,7 +85,7 @@ func tokensOf(dir *identity.Dir) ([]string, error) {
 
 func countMembers(recs []gossip.Record) (n int) {
 	for _, r := range recs {
-		if strings.HasPrefix(r.Key, record.MemberKey("")) && !r.Removed {
+		if strings.HasPrefix(r.Key, record.MemberPrefix) && !r.Removed {
 			n++
 		}
 	}

@@ -103,10 +103,8 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 	}
 	old := c.index.Members[c.cfg.ID]
 	if old == nil || old.Removed {
-		m.Stamp.Major, m.Stamp.Minor = uint64(now.UnixMilli()), 1
-		if old != nil {
-			m.Stamp.Major = max(m.Stamp.Major, old.Stamp.Major+1)
-		}
+		m.Stamp.Major = record.NextIncarnation(now.UnixMilli(), old)
+		m.Stamp.Minor = 1
 	} else {
 		m.Draining = old.Draining
 		m.DrainBy = old.DrainBy

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -110,24 +109,21 @@ func (c *Core) examineAgain(e Entry) {
 
 // entry returns what the index has under one key of the table.
 func (c *Core) entry(key string) Entry {
-	kind, name, _ := strings.Cut(key, "/")
-	switch kind + "/" {
-	case record.JobPrefix:
-		return Entry{Job: c.index.Jobs[name]}
-	case "m/":
-		return Entry{Member: c.index.Members[api.NodeID(name)]}
-	case record.VolumePrefix:
-		name, engine, _ := strings.Cut(name, "/")
-		return Entry{Volume: c.index.Volume(record.VolumeKey{Name: name, Engine: engine})}
-	case record.SecretPrefix:
-		return Entry{Secret: c.index.Secrets[name]}
-	case record.TokenPrefix:
-		return Entry{Token: c.index.Tokens[name]}
-	case record.ReceiverPrefix:
-		return Entry{Receiver: c.index.Receivers[name]}
-	}
-	if k, err := record.ParseSlotKey(key); err == nil {
-		return Entry{Slot: c.index.Slot(k)}
+	switch v := c.index.Get(key).(type) {
+	case *record.Job:
+		return Entry{Job: v}
+	case *record.Assignment:
+		return Entry{Slot: v}
+	case *record.Member:
+		return Entry{Member: v}
+	case *record.Volume:
+		return Entry{Volume: v}
+	case *record.Secret:
+		return Entry{Secret: v}
+	case *record.Token:
+		return Entry{Token: v}
+	case *record.Receiver:
+		return Entry{Receiver: v}
 	}
 	return Entry{}
 }

@@ -180,13 +180,12 @@ func (e *Editor) incarnationAfter(spec api.Job, old *record.Job, now time.Time) 
 		Spec:      spec,
 		Timer:     record.Timer{Waits: record.LifecycleOf(&spec).Scheduled},
 		UpdatedAt: now.UTC(),
-		Stamp:     e.Writer.First(uint64(now.UnixMilli())),
+		Stamp:     e.Writer.First(record.NextIncarnation(now.UnixMilli(), old)),
 	}
 	if spec.Once() {
 		j.Awarder = e.awarder(0)
 	}
 	if old != nil {
-		j.Stamp.Major = max(j.Stamp.Major, old.Stamp.Major+1)
 		j.Keys = old.Keys
 	}
 	return j

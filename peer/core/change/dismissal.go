@@ -12,9 +12,6 @@ func (e *Editor) Dismiss(k record.DismissalKey, event int64, now time.Time) (gos
 	if err := e.NotReady; err != nil {
 		return gossip.Record{}, err
 	}
-	d := &record.Dismissal{Key: k, Event: event, Stamp: e.Writer.First(uint64(max(event, 0)))}
-	if old := e.Index.Dismissals[k]; old != nil {
-		d.Stamp.Major = max(d.Stamp.Major, old.Stamp.Major+1)
-	}
+	d := &record.Dismissal{Key: k, Event: event, Stamp: e.Writer.First(record.NextIncarnation(max(event, 0), e.Index.Dismissals[k]))}
 	return d.Record(now)
 }

@@ -97,7 +97,7 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		if err != nil {
 			return nil, err
 		}
-		next.Stamp.Major = max(next.Stamp.Major, quarantined.Stamp.Major+1) // in case the old one still comes back
+		next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined) // in case the old one still comes back
 		next.Stopped, next.RestartSeq = quarantined.Stopped, quarantined.RestartSeq
 		next.Previous, next.Restored = quarantined.AsRead(), quarantined.Incarnation()
 		return next, nil

@@ -26,10 +26,7 @@ func (e *Editor) AddReceiver(r record.Receiver, now time.Time) (*gossip.Record, 
 		return nil, api.Errorf(api.TableFull, "there are %d receivers already (at most %d)", count, api.MaxReceivers).
 			WithHint("orch notify ls lists them, and orch notify rm removes one")
 	}
-	r.Stamp = e.Writer.First(uint64(now.UnixMilli()))
-	if old := e.Index.Receivers[r.Name]; old != nil {
-		r.Stamp.Major = max(r.Stamp.Major, old.Stamp.Major+1)
-	}
+	r.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Receivers[r.Name]))
 	rec, err := r.Record(now)
 	return &rec, err
 }

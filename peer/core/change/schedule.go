@@ -92,7 +92,8 @@ func onSchedule(job, etag string, last time.Time, edit func(*Editor, Change, *re
 func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*record.Job, error) {
 	next := e.incarnationAfter(old.Spec, old, now)
 	if old.Lifecycle().Scheduled {
-		next.Stamp.Major, next.Stamp.Minor = max(uint64(at.UnixMilli()), old.Stamp.Major+1), old.Version()+1
+		next.Stamp.Major = record.NextIncarnation(at.UnixMilli(), old)
+		next.Stamp.Minor = old.Version() + 1
 		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
 		next.Previous, next.Timer = old.Previous, record.Timer{}
 	}

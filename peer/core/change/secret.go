@@ -1,7 +1,6 @@
 package change
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -34,33 +33,7 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
 			WithHint(reason.TryFewSecrets)
 	}
-	next.Stamp = e.Writer.First(uint64(now.UnixMilli()))
-	if old != nil {
-		next.Stamp.Major = max(next.Stamp.Major, old.Stamp.Major+1)
-	}
-	r, err := next.Record(now)
-	return &r, err
-}
-
-// Reseal returns the record in which the values of a secret are sealed with another key, or nil if no value needs that. The
-// function seal returns a value sealed anew, or false if the given one can stay.
-func (e *Editor) Reseal(name string, seal func(record.SealedValue) (record.SealedValue, bool), now time.Time) (*gossip.Record, error) {
-	old := e.Index.Secret(name)
-	if old == nil {
-		return nil, nil
-	}
-	next, changed := *old, false
-	next.Values = slices.Clone(old.Values)
-	for i, v := range next.Values {
-		if again, ok := seal(v); ok {
-			again.Length = len(again.Sealed)
-			next.Values[i], changed = again, true
-		}
-	}
-	if !changed {
-		return nil, nil
-	}
-	next.Stamp = e.Writer.Next(old.Stamp)
+	next.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), old))
 	r, err := next.Record(now)
 	return &r, err
 }

@@ -31,11 +31,8 @@ func (e *Editor) CreateToken(r api.TokenRequest, hash [32]byte, now time.Time) (
 	if r.Expires > 0 {
 		t.ExpiresAt = now.Add(time.Duration(r.Expires)).UTC()
 	}
-	t.Stamp = e.Writer.First(uint64(now.UnixMilli()))
-	if old != nil {
-		t.Stamp.Major = max(t.Stamp.Major, old.Stamp.Major+1)
-	}
-	rec, err := record.Encode(record.TokenPrefix+t.Name, t, t.Stamp, false, now)
+	t.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), old))
+	rec, err := t.Record(now)
 	return &rec, err
 }
 
@@ -48,6 +45,7 @@ func (e *Editor) RemoveToken(name string, now time.Time) (*gossip.Record, error)
 	if old == nil || old.Removed {
 		return nil, api.Errorf(api.TokenNotFound, "no token is named %.80q", name).WithHint(reason.TryTokens)
 	}
-	r, err := record.Encode(record.TokenPrefix+name, &record.Token{}, e.Writer.Removal(old.Stamp), true, now)
+	gone := record.Token{Name: name, Removed: true, Stamp: e.Writer.Removal(old.Stamp)}
+	r, err := gone.Record(now)
 	return &r, err
 }

@@ -141,10 +141,7 @@ func (n Name) isUrgent() bool {
 
 // stamped returns o as the next version of the name's record.
 func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
-	o.Stamp = by.First(uint64(n.World.Now.UnixMilli()))
-	if old := n.World.Index.Orders[n.Name]; old != nil {
-		o.Stamp.Major = max(o.Stamp.Major, old.Stamp.Major+1)
-	}
+	o.Stamp = by.First(record.NextIncarnation(n.World.Now.UnixMilli(), n.World.Index.Orders[n.Name]))
 	return &o
 }
 
@@ -269,10 +266,8 @@ func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate
 		return nil
 	}
 	c.Name, c.Exposure, c.OrderedAt = n.Name, n.exposure(), n.World.Now.UTC()
-	c.RenewAt, c.Stamp = c.NotBefore.Add(c.Lifetime()/3*2), by.First(uint64(max(c.NotBefore.UnixMilli(), 1)))
-	if old := n.World.Index.Certificates[n.Name]; old != nil {
-		c.Stamp.Major = max(c.Stamp.Major, old.Stamp.Major+1)
-	}
+	c.RenewAt = c.NotBefore.Add(c.Lifetime() / 3 * 2)
+	c.Stamp = by.First(record.NextIncarnation(max(c.NotBefore.UnixMilli(), 1), n.World.Index.Certificates[n.Name]))
 	return &c
 }
 
@@ -317,7 +312,8 @@ func Settings(w *world.World, edit func(*record.DomainSettings), by record.Write
 	s := w.Index.DomainSettings
 	edit(&s)
 	s.Force = false
-	s.ClusterRoot, s.Stamp = "", by.First(max(uint64(w.Now.UnixMilli()), s.Stamp.Major+1))
+	s.ClusterRoot = ""
+	s.Stamp = by.First(record.NextIncarnation(w.Now.UnixMilli(), &s))
 	return &s
 }
 

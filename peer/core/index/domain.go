@@ -1,10 +1,7 @@
 package index
 
 import (
-	"strings"
-
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -29,43 +26,12 @@ func (x *Index) DomainPortOwner(port int) (owner *record.Job) {
 	return owner
 }
 
-// isAboutDomains reports whether a key is that of a certificate, of an order, or of the settings of domains.
-func isAboutDomains(key string) bool {
-	return strings.HasPrefix(key, record.CertificatePrefix) || strings.HasPrefix(key, record.OrderPrefix) || key == record.DomainSettingsKey
-}
+func (x *Index) domainSettings(string) *record.DomainSettings { return new(x.DomainSettings) }
 
-// applyDomain takes in a record about domains, and reports whether it is newer than the one before.
-func (x *Index) applyDomain(r gossip.Record) (changed bool, err error) {
-	switch {
-	case strings.HasPrefix(r.Key, record.CertificatePrefix):
-		c, err := record.DecodeCertificate(r)
-		if err != nil || x.Certificates[c.Name] != nil && x.Certificates[c.Name].Stamp.Compare(r.Stamp) >= 0 {
-			return false, err
-		}
-		Own(x.Owned, &x.Certificates)[c.Name] = c
-	case strings.HasPrefix(r.Key, record.OrderPrefix):
-		o, err := record.DecodeOrder(r)
-		if err != nil || x.Orders[o.Name] != nil && x.Orders[o.Name].Stamp.Compare(r.Stamp) >= 0 {
-			return false, err
-		}
-		Own(x.Owned, &x.Orders)[o.Name] = o
-	default:
-		s, err := record.DecodeDomainSettings(r)
-		if err != nil || x.DomainSettings.Stamp.Compare(r.Stamp) >= 0 {
-			return false, err
-		}
+// setDomainSettings replaces the settings of domains, or resets them if s is nil.
+func (x *Index) setDomainSettings(_ string, s *record.DomainSettings) {
+	x.DomainSettings = record.DomainSettings{}
+	if s != nil {
 		x.DomainSettings = *s
-	}
-	return true, nil
-}
-
-// dropDomain forgets a record about domains.
-func (x *Index) dropDomain(key string) {
-	if name, ok := strings.CutPrefix(key, record.CertificatePrefix); ok {
-		delete(Own(x.Owned, &x.Certificates), name)
-	} else if name, ok := strings.CutPrefix(key, record.OrderPrefix); ok {
-		delete(Own(x.Owned, &x.Orders), name)
-	} else {
-		x.DomainSettings = record.DomainSettings{}
 	}
 }

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -77,6 +76,24 @@ type Index struct {
 	Owned Owned
 }
 
+// stores says where an index keeps each kind of record. The origin is not indexed, since the core decides nothing by it.
+var stores = byPrefix(
+	newStore(record.JobKind, (*Index).Job, (*Index).setReadableJob).applying((*Index).applyJob),
+	newStore(record.SlotKind, (*Index).Slot, (*Index).setSlot).applying((*Index).applySlot),
+	newStore(record.VolumeKind, (*Index).Volume, (*Index).setVolume),
+	newStore(record.MemberKind, (*Index).member, (*Index).setMember),
+	newStore(record.DomainSettingsKind, (*Index).domainSettings, (*Index).setDomainSettings),
+	inMap(record.PinKind, func(x *Index) *map[record.PinKey]*record.Pin { return &x.Pins }),
+	inMap(record.SecretKind, func(x *Index) *map[string]*record.Secret { return &x.Secrets }),
+	inMap(record.TokenKind, func(x *Index) *map[string]*record.Token { return &x.Tokens }),
+	inMap(record.ReceiverKind, func(x *Index) *map[string]*record.Receiver { return &x.Receivers }),
+	inMap(record.DeliveryKind, func(x *Index) *map[record.DeliveryKey]*record.Delivery { return &x.Deliveries }),
+	inMap(record.CertificateKind, func(x *Index) *map[string]*record.Certificate { return &x.Certificates }),
+	inMap(record.OrderKind, func(x *Index) *map[string]*record.Order { return &x.Orders }),
+	inMap(record.RunsKind, func(x *Index) *map[string]*record.Runs { return &x.Runs }),
+	inMap(record.DismissalKind, func(x *Index) *map[record.DismissalKey]*record.Dismissal { return &x.Dismissals }),
+)
+
 // UnreadableJob is a job whose latest record cannot be read, because it is malformed or a later release wrote it. This node
 // decides nothing about the job and leaves its containers alone. If it could read the version before, and that is of the same
 // incarnation, it still looks after its own tasks by that version.
@@ -89,7 +106,7 @@ type UnreadableJob struct {
 // New returns an empty index for the node self, whose agent started at that time.
 func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.FieldLogger) *Index {
 	o := Owned{}
-	return &Index{
+	x := &Index{
 		Owned:   o,
 		self:    self,
 		started: started, zones: zones,
@@ -100,105 +117,31 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		Mine:          map[record.SlotKey]*record.Assignment{},
 		Displaced:     map[record.SlotKey]*record.Assignment{},
 		Reserved:      map[api.NodeID]Reserved{},
-		Pins:          map[record.PinKey]*record.Pin{},
 		VolumeRecords: map[record.VolumeKey]*record.Volume{},
 		Volumes:       map[string][]*record.Volume{},
-		Secrets:       map[string]*record.Secret{},
-		Tokens:        map[string]*record.Token{},
-		Receivers:     map[string]*record.Receiver{},
-		Deliveries:    map[record.DeliveryKey]*record.Delivery{},
-		Certificates:  map[string]*record.Certificate{},
-		Orders:        map[string]*record.Order{},
-		Runs:          map[string]*record.Runs{},
-		Dismissals:    map[record.DismissalKey]*record.Dismissal{},
 		Members:       map[api.NodeID]*record.Member{},
 		Forgotten:     map[api.NodeID]bool{},
 		Overruled:     map[string]*record.Job{},
 		Versions:      versions{Of: map[string][]Version{}, Changed: map[string]bool{}, owned: o},
 		log:           log,
 	}
+	for _, s := range stores {
+		if s.init != nil {
+			s.init(x)
+		}
+	}
+	return x
 }
 
 // Apply takes in one record of the table, and reports whether it has changed the index. At is when this node received the record,
 // or zero if it had it when it started. A record that cannot be read does no harm: the table keeps it and passes it on, and the
-// index keeps what the key and stamp of a job, slot, member or token say.
+// index keeps what its [record.Kind] makes of it.
 func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
-	var err error
-	switch {
-	case strings.HasPrefix(r.Key, record.JobPrefix):
-		changed, err = x.applyJob(r)
-		if (changed || err != nil) && len(x.Slots[strings.TrimPrefix(r.Key, record.JobPrefix)]) > 0 {
-			x.Commitments++
-		}
-	case strings.HasPrefix(r.Key, "a/"):
-		if k, err := record.ParseSlotKey(r.Key); err == nil { // most records come twice, and decoding takes long
-			if old := x.Slots[k.Job][k]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
-				return false
-			}
-		}
-		var a *record.Assignment
-		a, err = record.DecodeAssignment(r)
-		if err != nil {
-			a = record.UnreadableSlot(r, err)
-		}
-		if a == nil {
-			return false
-		}
-		a.SeenAt = at
-		if !x.applySlot(a) {
-			return false
-		}
-		changed = true
-	case strings.HasPrefix(r.Key, "h/"):
-		var pin *record.Pin
-		pin, err = record.DecodePin(r)
-		if err != nil {
-			break
-		}
-		if old := x.Pins[pin.Key]; old != nil && old.Stamp.Compare(pin.Stamp) >= 0 {
-			return false
-		}
-		Own(x.Owned, &x.Pins)[pin.Key], changed = pin, true
-	case strings.HasPrefix(r.Key, record.VolumePrefix):
-		var v *record.Volume
-		v, err = record.DecodeVolume(r)
-		if err != nil {
-			break
-		}
-		if old := x.VolumeRecords[v.Key]; old != nil && old.Stamp.Compare(v.Stamp) >= 0 {
-			return false
-		}
-		x.setVolume(v.Key, v)
-		changed = true
-	case strings.HasPrefix(r.Key, record.SecretPrefix):
-		changed, err = x.applySecret(r)
-	case strings.HasPrefix(r.Key, record.TokenPrefix):
-		changed, err = x.applyToken(r)
-	case strings.HasPrefix(r.Key, record.ReceiverPrefix):
-		changed, err = x.applyReceiver(r)
-	case strings.HasPrefix(r.Key, record.DeliveryPrefix):
-		changed, err = x.applyDelivery(r)
-	case isAboutDomains(r.Key):
-		changed, err = x.applyDomain(r)
-	case strings.HasPrefix(r.Key, record.RunsPrefix):
-		changed, err = x.applyRuns(r)
-	case strings.HasPrefix(r.Key, record.DismissalPrefix):
-		changed, err = x.applyDismissal(r)
-	case strings.HasPrefix(r.Key, "m/"):
-		var m *record.Member
-		m, err = record.DecodeMember(r)
-		if err != nil {
-			m = record.UnreadableMember(r)
-		}
-		if m == nil {
-			break
-		}
-		if old := x.Members[m.ID]; old != nil && old.Stamp.Compare(m.Stamp) >= 0 {
-			return false
-		}
-		Own(x.Owned, &x.Members)[m.ID], changed = m, true
-		delete(Own(x.Owned, &x.Forgotten), m.ID)
+	s := stores[record.PrefixOf(r.Key)]
+	if s == nil {
+		return false
 	}
+	changed, err := s.apply(x, r, at)
 	if err != nil {
 		x.log.WithError(err).Warn("cannot read a record: keeping it and passing it on, but not acting on it")
 	}
@@ -208,46 +151,15 @@ func (x *Index) Apply(r gossip.Record, at time.Time) (changed bool) {
 // Drop forgets the record with that key, which has left the table.
 func (x *Index) Drop(key string) {
 	x.Commitments++
-	switch {
-	case strings.HasPrefix(key, record.JobPrefix):
-		x.setJob(strings.TrimPrefix(key, record.JobPrefix), nil)
-		delete(Own(x.Owned, &x.Unreadable), strings.TrimPrefix(key, record.JobPrefix))
-	case strings.HasPrefix(key, "m/"):
-		id := api.NodeID(strings.TrimPrefix(key, "m/"))
-		delete(Own(x.Owned, &x.Members), id)
-		Own(x.Owned, &x.Forgotten)[id] = true
-	case strings.HasPrefix(key, "h/"):
-		if k, err := record.ParsePinKey(key); err == nil {
-			delete(Own(x.Owned, &x.Pins), k)
-		}
-	case strings.HasPrefix(key, record.VolumePrefix):
-		if k, err := record.ParseVolumeKey(key); err == nil {
-			x.setVolume(k, nil)
-		}
-	case strings.HasPrefix(key, record.SecretPrefix):
-		delete(Own(x.Owned, &x.Secrets), strings.TrimPrefix(key, record.SecretPrefix))
-	case strings.HasPrefix(key, record.TokenPrefix):
-		delete(Own(x.Owned, &x.Tokens), strings.TrimPrefix(key, record.TokenPrefix))
-	case strings.HasPrefix(key, record.ReceiverPrefix), strings.HasPrefix(key, record.DeliveryPrefix):
-		x.dropNotification(key)
-	case isAboutDomains(key):
-		x.dropDomain(key)
-	case strings.HasPrefix(key, record.RunsPrefix):
-		delete(Own(x.Owned, &x.Runs), strings.TrimPrefix(key, record.RunsPrefix))
-	case strings.HasPrefix(key, record.DismissalPrefix):
-		if k, err := record.ParseDismissalKey(key); err == nil {
-			delete(Own(x.Owned, &x.Dismissals), k)
-		}
-	default:
-		k, err := record.ParseSlotKey(key)
-		if err != nil {
-			return
-		}
-		delete(x.Mine, k)
-		x.reserve(x.Slots[k.Job][k], -1)
-		delete(x.slotsOf(k.Job), k)
-		if len(x.Slots[k.Job]) == 0 {
-			delete(x.Slots, k.Job)
-		}
+	if s := stores[record.PrefixOf(key)]; s != nil {
+		s.drop(x, key)
 	}
+}
+
+// Get returns what the index has under a key of the table, even if it is removed, or nil.
+func (x *Index) Get(key string) record.Value {
+	if s := stores[record.PrefixOf(key)]; s != nil {
+		return s.get(x, key)
+	}
+	return nil
 }

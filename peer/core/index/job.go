@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
@@ -57,7 +58,10 @@ func (x *Index) WasDone(name string, k record.UsedKey) (bool, error) {
 // PortOwner returns the job that has the ingress port p, if next, a job's version after old, would take it from that job. It
 // returns nil if the port is free or no ingress port, if next should not run, or if old runs with the port already.
 func (x *Index) PortOwner(p api.Port, old, next *record.Job) *record.Job {
-	if !p.Ingress() || !next.ShouldRun() || old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
+	if !p.Ingress() || !next.ShouldRun() {
+		return nil
+	}
+	if old != nil && old.ShouldRun() && old.Spec.HasIngress(p.Published) {
 		return nil
 	}
 	var others []*record.Job
@@ -86,14 +90,17 @@ func (x *Index) DropTakenPorts(old, next *record.Job) (clause string) {
 
 // applyJob takes in the record of a job, and reports whether it is newer than the one before. It remembers the replaced version,
 // and logs a conflict between the two.
-func (x *Index) applyJob(r gossip.Record) (changed bool, err error) {
+func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error) {
 	name := strings.TrimPrefix(r.Key, record.JobPrefix)
 	old := x.Jobs[name]
-	if old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
+	if !record.Supersedes(r.Stamp, old) {
 		return false, nil
 	}
 	if u, ok := x.Unreadable[name]; ok && u.Stamp.Compare(r.Stamp) >= 0 {
 		return false, nil
+	}
+	if len(x.Slots[name]) > 0 {
+		x.Commitments++
 	}
 	j, err := record.DecodeJob(r, x.zones)
 	if err != nil {
@@ -111,9 +118,14 @@ func (x *Index) applyJob(r gossip.Record) (changed bool, err error) {
 		Own(x.Owned, &x.Overruled)[name] = old
 	}
 	x.Versions.add(old, j)
+	x.setReadableJob(name, j)
+	return true, nil
+}
+
+// setReadableJob is like setJob, and also forgets an unreadable record of the job.
+func (x *Index) setReadableJob(name string, j *record.Job) {
 	delete(Own(x.Owned, &x.Unreadable), name)
 	x.setJob(name, j)
-	return true, nil
 }
 
 // setJob replaces the named job, or forgets it if j is nil, and keeps x.Sidecars and x.Reserved in step.

@@ -20,3 +20,16 @@ func (x *Index) WriterName(s gossip.Stamp) string {
 	}
 	return id.Short()
 }
+
+func (x *Index) member(id api.NodeID) *record.Member { return x.Members[id] }
+
+// setMember replaces the record of a member, or forgets it if m is nil, and keeps x.Forgotten in step.
+func (x *Index) setMember(id api.NodeID, m *record.Member) {
+	if m == nil {
+		delete(Own(x.Owned, &x.Members), id)
+		Own(x.Owned, &x.Forgotten)[id] = true
+		return
+	}
+	Own(x.Owned, &x.Members)[id] = m
+	delete(Own(x.Owned, &x.Forgotten), id)
+}

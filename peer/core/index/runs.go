@@ -1,38 +1,15 @@
 package index
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // runsLate is how long after the write of a job a node waits for the record of its earlier runs. It allows for clocks that
 // differ.
 const runsLate = 2 * record.ClockLimit
-
-// applyRuns takes in the record of the earlier runs of a job, and reports whether it is newer than the one before.
-func (x *Index) applyRuns(rec gossip.Record) (changed bool, err error) {
-	r := &record.Runs{Job: strings.TrimPrefix(rec.Key, record.RunsPrefix), Stamp: rec.Stamp, Removed: rec.Removed}
-	if old := x.Runs[r.Job]; old != nil && old.Stamp.Compare(r.Stamp) >= 0 {
-		return false, nil
-	}
-	if err := wire.Unmarshal(rec.Value, r); err != nil {
-		return false, fmt.Errorf("decode %s: %w", rec.Key, err)
-	}
-	for i := range r.Runs {
-		for n := range r.Runs[i].Tasks {
-			t := &r.Runs[i].Tasks[n]
-			t.Ended.Key, t.Ended.Stamp = record.SlotKey{Job: r.Job, Incarnation: r.Runs[i].Incarnation, Slot: t.Slot}, t.Stamp
-		}
-	}
-	Own(x.Owned, &x.Runs)[r.Job] = r
-	return true, nil
-}
 
 // AwaitsRuns reports whether the record of the earlier runs of a job may still be on its way. It is written together with
 // the job, but an award brings the job alone, and may arrive first.

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -40,17 +39,4 @@ func (x *Index) JobsWithSecret(name string) (out []string) {
 		}
 	}
 	return out
-}
-
-// applySecret takes in the record of a secret, and reports whether it is newer than the one before.
-func (x *Index) applySecret(r gossip.Record) (changed bool, err error) {
-	s, err := record.DecodeSecret(r)
-	if err != nil {
-		return false, err
-	}
-	if old := x.Secrets[s.Name]; old != nil && old.Stamp.Compare(s.Stamp) >= 0 {
-		return false, nil
-	}
-	Own(x.Owned, &x.Secrets)[s.Name] = s
-	return true, nil
 }

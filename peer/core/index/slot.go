@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -61,10 +62,30 @@ func (x *Index) PossibleSlots(j *record.Job) iter.Seq[int] {
 func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
 
 // applySlot takes in the record of a slot, and reports whether it is newer than the one before.
-func (x *Index) applySlot(a *record.Assignment) (changed bool) {
-	old := x.Slots[a.Key.Job][a.Key]
-	if old != nil && old.Stamp.Compare(a.Stamp) >= 0 {
-		return false
+// At is when this node received it.
+func (x *Index) applySlot(r gossip.Record, at time.Time) (changed bool, err error) {
+	k, err := record.ParseSlotKey(r.Key)
+	isNew := err == nil && record.Supersedes(r.Stamp, x.Slots[k.Job][k])
+	if !isNew {
+		return false, nil
+	}
+	a, err := record.SlotKind.Read(r)
+	a.SeenAt = at
+	x.setSlot(k, a)
+	return true, err
+}
+
+// setSlot replaces the record of slot k, or forgets it if a is nil, and keeps x.Mine and x.Reserved in step.
+func (x *Index) setSlot(k record.SlotKey, a *record.Assignment) {
+	old := x.Slots[k.Job][k]
+	if a == nil {
+		delete(x.Mine, k)
+		x.reserve(old, -1)
+		delete(x.slotsOf(k.Job), k)
+		if len(x.Slots[k.Job]) == 0 {
+			delete(x.Slots, k.Job)
+		}
+		return
 	}
 	x.noteDisplaced(old, a)
 	x.reserve(old, -1)
@@ -77,7 +98,6 @@ func (x *Index) applySlot(a *record.Assignment) (changed bool) {
 	if a.Involves(x.self) {
 		x.Mine[a.Key] = a
 	}
-	return true
 }
 
 // noteDisplaced adds old to x.Displaced if it is the record of a good task on this node, and next gives the slot to another node.

@@ -28,11 +28,7 @@ func (x *Index) VolumeCreatedAt(volume, engine string) uint64 {
 // NextVolumeIncarnation returns the incarnation for a new volume with key k: now in Unix ms, raised above that of any record that
 // the key still has.
 func (x *Index) NextVolumeIncarnation(k record.VolumeKey, now time.Time) int64 {
-	incarnation := now.UnixMilli()
-	if old := x.Volume(k); old != nil {
-		incarnation = max(incarnation, int64(old.Stamp.Major)+1)
-	}
-	return incarnation
+	return int64(record.NextIncarnation(now.UnixMilli(), x.Volume(k)))
 }
 
 // HasReplica reports whether an engine has a replica of the named volume.
@@ -78,8 +74,8 @@ func (x *Index) OthersMount(k record.SlotKey, v record.VolumeKey) bool {
 	for _, j := range x.Jobs {
 		for i, a := range x.Slots[j.Spec.Name] {
 			owner := x.Members[a.Owner()]
-			if i != k && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) &&
-				owner != nil && owner.Engine == v.Engine && !a.State.Final() {
+			onEngine := owner != nil && owner.Engine == v.Engine
+			if i != k && onEngine && !a.State.Final() && slices.Contains(j.SpecFor(a).BindingVolumes(i.Slot), v.Name) {
 				return true
 			}
 		}
@@ -113,8 +109,8 @@ func (x *Index) MissedBy(v *record.Volume) *record.Job {
 	}
 	var first *record.Job
 	for _, j := range x.Jobs {
-		if !j.Removed && (first == nil || j.Spec.Name < first.Spec.Name) &&
-			j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
+		sortsFirst := first == nil || j.Spec.Name < first.Spec.Name
+		if !j.Removed && sortsFirst && j.Spec.Mounts(v.Key.Name) && !slices.Contains(j.RemovedVolumes, v.Incarnation) {
 			first = j
 		}
 	}

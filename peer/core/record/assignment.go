@@ -13,6 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// SlotPrefix begins the key of every slot in the table.
+const SlotPrefix = "a/"
+
 // SlotKey names a slot of one incarnation of a job. Slot is the index of its task.
 type SlotKey struct {
 	Job         string `json:"Job"`
@@ -30,20 +33,22 @@ func (k SlotKey) String() string { return api.TaskID{Job: k.Job, Index: k.Slot}.
 
 // Record returns the key of the slot's record in the table.
 func (k SlotKey) Record() string {
-	return "a/" + k.Job + "/" + strconv.FormatInt(k.Incarnation, 10) + "/" + strconv.Itoa(k.Slot)
+	return SlotPrefix + k.Job + "/" + strconv.FormatInt(k.Incarnation, 10) + "/" + strconv.Itoa(k.Slot)
 }
 
 // ParseSlotKey parses what SlotKey.Record returns. It accepts no other spelling, so that the table
 // never has two records of one slot.
 func ParseSlotKey(key string) (SlotKey, error) {
 	parts := strings.Split(key, "/")
-	if len(parts) != 4 || parts[0] != "a" || !api.ValidJobName(parts[1]) {
+	if len(parts) != 4 || PrefixOf(key) != SlotPrefix || !api.ValidJobName(parts[1]) {
 		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
 	}
 	incarnation, errIncarnation := strconv.ParseInt(parts[2], 10, 64)
 	slot, errSlot := strconv.Atoi(parts[3])
 	k := SlotKey{Job: parts[1], Incarnation: incarnation, Slot: slot}
-	if errIncarnation != nil || errSlot != nil || incarnation < 0 || !api.ValidIndex(slot) || k.Record() != key {
+	parsed := errIncarnation == nil && errSlot == nil
+	inRange := incarnation >= 0 && api.ValidIndex(slot)
+	if !parsed || !inRange || k.Record() != key {
 		return SlotKey{}, fmt.Errorf("%.80q is not the key of a slot", key)
 	}
 	return k, nil
@@ -140,6 +145,23 @@ type Assignment struct {
 	SeenAt time.Time `json:"-"`
 }
 
+// SlotKind declares the records a/JOB/INCARNATION/SLOT. Each stays exactly as long as its job has that incarnation.
+// The table remembers a removed job for a while, and so its slots too: all nodes see the last of its tasks stop.
+var SlotKind = declare(Kind[SlotKey, *Assignment]{
+	Traits: Traits{
+		Prefix: SlotPrefix,
+		Parent: func(key string) (string, int64, error) {
+			k, err := ParseSlotKey(key)
+			return JobKey(k.Job), k.Incarnation, err
+		},
+	},
+	Key:        ParseSlotKey,
+	Decode:     DecodeAssignment,
+	Unreadable: UnreadableSlot,
+})
+
+func (a *Assignment) stamp() *gossip.Stamp { return &a.Stamp }
+
 // Earlier describes the old instance of a slot, which goes on serving although another attempt has followed it.
 //
 // The old container runs until the new one is good: it runs, is healthy and, if the job was changed, has been so for
@@ -219,8 +241,11 @@ func (a *Assignment) IsFirst() bool { return a.Epoch() <= 1 && a.State.Live() &&
 // Good reports whether the attempt can take the place of an old instance: it runs, has done so for long enough after an update,
 // is healthy if it has checks, and listens on the old instance's ports.
 func (a *Assignment) Good() bool {
-	return a.State == api.Running && a.Replaces == "" && (a.Health == "" || a.Health == runtime.Healthy) && !a.MissesPorts()
+	return a.State == api.Running && a.Replaces == "" && a.passesChecks() && !a.MissesPorts()
 }
+
+// passesChecks reports whether the task is healthy, or has no health checks.
+func (a *Assignment) passesChecks() bool { return a.Health == "" || a.Health == runtime.Healthy }
 
 // LastGood returns the template hash of the last good task of the slot, or "" if none is known.
 func (a *Assignment) LastGood() string {
@@ -275,10 +300,11 @@ func (a *Assignment) Stuck(spec api.Job, unchanged time.Duration) bool {
 		patience += runtime.AfterExit(spec, -1, a.Restarts).Delay
 	}
 	late := a.State.Live() && a.State != api.Running
-	if a.Unproven() && (a.Health == "" || a.Health == runtime.Healthy) { // its owner would have said more by now
+	if a.Unproven() && a.passesChecks() { // its owner would have said more by now
 		late, patience = true, patience+spec.Monitor()
 	}
-	return !spec.Frozen() && !a.AwaitsDisk() && !a.AwaitsQuorum() && !a.AwaitsNetwork() && late && unchanged > patience
+	waits := a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork()
+	return !spec.Frozen() && !waits && late && unchanged > patience
 }
 
 // CurrentReason returns the attempt's reason if that still holds for a task that runs well, as when it is paused, and nil if it only

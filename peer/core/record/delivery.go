@@ -50,6 +50,15 @@ type Delivery struct {
 	WrittenAt time.Time    `json:"-"` // by the clock of the writer
 }
 
+// DeliveryKind declares the records nd/RECEIVER/WRITER. One that cannot be read is ignored, which may repeat a message.
+var DeliveryKind = declare(Kind[DeliveryKey, *Delivery]{
+	Traits: Traits{Prefix: DeliveryPrefix, Transient: true},
+	Key:    ParseDeliveryKey,
+	Decode: decodeDelivery,
+})
+
+func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }
+
 // A Notice is what a receiver knows of one alert.
 type Notice struct {
 	Alert  api.Alert  `json:"alert"`            // as it was when it last began
@@ -66,8 +75,8 @@ func (d *Delivery) Record(now time.Time) (gossip.Record, error) {
 	return Encode(d.Key.String(), d, d.Stamp, d.Removed, now)
 }
 
-// DecodeDelivery decodes the record of a delivery.
-func DecodeDelivery(r gossip.Record) (*Delivery, error) {
+// decodeDelivery decodes the record of a delivery.
+func decodeDelivery(r gossip.Record) (*Delivery, error) {
 	d, key, err := decode[Delivery](r, ParseDeliveryKey)
 	if err != nil {
 		return nil, err

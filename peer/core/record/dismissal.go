@@ -70,13 +70,22 @@ type Dismissal struct {
 	Removed bool         `json:"-"`
 }
 
+// DismissalKind declares the records d/KIND/NAME. One that cannot be read dismisses nothing.
+var DismissalKind = declare(Kind[DismissalKey, *Dismissal]{
+	Traits: Traits{Prefix: DismissalPrefix, Transient: true},
+	Key:    ParseDismissalKey,
+	Decode: decodeDismissal,
+})
+
+func (d *Dismissal) stamp() *gossip.Stamp { return &d.Stamp }
+
 // Record encodes the dismissal for the table.
 func (d *Dismissal) Record(now time.Time) (gossip.Record, error) {
 	return Encode(d.Key.Record(), d, d.Stamp, d.Removed, now)
 }
 
-// DecodeDismissal decodes the record of a dismissal.
-func DecodeDismissal(r gossip.Record) (*Dismissal, error) {
+// decodeDismissal decodes the record of a dismissal.
+func decodeDismissal(r gossip.Record) (*Dismissal, error) {
 	d, key, err := decode[Dismissal](r, ParseDismissalKey)
 	if err == nil {
 		d.Key = key

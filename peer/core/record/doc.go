@@ -3,37 +3,20 @@
 //
 // Records stay on disks and travel between releases, so keys and JSON names never change, also where the Go name differs.
 //
-// # Keys
+// # Kinds
 //
-//	j/NAME                   [Job]         what a user wants to run
-//	a/NAME/INCARNATION/SLOT  [Assignment]  which node has a slot of a job, and how the attempt stands
-//	m/ID                     [Member]      a node of the cluster
-//	h/NAME/SLOT              [Pin]         which node has the data of a slot in its directories
-//	v/NAME/ENGINE            [Volume]      a named volume on one container engine, primary or replica
-//	s/NAME                   [Secret]      a secret, whose values are sealed
-//	t/NAME                   [Token]       the hash and the rights of an API token
-//	e/NAME                   [Runs]        how the earlier runs of a batch job have ended
-//	n/NAME                   [Receiver]    a webhook that is told of alerts, whose URL is sealed
-//	nd/NAME/WRITER           [Delivery]    what one sender has told a receiver
-//	c/NAME                   [Certificate] the certificate of a domain, whose key is sealed
-//	o/NAME                   [Order]       the tries to get the next one
-//	domains                  [DomainSettings]
-//	d/KIND/NAME              [Dismissal]   a user has seen the alert about a past event of a job or volume
-//	origin                   [Origin]      the backup from which the cluster was restored
+// Each kind of record is declared once, as a [Kind] beside its type, such as [ReceiverKind]. That says what its keys are, how it is
+// decoded, what a record means that cannot be read, when it leaves the table, what is sealed, and what a restore makes of it. The
+// index, [Rules], [Writer.Reseal] and [Restore] go by the table of these declarations.
 //
 // # Stamps
 //
 // When two records of one key meet, the one with the greater stamp wins. A stamp has four parts, compared in this order:
 //
 //	            Major                            Mid                             Minor                Writer
-//	Job         incarnation                      removed                         version              boot
+//	most kinds  incarnation                      removed                         version              boot
 //	Assignment  epoch                            owner                           the owner's writes   boot
-//	Member      incarnation                      removed                         version              boot
 //	Pin         an incarnation plus later moves  incarnation and epoch last run  version              boot
-//	Volume      incarnation                      removed                         version              boot
-//	Secret      incarnation                      removed                         version              boot
-//	Token       incarnation                      removed                         version              boot
-//	Receiver    incarnation                      removed                         version              boot
 //	Delivery    incarnation of the receiver                                      version              boot
 //	Runs        incarnation that followed                                        version              boot
 //	Dismissal   time of the event                removed                         version              boot

@@ -36,6 +36,22 @@ type Certificate struct {
 	Removed bool         `json:"-"`
 }
 
+// CertificateKind declares the records c/NAME.
+var CertificateKind = declare(Kind[string, *Certificate]{
+	Traits: Traits{Prefix: CertificatePrefix, Subject: called("the certificate of"), Sealed: "this certificate"},
+	Key:    nameIn[string],
+	Decode: decodeCertificate,
+	Seal: func(c *Certificate, seal Sealer) (*Certificate, bool) {
+		content, changed := seal(CertificateSeal(c.Name), SealedValue{Sealed: c.Sealed})
+		next := *c
+		next.Sealed = content.Sealed
+		return &next, changed
+	},
+	Restore: func(c *Certificate, fresh gossip.Stamp) { c.Stamp.Writer = fresh.Writer },
+})
+
+func (c *Certificate) stamp() *gossip.Stamp { return &c.Stamp }
+
 // CertificateSeal returns the name under which the certificate of a domain is sealed. No secret can have that name.
 func CertificateSeal(name string) string { return "certificate@" + name }
 
@@ -47,8 +63,8 @@ func (c *Certificate) Record(now time.Time) (gossip.Record, error) {
 	return Encode(CertificatePrefix+c.Name, c, c.Stamp, c.Removed, now)
 }
 
-// DecodeCertificate decodes the record of a certificate.
-func DecodeCertificate(r gossip.Record) (*Certificate, error) {
+// decodeCertificate decodes the record of a certificate.
+func decodeCertificate(r gossip.Record) (*Certificate, error) {
 	c, name, err := decode[Certificate](r, domainAfter(CertificatePrefix))
 	if err == nil {
 		c.Name = name
@@ -79,13 +95,22 @@ type Order struct {
 	Removed bool         `json:"-"`
 }
 
+// OrderKind declares the records o/NAME.
+var OrderKind = declare(Kind[string, *Order]{
+	Traits: Traits{Prefix: OrderPrefix, Transient: true},
+	Key:    nameIn[string],
+	Decode: decodeOrder,
+})
+
+func (o *Order) stamp() *gossip.Stamp { return &o.Stamp }
+
 // Record encodes the order for the table.
 func (o *Order) Record(now time.Time) (gossip.Record, error) {
 	return Encode(OrderPrefix+o.Name, o, o.Stamp, o.Removed, now)
 }
 
-// DecodeOrder decodes the record of an order.
-func DecodeOrder(r gossip.Record) (*Order, error) {
+// decodeOrder decodes the record of an order.
+func decodeOrder(r gossip.Record) (*Order, error) {
 	o, name, err := decode[Order](r, domainAfter(OrderPrefix))
 	if err == nil {
 		o.Name = name
@@ -116,14 +141,27 @@ type DomainSettings struct {
 	Stamp gossip.Stamp `json:"-"`
 }
 
+// DomainSettingsKind declares the record with the key "domains".
+var DomainSettingsKind = declare(Kind[string, *DomainSettings]{
+	Traits: Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the settings of domains" }},
+	Key:    nameIn[string],
+	Decode: decodeDomainSettings,
+	Restore: func(s *DomainSettings, fresh gossip.Stamp) {
+		s.Exposed = "" // the new cluster must not revoke what the former one serves
+		s.Stamp = fresh
+	},
+})
+
+func (s *DomainSettings) stamp() *gossip.Stamp { return &s.Stamp }
+
 // Record encodes the settings for the table.
 func (s *DomainSettings) Record(now time.Time) (gossip.Record, error) {
 	return Encode(DomainSettingsKey, s, s.Stamp, false, now)
 }
 
-// DecodeDomainSettings decodes the record of the settings of all domains.
-func DecodeDomainSettings(r gossip.Record) (*DomainSettings, error) {
-	s, _, err := decode[DomainSettings](r, func(key string) (string, error) { return key, nil })
+// decodeDomainSettings decodes the record of the settings of all domains.
+func decodeDomainSettings(r gossip.Record) (*DomainSettings, error) {
+	s, _, err := decode[DomainSettings](r, nameIn[string])
 	if err == nil {
 		s.Stamp = r.Stamp
 	}

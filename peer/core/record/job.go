@@ -67,6 +67,14 @@ type Job struct {
 	Due      time.Time `json:"-"` // when the next scheduled run should begin; zero without a schedule
 }
 
+// JobKind declares the records j/NAME. It has no Decode, since [DecodeJob] needs time zones.
+var JobKind = declare(Kind[string, *Job]{
+	Traits: Traits{Prefix: JobPrefix, Subject: called("job"), Created: incarnationOf},
+	Key:    nameIn[string],
+})
+
+func (j *Job) stamp() *gossip.Stamp { return &j.Stamp }
+
 // Awarder is the only node that awards the slots of a batch job that forbids restarts, and so runs each task at most once. Nodes
 // that do not see each other could not agree on who starts a task. The awarder is the node that created the job, for as long as
 // that is a member, and then the node that has been a member for the longest.
@@ -103,8 +111,13 @@ func (j *Job) Slot(i int) SlotKey {
 // Wants reports whether the job wants its slot i to be running or complete. A global job wants the slot of any node here;
 // [world.World.Wants] narrows that to the nodes that may run it now. A nil job wants nothing.
 func (j *Job) Wants(i int) bool {
-	return j != nil && !j.Removed && !j.Stopped && !j.Timer.Waits &&
-		(i < j.Spec.Replicas && !j.Lifecycle().Global || i >= api.MaxReplicas && j.Lifecycle().Global)
+	if j == nil || j.Removed || j.Stopped || j.Timer.Waits {
+		return false
+	}
+	if j.Lifecycle().Global {
+		return i >= api.MaxReplicas
+	}
+	return i < j.Spec.Replicas
 }
 
 // ShouldRun reports whether the job should have tasks: it is neither removed, nor stopped, nor scaled to zero.
@@ -151,7 +164,9 @@ func (j *Job) SpecFor(a *Assignment) *api.Job { return cmp.Or(j.SpecOf(a.Hash), 
 // AsRead returns a copy of the job's specification as users read it, with id, generation, ETag and times filled in.
 func (j *Job) AsRead() *api.Job {
 	spec := j.Spec.Spec()
-	spec.ID, spec.Generation, spec.ETag = fmt.Sprintf("%s-%d", j.Spec.Name, j.Incarnation()), j.Version(), j.ETag
+	spec.ID = fmt.Sprintf("%s-%d", j.Spec.Name, j.Incarnation())
+	spec.Generation = j.Version()
+	spec.ETag = j.ETag
 	spec.Template = j.Hash
 	if j.Rollback != nil {
 		spec.RolledBack = &api.RolledBack{From: j.Rollback.From, Reason: j.Rollback.Why}

@@ -65,8 +65,9 @@ func (j *Job) HasRun(due, now time.Time) bool {
 // run goes on as it is, and the next one uses spec.
 func (j *Job) KeepsRun(spec *api.Job) bool {
 	old := &j.Spec
-	return old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once() &&
-		(LifecycleOf(spec).Scheduled || j.Lifecycle().Scheduled && !j.Timer.Waits)
+	sameTasks := old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once()
+	hasRun := j.Lifecycle().Scheduled && !j.Timer.Waits
+	return sameTasks && (LifecycleOf(spec).Scheduled || hasRun)
 }
 
 // UserStamp returns the stamp of the last version of the job that a user wrote: this version's or, if the schedule caused this

@@ -11,19 +11,22 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
+// MemberPrefix begins the key of every member in the table.
+const MemberPrefix = "m/"
+
 // MemberKey returns the key of a member in the table.
-func MemberKey(id api.NodeID) string { return "m/" + string(id) }
+func MemberKey(id api.NodeID) string { return MemberPrefix + string(id) }
 
 // memberKey matches the keys of members. Every node has an Ed25519 key, and this is how libp2p writes
 // the ID of one. It reads other spellings too, but then one node could be two members.
-var memberKey = regexp.MustCompile(`^m/12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$`)
+var memberKey = regexp.MustCompile(`^` + MemberPrefix + `12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$`)
 
 // parseMemberKey parses what MemberKey returns.
 func parseMemberKey(key string) (api.NodeID, error) {
 	if !memberKey.MatchString(key) {
 		return "", fmt.Errorf("%.80q is not the key of a node", key)
 	}
-	return api.NodeID(strings.TrimPrefix(key, "m/")), nil
+	return api.NodeID(strings.TrimPrefix(key, MemberPrefix)), nil
 }
 
 // Member is the record in which a node describes itself. It stays for as long as the node is a member of the cluster, alive or
@@ -52,6 +55,16 @@ type Member struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
+// MemberKind declares the records m/ID.
+var MemberKind = declare(Kind[api.NodeID, *Member]{
+	Traits:     Traits{Prefix: MemberPrefix},
+	Key:        nameIn[api.NodeID],
+	Decode:     DecodeMember,
+	Unreadable: unreadableMember,
+})
+
+func (m *Member) stamp() *gossip.Stamp { return &m.Stamp }
+
 // Same reports whether two records of a member have the same content, whatever their stamps.
 func (m *Member) Same(o *Member) bool {
 	return m.Name == o.Name && m.Address == o.Address && m.OS == o.OS && m.Arch == o.Arch && m.Removed == o.Removed &&
@@ -70,16 +83,19 @@ func DecodeMember(r gossip.Record) (*Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.ID, m.Stamp, m.Removed, m.By = id, r.Stamp, r.Removed, SignerOf(r)
+	m.ID = id
+	m.Stamp = r.Stamp
+	m.Removed = r.Removed
+	m.By = SignerOf(r)
 	if m.Labels == nil {
 		m.Labels = map[string]string{}
 	}
 	return m, nil
 }
 
-// UnreadableMember returns what the key and the stamp say of a node whose record cannot be read: that it is, or was, a member, so
+// unreadableMember returns what the key and the stamp say of a node whose record cannot be read: that it is, or was, a member, so
 // that it is still counted as one. It returns nil if the key is malformed too.
-func UnreadableMember(r gossip.Record) *Member {
+func unreadableMember(r gossip.Record, _ error) *Member {
 	id, err := parseMemberKey(r.Key)
 	if err != nil {
 		return nil

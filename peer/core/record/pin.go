@@ -13,6 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
+// PinPrefix begins the key of every pin in the table.
+const PinPrefix = "h/"
+
 // PinKey names a slot of a job, whatever the job's incarnation.
 type PinKey struct {
 	Job  string
@@ -23,15 +26,15 @@ type PinKey struct {
 func (k SlotKey) Pin() PinKey { return PinKey{k.Job, k.Slot} }
 
 // Record returns the key of the pin's record in the table.
-func (k PinKey) Record() string { return "h/" + k.Job + "/" + strconv.Itoa(k.Slot) }
+func (k PinKey) Record() string { return PinPrefix + k.Job + "/" + strconv.Itoa(k.Slot) }
 
 // IsPin reports whether a key in the table is that of a pin.
-func IsPin(key string) bool { return strings.HasPrefix(key, "h/") }
+func IsPin(key string) bool { return strings.HasPrefix(key, PinPrefix) }
 
 // ParsePinKey parses what PinKey.Record returns, and accepts no other spelling.
 func ParsePinKey(key string) (PinKey, error) {
 	parts := strings.Split(key, "/")
-	if len(parts) == 3 && parts[0] == "h" && api.ValidJobName(parts[1]) {
+	if len(parts) == 3 && IsPin(key) && api.ValidJobName(parts[1]) {
 		slot, err := strconv.Atoi(parts[2])
 		if k := (PinKey{parts[1], slot}); err == nil && api.ValidIndex(slot) && k.Record() == key {
 			return k, nil
@@ -60,6 +63,15 @@ type Pin struct {
 	Stamp   gossip.Stamp `json:"-"`
 	Removed bool         `json:"-"`
 }
+
+// PinKind declares the records h/JOB/SLOT.
+var PinKind = declare(Kind[PinKey, *Pin]{
+	Traits: Traits{Prefix: PinPrefix, Created: func(r gossip.Record) int64 { return r.Time }},
+	Key:    ParsePinKey,
+	Decode: DecodePin,
+})
+
+func (p *Pin) stamp() *gossip.Stamp { return &p.Stamp }
 
 // LeftData describes outdated data of a slot: directories that stayed on a node when a user moved the slot away from it.
 type LeftData struct {

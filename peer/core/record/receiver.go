@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // ReceiverPrefix begins the key of every receiver of notifications. Nodes of earlier releases pass these records on, and send nothing.
@@ -25,6 +26,30 @@ type Receiver struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
+// ReceiverKind declares the records n/NAME. One that cannot be read is a receiver without a URL, which takes the
+// place of the version before: that one may be on, and this one off.
+var ReceiverKind = declare(Kind[string, *Receiver]{
+	Traits: Traits{
+		Prefix: ReceiverPrefix, Subject: called("receiver"), Created: incarnationOf,
+		Sealed: "its URL", ResealWhenReady: true,
+	},
+	Key:        nameIn[string],
+	Decode:     decodeReceiver,
+	Unreadable: func(r gossip.Record, _ error) *Receiver { return blankReceiver(r) },
+	Seal: func(r *Receiver, seal Sealer) (*Receiver, bool) {
+		url, changed := seal(ReceiverSeal(r.Name), r.SealedURL())
+		next := *r
+		next.URL = url.Sealed
+		return &next, changed
+	},
+	Restore: func(r *Receiver, fresh gossip.Stamp) {
+		r.Off = true
+		r.Stamp = fresh
+	},
+})
+
+func (r *Receiver) stamp() *gossip.Stamp { return &r.Stamp }
+
 // ReceiverSeal returns the name under which the URL of the named receiver is sealed. No secret can have that name.
 func ReceiverSeal(name string) string { return "receiver@" + name }
 
@@ -36,17 +61,22 @@ func (r *Receiver) Record(now time.Time) (gossip.Record, error) {
 	return Encode(ReceiverPrefix+r.Name, r, r.Stamp, r.Removed, now)
 }
 
-// DecodeReceiver decodes the record of a receiver. If only the value cannot be read, it returns with the error a receiver without
-// a URL, which takes the place of the version before: that one may be on, and this one off.
-func DecodeReceiver(rec gossip.Record) (*Receiver, error) {
-	name := strings.TrimPrefix(rec.Key, ReceiverPrefix)
-	if !api.ValidReceiverName(name) {
+func decodeReceiver(rec gossip.Record) (*Receiver, error) {
+	r := blankReceiver(rec)
+	if r == nil {
 		return nil, fmt.Errorf("%.80q is not the key of a receiver", rec.Key)
 	}
-	r, _, err := decode[Receiver](rec, func(key string) (string, error) { return key, nil })
-	if err != nil {
-		r = &Receiver{}
+	if err := wire.Unmarshal(rec.Value, r); err != nil {
+		return nil, fmt.Errorf("decode %s: %w", rec.Key, err)
 	}
-	r.Name, r.Stamp, r.Removed, r.By = name, rec.Stamp, rec.Removed, SignerOf(rec)
-	return r, err
+	return r, nil
+}
+
+// blankReceiver returns what r says of a receiver without its value being decoded, or nil if the key is malformed.
+func blankReceiver(r gossip.Record) *Receiver {
+	name := strings.TrimPrefix(r.Key, ReceiverPrefix)
+	if !api.ValidReceiverName(name) {
+		return nil
+	}
+	return &Receiver{Name: name, Stamp: r.Stamp, Removed: r.Removed, By: SignerOf(r)}
 }

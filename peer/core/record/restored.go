@@ -45,10 +45,29 @@ type Origin struct {
 	// run on a machine, and write to volumes that have the names of this cluster's.
 	Clusters []string  `json:"clusters"`
 	BackupAt time.Time `json:"backup_at"` // when the backup was made
+
+	Stamp gossip.Stamp `json:"-"`
+}
+
+// OriginKind declares the record with the key "origin".
+var OriginKind = declare(Kind[string, *Origin]{
+	Traits: Traits{Prefix: OriginKey},
+	Key:    nameIn[string],
+	Decode: DecodeOrigin,
+})
+
+func (o *Origin) stamp() *gossip.Stamp { return &o.Stamp }
+
+// Record encodes the origin for the table.
+func (o *Origin) Record(now time.Time) (gossip.Record, error) {
+	return Encode(OriginKey, o, o.Stamp, false, now)
 }
 
 // DecodeOrigin decodes the record of a cluster's origin.
 func DecodeOrigin(r gossip.Record) (*Origin, error) {
-	o, _, err := decode[Origin](r, func(key string) (string, error) { return key, nil })
+	o, _, err := decode[Origin](r, nameIn[string])
+	if err == nil {
+		o.Stamp = r.Stamp
+	}
 	return o, err
 }

@@ -1,39 +1,40 @@
 package record
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// Rules tells the replicated table how records depend on each other. The record of a slot stays exactly as long as its job has
-// that incarnation. The table remembers a removed job for a while, and so its slots too: all nodes see the last of its tasks
-// stop. Only jobs, volumes, secrets, tokens, receivers and pins can be quarantined when a node returns from a long absence.
-func Rules() gossip.Rules {
-	return gossip.Rules{
-		Parent: func(key string) string {
-			if k, err := ParseSlotKey(key); err == nil {
-				return JobKey(k.Job)
-			}
-			return ""
-		},
-		Keep: func(r, parent gossip.Record) bool {
-			k, err := ParseSlotKey(r.Key)
-			if err != nil {
-				return !strings.HasPrefix(r.Key, "a/")
-			}
-			return parent.Key != "" && int64(parent.Stamp.Major) == k.Incarnation
-		},
-		Created: func(r gossip.Record) (int64, bool) {
-			kind, _, _ := strings.Cut(r.Key, "/")
-			if IsPin(r.Key) && !r.Removed {
-				return r.Time, true
-			}
-			if r.Removed || !slices.Contains([]string{JobPrefix, VolumePrefix, SecretPrefix, TokenPrefix, ReceiverPrefix}, kind+"/") {
-				return 0, false
-			}
-			return int64(r.Stamp.Major), true
-		},
+// Rules tells the replicated table how records depend on each other, and which can be quarantined, see [Traits].
+func Rules() gossip.Rules { return gossip.Rules{Parent: parentOf, Keep: keeps, Created: createdAt} }
+
+// parentOf returns the key of the parent of the record with that key, or "".
+func parentOf(key string) string {
+	t := traitsOf(key)
+	if t.Parent == nil {
+		return ""
 	}
+	parent, _, err := t.Parent(key)
+	if err != nil {
+		return ""
+	}
+	return parent
+}
+
+// keeps reports whether r stays in a table that has this record of its parent, which is zero if there is none.
+func keeps(r, parent gossip.Record) bool {
+	t := traitsOf(r.Key)
+	if t.Parent == nil {
+		return true
+	}
+	_, incarnation, err := t.Parent(r.Key)
+	return err == nil && parent.Key != "" && incarnationOf(parent) == incarnation
+}
+
+// createdAt returns when the subject of r was created, or false if r cannot be quarantined.
+func createdAt(r gossip.Record) (int64, bool) {
+	t := traitsOf(r.Key)
+	if r.Removed || t.Created == nil {
+		return 0, false
+	}
+	return t.Created(r), true
 }

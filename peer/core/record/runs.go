@@ -26,6 +26,15 @@ type Runs struct {
 	Removed bool         `json:"-"`
 }
 
+// RunsKind declares the records e/JOB.
+var RunsKind = declare(Kind[string, *Runs]{
+	Traits: Traits{Prefix: RunsPrefix, Transient: true},
+	Key:    nameIn[string],
+	Decode: decodeRuns,
+})
+
+func (r *Runs) stamp() *gossip.Stamp { return &r.Stamp }
+
 // EarlierRun is one past run of a batch job.
 type EarlierRun struct {
 	Incarnation int64     `json:"life"`
@@ -54,4 +63,22 @@ func (r *Runs) Record(now time.Time) (gossip.Record, error) {
 		return gossip.Record{}, fmt.Errorf("encode the earlier runs of %s: %w", r.Job, err)
 	}
 	return gossip.Record{Key: RunsPrefix + r.Job, Value: b, Stamp: r.Stamp, Removed: r.Removed, Time: now.UnixMilli()}, nil
+}
+
+func decodeRuns(rec gossip.Record) (*Runs, error) {
+	r, job, err := decode[Runs](rec, nameIn[string])
+	if err != nil {
+		return nil, err
+	}
+	r.Job = job
+	r.Stamp = rec.Stamp
+	r.Removed = rec.Removed
+	for _, run := range r.Runs {
+		for i := range run.Tasks {
+			t := &run.Tasks[i]
+			t.Ended.Key = SlotKey{Job: job, Incarnation: run.Incarnation, Slot: t.Slot}
+			t.Ended.Stamp = t.Stamp
+		}
+	}
+	return r, nil
 }

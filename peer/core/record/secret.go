@@ -37,6 +37,27 @@ type Secret struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
+// SecretKind declares the records s/NAME.
+var SecretKind = declare(Kind[string, *Secret]{
+	Traits: Traits{Prefix: SecretPrefix, Subject: called("secret"), Created: incarnationOf, Sealed: "this secret"},
+	Key:    nameIn[string],
+	Decode: DecodeSecret,
+	Seal: func(s *Secret, seal Sealer) (*Secret, bool) {
+		next, changed := *s, false
+		next.Values = slices.Clone(s.Values)
+		for i, v := range s.Values {
+			if again, ok := seal(s.Name, v); ok {
+				again.Length = len(again.Sealed)
+				next.Values[i] = again
+				changed = true
+			}
+		}
+		return &next, changed
+	},
+})
+
+func (s *Secret) stamp() *gossip.Stamp { return &s.Stamp }
+
 // SealedValue is an encrypted value of a secret, which only the agents of the cluster can open.
 type SealedValue struct {
 	Version string `json:"version"` // identifies the value, see [api.Secret]
@@ -127,6 +148,9 @@ func DecodeSecret(r gossip.Record) (*Secret, error) {
 	if err != nil && !r.Removed {
 		return nil, fmt.Errorf("decode %s: %w", r.Key, err)
 	}
-	s.Name, s.Stamp, s.Removed, s.By = name, r.Stamp, r.Removed, SignerOf(r)
+	s.Name = name
+	s.Stamp = r.Stamp
+	s.Removed = r.Removed
+	s.By = SignerOf(r)
 	return s, nil
 }

@@ -41,3 +41,19 @@ func WriterID(s gossip.Stamp) api.NodeID {
 	id, _, _ := strings.Cut(strings.TrimPrefix(s.Writer, AutoWriter), ".") // a writer is ID.BOOT
 	return api.NodeID(id)
 }
+
+// Supersedes reports whether a record with stamp s wins over old, which may be nil.
+func Supersedes[V Pointer](s gossip.Stamp, old V) bool {
+	var none V
+	return old == none || s.Compare(*old.stamp()) > 0
+}
+
+// NextIncarnation returns the number of an incarnation that begins at that time, in Unix ms. It is raised above that of
+// old, the last record of the same key or nil, whose writer's clock may have been ahead.
+func NextIncarnation[V Pointer](at int64, old V) uint64 {
+	var none V
+	if old == none {
+		return uint64(at)
+	}
+	return max(uint64(at), old.stamp().Major+1)
+}

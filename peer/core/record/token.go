@@ -1,10 +1,13 @@
 package record
 
 import (
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // TokenPrefix begins the key of every API token in the table. Nodes of version 0.2.0 pass these records on, but accept none
@@ -26,7 +29,47 @@ type Token struct {
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
 
+// TokenKind declares the records t/NAME. One that cannot be read replaces the version before all the same, since
+// that may allow what the new one forbids. The token does not work then.
+var TokenKind = declare(Kind[string, *Token]{
+	Traits:     Traits{Prefix: TokenPrefix, Subject: called("API token"), Created: incarnationOf},
+	Key:        nameIn[string],
+	Decode:     DecodeToken,
+	Unreadable: func(r gossip.Record, _ error) *Token { return blankToken(r) },
+})
+
+func (t *Token) stamp() *gossip.Stamp { return &t.Stamp }
+
 // Expired reports whether the token's expiry time has come, so that it does not work even if nobody has removed it.
 func (t *Token) Expired(now time.Time) bool {
 	return !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt)
+}
+
+// Record encodes the token for the table.
+func (t *Token) Record(now time.Time) (gossip.Record, error) {
+	return Encode(TokenPrefix+t.Name, t, t.Stamp, t.Removed, now)
+}
+
+// DecodeToken decodes the record of a token. The value of a removed token's record is not read.
+func DecodeToken(r gossip.Record) (*Token, error) {
+	t := blankToken(r)
+	if t == nil {
+		return nil, fmt.Errorf("%.80q is not the key of a token", r.Key)
+	}
+	if r.Removed {
+		return t, nil
+	}
+	if err := wire.Unmarshal(r.Value, t); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// blankToken returns what r says of a token without its value being decoded, or nil if the key is malformed.
+func blankToken(r gossip.Record) *Token {
+	name := strings.TrimPrefix(r.Key, TokenPrefix)
+	if !api.ValidTokenName(name) {
+		return nil
+	}
+	return &Token{Name: name, Stamp: r.Stamp, Removed: r.Removed, By: SignerOf(r)}
 }

@@ -33,7 +33,9 @@ func ParseVolumeKey(key string) (VolumeKey, error) {
 // ValidEngine reports whether s can be the id of an engine: 8 to 64 letters and digits.
 func ValidEngine(s string) bool {
 	return len(s) >= 8 && len(s) <= 64 && !strings.ContainsFunc(s, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9')
+		letter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
+		digit := '0' <= r && r <= '9'
+		return !letter && !digit
 	})
 }
 
@@ -111,6 +113,22 @@ type Volume struct {
 	Removed bool         `json:"-"`
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }
+
+// VolumeKind declares the records v/NAME/ENGINE.
+var VolumeKind = declare(Kind[VolumeKey, *Volume]{
+	Traits: Traits{
+		Prefix:  VolumePrefix,
+		Created: incarnationOf,
+		Subject: func(rest string) string {
+			name, _, _ := strings.Cut(rest, "/")
+			return "volume " + name
+		},
+	},
+	Key:    ParseVolumeKey,
+	Decode: DecodeVolume,
+})
+
+func (v *Volume) stamp() *gossip.Stamp { return &v.Stamp }
 
 // ReplicaDemand says which job asked for the most replicas of a volume, and for how many, when the primary last checked.
 //
@@ -246,7 +264,10 @@ func EncodeVolumes(all []*Volume, now time.Time) (out []gossip.Record, err error
 func DecodeVolume(r gossip.Record) (*Volume, error) {
 	v, key, err := decode[Volume](r, ParseVolumeKey)
 	if err == nil {
-		v.Key, v.Stamp, v.Removed, v.By = key, r.Stamp, r.Removed, SignerOf(r)
+		v.Key = key
+		v.Stamp = r.Stamp
+		v.Removed = r.Removed
+		v.By = SignerOf(r)
 	}
 	return v, err
 }

@@ -189,7 +189,7 @@ func (rq *Requests) Unbound() error {
 			nodes++
 		}
 	}
-	rq.state.Table.Range("j/", func(r gossip.Record) bool {
+	rq.state.Table.Range(record.JobPrefix, func(r gossip.Record) bool {
 		if r.Removed {
 			removed++
 		} else {

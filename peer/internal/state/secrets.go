@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
 // sealPause is the least time that a node waits before each try to encrypt users' secrets anew, after the cluster's secret was
@@ -39,15 +38,13 @@ func (s *State) Reseal(ctx context.Context) error {
 			return nil
 		case <-time.After(sealPause + rand.N(sealPause)):
 		}
-		all, err := status.Secrets(s.View(), "")
-		for _, secret := range all {
-			reseal := func(v record.SealedValue) (record.SealedValue, bool) { return s.resealed(secret.Name, v) }
-			_, failed := s.WriteRecord(ctx, "secret "+secret.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-				return c.Editor().Reseal(secret.Name, reseal, now)
-			})
-			err = errors.Join(err, failed)
+		err := s.View().Ready() // until the node knows the table, more records may come
+		for _, kind := range record.Kinds() {
+			if kind.Sealed != "" {
+				err = errors.Join(err, s.resealKind(ctx, kind))
+			}
 		}
-		if err = errors.Join(err, s.resealReceivers(ctx), s.resealCertificates(ctx)); err == nil {
+		if err == nil {
 			err = s.Config.Dir.ForgetEarlierSecrets()
 		}
 		if err == nil {
@@ -56,6 +53,26 @@ func (s *State) Reseal(ctx context.Context) error {
 		s.Log.WithError(err).Debug("secrets are not yet sealed with the new secret of the cluster")
 	}
 	return nil
+}
+
+// resealKind seals with the present secret of the cluster what the records of one kind have sealed with an earlier one.
+func (s *State) resealKind(ctx context.Context, kind record.Traits) (err error) {
+	var keys []string
+	s.Table.Range(kind.Prefix, func(r gossip.Record) bool {
+		keys = append(keys, r.Key)
+		return true
+	})
+	for _, key := range keys {
+		_, failed := s.WriteRecord(ctx, record.SubjectOf(key), func(c *core.Core, now time.Time) (*gossip.Record, error) {
+			e := c.Editor()
+			if kind.ResealWhenReady && e.NotReady != nil {
+				return nil, e.NotReady
+			}
+			return e.Writer.Reseal(key, e.Index.Get(key), s.resealed, now)
+		})
+		err = errors.Join(err, failed)
+	}
+	return err
 }
 
 // resealed returns the value of a secret as the present secret of the cluster seals it. It returns false if the value is sealed so
