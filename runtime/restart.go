@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // The first restart in place comes after restartBase, and each further one after twice the
@@ -31,10 +32,7 @@ func AfterExit(job api.Job, exitCode, restarts int) Verdict {
 	case job.Restart.Policy == "no", restarts >= job.Restart.Attempts:
 		return Verdict{State: api.Failed}
 	}
-	delay := restartMax
-	if restarts < 16 {
-		delay = min(restartBase<<restarts, restartMax)
-	}
+	delay := timing.Backoff{Min: restartBase, Max: restartMax}.At(restarts)
 	return Verdict{State: api.Running, Delay: delay}
 }
 

@@ -7,7 +7,8 @@ import (
 	"os"
 	"sync"
 	"syscall"
-	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // backlog is how many connections wait for a listener to accept them.
@@ -87,9 +88,7 @@ func (nd *Node) Dial(ctx context.Context, network, addr string) (net.Conn, error
 	remote := net.TCPAddrFromAddrPort(to)
 	late := &net.OpError{Op: "dial", Net: network, Addr: remote, Err: os.ErrDeadlineExceeded}
 	if trip := nd.net.takes() + nd.net.takes(); trip > 0 {
-		select {
-		case <-time.After(trip):
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, trip) {
 			return nil, late
 		}
 	}

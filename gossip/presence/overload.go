@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // pingInterval is the time between pings of a member that Serf has declared failed but that still answers.
@@ -61,10 +62,8 @@ func (m *Membership) pingUntilSilent(mem members.Member, round uint64) {
 			wakeUp(m.serfChanged)
 			return
 		}
-		select {
-		case <-m.closeCtx.Done():
+		if !timing.Sleep(m.closeCtx, pingInterval) {
 			return
-		case <-time.After(pingInterval):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // isolatedScore is the health score of Serf at which a node may be cut off. A node that is cut off
@@ -162,10 +163,8 @@ func (m *Membership) refreshLoop(ctx context.Context) {
 			told = version
 			m.notify()
 		}
-		select { // while many nodes join or fail, one reading serves for many of them
-		case <-ctx.Done():
-		case <-time.After(min(refreshShare*time.Since(began), maxRefreshPause)):
-		}
+		// While many nodes join or fail, one reading serves for many of them.
+		timing.Sleep(ctx, min(refreshShare*time.Since(began), maxRefreshPause))
 		if !m.awaitChange(ctx, slow.C) {
 			return
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/tree"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // outbox holds the records that wait to be pushed to one peer, only the newest version of each key.
@@ -106,7 +107,10 @@ func (r *Replica) enqueue(id peer.ID, recs []gossip.Record, forward bool, due ti
 // drainOutbox pushes the records in id's outbox until it is empty. The first go at once; while more follow, the
 // batching delay doubles up to maxPushDelay. If a push fails, the next sync delivers the records.
 func (r *Replica) drainOutbox(ctx context.Context, id peer.ID) {
-	for delay := firstPushDelay; r.awaitDue(ctx, id) && sleep(ctx, delay); delay = min(max(2*delay, minPushDelay), maxPushDelay) {
+	backoff := timing.Backoff{Min: minPushDelay, Max: maxPushDelay}
+	delay := firstPushDelay
+	for n := 0; r.awaitDue(ctx, id) && timing.Sleep(ctx, delay); n++ {
+		delay = backoff.At(n)
 		recs, forward := r.takeOutbox(id)
 		if recs == nil {
 			return

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -200,7 +201,7 @@ func (r *Replica) pushTo(ctx context.Context, id peer.ID, recs []gossip.Record, 
 	defer release()
 	for {
 		greater, err = r.pushOnce(ctx, id, kept, req)
-		if !errors.Is(err, errBusy) || !sleep(ctx, busyRetry) {
+		if !errors.Is(err, errBusy) || !timing.Sleep(ctx, busyRetry) {
 			return greater, err
 		}
 	}

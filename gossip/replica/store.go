@@ -19,6 +19,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Errors of a data file.
@@ -319,7 +320,7 @@ func (s *Store) Run(ctx context.Context) error {
 		s.collect(ctx)
 		if err := s.commitPending(); errors.Is(err, ErrDiskFull) {
 			scrub = nil // it has to write too
-			sleep(ctx, retryFull)
+			timing.Sleep(ctx, retryFull)
 			continue
 		} else if err != nil {
 			return err

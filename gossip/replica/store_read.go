@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // ErrBusy means that a data file has changed during each try to read it.
@@ -87,7 +88,7 @@ func readSteady(ctx context.Context, path string) ([]byte, error) {
 		if err = errors.Join(err, failed); err != nil || bytes.Equal(before, after) {
 			return content, err
 		}
-		sleep(ctx, readPause)
+		timing.Sleep(ctx, readPause)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

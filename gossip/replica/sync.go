@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -333,7 +334,7 @@ func (r *Replica) startFirstSync(id peer.ID) {
 				return
 			}
 			r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("first sync failed")
-			if !sleep(ctx, wait) {
+			if !timing.Sleep(ctx, wait) {
 				return
 			}
 		}
@@ -349,22 +350,10 @@ func (r *Replica) endFirstSync(id peer.ID) {
 	r.peer(id).firstSync = false
 }
 
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // syncLoop regularly syncs with a random peer (anti-entropy), which repairs whatever pushes have
 // missed.
 func (r *Replica) syncLoop(ctx context.Context) {
-	for sleep(ctx, jitter(r.cfg.SyncEvery)) {
+	for timing.Sleep(ctx, jitter(r.cfg.SyncEvery)) {
 		for _, id := range r.pickPeers() {
 			r.spawn(func(ctx context.Context) {
 				if err := r.SyncNow(ctx, id); err != nil && ctx.Err() == nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -46,7 +47,7 @@ func (r *Router) Connect(ctx context.Context, m members.Member, since time.Time,
 		return direct(limited)
 	}
 	err = r.dialUnlessSilent(ctx, m, direct)
-	if wait := time.Until(since.Add(relayAfter)); err == nil || wait > 0 && (wasDialable || !sleep(ctx, wait)) {
+	if wait := time.Until(since.Add(relayAfter)); err == nil || wait > 0 && (wasDialable || !timing.Sleep(ctx, wait)) {
 		return err // a member that has been dialable has most likely died, or restarts
 	}
 	if r.isConnected(id) {
@@ -68,7 +69,7 @@ func (r *Router) dialUnlessSilent(ctx context.Context, m members.Member, direct 
 	probed := make(chan struct{})
 	go func() {
 		defer close(probed)
-		if !sleep(ctx, relayAfter-firstProbeTimeout) {
+		if !timing.Sleep(ctx, relayAfter-firstProbeTimeout) {
 			return
 		}
 		limited, stop := context.WithTimeout(ctx, firstProbeTimeout)

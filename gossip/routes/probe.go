@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -46,7 +47,8 @@ func (r *Router) restartProbes(id peer.ID, n *node) {
 // rejoin has Serf exchange its state with a connected member that counts as failed, until ctx ends. Nothing else may lead to that member:
 // Serf stops to gossip with it, and it sees no reason to call.
 func (r *Router) rejoin(ctx context.Context, m members.Member) {
-	for wait := rejoinAfter; sleep(ctx, wait); wait = min(2*wait, maxProbeWait) {
+	backoff := timing.Backoff{Min: rejoinAfter, Max: maxProbeWait}
+	for try := 0; timing.Sleep(ctx, backoff.At(try)); try++ {
 		r.cfg.Rejoin(m)
 	}
 }
@@ -60,7 +62,7 @@ func (r *Router) probeUntilDialable(ctx context.Context, id peer.ID, m members.M
 		for excused := 0; !ok && excused < maxExcused && timeout == firstProbeTimeout && r.mayBeOwnDelay(ctx, id, m); excused++ {
 			ok = r.probe(ctx, id, m, probeTimeout)
 		}
-		if !r.noteProbe(ctx, id, ok) || ok || !sleep(ctx, wait) {
+		if !r.noteProbe(ctx, id, ok) || ok || !timing.Sleep(ctx, wait) {
 			return
 		}
 		timeout = probeTimeout
@@ -128,16 +130,4 @@ func (r *Router) noteProbe(ctx context.Context, id peer.ID, ok bool) bool {
 		r.cfg.OnChange()
 	}
 	return true
-}
-
-// sleep waits for d, and reports whether ctx has lasted as long.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -82,7 +83,7 @@ func (r *Router) keepStream(c network.Conn) {
 		err := r.runStream(c)
 		r.closeIfSilent(c, err)
 		if err != nil && !c.IsClosed() {
-			sleep(r.ctx, heartbeatEvery) // the other node may still be starting
+			timing.Sleep(r.ctx, heartbeatEvery) // the other node may still be starting
 		}
 		r.mu.Lock()
 		needed := r.needsStream(c)

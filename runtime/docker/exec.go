@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -220,7 +221,8 @@ func notRun(reason string) api.ExecEnd {
 
 // awaitEnd polls the engine until a command whose output has ended has exited, and returns its exit code. Most have exited already.
 func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, execEndPoll) {
+	backoff := timing.Backoff{Min: 5 * time.Millisecond, Max: execEndPoll}
+	for try := 0; ; try++ {
 		state, err := x.inspect(ctx)
 		switch {
 		case err != nil:
@@ -230,10 +232,8 @@ func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 		case !state.Running:
 			return api.ExecEnd{ExitCode: state.ExitCode}, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, backoff.At(try)) {
 			return api.ExecEnd{}, ctx.Err()
-		case <-time.After(pause):
 		}
 	}
 }

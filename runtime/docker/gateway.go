@@ -27,6 +27,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/runtime/gateway"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -136,9 +137,7 @@ func (d *Driver) awaitGateway(ctx context.Context, patience time.Duration) (runt
 		if err == nil || errors.Is(err, gateway.ErrOther) {
 			return g, err
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, 10*time.Millisecond) {
 			return nil, err
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // labelEngine is the label of the volume runtime.EngineVolume whose value is the ID that orch has given the engine. Docker's own engine
@@ -161,9 +162,7 @@ func removeVolume(ctx context.Context, conn *engine.Conn, cluster, name string) 
 				}
 			}
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, 50*time.Millisecond) {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -34,28 +35,23 @@ func (d *Driver) Watch(ctx context.Context, changed func()) error {
 	defer checking.Wait()
 	checking.Go(func() { d.checks.Run(ctx, changed) })
 	checking.Go(func() { d.listens.Run(ctx, changed) })
-	pause := minPause
-	quiet := false
-	for {
+	backoff := timing.Backoff{Min: minPause, Max: maxPause}
+	for try := 0; ; try++ {
 		begun := time.Now()
 		err := d.follow(ctx, changed)
 		if ctx.Err() != nil {
 			return nil // the stream ended because ctx did
 		}
 		if time.Since(begun) > engine.CallTime+maxPause { // longer than an attempt that fails, so the stream had worked
-			pause, quiet = minPause, false
+			try = 0
 		}
-		if !quiet {
+		if try == 0 {
 			d.cfg.Log.WithError(err).Warn("no events from the docker engine, trying again")
-			quiet = true
 		}
 		changed()
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, backoff.At(try)) {
 			return nil
 		}
-		pause = min(2*pause, maxPause)
 	}
 }
 

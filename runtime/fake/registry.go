@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 var _ runtime.RegistryDriver = (*Driver)(nil)
@@ -22,9 +23,7 @@ func (d *Driver) Digest(ctx context.Context, image string) (string, error) {
 	if d.Registry == nil {
 		return "", errors.New("there is no registry")
 	}
-	select {
-	case <-time.After(d.Registry.Takes):
-	case <-ctx.Done():
+	if !timing.Sleep(ctx, d.Registry.Takes) {
 		return "", ctx.Err()
 	}
 	digest, ok := d.Registry.Digests[image]

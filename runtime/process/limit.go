@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // logLimit says when the oldest output of an attempt is dropped. The sizes are in bytes on the
@@ -65,7 +67,7 @@ func (d *Driver) limitLogs(ctx context.Context) {
 			d.cfg.Log.WithError(err).Warn("cannot limit the logs of tasks, which may fill the disk")
 			warned = true
 		}
-		if !sleep(ctx, limitEvery) {
+		if !timing.Sleep(ctx, limitEvery) {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -68,7 +69,7 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		if ended {
 			return nil
 		}
-		if !sleep(ctx, followEvery) {
+		if !timing.Sleep(ctx, followEvery) {
 			return ctx.Err()
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // dirVariable is the variable by which every process of an attempt names its directory.
@@ -52,21 +54,9 @@ const pollEvery = 250 * time.Millisecond
 // pollExit polls the wrapper l until it has ended, or fails when ctx ends.
 func pollExit(ctx context.Context, l wrapperProcess) error {
 	for l.alive() {
-		if !sleep(ctx, pollEvery) {
+		if !timing.Sleep(ctx, pollEvery) {
 			return ctx.Err()
 		}
 	}
 	return nil
-}
-
-// sleep waits for d or until ctx ends, and reports whether it has waited for all of d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

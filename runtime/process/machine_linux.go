@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 func punchHole(f *os.File, from, size int64) error {
@@ -115,7 +117,7 @@ func environ(pid int) []byte {
 		if err != nil || len(b) > 0 || !hasEnviron(pid) {
 			return b
 		}
-		sleep(context.Background(), time.Millisecond)
+		timing.Sleep(context.Background(), time.Millisecond)
 	}
 	return nil
 }

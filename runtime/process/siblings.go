@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Tasks of other nodes have their directories elsewhere, so they are recognised by the
@@ -114,7 +115,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		if left == 0 {
 			return nil
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !timing.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("reap %s: %w", c.Labels.Task(), ctx.Err())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // noLimit is the patience of a call of finish that waits as long as it takes.
@@ -106,7 +107,8 @@ func (d *Driver) finish(ctx context.Context, a attempt, observed *ending, patien
 		d.reportEnded(a, live)
 		return now.end, nil
 	}
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
+	backoff := timing.Backoff{Min: 5 * time.Millisecond, Max: 200 * time.Millisecond}
+	for try := 0; ; try++ {
 		left, err := d.killUnlessInGrace(ctx, a, live)
 		if err != nil {
 			return nil, err
@@ -114,7 +116,7 @@ func (d *Driver) finish(ctx context.Context, a attempt, observed *ending, patien
 		if left == 0 {
 			break
 		}
-		if !sleep(dying, pause) {
+		if !timing.Sleep(dying, backoff.At(try)) {
 			return nil, dying.Err()
 		}
 	}

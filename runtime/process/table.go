@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Reading the process table takes longer the more processes there are. So the driver pauses
@@ -63,6 +65,6 @@ func (t *table) run() {
 		begun := time.Now()
 		r.all, r.err = t.scan()
 		close(r.done)
-		sleep(context.Background(), min(pauseFactor*time.Since(begun), maxPause))
+		timing.Sleep(context.Background(), min(pauseFactor*time.Since(begun), maxPause))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // maxPauseBytes limits the changed data that are buffered in memory while containers are frozen.
@@ -147,7 +148,7 @@ func (b *pauseBackoff) record(now time.Time, longest time.Duration, err error) b
 		return false
 	}
 	b.tries++
-	b.until = now.Add(min(minBackoff<<min(b.tries-1, 10), maxBackoff))
+	b.until = now.Add(timing.Backoff{Min: minBackoff, Max: maxBackoff}.At(b.tries - 1))
 	b.maxPause = longest
 	b.err = err
 	return b.tries%resyncAfter == 0

@@ -16,6 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -201,7 +202,8 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 // only tells the primary of the damage.
 func (s *Scrubber) repair(ctx context.Context, volume string) error {
 	failure, since := "", time.Now()
-	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
+	backoff := timing.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
+	for try := 0; ; try++ {
 		primary, err := s.cfg.Update(ctx, volume)
 		if err != nil {
 			return err
@@ -209,8 +211,8 @@ func (s *Scrubber) repair(ctx context.Context, volume string) error {
 		if primary.Busy || primary.Fault != failure {
 			failure, since = primary.Fault, time.Now()
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !timing.Sleep(ctx, backoff.At(try)) {
+			return ctx.Err()
 		}
 		switch err := s.cfg.Check(ctx, volume); {
 		case err == nil:
@@ -222,14 +224,4 @@ func (s *Scrubber) repair(ctx context.Context, volume string) error {
 			return err
 		}
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return ctx.Err()
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 // Run verifies and repairs each replica once a week, slowly and one at a time, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
 	known := map[string]*schedule{}
-	for pause := firstCheck; sleep(ctx, pause) == nil; pause = checkInterval {
+	for pause := firstCheck; timing.Sleep(ctx, pause); pause = checkInterval {
 		before := known
 		known = map[string]*schedule{}
 		for _, volume := range s.cfg.Volumes() {
@@ -96,6 +97,7 @@ func slowly(ctx context.Context) pace {
 			return ctx.Err()
 		}
 		paid = read
-		return sleep(ctx, wait)
+		timing.Sleep(ctx, wait)
+		return ctx.Err()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -41,10 +42,7 @@ func Clone(ctx context.Context, above *os.Root, from, to string) error {
 		} else if same {
 			return above.WriteFile(path.Join(to, cloneFile), nil, 0o600)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(clonePause):
-		}
+		timing.Sleep(ctx, clonePause)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Task is a running task with a health check.
@@ -132,7 +133,7 @@ func (c *Checks) follow(ctx context.Context, t *task, changed func()) {
 	rules := rulesOf(t.Task)
 	started := time.Now().Add(-max(0, time.Since(t.StartedAt))) // unlike StartedAt, it is right when the clock is set back
 	next := started.Add(rules.pause(runtime.HealthStarting, 0)) // in the past if an earlier agent has started it long ago
-	for sleep(ctx, time.Until(next)) {
+	for timing.Sleep(ctx, time.Until(next)) {
 		begun := time.Now()
 		err := probe(ctx, t.Probe, rules.timeout)
 		if ctx.Err() != nil {
@@ -151,15 +152,5 @@ func (c *Checks) follow(ctx context.Context, t *task, changed func()) {
 		now := time.Now()
 		health, _ := c.Of(t.ID)
 		next = now.Add(rules.pause(health, now.Sub(started)))
-	}
-}
-
-// sleep waits for d, and reports whether ctx goes on.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
