@@ -9,5 +9,5 @@ import (
 
 // StatsOfEngine is Stats for an agent that sees no cgroups.
 func (d *Driver) StatsOfEngine(ctx context.Context, running []runtime.Container) (map[string]runtime.Stats, error) {
-	return d.stats(ctx, running, cgroup.NewReader("/", ""))
+	return d.stats(ctx, running, cgroup.NewReader("/", nil))
 }

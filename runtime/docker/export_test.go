@@ -7,7 +7,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
 )
 
 // Functions that turn labels into those of a container, and back.
@@ -21,10 +20,6 @@ var (
 
 // ProgramNotFound returns the program that was missing when a check ended so.
 var ProgramNotFound = notFoundBy
-
-// FileSystem returns the mount point and the type of the file system that a path is on, according to a
-// mountinfo file.
-var FileSystem = mountinfo.FileSystem
 
 // NotLocal reports whether a file system of that type does not keep its data on this
 // machine alone.

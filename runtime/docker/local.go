@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // statTime bounds how long to wait for a file system. If the server behind it is gone, it
@@ -25,8 +25,8 @@ var notLocal = regexp.MustCompile(`^(nfs4?|cifs|smb3?|smbfs|ceph|afs|lustre|gpfs
 // Local reports whether the data at a host path is on this machine alone: not on a network file system or one of the kernel, and not a
 // socket. It reads the mount table first, since that works even if the server of a network file system does not answer.
 func (d *Driver) Local(ctx context.Context, path string) bool {
-	mounts := mountinfo.Read()
-	if _, kind := mountinfo.FileSystem(mounts, path); notLocal.MatchString(kind) {
+	mounts := mountTable()
+	if notLocal.MatchString(mounts.Find(path).Type) {
 		return false
 	}
 	to, ok := withinStatTime(ctx, func() string {
@@ -36,7 +36,7 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 		}
 		return to
 	})
-	_, kind := mountinfo.FileSystem(mounts, to)
+	kind := mounts.Find(to).Type
 	return ok && to != "" && !notLocal.MatchString(kind) // only a network file system can be so slow
 }
 
@@ -63,13 +63,17 @@ func (d *Driver) MountPoint(ctx context.Context, dir string) string {
 	if !ok {
 		return ""
 	}
-	at, _ := mountinfo.FileSystem(mountinfo.Read(), to)
-	return at
+	return mountTable().Find(to).Point
 }
 
 // IsMounted reports whether a file system is mounted at dir. It reads only the mount table, so a file system that hangs does not block
 // it.
 func (d *Driver) IsMounted(dir string) bool {
-	at, _ := mountinfo.FileSystem(mountinfo.Read(), dir)
-	return at == filepath.Clean(dir)
+	return mountTable().Find(dir).Point == filepath.Clean(dir)
+}
+
+// mountTable returns the mount table of this process, which is empty on systems without one.
+func mountTable() mountinfo.Table {
+	mounts, _ := mountinfo.Read()
+	return mounts
 }

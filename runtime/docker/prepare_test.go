@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // Prepare pulls an image only if it is missing, or if the job says to pull it always.
@@ -60,7 +61,7 @@ func TestFileSystemOfAPath(t *testing.T) {
 		"/srv/shared data2": "ext4",
 		"/mnt/a":            "fuse.sshfs", "/process": "ext4", "/proc/1": "proc",
 	} {
-		if _, got := docker.FileSystem(mounts, path); got != want {
+		if got := mountinfo.Parse(mounts).Find(path).Type; got != want {
 			t.Errorf("%s is on %q, want %q", path, got, want)
 		}
 		if got, want := docker.NotLocal(want), want != "ext4"; got != want {

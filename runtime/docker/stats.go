@@ -17,7 +17,6 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/cgroup"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
 )
 
 // maxStatsCalls is how many containers the engine is asked about at the same time. Older engines answer all that wait once a
@@ -29,7 +28,7 @@ var _ runtime.StatsDriver = (*Driver)(nil)
 // Stats measures containers with the numbers of docker stats. It reads their cgroups, and asks the engine about those whose cgroups
 // it does not see, as with Docker Desktop.
 func (d *Driver) Stats(ctx context.Context, running []runtime.Container) (map[string]runtime.Stats, error) {
-	return d.stats(ctx, running, cgroup.NewReader("/", mountinfo.Read()))
+	return d.stats(ctx, running, cgroup.NewReader("/", mountTable()))
 }
 
 func (d *Driver) stats(ctx context.Context, running []runtime.Container, files cgroup.Reader) (map[string]runtime.Stats, error) {

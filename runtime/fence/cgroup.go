@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // Container says how to freeze or kill a container: through the first of V2, V1 and Engine that is not "".
@@ -30,8 +32,8 @@ func Find(id string, pid int, engine string) Container {
 	c := Container{ID: id, Engine: engine}
 	mounts := cgroupMounts()
 	groups := cgroupsOf(pid)
-	if at := groupOf(groups["cgroup2"], id); at != "" {
-		c.V2 = writable(filepath.Join(mounts["cgroup2"], at), "cgroup.freeze")
+	if at := groupOf(groups[mountinfo.Cgroup2], id); at != "" {
+		c.V2 = writable(filepath.Join(mounts[mountinfo.Cgroup2], at), "cgroup.freeze")
 	}
 	if at := groupOf(groups["freezer"], id); at != "" {
 		c.V1 = writable(filepath.Join(mounts["freezer"], at), "freezer.state")
@@ -39,14 +41,14 @@ func Find(id string, pid int, engine string) Container {
 	return c
 }
 
-// cgroupsOf returns the cgroup paths of a process by hierarchy, with "cgroup2" for version 2. The map is empty if this process does not
-// see the other one.
+// cgroupsOf returns the cgroup paths of a process by hierarchy, with mountinfo.Cgroup2 for version 2. The map is empty
+// if this process does not see the other one.
 func cgroupsOf(pid int) map[string]string {
 	out := map[string]string{}
 	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 	for line := range strings.Lines(string(groups)) {
 		if parts := strings.SplitN(strings.TrimSpace(line), ":", 3); len(parts) == 3 { // number, hierarchies, path
-			out[cmp.Or(parts[1], "cgroup2")] = parts[2]
+			out[parts[1]] = parts[2]
 		}
 	}
 	return out
@@ -73,24 +75,10 @@ func writable(dir, file string) string {
 	return dir
 }
 
-// cgroupMounts returns where version 2 and the hierarchies freezer and name=systemd are mounted.
+// cgroupMounts returns where the cgroup hierarchies are mounted.
 func cgroupMounts() map[string]string {
-	out := map[string]string{}
-	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it there are none
-	for line := range strings.Lines(string(mounts)) {
-		own, super, _ := strings.Cut(line, " - ")
-		mount, kind := strings.Fields(own), strings.Fields(super)
-		switch {
-		case len(mount) < 5 || len(kind) < 3 || mount[3] != "/":
-		case kind[0] == "cgroup2":
-			out["cgroup2"] = mount[4]
-		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",freezer,"):
-			out["freezer"] = mount[4]
-		case kind[0] == "cgroup" && strings.Contains(","+kind[2]+",", ",name=systemd,"):
-			out["name=systemd"] = mount[4]
-		}
-	}
-	return out
+	mounts, _ := mountinfo.Read() // without a table there are none
+	return mounts.Cgroups()
 }
 
 // stop asks the kernel or the engine to freeze the container. The kernel may not have done so yet when it returns; see stopped.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // leaveUnit moves this process out of the agent's systemd service, if it is in one. systemctl kill signals all processes in the
@@ -14,7 +16,8 @@ func leaveUnit() {
 	mounts := cgroupMounts()
 	for hierarchy, path := range cgroupsOf(os.Getpid()) {
 		root := mounts[hierarchy]
-		if root == "" || hierarchy == "freezer" || !strings.HasSuffix(path, ".service") {
+		ofSystemd := hierarchy == mountinfo.Cgroup2 || hierarchy == "name=systemd"
+		if root == "" || !ofSystemd || !strings.HasSuffix(path, ".service") {
 			continue
 		}
 		for _, dir := range []string{root, filepath.Join(root, "init.scope")} {

@@ -5,11 +5,10 @@ package mounts
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
+
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // In returns the mount points at and below dir, relative to it and sorted. Dir itself is ".". A directory that does not exist
@@ -19,14 +18,14 @@ func In(dir string) ([]string, error) {
 	if err == nil {
 		dir, err = filepath.Abs(dir)
 	}
-	var table []byte
+	var table mountinfo.Table
 	if err == nil {
-		table, err = os.ReadFile("/proc/self/mountinfo")
+		table, err = mountinfo.Read()
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return parse(string(table), dir), err
+	return pointsIn(table, dir), err
 }
 
 // Below is [In] without dir itself.
@@ -35,32 +34,13 @@ func Below(dir string) ([]string, error) {
 	return slices.DeleteFunc(points, func(point string) bool { return point == "." }), err
 }
 
-// parse returns the mount points at and below dir that a table in the form of proc_pid_mountinfo(5) lists.
-func parse(table, dir string) (points []string) {
-	for line := range strings.Lines(table) {
-		fields := strings.Split(line, " ")
-		if len(fields) < 5 {
-			continue
-		}
-		if point, err := filepath.Rel(dir, unescape(fields[4])); err == nil && filepath.IsLocal(point) {
+// pointsIn returns the mount points at and below dir that table lists.
+func pointsIn(table mountinfo.Table, dir string) (points []string) {
+	for _, m := range table {
+		if point, err := filepath.Rel(dir, m.Point); err == nil && filepath.IsLocal(point) {
 			points = append(points, point)
 		}
 	}
 	slices.Sort(points)
 	return slices.Compact(points)
-}
-
-// unescape replaces the octal escapes with which the kernel writes white space and backslashes.
-func unescape(s string) string {
-	var out strings.Builder
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		if c == '\\' && i+3 < len(s) {
-			if n, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
-				c, i = byte(n), i+3
-			}
-		}
-		out.WriteByte(c)
-	}
-	return out.String()
 }

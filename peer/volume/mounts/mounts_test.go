@@ -3,9 +3,11 @@ package mounts
 import (
 	"slices"
 	"testing"
+
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
-func TestParse(t *testing.T) {
+func TestPointsIn(t *testing.T) {
 	const table = `22 1 8:1 / / rw - ext4 /dev/sda1 rw
 23 22 8:2 / /srv/data rw - ext4 /dev/sda2 rw
 24 23 8:3 / /srv/data/old\040photos rw - ext4 /dev/sda3 rw
@@ -18,7 +20,7 @@ func TestParse(t *testing.T) {
 		"/srv/data/new": nil,
 		"/srv":          {"data", "data/old photos", "data/tab\t", "database"},
 	} {
-		if got := parse(table, dir); !slices.Equal(got, want) {
+		if got := pointsIn(mountinfo.Parse(table), dir); !slices.Equal(got, want) {
 			t.Errorf("mount points in %s: got %q, want %q", dir, got, want)
 		}
 	}

@@ -14,11 +14,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
-
-// unified stands for the one hierarchy of version 2, where a controller names one of version 1.
-const unified = ""
 
 // ErrNotSeen says that the container has ended, or that its cgroup is hidden from this process, as from an agent in a container.
 var ErrNotSeen = errors.New("the cgroup of the container is not seen")
@@ -29,23 +26,9 @@ type Reader struct {
 	mounts map[string]string // where the hierarchies are mounted, by controller
 }
 
-// NewReader returns a Reader for the hierarchies in mounts, the text of a mountinfo file. Root is "/" except in tests.
-func NewReader(root, mounts string) Reader {
-	r := Reader{root: root, mounts: map[string]string{}}
-	for line := range strings.Lines(mounts) {
-		own, super, _ := strings.Cut(line, " - ")
-		mount, kind := strings.Fields(own), strings.Fields(super)
-		switch {
-		case len(mount) < 5 || len(kind) < 3 || mount[3] != "/":
-		case kind[0] == "cgroup2":
-			r.mounts[unified] = mountinfo.Unescape(mount[4])
-		case kind[0] == "cgroup":
-			for controller := range strings.SplitSeq(kind[2], ",") {
-				r.mounts[controller] = mountinfo.Unescape(mount[4])
-			}
-		}
-	}
-	return r
+// NewReader returns a Reader for the hierarchies in mounts. Root is "/" except in tests.
+func NewReader(root string, mounts mountinfo.Table) Reader {
+	return Reader{root: root, mounts: mounts.Cgroups()}
 }
 
 // Read returns what the container with that ID uses, whose main process is pid. It sets neither At nor Network, and MemoryLimit
@@ -61,7 +44,7 @@ func (r Reader) Read(id string, pid int) (s runtime.Stats, err error) {
 		s.PIDs = int(number(dirs["pids"], "pids.current"))
 		s.Disk = blockIO(dirs["blkio"], "blkio.throttle.io_service_bytes_recursive", "Read", "Write")
 		s.CPU = time.Duration(number(dirs["cpuacct"], "cpuacct.usage"))
-	} else if dir := dirs[unified]; dir != "" {
+	} else if dir := dirs[mountinfo.Cgroup2]; dir != "" {
 		s.Memory = WithoutCache(number(dir, "memory.current"), field(dir, "memory.stat", "inactive_file"))
 		s.MemoryLimit = api.Bytes(number(dir, "memory.max"))
 		s.PIDs = int(number(dir, "pids.current"))

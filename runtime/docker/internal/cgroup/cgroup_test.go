@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/cgroup"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 const (
@@ -32,7 +33,7 @@ func machine(t testing.TB, mounts string, files map[string]string) cgroup.Reader
 		testkit.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700))
 		testkit.Must(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 	}
-	return cgroup.NewReader(root, mounts)
+	return cgroup.NewReader(root, mountinfo.Parse(mounts))
 }
 
 func TestRead(t *testing.T) {

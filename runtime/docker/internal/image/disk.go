@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime/disk"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
-	"github.com/exitae337/orchestergo/runtime/docker/internal/mountinfo"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 // With the containerd image store, images are in the root directory of containerd. That is inside the engine's data-root only
@@ -51,9 +51,9 @@ func locationOf(info system.Info) location {
 	return loc
 }
 
-// dir returns a directory on the disk that has the engine's images. mounts is the text of /proc/self/mountinfo. top is the root
+// dir returns a directory on the disk that has the engine's images. top is the root
 // directory below which all paths are looked up, which is "/" except in tests.
-func (loc location) dir(top, mounts string) string {
+func (loc location) dir(top string, mounts mountinfo.Table) string {
 	if loc.snapshotter == "" {
 		return loc.dataRoot
 	}
@@ -79,14 +79,13 @@ func (loc location) dir(top, mounts string) string {
 }
 
 // mountedSnapshots returns the directory with the layers of the engine's running containers, or "" if the mounts show none.
-func (loc location) mountedSnapshots(mounts string) string {
-	for line := range strings.Lines(mounts) {
-		fields := strings.Fields(line)
-		if len(fields) < 5 || !strings.HasPrefix(mountinfo.Unescape(fields[4]), loc.dataRoot+"/") {
+func (loc location) mountedSnapshots(mounts mountinfo.Table) string {
+	for _, mount := range mounts {
+		if !strings.HasPrefix(mount.Point, loc.dataRoot+"/") {
 			continue
 		}
-		if m := snapshotsOption.FindStringSubmatch(fields[len(fields)-1]); m != nil {
-			return mountinfo.Unescape(m[1])
+		if m := snapshotsOption.FindStringSubmatch(mount.Options); m != nil {
+			return m[1]
 		}
 	}
 	return ""
@@ -107,7 +106,10 @@ func configuredRoot(config string) string {
 }
 
 // Dir returns a directory on the disk that has the images of an engine on this machine.
-func Dir(info system.Info) string { return locationOf(info).dir("/", mountinfo.Read()) }
+func Dir(info system.Info) string {
+	mounts, _ := mountinfo.Read() // without a table the configuration decides
+	return locationOf(info).dir("/", mounts)
+}
 
 // disk returns the free and the total bytes of the disk with the engine's images. Both are 0 if they are not known, as when the engine
 // may be on another machine.

@@ -8,6 +8,7 @@ import (
 	"github.com/docker/docker/api/types/system"
 
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/mountinfo"
 )
 
 func TestImageDir(t *testing.T) {
@@ -65,7 +66,7 @@ func TestImageDir(t *testing.T) {
 		if tt.socket != "" {
 			info.Containerd = &system.ContainerdInfo{Address: tt.socket}
 		}
-		if got := locationOf(info).dir(top, tt.mounts); got != tt.want {
+		if got := locationOf(info).dir(top, mountinfo.Parse(tt.mounts)); got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
 	}
