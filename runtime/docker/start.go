@@ -22,6 +22,9 @@ import (
 // busy disk that can be minutes.
 const launchTime = 10 * time.Minute
 
+// maxImageTries is how often one start may provide an image that the engine has complained about.
+const maxImageTries = 3
+
 // noImage is how the engine says that it lacks an image, or has nothing but its name.
 var noImage = regexp.MustCompile(`(?i)no such image|image with reference .* was found but`)
 
@@ -39,58 +42,89 @@ func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api
 	return c, nil
 }
 
+// start checks and plans the start, claims the name of the container, and starts the exited one or a new one.
 func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
-	if err := ctx.Err(); err != nil {
+	if err := d.checkStart(ctx, spec); err != nil {
 		return runtime.Container{}, err
 	}
-	if spec.Labels.Cluster != d.cfg.Cluster || spec.Labels.Node != d.cfg.Node {
-		return runtime.Container{}, fmt.Errorf("its labels are of node %.80s in cluster %.80q, not of this node",
-			spec.Labels.Node, spec.Labels.Cluster)
-	}
-	if err := d.permit(spec.Access); err != nil {
-		return runtime.Container{}, err
-	}
-	if err := d.checkVolumes(ctx, spec.Access); err != nil {
-		return runtime.Container{}, err
-	}
-	p, err := planOf(spec, slices.Contains(d.cfg.Allow, api.AllowNetRaw))
+	p, err := d.planStart(ctx, spec)
 	if err != nil {
-		return runtime.Container{}, err
-	}
-	if err := d.attach(ctx, &p, spec.DNS); err != nil {
-		return runtime.Container{}, err
-	}
-	d.useProxies(&p, spec)
-	p.lease = spec.Lease
-	if spec.Options.Attended {
-		if err := d.attend(ctx, &p); err != nil {
-			return runtime.Container{}, err
-		}
-	}
-	if err := sign(d.cfg.Key, p.name, p.config.Labels); err != nil {
 		return runtime.Container{}, err
 	}
 	if !d.claim(p.name) {
 		return runtime.Container{}, runtime.ErrBusy
 	}
 	defer d.release(p.name)
-	switch in, err := d.exited(ctx, p, spec.Again); {
-	case err != nil:
+	exited, err := d.exited(ctx, p, spec.Again)
+	if err != nil {
 		return runtime.Container{}, err
-	case in != nil:
-		name := strings.TrimPrefix(in.Name, "/")
-		if name != p.name {
-			if !d.claim(name) {
-				return runtime.Container{}, runtime.ErrBusy
-			}
-			defer d.release(name)
-		}
-		if err := p.mountReplicaViews(ctx, spec); err != nil {
-			return runtime.Container{}, err
-		}
-		begin := func(ctx context.Context) (runtime.Container, error) { return d.startAgain(ctx, p, *in, spec.DNS) }
-		return d.launch(ctx, name, begin, d.kill)
 	}
+	if exited != nil {
+		return d.startExited(ctx, p, spec, *exited)
+	}
+	return d.startNew(ctx, p, spec, progress)
+}
+
+// checkStart fails if ctx has ended, if spec is for another node, or if it asks for access that this node refuses.
+func (d *Driver) checkStart(ctx context.Context, spec runtime.Spec) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if spec.Labels.Cluster != d.cfg.Cluster || spec.Labels.Node != d.cfg.Node {
+		return fmt.Errorf("its labels are of node %.80s in cluster %.80q, not of this node",
+			spec.Labels.Node, spec.Labels.Cluster)
+	}
+	if err := d.permit(spec.Access); err != nil {
+		return err
+	}
+	return d.checkVolumes(ctx, spec.Access)
+}
+
+// planStart returns the plan of spec's container with what this node adds: network, proxies, lease and signature.
+func (d *Driver) planStart(ctx context.Context, spec runtime.Spec) (plan, error) {
+	p, err := planOf(spec, slices.Contains(d.cfg.Allow, api.AllowNetRaw))
+	if err != nil {
+		return plan{}, err
+	}
+	if err := d.attach(ctx, &p, spec.DNS); err != nil {
+		return plan{}, err
+	}
+	d.useProxies(&p, spec)
+	p.lease = spec.Lease
+	if spec.Options.Attended {
+		if err := d.attend(ctx, &p); err != nil {
+			return plan{}, err
+		}
+	}
+	if err := sign(d.cfg.Key, p.name, p.config.Labels); err != nil {
+		return plan{}, err
+	}
+	return p, nil
+}
+
+// startExited restarts the exited container in. The caller has claimed p.name, which may not be the container's name.
+func (d *Driver) startExited(
+	ctx context.Context, p plan, spec runtime.Spec, in container.InspectResponse,
+) (runtime.Container, error) {
+	name := strings.TrimPrefix(in.Name, "/")
+	if name != p.name {
+		if !d.claim(name) {
+			return runtime.Container{}, runtime.ErrBusy
+		}
+		defer d.release(name)
+	}
+	if err := p.mountReplicaViews(ctx, spec); err != nil {
+		return runtime.Container{}, err
+	}
+	begin := func(ctx context.Context) (runtime.Container, error) { return d.startAgain(ctx, p, in, spec.DNS) }
+	return d.launch(ctx, name, begin, d.kill)
+}
+
+// startNew creates and starts p's container. Unless the image is always pulled, it sees to the image only when the
+// engine complains, which saves most starts a call. The caller has claimed p.name.
+func (d *Driver) startNew(
+	ctx context.Context, p plan, spec runtime.Spec, progress func(api.TaskState, string),
+) (runtime.Container, error) {
 	if p.pull == "always" {
 		if err := d.images.Pull(ctx, p.image, progress); err != nil {
 			return runtime.Container{}, err
@@ -99,30 +133,37 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec, progress func(api
 	if err := p.mountReplicaViews(ctx, spec); err != nil {
 		return runtime.Container{}, err
 	}
-	// Ask the engine to start it, and fix what it complains about. Most starts need no other
-	// call that way.
+	begin := func(ctx context.Context) (runtime.Container, error) { return d.create(ctx, p) }
 	for tries := 0; ; tries++ {
-		c, err := d.launch(ctx, p.name, func(ctx context.Context) (runtime.Container, error) { return d.create(ctx, p) }, d.discard)
-		var other *image.PlatformError
-		switch {
-		case err == nil, tries == 3, ctx.Err() != nil:
+		c, err := d.launch(ctx, p.name, begin, d.discard)
+		if err == nil || tries == maxImageTries || ctx.Err() != nil {
 			return c, err
-		case errors.As(err, &other):
-			p.asIs = true
-			err = d.images.Replace(ctx, p.image, other, progress)
-		case !cerrdefs.IsNotFound(err) || !noImage.MatchString(err.Error()):
-			return c, err
-		case d.useTransferred(ctx, &p):
-			err = nil
-		case p.pull == "never":
-			return c, image.PullNeverError(p.image)
-		default:
-			err = d.images.Pull(ctx, p.image, progress)
 		}
-		if err != nil {
-			return c, err
+		if err := d.provideImage(ctx, &p, err, progress); err != nil {
+			return runtime.Container{}, err
 		}
 	}
+}
+
+// provideImage gets the image of p if failure, an error of create, says that it is missing or for another platform.
+// It returns nil if create is worth another try, and failure itself if that is not about the image.
+func (d *Driver) provideImage(ctx context.Context, p *plan, failure error, progress func(api.TaskState, string)) error {
+	var other *image.PlatformError
+	if errors.As(failure, &other) {
+		p.asIs = true
+		return d.images.Replace(ctx, p.image, other, progress)
+	}
+	missing := cerrdefs.IsNotFound(failure) && noImage.MatchString(failure.Error())
+	if !missing {
+		return failure
+	}
+	if d.useTransferred(ctx, p) {
+		return nil
+	}
+	if p.pull == "never" {
+		return image.PullNeverError(p.image)
+	}
+	return d.images.Pull(ctx, p.image, progress)
 }
 
 // launch calls begin, which starts a container, and returns when begin does or ctx ends. If ctx ends first, it
@@ -253,9 +294,9 @@ func (d *Driver) warn(p plan, warnings []string) {
 	}
 }
 
-// plainError returns an error with the text of err that wraps nothing, except that runtime.ErrNoLease stays itself. start reads the type
-// of an error to learn why a container could not be created, such as a missing image, and must not take an error of another step for
-// that.
+// plainError returns an error with the text of err that wraps nothing, except that runtime.ErrNoLease stays itself.
+// provideImage reads the type of an error to learn why a container could not be created, such as a missing image, and
+// must not take an error of another step for that.
 func plainError(err error) error {
 	if errors.Is(err, runtime.ErrNoLease) {
 		return runtime.ErrNoLease
