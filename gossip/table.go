@@ -193,8 +193,11 @@ func (t *Table) hasRoom(recs ...Record) bool {
 		if old, ok := t.entry(r.Key); ok {
 			grow -= old.rec.Size()
 			limit += limit / 16
-		} else if count++; count > t.MaxRecords {
-			return false
+		} else {
+			count++
+			if count > t.MaxRecords {
+				return false
+			}
 		}
 		size += grow
 		if grow > 0 && size > limit {

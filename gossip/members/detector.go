@@ -137,7 +137,8 @@ func (d *Detector) Members(alive map[string]string, detection time.Duration) []D
 func (d *Detector) retryIfAlone() (acts []DetectorAction) {
 	for _, id := range d.ids() {
 		p := d.peers[id]
-		if (p.state == stateBroken || p.state == stateUnconfirmed) && p.confirmations == 0 && p.due.IsZero() && d.isAlone(id) {
+		unconfirmed := (p.state == stateBroken || p.state == stateUnconfirmed) && p.confirmations == 0
+		if unconfirmed && p.due.IsZero() && d.isAlone(id) {
 			p.tries = 0
 			acts = append(acts, d.probe(id, p))
 		}

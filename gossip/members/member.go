@@ -47,8 +47,10 @@ func (m Member) PeerAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, ui
 
 // Equal compares everything except Since and Revision.
 func (m Member) Equal(o Member) bool {
-	return m.ID == o.ID && m.Boot == o.Boot && m.Started == o.Started && m.Addr == o.Addr && m.GossipPort == o.GossipPort &&
-		m.PeerPort == o.PeerPort && m.Versions == o.Versions && m.Status == o.Status && m.Standing == o.Standing && maps.Equal(m.Tags, o.Tags)
+	sameBoot := m.ID == o.ID && m.Boot == o.Boot && m.Started == o.Started && m.Versions == o.Versions
+	sameAddress := m.Addr == o.Addr && m.GossipPort == o.GossipPort && m.PeerPort == o.PeerPort
+	sameState := m.Status == o.Status && m.Standing == o.Standing
+	return sameBoot && sameAddress && sameState && maps.Equal(m.Tags, o.Tags)
 }
 
 // Newest returns one boot of each node: one that is alive if there is any, and among several the

@@ -53,7 +53,8 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	host := n.hosts[to.Addr()]
-	if t.node.dead || host == nil || host.dead || n.cut(t.node.name, host.name) || n.drop() {
+	unreachable := t.node.dead || host == nil || host.dead || n.cut(t.node.name, host.name)
+	if unreachable || n.drop() {
 		return now, nil
 	}
 	target := host.packets[int(to.Port())]

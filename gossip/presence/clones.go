@@ -88,7 +88,8 @@ func (m *Membership) Twins() []members.Twin {
 	self := m.Self().GossipAddr()
 	proxies := m.proxies()
 	found := m.living(func(mem members.Member) bool {
-		return mem.ID == m.cfg.ID && mem.Standing != members.Clone && !m.isThisBoot(mem) && (mem.GossipAddr() != self || len(proxies) > 0)
+		otherBoot := mem.ID == m.cfg.ID && mem.Standing != members.Clone && !m.isThisBoot(mem)
+		return otherBoot && (mem.GossipAddr() != self || len(proxies) > 0)
 	})
 	answers := make([]atomic.Bool, len(found))
 	var pings sync.WaitGroup

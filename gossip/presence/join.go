@@ -315,8 +315,8 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		if len(try) > 0 {
 			m.sawOtherSecret.Store(errors.Is(err, ErrWrongToken))
 		}
-		if err != nil && !errors.Is(err, errOnlyMembers) && len(m.livingOthers()) == 0 &&
-			time.Since(logged) >= time.Minute && ctx.Err() == nil {
+		alone := err != nil && !errors.Is(err, errOnlyMembers) && len(m.livingOthers()) == 0
+		if alone && time.Since(logged) >= time.Minute && ctx.Err() == nil {
 			logged = time.Now()
 			m.log.WithError(err).WithField("known", len(missing)).
 				Warn("no known node answers: this node is alone, and goes on calling them. Check that orch runs there, and that the network lets its ports through, " +

@@ -249,7 +249,8 @@ func (m *Membership) refresh() {
 	changed := len(fresh) != len(m.members)
 	for name, mem := range fresh {
 		old, known := m.members[name]
-		if mem.Status == members.Failed && known && old.Status == members.Alive && (m.isHeard(mem, now) || m.keepAlive(mem)) {
+		justFailed := mem.Status == members.Failed && known && old.Status == members.Alive
+		if justFailed && (m.isHeard(mem, now) || m.keepAlive(mem)) {
 			mem.Status = members.Alive
 		} else {
 			m.overload.Forget(name)

@@ -130,7 +130,10 @@ func (r *Router) candidates(to peer.ID) []peer.ID {
 	var ids []peer.ID
 	for id, n := range r.nodes {
 		able := n.member.Status == members.Alive && n.member.Versions.Max >= MinVersion
-		if id != to && able && p2p.HasDirect(r.cfg.Host, id) && (n.reach != undialable || r.hasDialled(id, n.member)) {
+		if id == to || !able || !p2p.HasDirect(r.cfg.Host, id) {
+			continue
+		}
+		if n.reach != undialable || r.hasDialled(id, n.member) {
 			ids = append(ids, id)
 		}
 	}

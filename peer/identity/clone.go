@@ -72,7 +72,9 @@ func (h Hardware) Known() bool { return h.UUID != "" || len(h.MACs) > 0 }
 // Differs reports whether two machines are known to be different ones: their UUIDs differ, or they have no interface in common.
 func (h Hardware) Differs(o Hardware) bool {
 	shared := slices.ContainsFunc(h.MACs, func(mac string) bool { return slices.Contains(o.MACs, mac) })
-	return h.UUID != "" && o.UUID != "" && h.UUID != o.UUID || len(h.MACs) > 0 && len(o.MACs) > 0 && !shared
+	otherUUID := h.UUID != "" && o.UUID != "" && h.UUID != o.UUID
+	otherMACs := len(h.MACs) > 0 && len(o.MACs) > 0 && !shared
+	return otherUUID || otherMACs
 }
 
 // Hardware returns what SetHardware has stored, as far as it can be read.

@@ -100,7 +100,9 @@ func New(cfg Config) (*Driver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("docker driver: %w", err)
 	}
-	d.engine, d.images, d.fence = e, image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log), fence.New(cfg.FenceDir)
+	d.engine = e
+	d.images = image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log)
+	d.fence = fence.New(cfg.FenceDir)
 	if cfg.FenceDir != "" {
 		if err := d.fence.Recover(); err != nil {
 			d.cfg.Log.WithError(err).Warn("the process that ends containers without the agent could not be started")

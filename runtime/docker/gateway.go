@@ -82,11 +82,14 @@ func (d *Driver) openGateway(ctx context.Context, addresses netip.Prefix) (runti
 // runningGateway connects to the gateway if it runs and can be used. Otherwise it returns nil.
 func (d *Driver) runningGateway(ctx context.Context, addresses netip.Prefix) (runtime.Gateway, error) {
 	in, err := d.inspectGateway(ctx, d.cfg.Node)
-	if cerrdefs.IsNotFound(err) || err == nil && (!in.State.Running || in.HostConfig != nil && ignoresARP(in.HostConfig.Sysctls)) {
+	if cerrdefs.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
+	}
+	if !in.State.Running || in.HostConfig != nil && ignoresARP(in.HostConfig.Sysctls) {
+		return nil, nil
 	}
 	g, err := d.awaitGateway(ctx, wakeTime)
 	if err == nil && g.Addresses() == addresses {

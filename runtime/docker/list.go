@@ -253,14 +253,18 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name string) (in container.InspectResponse, err error) {
 	err = d.engine.Do(ctx, patience, func(ctx context.Context, conn *engine.Conn) (err error) {
 		in, err = conn.ContainerInspect(ctx, name)
-		if err == nil && (in.ContainerJSONBase == nil || in.State == nil || in.Config == nil) {
-			err = errors.New("the docker engine's answer does not describe the container")
+		if err != nil {
+			return err
 		}
-		if err == nil && in.HostConfig != nil && in.HostConfig.Memory > 0 && in.State.ExitCode == 128+int(syscall.SIGKILL) &&
-			!in.State.OOMKilled {
+		if in.ContainerJSONBase == nil || in.State == nil || in.Config == nil {
+			return errors.New("the docker engine's answer does not describe the container")
+		}
+		limited := in.HostConfig != nil && in.HostConfig.Memory > 0
+		killed := in.State.ExitCode == 128+int(syscall.SIGKILL)
+		if limited && killed && !in.State.OOMKilled {
 			in.State.OOMKilled = sawOOM(ctx, conn, in)
 		}
-		return err
+		return nil
 	})
 	return in, err
 }

@@ -61,6 +61,11 @@ func (v *networkView) reach(s container.Summary, published []api.Port, port int)
 			}
 		}
 	}
+	return v.reachPublished(published, port)
+}
+
+// reachPublished returns the address at which this node reaches a port of a container through a published one.
+func (v *networkView) reachPublished(published []api.Port, port int) (string, error) {
 	for _, p := range published {
 		if p.Target != port || cmp.Or(p.Protocol, "tcp") != "tcp" {
 			continue
@@ -75,6 +80,6 @@ func (v *networkView) reach(s container.Summary, published []api.Port, port int)
 			return net.JoinHostPort(host, strconv.Itoa(p.Published)), nil
 		}
 	}
-	return "", errors.New("this node does not reach the networks of its docker engine; publish port " + target +
+	return "", errors.New("this node does not reach the networks of its docker engine; publish port " + strconv.Itoa(port) +
 		" with -p, or use --health-cmd")
 }

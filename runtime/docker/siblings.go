@@ -32,8 +32,7 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 	case errors.Is(err, runtime.ErrNotFound):
 		return nil
 	case err != nil:
-	case now.Labels.Cluster != d.cfg.Cluster || d.owns(now.Labels) || now.Proof == runtime.Copied || now.Labels.Node != c.Labels.Node ||
-		nameOf(now.Labels) != nameOf(c.Labels):
+	case !d.isSibling(now), now.Labels.Node != c.Labels.Node, nameOf(now.Labels) != nameOf(c.Labels):
 		err = errors.New("it is not another node's task in this cluster")
 	default:
 		err = d.remove(ctx, c.ID, true)
@@ -45,4 +44,9 @@ func (d *Driver) Reap(ctx context.Context, c runtime.Container) error {
 		d.cfg.Log.WithError(err).Debug("the network of a dead node stays")
 	}
 	return nil
+}
+
+// isSibling reports whether c belongs to another node of this cluster.
+func (d *Driver) isSibling(c runtime.Container) bool {
+	return c.Labels.Cluster == d.cfg.Cluster && !d.owns(c.Labels) && c.Proof != runtime.Copied
 }

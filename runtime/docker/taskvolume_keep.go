@@ -84,7 +84,9 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	}
 	config.Labels = maps.Clone(config.Labels)
 	config.Labels[labelKeep] = strings.Join(keeps, ":")
-	if (p.writes || len(keeps) > 0) && config.Hostname == "" && !host.NetworkMode.IsHost() && !host.NetworkMode.IsContainer() {
+	hasData := p.writes || len(keeps) > 0
+	sharesNetwork := host.NetworkMode.IsHost() || host.NetworkMode.IsContainer()
+	if hasData && config.Hostname == "" && !sharesNetwork {
 		config.Hostname = hostname
 	}
 	p.host, p.config = &host, &config

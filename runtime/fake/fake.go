@@ -242,7 +242,10 @@ func (d *Driver) finish(c *container, code int) bool {
 	if c.timer != nil {
 		c.timer.Stop()
 	}
-	c.State, c.ExitCode, c.Reason, c.FinishedAt = runtime.Exited, code, runtime.ExitReason(code), time.Now()
+	c.State = runtime.Exited
+	c.ExitCode = code
+	c.Reason = runtime.ExitReason(code)
+	c.FinishedAt = time.Now()
 	c.Health, c.HealthReport = "", ""
 	close(c.ended)
 	d.note(Ended, c)

@@ -55,7 +55,9 @@ func (w *Fence) Known(ids []string) (known []Container, others []string) {
 	_, boot, err := sinceBoot()
 	for _, id := range ids {
 		l, ok := readLease(filepath.Join(w.folder, id))
-		if ok && err == nil && l.Boot == boot && l.Folder == w.folder && l.Container.V1+l.Container.V2 != "" {
+		current := ok && err == nil && l.Boot == boot && l.Folder == w.folder
+		hasCgroup := l.Container.V1 != "" || l.Container.V2 != ""
+		if current && hasCgroup {
 			known = append(known, l.Container)
 		} else {
 			others = append(others, id)

@@ -137,7 +137,9 @@ func (x *execution) start(e api.Exec, c api.ExecClient) error {
 		if err != nil {
 			return err
 		}
-		theirs, outputs[r], *to = append(theirs, w), stream, w
+		theirs = append(theirs, w)
+		outputs[r] = stream
+		*to = w
 	}
 	var stdin io.WriteCloser
 	var err error

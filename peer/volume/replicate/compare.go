@@ -153,7 +153,9 @@ func missingFiles(ctx context.Context, p *paths.Parent, files dirsync.Manifest) 
 func dropEqual(files, others dirsync.Manifest) {
 	maps.DeleteFunc(files, func(name string, item dirsync.Item) bool {
 		other, ok := others[name]
-		return ok && other.Mode.Type() == item.Mode.Type() && other.Link == item.Link &&
-			(!item.Mode.IsRegular() || item.Sum != 0 && item.Sum == other.Sum)
+		if !ok || other.Mode.Type() != item.Mode.Type() || other.Link != item.Link {
+			return false
+		}
+		return !item.Mode.IsRegular() || item.Sum != 0 && item.Sum == other.Sum
 	})
 }

@@ -16,7 +16,6 @@ import (
 // volume is bound to stays. Unless why is [erase.Named], only incomplete data are deleted, and complete ones are set aside. After an
 // error, Delete can be called again.
 func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
-	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	named := why == erase.Named
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	// Recreate a missing data directory, since a replica may lie next to it.
@@ -31,7 +30,7 @@ func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation in
 	case hidden && !named:
 		return rep.reportHidden(ctx, volume, err)
 	case hidden, errors.Is(err, runtime.ErrNoDirectory):
-		return erase.Do(why, volume, remove)
+		return erase.Do(why, volume, func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) })
 	case errors.Is(err, runtime.ErrNoVolume):
 		return nil
 	case err != nil:
@@ -39,6 +38,14 @@ func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation in
 	case incarnation == 0, files.Made != incarnation && (files.Made != 0 || !named): // the volume is not the one that orch has created
 		return nil
 	}
+	return rep.deleteFiles(ctx, volume, incarnation, files, why)
+}
+
+// deleteFiles is [Replicator.Delete] for a volume that may be deleted, and whose files this node sees.
+func (rep *Replicator) deleteFiles(
+	ctx context.Context, volume string, incarnation int64, files runtime.VolumeFiles, why erase.Reason,
+) error {
+	remove := func() error { return rep.cfg.Engine.RemoveVolume(ctx, volume, incarnation) }
 	stays := files.BoundDir() != "" || files.Made == 0 // the engine deletes neither a host directory nor a volume that orch has not created
 	if len(files.Writers) > 0 && !stays {
 		return fmt.Errorf("container %s uses volume %s", strings.Join(files.Writers, ", "), volume)
@@ -50,7 +57,7 @@ func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation in
 		return err
 	}
 	defer p.Close()
-	if !named {
+	if why != erase.Named {
 		if err := rep.rescue(ctx, volume, p, stays); err != nil {
 			return err
 		}

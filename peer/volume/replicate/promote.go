@@ -87,17 +87,25 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how Pr
 		}
 		all = append(all, s)
 	}
+	return at, rep.promoteOpened(ctx, volumes, parents, all, at, how)
+}
+
+// promoteOpened checks the replicas of volumes for damage, and makes their snapshots of the time at the volumes' data.
+// The caller has locked the volumes, and opened a parent and a store for each.
+func (rep *Replicator) promoteOpened(
+	ctx context.Context, volumes []string, parents []*paths.Parent, all []*snapshot.Store, at time.Time, how PromoteOptions,
+) error {
 	rep.changing.RLock()
 	defer rep.changing.RUnlock()
 	if err := snapshot.CommitOrAbort(all); err != nil {
-		return at, err
+		return err
 	}
 	bad, err := rep.damaged(ctx, volumes, !how.Planned)
 	if err != nil {
-		return at, err
+		return err
 	}
 	if len(bad) > 0 && !how.Damaged {
-		return at, fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(bad))
+		return fmt.Errorf("%w: %s", snapshot.ErrDamaged, quoteFew(bad))
 	}
 	if len(bad) > 0 {
 		rep.notify(strings.Join(volumes, ", "), api.EventVolumeDamaged,
@@ -108,19 +116,19 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, how Pr
 			rep.notifyHistoryEnds(volumes[i], p)
 		}
 		if err := updateReplicaState(p, func(f *following) { f.TakenAt = rep.now() }); err != nil {
-			return at, err
+			return err
 		}
 	}
 	if err := installTrees(parents, all); err != nil {
-		return at, err
+		return err
 	}
 	for i, p := range parents {
 		rep.markGone(volumes[i])
 		if err := rep.initPrimary(ctx, p, at, !how.Planned, len(bad) > 0); err != nil {
-			return at, err
+			return err
 		}
 	}
-	return at, nil
+	return nil
 }
 
 // Revive repairs a volume of which this node is the primary, but which has a complete replica next to it. That happens when the machine

@@ -211,8 +211,7 @@ func (rep *Replicator) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, 
 		data = m.Step.Data
 		named := 0
 		switch {
-		case m.Volume < 0 || m.Volume >= len(all) ||
-			m.Names != nil && len(m.Names) != len(all) || m.Changes != nil && len(m.Changes) != len(all):
+		case !m.fits(len(all)):
 			return errors.New("a message names a volume that there is not")
 		case m.Part != nil:
 			ahead.add(m.Volume, m.Part)
@@ -240,6 +239,13 @@ func (rep *Replicator) receiveDeltas(all []*snapshot.Store, in *stream.Decoder, 
 		}
 		releaseMemory(named)
 	}
+}
+
+// fits reports whether m is about one of n volumes, and each list that it has is for all n.
+func (m message) fits(n int) bool {
+	namesFit := m.Names == nil || len(m.Names) == n
+	changesFit := m.Changes == nil || len(m.Changes) == n
+	return 0 <= m.Volume && m.Volume < n && namesFit && changesFit
 }
 
 // commitOrAbort calls [snapshot.CommitOrAbort] while no view is being created.

@@ -157,7 +157,8 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 		return fmt.Errorf("%w: %w", refusal, err)
 	}
 	left := rep.known(name).Left
-	if status == consumed && left.Before(f.TakenAt) && rep.now().Sub(f.TakenAt).Abs() < promotionGrace {
+	unused := status == consumed && left.Before(f.TakenAt) // promoted, but no task has started with it
+	if unused && rep.now().Sub(f.TakenAt).Abs() < promotionGrace {
 		return errors.New("tasks are about to use its copy")
 	}
 	has, err := p.Content()
@@ -169,7 +170,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 		return rep.removeReplica(ctx, name, p)
 	case has == paths.Empty:
 		return rep.endAdoption(ctx, name, p, f)
-	case has == paths.Transferred && status == consumed && left.Before(f.TakenAt): // promoted, but no task has started with it
+	case has == paths.Transferred && unused:
 		left = snapshotTime
 	case has == paths.Foreign && !f.Adopting && (left.IsZero() || status == complete),
 		left.IsZero() && rep.known(name).Restored != "": // the former cluster may have left these data

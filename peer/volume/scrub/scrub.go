@@ -178,23 +178,32 @@ func (s *Scrubber) verify(ctx context.Context, r *report, repair bool, speed fun
 		v.Damaged = len(damaged)
 		v.Files = slices.Clone(damaged[:min(len(damaged), maxFiles)])
 	})
-	state, why := api.CopyIntact, ""
+	finish := func(state api.VerificationState, why string) {
+		r.change(func(v *api.Verification) { v.State, v.Reason = state, why })
+	}
+	if len(damaged) == 0 {
+		finish(api.CopyIntact, "")
+		return nil
+	}
+	if !repair {
+		finish(api.CopyDamaged, "")
+		return nil
+	}
+	r.change(func(v *api.Verification) { v.State = api.CopyRepairing })
+	if failure := s.repair(ctx, volume); failure != nil {
+		finish(api.CopyDamaged, failure.Error())
+		return nil
+	}
+	damaged, err = read()
+	if err != nil {
+		return err
+	}
 	if len(damaged) > 0 {
-		state = api.CopyDamaged
+		why := fmt.Sprintf("%.200q differs after the repair, too: the disk of the node may be failing", damaged[0])
+		finish(api.CopyDamaged, why)
+		return nil
 	}
-	if len(damaged) > 0 && repair {
-		r.change(func(v *api.Verification) { v.State = api.CopyRepairing })
-		if err := s.repair(ctx, volume); err != nil {
-			why = err.Error()
-		} else if damaged, err = read(); err != nil {
-			return err
-		} else if len(damaged) > 0 {
-			why = fmt.Sprintf("%.200q differs after the repair, too: the disk of the node may be failing", damaged[0])
-		} else {
-			state = api.CopyRepaired
-		}
-	}
-	r.change(func(v *api.Verification) { v.State, v.Reason = state, why })
+	finish(api.CopyRepaired, "")
 	return nil
 }
 

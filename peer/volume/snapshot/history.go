@@ -108,7 +108,8 @@ func (r *undoRecord) describe(root *os.Root, known map[string]recordMeta) error 
 		return nil
 	}
 	err = readJSON(root, r.name, &r.recordMeta)
-	if errors.Is(err, ErrDamaged) || err == nil && (r.At != r.at || r.Next != r.next) || !info.Mode().IsRegular() {
+	misnamed := err == nil && (r.At != r.at || r.Next != r.next)
+	if errors.Is(err, ErrDamaged) || misnamed || !info.Mode().IsRegular() {
 		r.damaged, r.recordMeta = true, recordMeta{}
 		return nil
 	}

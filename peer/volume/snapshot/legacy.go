@@ -157,7 +157,7 @@ func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 			l.undos[id] = undo{absent: true, unsummed: true}
 		case !known && step.Do == dirsync.Resize:
 			l.undos[id] = undo{size: step.Entry.Size, keptBlocks: blocksIn(step.Entry.Size), unsummed: true}
-		case !known || step.Do != dirsync.Write || step.Offset%block != 0 || step.Len() > block || step.Packed < 0:
+		case !known || !writesOneBlock(step):
 			return unreadable(name, errors.New("it has a step that no history has"))
 		case len(step.Data) > 0:
 			read, err := f.Seek(0, io.SeekCurrent)
@@ -171,6 +171,11 @@ func readLegacy(f io.ReadSeeker, name string) (l legacyRecord, err error) {
 	slices.SortStableFunc(l.blocks, order)
 	l.blocks = slices.CompactFunc(l.blocks, func(a, b legacyBlock) bool { return order(a, b) == 0 })
 	return l, err
+}
+
+// writesOneBlock reports whether step writes at most a block, from the start of one.
+func writesOneBlock(step dirsync.Step) bool {
+	return step.Do == dirsync.Write && step.Offset%block == 0 && step.Len() <= block && step.Packed >= 0
 }
 
 func (l legacyRecord) write(w *sstable.Writer, f io.ReaderAt) error {

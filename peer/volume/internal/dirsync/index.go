@@ -89,7 +89,9 @@ func (f *inode) entry() Entry {
 
 // matches reports whether st has the same times, size, mode and owner as the index has for the inode.
 func (f *inode) matches(st fileStat) bool {
-	return f.ctime == st.ctime && f.mtime == st.Modified && f.size == st.Size && f.mode == st.Mode && f.uid == st.UID && f.gid == st.GID
+	sameTimes := f.ctime == st.ctime && f.mtime == st.Modified
+	sameOwner := f.uid == st.UID && f.gid == st.GID
+	return sameTimes && sameOwner && f.size == st.Size && f.mode == st.Mode
 }
 
 // path returns the path of the node, relative to the root of the tree.

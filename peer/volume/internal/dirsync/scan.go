@@ -78,7 +78,9 @@ func (s scanner) refresh(dir *directory, base string, f *inode, st fileStat) err
 	s.set(f, e, min(st.allocated, st.Size))
 	f.racy = racy
 	if !same {
-		f.ctime, f.ctimeSeen, f.trust = st.ctime, uptime(), unread
+		f.ctime = st.ctime
+		f.ctimeSeen = uptime()
+		f.trust = unread
 	}
 	return nil
 }

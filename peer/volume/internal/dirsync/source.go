@@ -121,8 +121,10 @@ func (s *Source) stale(in *reader, thorough, unreliableCtime bool) (stale []*ino
 	for _, f := range s.files {
 		in.round.Size += f.size
 		in.round.Allocated += f.allocated()
-		if unreliableCtime || f.trust == unread || f.trust == unsettled && (thorough || !in.quiescent && f.isQuiet(in.quietBefore)) {
-			f.trust, stale = unread, append(stale, f)
+		recheck := f.trust == unsettled && (thorough || !in.quiescent && f.isQuiet(in.quietBefore))
+		if unreliableCtime || f.trust == unread || recheck {
+			f.trust = unread
+			stale = append(stale, f)
 		}
 	}
 	slices.SortFunc(stale, func(a, b *inode) int { return cmp.Compare(a.id, b.id) }) // inode order is roughly the order on the disk

@@ -58,10 +58,29 @@ func (s *Source) importTreeState() {
 
 // syncNames sends the steps that remove, rename and create names until the target has those of the source, and that resize its files.
 func (t *treeSync) syncNames() error {
-	has := t.source.target.Entries
-	at := map[uint64]string{}
-	parked := map[uint64]bool{}
+	at := map[uint64]string{}   // for each file, a name that it has in the target
+	parked := map[uint64]bool{} // the files that the target has set aside
 	t.touched = map[string]bool{}
+	if err := t.removeNames(at, parked); err != nil {
+		return err
+	}
+	if err := t.createNames(at, parked); err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(parked)) {
+		if parked[id] {
+			if err := t.send(Step{Do: DropParked, Entry: Entry{ID: id}}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// removeNames removes the names of the target that the source lacks, or has for something else. It parks the files
+// that the source still has, and notes in at the names that stay.
+func (t *treeSync) removeNames(at map[uint64]string, parked map[uint64]bool) error {
+	has := t.source.target.Entries
 	alive := map[uint64]bool{}
 	for _, e := range t.now {
 		alive[e.ID] = true
@@ -74,13 +93,21 @@ func (t *treeSync) syncNames() error {
 		}
 		step := Step{Do: Remove, Name: name}
 		if old.ID != 0 && alive[old.ID] && !parked[old.ID] {
-			step.Do, step.Entry.ID, parked[old.ID] = Park, old.ID, true
+			step.Do = Park
+			step.Entry.ID = old.ID
+			parked[old.ID] = true
 		}
 		if err := t.change(step); err != nil {
 			return err
 		}
 		delete(has, name)
 	}
+	return nil
+}
+
+// createNames creates the names that the target lacks, from a file in at or parked if it can, and resizes the files.
+func (t *treeSync) createNames(at map[uint64]string, parked map[uint64]bool) error {
+	has := t.source.target.Entries
 	for _, name := range slices.Sorted(maps.Keys(t.now)) {
 		e := t.now[name]
 		if _, ok := has[name]; !ok && name != "." {
@@ -91,7 +118,8 @@ func (t *treeSync) syncNames() error {
 			case from != "":
 				step.Do, step.From = Hardlink, from
 			case parked[e.ID]:
-				step.Do, parked[e.ID] = Unpark, false
+				step.Do = Unpark
+				parked[e.ID] = false
 			default:
 				t.source.files[e.ID].resized(0)
 			}
@@ -105,13 +133,6 @@ func (t *treeSync) syncNames() error {
 		}
 		if err := t.source.files[e.ID].resize(name, t.send); err != nil {
 			return err
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(parked)) {
-		if parked[id] {
-			if err := t.send(Step{Do: DropParked, Entry: Entry{ID: id}}); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

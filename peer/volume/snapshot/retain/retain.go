@@ -190,7 +190,8 @@ func (l *Ledger) Keep(all []Snapshot) []bool {
 		recent := l.Clock.Truncate(time.Hour)-m.Clock <= time.Hour
 		first := i == 0 || all[i-1].Clock/span != m.Clock/span // it was the current snapshot when the hour or day began
 		_, beforeLoss := l.loss(m)
-		keep[i] = !l.Expired(m.Clock) && (recent || first || beforeLoss || m.Pinned)
+		wanted := recent || first || beforeLoss || m.Pinned
+		keep[i] = wanted && !l.Expired(m.Clock)
 	}
 	return keep
 }

@@ -112,6 +112,7 @@ func run(steps []string) error {
 	return nil
 }
 
+// do does a step. Those that it knows itself read and write files and streams.
 func do(step, word string) error {
 	switch step {
 	case "out":
@@ -131,6 +132,24 @@ func do(step, word string) error {
 		return err
 	case "size":
 		showSize()
+	case "without":
+		if _, err := os.Stat(word); err == nil {
+			fmt.Println("refuses", word)
+			os.Exit(1)
+		}
+	case "count":
+		return count(word)
+	case "rows":
+		return rows(word)
+	default:
+		return doProcess(step, word)
+	}
+	return nil
+}
+
+// doProcess does a step that concerns the process itself, and passes on others.
+func doProcess(step, word string) error {
+	switch step {
 	case "ignore":
 		signal.Ignore(syscall.SIGTERM)
 	case "sleep":
@@ -139,21 +158,36 @@ func do(step, word string) error {
 		pause, err := time.ParseDuration(word)
 		<-time.After(max(0, pause))
 		return err
-	case "without":
-		if _, err := os.Stat(word); err == nil {
-			fmt.Println("refuses", word)
-			os.Exit(1)
-		}
 	case "eat":
 		eat()
 	case "hold":
 		return hold(word)
 	case "burn":
 		go burn()
-	case "count":
-		return count(word)
-	case "rows":
-		return rows(word)
+	case "child":
+		_ = exec.Command("/proc/self/exe", word).Run() // it may be killed, which is no error here
+	case "long", "exit", "obey":
+		n, err := strconv.Atoi(word)
+		if err != nil {
+			return err
+		}
+		switch step {
+		case "exit":
+			os.Exit(n)
+		case "obey":
+			obeys.Store(int32(n))
+		default:
+			fmt.Println(strings.Repeat("x", n))
+		}
+	default:
+		return doServer(step, word)
+	}
+	return nil
+}
+
+// doServer does a step that serves a port, and passes on others.
+func doServer(step, word string) error {
+	switch step {
 	case "listen":
 		return listen(word, func(net.Conn) string { return "hello" })
 	case "names":
@@ -182,6 +216,20 @@ func do(step, word string) error {
 		}))
 	case "site":
 		return site(word)
+	case "who":
+		return listen(word, func(net.Conn) string { return os.Getenv("ORCH_TASK") })
+	case "hear":
+		return hear(word)
+	case "pour":
+		return pour(word)
+	default:
+		return doClient(step, word)
+	}
+}
+
+// doClient does a step that calls another host, and refuses others.
+func doClient(step, word string) error {
+	switch step {
 	case "lookup":
 		all, err := net.LookupHost(word)
 		fmt.Println(word, strings.Join(all, " "))
@@ -197,10 +245,6 @@ func do(step, word string) error {
 			err = errors.Join(err, do("get", net.JoinHostPort(address, port)))
 		}
 		return err
-	case "who":
-		return listen(word, func(net.Conn) string { return os.Getenv("ORCH_TASK") })
-	case "hear":
-		return hear(word)
 	case "tell":
 		return tell(word)
 	case "query":
@@ -221,23 +265,6 @@ func do(step, word string) error {
 		return measure(word)
 	case "take":
 		return take(word)
-	case "pour":
-		return pour(word)
-	case "child":
-		_ = exec.Command("/proc/self/exe", word).Run() // it may be killed, which is no error here
-	case "long", "exit", "obey":
-		n, err := strconv.Atoi(word)
-		if err != nil {
-			return err
-		}
-		switch step {
-		case "exit":
-			os.Exit(n)
-		case "obey":
-			obeys.Store(int32(n))
-		default:
-			fmt.Println(strings.Repeat("x", n))
-		}
 	default:
 		return fmt.Errorf("%q is not a step", step)
 	}
