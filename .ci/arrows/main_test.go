@@ -10,23 +10,21 @@ func TestCheck(t *testing.T) {
 		pkg  string
 		imp  []string // of ours without the module, others whole
 		deps []string // the same
-		test []string
-		want string // part of the fault; "" is none
+		want string   // part of the fault; "" is none
 	}{
-		"allowed":           {pkg: "peer", imp: []string{"api", "peer/core", "runtime"}},
-		"standard library":  {pkg: "gossip", imp: []string{"net/http"}},
-		"cmd may all":       {pkg: "cmd/orch", imp: []string{"peer", "runtime/process", "api/rest"}},
-		"driver in peer":    {pkg: "peer", imp: []string{"runtime/process"}, want: "peer must not import runtime/process"},
-		"rest in peer":      {pkg: "peer", imp: []string{"api/rest"}, want: "peer must not import api/rest"},
-		"nouns in gossip":   {pkg: "gossip", imp: []string{"api"}, want: "gossip must not import api"},
-		"peer in scenarios": {pkg: "scenarios/lab", imp: []string{"peer"}, want: "scenarios/lab must not import peer"},
-		"ours in memnet":    {pkg: "scenarios/memnet", imp: []string{"gossip"}, want: "scenarios/memnet must not import gossip"},
-		"a command":         {pkg: "scenarios/sim/run", imp: []string{"cmd/orch"}, want: "imports the command cmd/orch"},
-		"a command in a test": {pkg: "scenarios", test: []string{"cmd/orch"},
-			want: "a test of scenarios imports the command cmd/orch"},
-		"its own command in a test": {pkg: "cmd/orch", test: []string{"cmd/orch"}},
-		"anything in a test":        {pkg: "gossip", test: []string{"scenarios/memnet", "peer"}},
-		"http in api":               {pkg: "api", imp: []string{"net/http"}, want: "api must not import net/http"},
+		"allowed":             {pkg: "peer", imp: []string{"api", "peer/core", "runtime"}},
+		"standard library":    {pkg: "gossip", imp: []string{"net/http"}},
+		"cmd may all":         {pkg: "cmd/orch", imp: []string{"peer", "runtime/process", "api/rest"}},
+		"driver in peer":      {pkg: "peer", imp: []string{"runtime/process"}, want: "peer must not import runtime/process"},
+		"rest in peer":        {pkg: "peer", imp: []string{"api/rest"}, want: "peer must not import api/rest"},
+		"nouns in gossip":     {pkg: "gossip", imp: []string{"api"}, want: "gossip must not import api"},
+		"peer in scenarios":   {pkg: "scenarios/lab", imp: []string{"peer"}, want: "scenarios/lab must not import peer"},
+		"mesh in the loop":    {pkg: "peer/internal/loop", imp: []string{"peer/internal/network/mesh"}, want: "must not import"},
+		"volumes in the loop": {pkg: "peer/internal/loop", imp: []string{"peer/volume/replicate"}, want: "must not import"},
+		"upward":              {pkg: "peer/internal/state", imp: []string{"peer/internal/storage"}, want: "must not import"},
+		"a harness in orch":   {pkg: "cmd/orch", imp: []string{"peer/peertest"}, want: "must not import"},
+		"a new package":       {pkg: "peer/core/new", imp: []string{"peer/core/world"}},
+		"http in api":         {pkg: "api", imp: []string{"net/http"}, want: "api must not import net/http"},
 		"a module in api": {pkg: "api", imp: []string{"!github.com/sirupsen/logrus"},
 			want: "api must not import github.com/sirupsen/logrus"},
 		"go-units in api":    {pkg: "api", imp: []string{"!github.com/docker/go-units"}},
@@ -35,7 +33,7 @@ func TestCheck(t *testing.T) {
 		"libp2p far below": {pkg: "peer/core", deps: []string{"!github.com/libp2p/go-libp2p/core/peer"},
 			want: "peer/core must not depend on github.com/libp2p/go-libp2p/core/peer"},
 		"a log below":     {pkg: "peer/core", deps: []string{"!github.com/sirupsen/logrus"}},
-		"unknown package": {pkg: "util", want: "util is not in the table"},
+		"unknown package": {pkg: "util", want: "util is in no layer"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -46,18 +44,15 @@ func TestCheck(t *testing.T) {
 			for _, i := range tt.deps {
 				p.Deps = append(p.Deps, full(i))
 			}
-			for _, i := range tt.test {
-				p.XTestImports = append(p.XTestImports, full(i))
-			}
 			got := strings.Join(check(p), "\n")
 			if (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
-				t.Errorf("check(%s importing %v, tests %v) = %q, want %q", tt.pkg, tt.imp, tt.test, got, tt.want)
+				t.Errorf("check(%s importing %v) = %q, want %q", tt.pkg, tt.imp, got, tt.want)
 			}
 		})
 	}
 }
 
-// TestRun runs it over this very module: the table must cover what is there.
+// TestRun runs it over this very module: the layers must cover what is there.
 func TestRun(t *testing.T) {
 	t.Chdir("../..")
 	faults, n, err := run()
@@ -78,7 +73,7 @@ func full(path string) string {
 	if rest, ok := strings.CutPrefix(path, "!"); ok {
 		return rest
 	}
-	if _, ours := arrows[path]; ours {
+	if layerOf(path) != nil {
 		return module + "/" + path
 	}
 	return path
