@@ -1,30 +1,24 @@
 // Package peer is one node of the cluster.
 //
-// Package peer/core makes all decisions and does no I/O. The other packages connect it with the network, the disk and the container
-// engine, and decide nothing. Each calls only those below it:
+// Package peer/core and those below it decide, and do no I/O. The parts in peer/internal connect them with the
+// network, the disk and the container engine. [Open] builds the parts in this order, each from those before it:
 //
-//	         peer                 starts and stops a node, and lets it join a cluster
-//	      ┌────┴─────┐
-//	  requests      loop          requests: what users ask for, see api.Service
-//	      │          │            loop: executes what the core decides
-//	      └────┬─────┘
-//	         state                has the core and its lock, the table, and gossip about the other nodes
-//	 ┌─────────┼─────────┐
-//	rpc      events   identity    rpc: the operations that nodes call on each other; events: what has happened;
-//	 └─────────┼─────────┘        identity: the data directory, and the secret of the cluster
-//	         core
+//	state     the core and its lock, the table, and gossip about the other nodes
+//	network   connections to tasks: services, ingress ports, domains
+//	monitor   alerts, notifications, events and metrics
+//	storage   volumes
+//	loop      ticks, holds auctions, and executes what the core decides
+//	requests  what users ask about jobs, nodes, secrets and tokens
 //
-// The loop also runs mesh (DNS and proxy, through which tasks reach services), images (transfers images between nodes),
-// volume/migrate (moves volumes to other nodes) and volume/replicate (keeps replicas of them there).
-//
-// Requests and loop do not import each other. They meet in the state, which keeps the core to itself:
+// Each part has its own methods of the API, and its own operations between nodes. The parts meet in the state, which
+// keeps the core to itself:
 //
 //   - State.View returns a snapshot of all that the node knows. It needs no lock, but is for one goroutine at a time.
 //   - State.Update runs a function with exclusive access to the core, and then puts the records that the core has written into the
 //     table. State.Read does the same for a function that only asks. These functions must not block.
 //   - State.WriteJob stores a change of a job, and State.WriteRecords other records, and both wait for the disks. When the table has
 //     changed, the state tells the core and wakes the loop.
-//   - An operation of package rpc calls another node, or this one. Loop and requests each register handlers for those that concern them.
+//   - An operation of package rpc calls another node, or this one. Each part registers the handlers for its own.
 //
 // # The path of a job
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/requests"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/internal/storage"
+	"github.com/exitae337/orchestergo/peer/internal/taskexec"
 	"github.com/exitae337/orchestergo/runtime/disk"
 )
 
@@ -26,6 +27,7 @@ type Peer struct {
 	*storage.Manager
 	*network.Network
 	*monitor.Monitor
+	*taskexec.Executor
 
 	ID   api.NodeID
 	Boot string // the id of this run of the agent
@@ -78,6 +80,7 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
 	p.Manager = storage.New(s, p.Network.Tunnel(), p.Monitor)
 	p.loop = loop.New(s, p.Manager, p.Network, transfers)
+	p.Executor = taskexec.New(s)
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
 	})

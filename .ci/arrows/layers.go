@@ -25,12 +25,12 @@ var (
 	transfer  = newLayer("volume transfer", "peer/volume/...").on(types, links)
 
 	// A node.
-	state    = newLayer("state", "peer/...", "bidding/auctions").on(core, links)
+	state    = newLayer("state", "peer/...", "bidding/auctions").on(core, links, streams)
 	loop     = newLayer("loop", "peer/internal/loop").on(state)
 	storage  = newLayer("storage", "peer/internal/storage/...").on(state, transfer)
 	network  = newLayer("network", "peer/internal/network/...").on(state)
 	monitor  = newLayer("monitor", "peer/internal/monitor/...").on(network)
-	requests = newLayer("requests", "peer/internal/requests").on(monitor, streams)
+	requests = newLayer("requests", "peer/internal/requests").on(monitor)
 	node     = newLayer("node", "peer").on(loop, storage, requests)
 
 	// Programs. The lab sees nodes only from outside, and the simulator only their core.

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -140,10 +141,7 @@ func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (l
 			log.Info("an image did not arrive yet, trying again")
 		}
 		from = append(from, s)
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryDelay):
-		}
+		timing.Sleep(ctx, retryDelay)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
@@ -58,4 +60,28 @@ func NotRunning(t api.Task, epoch uint64) error {
 		return api.Errorf(api.NotRunning, "task %s is %s%s", t.ID, t.State, why).WithHint("orch logs %s shows what it wrote", t.ID)
 	}
 	return api.Errorf(api.NotRunning, "task %s is %s and does not run yet%s", t.ID, t.State, why).WithHint("orch explain %s says why", t.ID)
+}
+
+// Container returns the container of an attempt on this node and its driver, or two empty strings. The record of the slot names it
+// or, if another attempt has followed, the labels of the container do.
+func Container(s *state.State, k record.SlotKey, epoch uint64) (driver, container string) {
+	s.Read(func(c *core.Core) {
+		if a, j := c.Slot(k), c.Job(k.Job); a != nil && j != nil {
+			if e := a.Earlier; a.Owner() == s.ID && a.Ran() == epoch {
+				driver, container = j.Spec.Driver, a.ContainerID
+			} else if e != nil && e.Node == s.ID && e.Epoch == epoch {
+				driver, container = j.Spec.Driver, e.ContainerID
+			}
+		}
+		for _, h := range c.Listing().Containers {
+			if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
+				driver, container = h.Driver, h.ID
+				return
+			}
+		}
+		if container == "" { // otherwise it is not listed yet
+			driver = ""
+		}
+	})
+	return driver, container
 }

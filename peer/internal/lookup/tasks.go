@@ -27,7 +27,11 @@ func ExplainJobs(ctx context.Context, s *state.State, jobs []api.Job) {
 	asked := 0
 	for _, j := range jobs {
 		st := j.Status
-		if st == nil || st.Reason != "" || st.Pending == 0 && st.State != api.JobUpdating || j.Coordinator == "" || j.Coordinator == s.ID {
+		if st == nil || st.Reason != "" {
+			continue
+		}
+		waits := st.Pending > 0 || st.State == api.JobUpdating
+		if !waits || j.Coordinator == "" || j.Coordinator == s.ID {
 			continue
 		}
 		asked++

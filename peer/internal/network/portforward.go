@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -62,10 +63,8 @@ func (n *Network) DialTask(ctx context.Context, name string, port uint16, client
 		if !again {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, forwardPause) {
 			return nil, err
-		case <-time.After(forwardPause):
 		}
 	}
 }
@@ -79,7 +78,10 @@ func (n *Network) forwardTargets(ctx context.Context, name string) (targets []fo
 	}
 	for _, t := range tasks {
 		targets = append(targets, runningAttempts(t)...)
-		soon = soon || epoch == 0 && t.Desired != "stopped" && !t.Over && t.State != api.Running && t.State != api.Complete
+		wanted := t.Desired != "stopped" && !t.Over && t.State != api.Complete
+		if epoch == 0 && wanted && t.State != api.Running {
+			soon = true
+		}
 	}
 	targets = slices.DeleteFunc(targets, func(t forwardTarget) bool { return epoch != 0 && t.id.Epoch != epoch })
 	switch {

@@ -267,7 +267,8 @@ func (r *logReader) startNew(ctx context.Context) error {
 	}
 	for _, t := range tasks {
 		old := r.begun[t.run]
-		if t.run == "" || len(r.merge.open) >= maxSources || old != nil && !(old.away && t.alive) {
+		unread := old == nil || old.away && t.alive
+		if t.run == "" || len(r.merge.open) >= maxSources || !unread {
 			continue
 		}
 		o := r.options

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
+	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -73,36 +74,59 @@ func (r *logReader) resolveIn(w *world.World, tracker *events.Tracker, strict bo
 				}
 				continue
 			}
-			if t.run == "" && id.Epoch == 0 {
-				t, err = logTaskBefore(w, tracker, j, k, t)
-				if err != nil {
-					return nil, err
-				}
+			if id.Epoch != 0 {
+				out = addLog(out, t)
+				continue
 			}
-			r.more = r.more || id.Epoch == 0 && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done
-			all := []logTask{t}
-			if e := w.Earlier(j, k); e != nil && id.Epoch == 0 {
-				all = append(all, earlierLog(w, k, e))
-				if t.run == "" {
-					all = all[1:] // an attempt that has not begun has no logs
-				}
+			current, err := currentLogs(w, tracker, j, k, t)
+			if err != nil {
+				return nil, err
 			}
-			for _, t := range all {
-				if !slices.ContainsFunc(out, t.same) {
-					out = append(out, t)
-				}
+			out = addLog(out, current...)
+			if w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done {
+				r.more = true
 			}
-			if strict && id.Epoch == 0 { // whoever follows the logs has read the attempts that fail later
+			if strict { // whoever follows the logs has read the attempts that fail later
 				failed = append(failed, failedLogs(w, tracker, j, k, r.options)...)
 			}
 		}
 	}
 	for _, t := range failed {
-		if len(out) < maxSources && !slices.ContainsFunc(out, t.same) {
-			out = append(out, t)
+		if len(out) < maxSources {
+			out = addLog(out, t)
 		}
 	}
 	return out, nil
+}
+
+// addLog appends those of more that all lacks.
+func addLog(all []logTask, more ...logTask) []logTask {
+	for _, t := range more {
+		if !slices.ContainsFunc(all, t.same) {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// currentLogs returns the logs that a slot stands for: that of its last attempt t, or of the one before if t has not
+// begun, and that of an earlier instance which still serves.
+func currentLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) ([]logTask, error) {
+	if t.run == "" {
+		before, err := logTaskBefore(w, tracker, j, k, t)
+		if err != nil {
+			return nil, err
+		}
+		t = before
+	}
+	e := w.Earlier(j, k)
+	switch {
+	case e == nil:
+		return []logTask{t}, nil
+	case t.run == "": // an attempt that has not begun has no logs
+		return []logTask{earlierLog(w, k, e)}, nil
+	}
+	return []logTask{t, earlierLog(w, k, e)}, nil
 }
 
 // same reports whether t and o are the same attempt.
@@ -180,9 +204,13 @@ func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 	case a == nil || !a.Accepted():
 		return t, nil
 	case epoch == 0 || epoch == a.Ran():
-		t.id.Epoch, t.state, t.nodes = a.Ran(), a.State, []api.NodeID{a.Owner()}
+		t.id.Epoch = a.Ran()
+		t.state = a.State
+		t.nodes = []api.NodeID{a.Owner()}
 		if a.ContainerID != "" {
-			t.run, t.log, t.started = runOf(a.Owner(), a.ContainerID, a.StartedAt), logOf(a.Owner(), a.ContainerID), a.StartedAt
+			t.run = runOf(a.Owner(), a.ContainerID, a.StartedAt)
+			t.log = logOf(a.Owner(), a.ContainerID)
+			t.started = a.StartedAt
 		}
 	default:
 		t.run, t.nodes = t.id.String(), whoHad(w, tracker, k, epoch)
@@ -308,7 +336,7 @@ func (rq *Requests) serveLogs(ctx context.Context, req rpc.LogsRequest, send fun
 // localLogs reads the logs of one of this node's own containers.
 func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
 	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
-	driver, container := rq.logContainer(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
+	driver, container := lookup.Container(rq.state, record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
 	if rq.state.Drivers[driver] == nil {
 		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}
@@ -322,28 +350,4 @@ func (rq *Requests) localLogs(ctx context.Context, req rpc.LogsRequest, each fun
 		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of %s", rq.cfg.Name, id)
 	}
 	return err
-}
-
-// logContainer returns the container of an attempt on this node and its driver, or two empty strings. The record of the slot names it
-// or, if another attempt has followed, the labels of the container do.
-func (rq *Requests) logContainer(k record.SlotKey, epoch uint64) (driver, container string) {
-	rq.state.Read(func(c *core.Core) {
-		if a, j := c.Slot(k), c.Job(k.Job); a != nil && j != nil {
-			if e := a.Earlier; a.Owner() == rq.state.ID && a.Ran() == epoch {
-				driver, container = j.Spec.Driver, a.ContainerID
-			} else if e != nil && e.Node == rq.state.ID && e.Epoch == epoch {
-				driver, container = j.Spec.Driver, e.ContainerID
-			}
-		}
-		for _, h := range c.Listing().Containers {
-			if h.Key() == k && (h.ID == container || container == "" && h.Labels.Epoch == epoch) {
-				driver, container = h.Driver, h.ID
-				return
-			}
-		}
-		if container == "" { // otherwise it is not listed yet
-			driver = ""
-		}
-	})
-	return driver, container
 }

@@ -1,4 +1,4 @@
-// Package requests does what users ask of a node: it implements [api.Service].
+// Package requests does what users ask about jobs, tasks, nodes, secrets and tokens: it has most methods of [api.Service].
 //
 // Most requests read or change the state of this node. What only another node has, such as logs, they ask that node
 // for, through package rpc. The handlers in this package serve them there.
@@ -10,12 +10,10 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/bidding/auctions"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
@@ -35,17 +33,12 @@ type Requests struct {
 	log   logrus.FieldLogger // that of state
 	parts Parts
 
-	commands     *p2p.StreamLimit // limits the commands that users run in tasks of this node
-	nextSecretMu sync.Mutex       // held while the next secret of the cluster is read or written
+	nextSecretMu sync.Mutex // held while the next secret of the cluster is read or written
 }
 
 // New returns the requests of the node with that state, and registers their RPC handlers.
 func New(s *state.State, parts Parts) *Requests {
-	rq := &Requests{
-		state: s, cfg: &s.Config, log: s.Log, parts: parts,
-		commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
-	}
+	rq := &Requests{state: s, cfg: &s.Config, log: s.Log, parts: parts}
 	rq.registerHandlers()
-	rq.serveExec()
 	return rq
 }

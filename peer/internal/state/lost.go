@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // lossEvery is how often a node that has lost its table checks whether it has one again.
@@ -47,10 +48,8 @@ func (s *State) WatchLoss(ctx context.Context) error {
 			s.unlock()
 			s.Wake()
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, lossEvery) {
 			return nil
-		case <-time.After(lossEvery):
 		}
 	}
 }

@@ -53,7 +53,8 @@ func (s *State) PeersWithDriver(w *world.World, driver string) map[peer.ID]strin
 	out := map[peer.ID]string{}
 	for id, n := range w.Nodes {
 		pid, err := s.RPC.PeerID(id)
-		if err == nil && id != s.ID && n.Alive && n.Record != nil && slices.Contains(n.Drivers, driver) {
+		liveOther := id != s.ID && n.Alive
+		if err == nil && liveOther && n.Record != nil && slices.Contains(n.Drivers, driver) {
 			out[pid] = n.Record.Arch
 		}
 	}

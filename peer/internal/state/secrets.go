@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // sealPause is the least time that a node waits before each try to encrypt users' secrets anew, after the cluster's secret was
@@ -33,10 +34,8 @@ func (s *State) Unseal(name string, v record.SealedValue) ([]byte, error) {
 // when ctx ends. All nodes do this, after random pauses, so that one of them is enough.
 func (s *State) Reseal(ctx context.Context) error {
 	for len(s.earlierSecrets) > 0 {
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, sealPause+rand.N(sealPause)) {
 			return nil
-		case <-time.After(sealPause + rand.N(sealPause)):
 		}
 		err := s.View().Ready() // until the node knows the table, more records may come
 		for _, kind := range record.Kinds() {

@@ -23,6 +23,7 @@ import (
 	acmez "github.com/mholt/acmez/v3/acme"
 
 	"github.com/exitae337/orchestergo/peer/internal/retryafter"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -45,13 +46,14 @@ func NewAccount(key *ecdsa.PrivateKey) (Account, error) {
 
 const challengePath = "/.well-known/acme-challenge/"
 
+// base64URL has the characters of the token of a challenge.
+const base64URL = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+
 // Answer returns the answer to the challenge at a path, or false if that is none. The answer repeats the token, which is why that may
 // have only the characters of base64url.
 func (a Account) Answer(path string) (answer string, ok bool) {
 	token, ok := strings.CutPrefix(path, challengePath)
-	if !ok || len(token) < 22 || len(token) > 128 || strings.ContainsFunc(token, func(c rune) bool {
-		return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_'
-	}) {
+	if !ok || len(token) < 22 || len(token) > 128 || strings.Trim(token, base64URL) != "" {
 		return "", false
 	}
 	return token + "." + a.Thumbprint, true
@@ -150,12 +152,8 @@ func (t *transport) awaitHold(ctx context.Context) error {
 	if left > shortHold {
 		return errors.New("the authority is unavailable, and asks for a pause")
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(left):
-		return nil
-	}
+	timing.Sleep(ctx, left)
+	return ctx.Err()
 }
 
 // Hold returns the time before which the authority has asked this client for no more requests, or the zero time.

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/acme"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -204,10 +205,8 @@ func (c *Certifier) awaitReach(ctx context.Context, n domains.Name) string {
 		if fault == "" || time.Now().After(until) {
 			return fault
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, spreadTime/10) {
 			return fault
-		case <-time.After(spreadTime / 10):
 		}
 	}
 }
@@ -282,10 +281,7 @@ func (c *Certifier) writeOrder(ctx context.Context, s domains.Site, next func(do
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
 		c.state.Log.WithField("domain", s.Name).WithError(err).Warn("the order of a certificate cannot be recorded")
-		select { // else the next look would come at once
-		case <-ctx.Done():
-		case <-time.After(state.WriteWait):
-		}
+		timing.Sleep(ctx, state.WriteWait) // else the next look would come at once
 	}
 	return wrote && err == nil
 }

@@ -34,7 +34,9 @@ func (c *Certifier) Renew(ctx context.Context, name string) (api.DomainStatus, e
 func (c *Certifier) Settings() api.DomainSettings {
 	w := c.state.View()
 	s := w.Index.DomainSettings.DomainSettings
-	s.Authority, s.TrustedProxies, s.ClusterRoot = domains.Authority(w), slices.Clone(s.TrustedProxies), string(c.private.Root())
+	s.Authority = domains.Authority(w)
+	s.TrustedProxies = slices.Clone(s.TrustedProxies)
+	s.ClusterRoot = string(c.private.Root())
 	return s
 }
 

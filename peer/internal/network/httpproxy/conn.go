@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A listener gives an http.Server the connections that somebody else has accepted.
@@ -62,10 +64,7 @@ func (l *listener) awaitFirstRequests(ctx context.Context) {
 		if !waits {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(5 * time.Millisecond):
-		}
+		timing.Sleep(ctx, 5*time.Millisecond)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // gatewayTimeout is how long tasks wait for a gateway that the engine cannot run. Then they start without one.
@@ -40,7 +41,7 @@ func (g *gateway) runs() bool {
 
 // superviseGateway opens the gateway, and opens it again whenever it has ended, until ctx ends.
 func (m *Mesh) superviseGateway(ctx context.Context) {
-	said, pause := "", minBackoff
+	said, failures := "", 0
 	var refused time.Time // since when the engine cannot run the gateway
 	for ctx.Err() == nil {
 		g, err := m.openGateway(ctx)
@@ -64,18 +65,18 @@ func (m *Mesh) superviseGateway(ctx context.Context) {
 				m.cfg.Log.WithError(err).Warn("the gateway of this node's tasks cannot be opened, so they reach no services: trying again")
 				said = err.Error()
 			}
-			wait(ctx, pause)
-			pause = min(2*pause, maxBackoff)
+			timing.Sleep(ctx, timing.Backoff{Min: minBackoff, Max: maxBackoff}.At(failures))
+			failures++
 			continue
 		}
-		said, pause = "", minBackoff
+		said, failures = "", 0
 		select {
 		case <-ctx.Done():
 		case <-g.Done():
 			m.cfg.Log.Warn("the gateway of this node's tasks has ended: opening it again")
 		}
 		m.detachGateway(g)
-		wait(ctx, minBackoff)
+		timing.Sleep(ctx, minBackoff)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -58,7 +59,7 @@ func (m *Mesh) identify(ctx context.Context, project string, from netip.Addr, na
 	}
 	ctx, end := m.queries.Begin(ctx, from.String())
 	defer end()
-	for until := time.Now().Add(identifyTimeout); !sure && time.Now().Before(until) && wait(ctx, identifyInterval); {
+	for until := time.Now().Add(identifyTimeout); !sure && time.Now().Before(until) && timing.Sleep(ctx, identifyInterval); {
 		t, sure = m.taskAt(project, from, name)
 	}
 	return t

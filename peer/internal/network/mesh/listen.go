@@ -8,6 +8,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // listen opens and closes listeners so that they match the endpoints of p. Those that stay are left alone, with
@@ -28,7 +30,12 @@ func (m *Mesh) listen(p *plan) {
 		}
 	}
 	for at := range p.endpoints {
-		if m.opened[at] != nil || !at.onNode() && !m.gateway.Load().runs() || at.kind == ingressPort && m.stopping {
+		if m.opened[at] != nil {
+			continue
+		}
+		lacksGateway := !at.onNode() && !m.gateway.Load().runs()
+		forNextAgent := at.kind == ingressPort && m.stopping
+		if lacksGateway || forNextAgent {
 			continue
 		}
 		c, err := m.open(at)
@@ -78,7 +85,7 @@ func (m *Mesh) serve(ctx context.Context, p endpoint, l net.Listener) {
 			switch {
 			case err == nil:
 				m.serving.Go(func() { m.proxy(ctx, c, p) })
-			case errors.Is(err, net.ErrClosed) || !wait(ctx, 50*time.Millisecond): // too many open files, say
+			case errors.Is(err, net.ErrClosed) || !timing.Sleep(ctx, 50*time.Millisecond): // too many open files, say
 				return
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/fairlimit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // The range of loopback ports at which programs without a container reach services. Systems do not use it for
@@ -243,7 +244,7 @@ func (m *Mesh) Prepare(ctx context.Context, project string) (netip.Addr, error) 
 		if err == nil || errors.Is(err, runtime.ErrNoNetwork) || errors.Is(err, errFull) {
 			return address, err
 		}
-		if !wait(ctx, minBackoff) {
+		if !timing.Sleep(ctx, minBackoff) {
 			return address, fmt.Errorf("tasks of the project %s cannot reach services yet: %w", projectOf(project), err)
 		}
 	}
@@ -277,18 +278,6 @@ func (m *Mesh) prepare(project string) (netip.Addr, error) {
 }
 
 var errNoTable = errors.New("this node does not know the services yet")
-
-// wait waits for d, and reports whether ctx has not ended meanwhile.
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
-}
 
 // apply brings addresses, DNS servers and listeners in line with the last table. The caller holds mu.
 func (m *Mesh) apply() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -116,7 +117,7 @@ func (m *Mesh) dialService(ctx context.Context, client Client, t target) (Conn, 
 	defer cancel()
 	for {
 		c, again, err := m.tryTasks(ctx, m.plan.Load(), client, t)
-		if !again || !wait(ctx, minBackoff) {
+		if !again || !timing.Sleep(ctx, minBackoff) {
 			return c, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // All datagrams of one sender (an address and port) form a session with one task, as long as that is ready.
@@ -78,7 +79,7 @@ func (m *Mesh) serveDatagrams(g *gateway, at endpoint) (io.Closer, error) {
 			switch from, ok := from.(*net.UDPAddr); {
 			case err == nil && ok:
 				s.enqueue(from.AddrPort(), slices.Clone(buf[:size]))
-			case errors.Is(err, net.ErrClosed) || !wait(ctx, 50*time.Millisecond):
+			case errors.Is(err, net.ErrClosed) || !timing.Sleep(ctx, 50*time.Millisecond):
 				return
 			}
 		}
@@ -216,7 +217,7 @@ func (s *udpProxy) openSession(one *sender, t target) (Session, error) {
 	defer cancel()
 	for {
 		f, err := s.try(ctx, one, s.mesh.plan.Load(), t)
-		if err == nil || !wait(ctx, minBackoff) {
+		if err == nil || !timing.Sleep(ctx, minBackoff) {
 			return f, err
 		}
 	}

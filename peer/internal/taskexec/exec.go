@@ -1,4 +1,5 @@
-package requests
+// Package taskexec runs the commands of orch exec in tasks, on this node or through a stream to another one.
+package taskexec
 
 import (
 	"context"
@@ -16,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -45,12 +47,25 @@ func (q execRequest) task() api.TaskID {
 	return api.TaskID{Job: q.Job, Index: q.Slot, Epoch: q.Epoch}
 }
 
+// An Executor runs commands for the users of this node and of others.
+type Executor struct {
+	state    *state.State
+	commands *p2p.StreamLimit // limits the commands in tasks of this node
+}
+
+// New returns the Executor of a node, and begins to serve other nodes.
+func New(s *state.State) *Executor {
+	x := &Executor{state: s, commands: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands)}
+	x.serveExec()
+	return x
+}
+
 // Exec runs a command in a task, see api.Service.
-func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
+func (x *Executor) Exec(ctx context.Context, name string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	if err := e.Validate(); err != nil {
 		return api.ExecEnd{}, err
 	}
-	t, epoch, err := lookup.TaskToEnter(ctx, rq.state, name)
+	t, epoch, err := lookup.TaskToEnter(ctx, x.state, name)
 	if err != nil {
 		return api.ExecEnd{}, err
 	}
@@ -69,36 +84,36 @@ func (rq *Requests) Exec(ctx context.Context, name string, e api.Exec, c api.Exe
 		return api.ExecEnd{}, lookup.NotRunning(t, epoch)
 	}
 	if who := api.CallerOf(ctx); who.Role != api.AdminRole {
-		if err := rq.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
+		if err := x.state.View().MayExec(who, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch); err != nil {
 			return api.ExecEnd{}, err
 		}
 	}
-	if node != rq.state.ID {
-		return rq.execThere(ctx, node, q, c)
+	if node != x.state.ID {
+		return x.execThere(ctx, node, q, c)
 	}
-	if !rq.commands.Acquire(rq.state.RPC.Host.ID()) {
-		return api.ExecEnd{}, tooManyCommands(rq.cfg.Name)
+	if !x.commands.Acquire(x.state.RPC.Host.ID()) {
+		return api.ExecEnd{}, tooManyCommands(x.state.Config.Name)
 	}
-	defer rq.commands.Release(rq.state.RPC.Host.ID())
-	return rq.execHere(ctx, q, c)
+	defer x.commands.Release(x.state.RPC.Host.ID())
+	return x.execHere(ctx, q, c)
 }
 
 // execHere runs a command in a task of this node.
-func (rq *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
-	driver, container := rq.logContainer(record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
-	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), rq.cfg.Name).
+func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+	driver, container := lookup.Container(x.state, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
+	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), x.state.Config.Name).
 		WithHint("orch ps %s says how it stands", q.Job)
-	if rq.state.Drivers[driver] == nil {
+	if x.state.Drivers[driver] == nil {
 		return api.ExecEnd{}, gone
 	}
-	log := rq.log.WithFields(logrus.Fields{
+	log := x.state.Log.WithFields(logrus.Fields{
 		"task": q.task(), "client": q.Client, "command": fmt.Sprintf("%.*q", loggedWords, strings.Join(q.Exec.Command, " ")),
 	})
 	if q.Exec.User != "" || q.Exec.Privileged {
 		log = log.WithFields(logrus.Fields{"user": q.Exec.User, "privileged": q.Exec.Privileged})
 	}
 	log.Info("a client runs a command in a task")
-	end, err := rq.state.Drivers[driver].Exec(ctx, container, q.Exec, c)
+	end, err := x.state.Drivers[driver].Exec(ctx, container, q.Exec, c)
 	switch {
 	case errors.Is(err, runtime.ErrLeftRunning):
 		log.WithError(err).Warn("the command goes on without its client")
@@ -109,15 +124,15 @@ func (rq *Requests) execHere(ctx context.Context, q execRequest, c api.ExecClien
 }
 
 // execThere has another node run a command.
-func (rq *Requests) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
+func (x *Executor) execThere(ctx context.Context, node api.NodeID, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
 	unreachable := func(err error) error {
 		return api.Errorf(api.NodeUnreachable, "node %s, which runs task %s, cannot be reached: %v",
-			rq.state.NameOf(node), q.task().Slot(), err)
+			x.state.NameOf(node), q.task().Slot(), err)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	late := time.AfterFunc(execWait, func() { cancel(errSilent) })
-	s, err := rq.state.RPC.Open(ctx, node, execLimits, rpc.ExecProtocol)
+	s, err := x.state.RPC.Open(ctx, node, execLimits, rpc.ExecProtocol)
 	if err != nil {
 		return api.ExecEnd{}, unreachable(err)
 	}
@@ -131,19 +146,19 @@ func (rq *Requests) execThere(ctx context.Context, node api.NodeID, q execReques
 	case errors.Is(context.Cause(ctx), errSilent), errors.Is(err, attach.ErrBroken) && late.Stop():
 		return end, unreachable(errSilent)
 	case errors.Is(err, attach.ErrBroken):
-		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", rq.state.NameOf(node))
+		return end, api.Errorf(api.NodeUnreachable, "the connection to node %s broke while the command ran there", x.state.NameOf(node))
 	}
 	return end, err
 }
 
 // serveExec runs commands that other nodes ask for.
-func (rq *Requests) serveExec() {
-	rq.state.RPC.HandleProtocol(rpc.ExecProtocol, p2p.Handler{
-		Streams: rq.commands, Limits: execLimits,
+func (x *Executor) serveExec() {
+	x.state.RPC.HandleProtocol(rpc.ExecProtocol, p2p.Handler{
+		Streams: x.commands, Limits: execLimits,
 		Serve: func(ctx context.Context, s *p2p.Stream) error {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
-			defer context.AfterFunc(rq.state.Ctx, cancel)()
+			defer context.AfterFunc(x.state.Ctx, cancel)()
 			var q execRequest
 			late := time.AfterFunc(execWait, func() { _ = s.Reset() })
 			err := s.Receive(&q)
@@ -151,15 +166,15 @@ func (rq *Requests) serveExec() {
 			if err != nil {
 				return fmt.Errorf("read a command: %w", err)
 			}
-			q.Client += " through node " + rq.state.NameOf(rq.state.RPC.Caller(s))
+			q.Client += " through node " + x.state.NameOf(x.state.RPC.Caller(s))
 			return attach.Serve(ctx, execConn{s, late}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
 				if err := q.Exec.Validate(); err != nil {
 					return api.ExecEnd{}, err
 				}
-				return rq.execHere(ctx, q, c)
+				return x.execHere(ctx, q, c)
 			})
 		},
-		Refusal: attach.Note{Error: tooManyCommands(rq.cfg.Name)}, RefusalStreams: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
+		Refusal: attach.Note{Error: tooManyCommands(x.state.Config.Name)}, RefusalStreams: p2p.NewStreamLimit(rpc.MaxCommands, rpc.MaxCommands),
 	})
 }
 

@@ -1,4 +1,4 @@
-package requests_test
+package taskexec_test
 
 import (
 	"bytes"
