@@ -140,7 +140,7 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 		st.Known, st.Epoch, st.Owner, st.Complete = true, a.Epoch(), a.Owner(), a.State == api.Complete
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
-			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.Member && !n.Up() && !n.Left
+			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.IsMember() && !n.Up()
 			if n.Up() && n.GossipOnly && j != nil && a.Stuck(j.Spec, w.Now.Sub(c.index.ChangedAt(k))) {
 				st.OwnerAlive = false // nobody would hear what becomes of the task, so the plan places it elsewhere
 			}
@@ -298,7 +298,7 @@ func (c *Core) rival(auctioneer api.NodeID, k record.SlotKey, now time.Time) api
 	first := auctioneer
 	for who, at := range c.callers {
 		if who.job == k.Job && who.incarnation == k.Incarnation && now.Sub(at) < spreadTime &&
-			rendezvous(k.Job, who.from) > rendezvous(k.Job, first) {
+			world.Rendezvous(k.Job, who.from) > world.Rendezvous(k.Job, first) {
 			first = who.from
 		}
 	}

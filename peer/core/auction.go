@@ -92,7 +92,7 @@ func (c *Core) emptyLot(w *world.World, j *record.Job, a action.Auction) bidding
 		ID: call.Auction, Call: call, Candidates: ask, NotAsked: append(notAsked, lacking...), More: more, Known: len(all),
 		Reason: a.Reason, Auctioneer: c.cfg.ID, AuctioneerName: c.cfg.Name, Boot: c.cfg.Boot, StopFirst: j.Spec.StopFirst(),
 		Frozen: j.Spec.Frozen() || j.Lifecycle().AtMostOnce,
-		Seed:   rendezvous(call.Auction, c.cfg.ID),
+		Seed:   world.Rendezvous(call.Auction, c.cfg.ID),
 	}
 	if record.IsExclusive(j.Spec) {
 		lot.Deadline = bidding.MaxDeadline // wait for all bids: any node may be the one that knows who has a slot
@@ -168,12 +168,6 @@ func candidates(nodes map[api.NodeID]*world.Node, format int) []bidding.Candidat
 	return out
 }
 
-// rendezvous returns the weight of a node for a job in rendezvous hashing. It mixes the FNV-1a hash, since FNV alone gives strings with a
-// common beginning, as job names and node ids are, hashes that differ in few of their high bits.
-func rendezvous(job string, id api.NodeID) uint64 {
-	return world.Mix(world.FNV1a(world.FNV1a(world.FNVOffset, job+"\x00"), string(id)))
-}
-
 // AwardToSend returns an award as it is to be sent to the node to now, or a refusal if its job has gone from the table since the auction
 // began. The award carries the job's record, and must not bring a removed job back.
 func (c *Core) AwardToSend(to api.NodeID, aw bidding.Award) (bidding.Award, *api.Refusal) {
@@ -240,7 +234,7 @@ func (c *Core) Outcomes(from api.NodeID, aw bidding.Award, ans bidding.Answer, n
 			o.Epoch = a.Epoch()
 			o.Accepted = a.Epoch() == s.Epoch && a.Owner() == from // even if it has failed by now: the plan waits before the next attempt
 			frozen := j != nil && j.Spec.Frozen()                  // then the owner may only be out of reach, and still run the task
-			serves := n != nil && (n.Up() || frozen && n.Member && !n.Left)
+			serves := n != nil && (n.Up() || frozen && n.IsMember())
 			o.Unserved = a.State != api.Complete && !(a.State.Live() && serves)
 		}
 		out = append(out, o)

@@ -173,8 +173,7 @@ func (c *Core) expirePins(w *world.World) {
 	var out []*record.Pin
 	for k, pin := range c.index.Pins {
 		next := pin.Expire(c.index.Jobs[k.Job], c.cfg.Forget, w.Now)
-		if next == nil || !c.index.CanRead(k.Job) || w.MayBeFenced(pin) ||
-			slices.Index(world.Ranks(k.Job, api.FormatTwo, w.Nodes), c.cfg.ID) != 0 {
+		if next == nil || !c.index.CanRead(k.Job) || w.MayBeFenced(pin) || !w.Duty(k.Job, api.FormatTwo).IsFirst() {
 			continue
 		}
 		next.Stamp = c.writer.Next(pin.Stamp)

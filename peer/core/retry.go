@@ -162,7 +162,7 @@ func (c *Core) noteRoom(w *world.World) {
 			known.Offer = nil
 			continue
 		}
-		next := &world.Offer{Open: n.State == world.StateReady && !n.Cordoned(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
+		next := &world.Offer{Open: n.TakesTasks(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
 		if what := known.Offer.Change(next); what != world.NoBetter {
 			better[n] = what
 		}

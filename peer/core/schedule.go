@@ -65,7 +65,7 @@ func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
 	if w.AwaitsRelay() && !j.Lifecycle().AtMostOnce {
 		return false
 	}
-	rank := slices.Index(w.Ranks(j), w.Self)
+	rank := w.JobDuty(j).Turn()
 	if rank <= 0 || w.Clock != world.ClockRight {
 		return rank == 0
 	}
@@ -117,7 +117,7 @@ func (c *Core) forgetRuns(w *world.World) {
 		if c.index.AwaitsRuns(name, w.Now) {
 			continue
 		}
-		if ranks := world.Ranks(name, api.FormatThree, w.Nodes); len(ranks) > 0 && ranks[0] == c.cfg.ID {
+		if w.Duty(name, api.FormatThree).IsFirst() {
 			gone = append(gone, r)
 		}
 	}

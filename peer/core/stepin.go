@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/plan"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // askTime is how long a node may take to ask the higher ranks whether they coordinate a job. It asks all of them if need be, since any of
@@ -49,7 +50,7 @@ func (f *nodeFlow) askHigher(a action.AskHigher) {
 	slots := slices.DeleteFunc(slices.Clone(a.Slots), func(i int) bool { return c.vacancyOf(a, i) == nil })
 	for _, i := range slots {
 		v := c.vacancyOf(a, i)
-		v.AskAt = f.Now.Add(min(plan.PatienceMin<<min(v.Asked, 10), askMax))
+		v.AskAt = f.Now.Add(timing.Backoff{Min: plan.PatienceMin, Max: askMax}.At(v.Asked))
 		v.Asking = true
 	}
 	for _, id := range a.Higher {

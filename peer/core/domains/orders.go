@@ -116,12 +116,10 @@ func (n Name) IsDue() bool { return n.Runs && !n.World.Now.Before(n.NextTry()) }
 // Turn returns how many nodes come before this one for the next try, or -1 if it takes no turn. Each try passes the turn on, since a
 // failure may be that of the node.
 func (n Name) Turn() int {
-	ranks := world.Ranks(record.CertificatePrefix+n.Name, api.FormatFour, n.World.Nodes)
-	at := slices.Index(ranks, n.World.Self)
-	if at < 0 || !n.World.Clock.Usable() {
+	if !n.World.Clock.Usable() {
 		return -1
 	}
-	return (at + len(ranks) - n.Order().Tries%len(ranks)) % len(ranks)
+	return n.World.Duty(record.CertificatePrefix+n.Name, api.FormatFour).TurnAfter(n.Order().Tries)
 }
 
 // MayBegin reports whether this node should order now, given since when it has seen that an order is due.
@@ -274,8 +272,9 @@ func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate
 // Unused returns the tombstones of the records about names that no job has, once their certificates have expired. Only one node
 // returns any.
 func Unused(w *world.World, sites []Site, by record.Writer) (out []gossip.Record, err error) {
-	if ranks := world.Ranks(record.CertificatePrefix, api.FormatFour, w.Nodes); len(ranks) == 0 || ranks[0] != w.Self ||
-		w.Clock != world.ClockRight && len(ranks) > 1 || len(w.Index.Unreadable) > 0 {
+	duty := w.Duty(record.CertificatePrefix, api.FormatFour)
+	trustsClock := w.Clock == world.ClockRight || !duty.IsShared()
+	if !duty.IsFirst() || !trustsClock || len(w.Index.Unreadable) > 0 {
 		return nil, nil
 	}
 	unused := func(name string) bool {

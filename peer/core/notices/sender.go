@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A Sender is the part that one boot of an agent has in notifications. At each poll its caller calls Look, if a receiver is on, and
@@ -171,7 +172,7 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	}
 	var wait time.Duration
 	if result.Error != "" {
-		wait = min(s.times.Poll<<min(a.failures, 10), s.times.Retry)
+		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(a.failures)
 		d.FailingSince = cmp.Or(d.FailingSince, wall(w.Now))
 		a.failures = a.failures + 1
 	} else {

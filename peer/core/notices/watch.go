@@ -65,7 +65,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	v.looked, v.listed = now, listed
 	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return now.Sub(at) > v.times.Clear })
 	for id, n := range w.Nodes {
-		if n.Member && !n.Left && (!n.Up() || n.State == world.StateStarting) {
+		if n.IsMember() && (!n.Up() || n.State == world.StateStarting) {
 			v.awayAt[w.NameOf(id)] = now
 		}
 	}

@@ -96,7 +96,7 @@ func becomesAwarder(w *world.World, j *record.Job) bool {
 	for id, n := range w.Nodes {
 		older := cmp.Or(cmp.Compare(n.Joined, self.Joined), cmp.Compare(id, w.Self)) < 0
 		knowsMore := id != w.Self && (!n.Alive || n.Unsynced)
-		if n.Member && !n.Left && (n.Joined == 0 || knowsMore || older) {
+		if n.IsMember() && (n.Joined == 0 || knowsMore || older) {
 			return false
 		}
 	}

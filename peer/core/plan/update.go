@@ -37,7 +37,7 @@ func FollowSecrets(w *world.World) (out []action.Action) {
 		if len(j.Spec.Secrets) == 0 || w.Auctions[j.Spec.Name] || !hasStaleSecrets(w, j) {
 			continue
 		}
-		if ranks := w.Ranks(j); len(ranks) > 0 && ranks[0] == w.Self {
+		if w.JobDuty(j).IsFirst() {
 			out = append(out, action.FollowSecrets{Job: j.Spec.Name, ETag: j.ETag})
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func EmptySince(w *world.World, before map[api.NodeID]time.Time) map[api.NodeID]time.Time {
 	since := map[api.NodeID]time.Time{}
 	for id, n := range w.Nodes {
-		if takesTasks(n) {
+		if n.TakesTasks() {
 			since[id] = cmp.Or(before[id], w.Now)
 		}
 	}

@@ -172,16 +172,13 @@ func (c *cluster) newJob(w *world.World, of *record.Job, refused map[Refusal]boo
 	}
 	for _, n := range c.nodes {
 		j.count(n, 0) // so that all zones are there
-		if takesTasks(n.Node) && slices.Contains(n.Drivers, of.Spec.Driver) && n.CanRead(of.Format) && w.WhyMisfit(of, n.Node) == nil &&
-			!refused[Refusal{of.Spec.Name, n.ID}] && !refused[Refusal{Job: of.Spec.Name}] {
+		isRefused := refused[Refusal{of.Spec.Name, n.ID}] || refused[Refusal{Job: of.Spec.Name}]
+		if w.IsEligible(n.Node, of) && !isRefused {
 			j.takers = append(j.takers, n)
 		}
 	}
 	return j
 }
-
-// takesTasks reports whether auctions ask n for bids.
-func takesTasks(n *world.Node) bool { return n.Up() && n.State == world.StateReady && !n.Cordoned() }
 
 // count adds delta to the number of j's tasks on n.
 func (j *job) count(n *node, delta int) {

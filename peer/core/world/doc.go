@@ -45,5 +45,5 @@
 // # Coordinators
 //
 // Each job has a coordinator, which auctions its slots. Nobody elects it: every node computes the same order of nodes for
-// the job, see [Ranks].
+// the job, see [Ranks]. Other work that one node does for all is assigned in the same way, see [Duty].
 package world

@@ -27,7 +27,7 @@ func (w *World) CanRemake(name string) bool {
 func (w *World) isOnMember(v *record.Volume) bool {
 	return slices.ContainsFunc(w.NodesWith(v), func(id api.NodeID) bool {
 		n := w.Node(id)
-		return n.Up() || n.Member && !n.Left
+		return n.Up() || n.IsMember()
 	})
 }
 

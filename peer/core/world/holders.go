@@ -123,7 +123,7 @@ func (w *World) MayBeFenced(pin *record.Pin) bool {
 func (w *World) EligibleHolders(h *Holders) []api.NodeID {
 	able := slices.DeleteFunc(slices.Clone(h.Nodes), func(id api.NodeID) bool {
 		n := w.Node(id)
-		return !n.Up() || n.Moving() || n.Cordoned()
+		return !n.InService()
 	})
 	if len(able) == 0 {
 		return h.Nodes
@@ -209,7 +209,7 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 // mayStay reports whether the owner of attempt a may get the next attempt at that slot too.
 func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
 	n := w.Node(a.Owner())
-	return n.Up() && !n.Moving() && !n.Cordoned() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil
+	return n.InService() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil
 }
 
 // PreferredNodesOf lists the nodes that should get one of these slots of j, sorted. See [World.PreferredNodes].

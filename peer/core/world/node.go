@@ -72,6 +72,9 @@ const (
 	StateLeaving  = "leaving"
 )
 
+// IsMember reports whether the node is a member that has neither left nor been removed. It need not be alive.
+func (n *Node) IsMember() bool { return n.Member && !n.Left }
+
 // Up reports whether the node is alive and looks after its tasks. A node that is still starting, and has long been reached
 // only by gossip, never begins to act and so is not up.
 func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateStarting) }
@@ -184,7 +187,7 @@ func (n *Node) NoteDrivers(now time.Time) {
 		drivers[d] = time.Time{}
 	}
 	for _, d := range had {
-		if slices.Contains(n.Drivers, d) {
+		if n.HasDriver(d) {
 			continue
 		}
 		since := n.Contact.Drivers[d]
@@ -220,7 +223,7 @@ func (n *Node) brokenDrivers() (drivers []string) {
 // MembersAlive returns how many members are up, and how many there are.
 func (w *World) MembersAlive() (alive, all int) {
 	for _, n := range w.Nodes {
-		if n.Member && !n.Left {
+		if n.IsMember() {
 			all++
 			if n.Up() {
 				alive++

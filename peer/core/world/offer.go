@@ -48,18 +48,3 @@ func (w *World) AnyHasRoom(j *record.Job, k record.SlotKey) bool {
 	}
 	return false
 }
-
-// MayTake reports whether n could take slot k of j, as far as gossip says. A node that has an instance of the slot needs no
-// free resources, since that instance can be stopped first.
-func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
-	if !n.Alive || !slices.Contains(n.Drivers, j.Spec.Driver) {
-		return false
-	}
-	if a := w.Slots(k); !j.Spec.Resources.Fits(n.Free) && (a == nil || a.Owner() != n.ID && (a.Earlier == nil || a.Earlier.Node != n.ID)) {
-		return false
-	}
-	if h := w.PreferredNodes(j, k); h != nil {
-		return slices.Contains(w.EligibleHolders(h), n.ID)
-	}
-	return n.State == StateReady && !n.Cordoned() && w.WhyMisfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
-}

@@ -73,13 +73,19 @@ func (r ranked) compare(o ranked) int {
 // rankedNodes returns the nodes that Ranks lists, in no order.
 func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
 	all := make([]ranked, 0, len(nodes))
-	prefix := FNV1a(FNVOffset, job+"\x00")
 	for id, n := range nodes {
 		if n.Coordinates() && n.CanRead(format) {
-			all = append(all, ranked{id, Mix(FNV1a(prefix, string(id)))})
+			all = append(all, ranked{id, Rendezvous(job, id)})
 		}
 	}
 	return all
+}
+
+// Rendezvous returns the weight of a node for a job, or another key, in rendezvous hashing. All releases must agree on it.
+func Rendezvous(key string, id api.NodeID) uint64 {
+	h := FNV1a(FNVOffset, key)
+	h = FNV1a(h, "\x00")
+	return Mix(FNV1a(h, string(id)))
 }
 
 // A RankCache keeps the results of [Ranks] from one tick to the next, for as long as each is asked for in every tick and
@@ -99,7 +105,9 @@ type rankKey struct {
 // other nodes may coordinate jobs now.
 func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
 	was := c.nodes
-	c.nodes, c.now, c.last = 0, map[rankKey][]api.NodeID{}, c.now
+	c.nodes = 0
+	c.last = c.now
+	c.now = map[rankKey][]api.NodeID{}
 	for id, n := range nodes {
 		if n.Coordinates() {
 			c.nodes += Mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
@@ -165,5 +173,5 @@ func (w *World) AwarderRemains(j *record.Job) bool {
 	if n.Joined == 0 {
 		return w.Now.Sub(j.UpdatedAt).Abs() < memberSpread // its record may be on its way
 	}
-	return n.Member && !n.Left && n.Joined == j.Awarder.Joined
+	return n.IsMember() && n.Joined == j.Awarder.Joined
 }

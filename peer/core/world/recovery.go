@@ -117,10 +117,15 @@ func (w *World) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
 func (w *World) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
 	replicas := w.ReplicasOf(k)
 	for id, n := range w.Nodes {
-		if n.Up() && !n.Moving() && !n.Cordoned() && slices.Contains(n.Drivers, j.Spec.Driver) && w.WhyMisfit(j, n) == nil &&
-			!slices.ContainsFunc(old, func(o OldData) bool { return o.node == id }) &&
-			(replicas == nil || !slices.Contains(replicas.Nodes, id)) &&
-			(first == "" || w.NameOf(id) < w.NameOf(first)) {
+		if !n.InService() || !n.HasDriver(j.Spec.Driver) || !w.meetsConstraints(n, j) {
+			continue
+		}
+		hasOldData := slices.ContainsFunc(old, func(o OldData) bool { return o.node == id })
+		hasReplica := replicas != nil && slices.Contains(replicas.Nodes, id)
+		if hasOldData || hasReplica {
+			continue
+		}
+		if first == "" || w.NameOf(id) < w.NameOf(first) {
 			first = id
 		}
 	}

@@ -61,7 +61,7 @@ func (w *World) Condition(j *record.Job, k record.SlotKey) Condition {
 	owner := w.Node(a.Owner())
 	switch owner.PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) {
 	case Gone:
-		if j.Spec.Frozen() && owner.Member && !owner.Left {
+		if j.Spec.Frozen() && owner.IsMember() {
 			return Undecided // it may only be cut off: the slot is free once its owner leaves or is removed
 		}
 		if changed := w.Changed(k); !owner.Left && changed.Sub(owner.AbsentSince) > healGap && w.Now.Sub(changed) < healWait {
@@ -115,7 +115,7 @@ func (w *World) abandoned(j *record.Job, a *record.Assignment) bool {
 		return false
 	}
 	for _, n := range w.Nodes {
-		if n.Member && !n.Left {
+		if n.IsMember() {
 			members++
 		}
 	}

@@ -53,7 +53,7 @@ func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
 	case a != nil && a.Declined && a.Hash == j.Hash && w.Now.Sub(a.FinishedAt).Abs() < ImageAbsentFor:
 		return false // the image does not exist for the node's platform
 	}
-	return !n.Cordoned() && n.CanRead(j.Format) && slices.Contains(n.Drivers, j.Spec.Driver)
+	return !n.Cordoned() && n.CanRun(j)
 }
 
 // ImageAbsentFor is how long a node takes no tasks whose image does not exist for its platform. Then it tries again, since the

@@ -1,0 +1,42 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A Duty is work that one node should do for the cluster, with the order in which nodes take it on. Nodes that see
+// different members may each come first, so the work must do no harm if it is done twice.
+type Duty struct {
+	self  api.NodeID
+	ranks []api.NodeID
+}
+
+// Duty returns the duty with that key, among the nodes that read records of that format: see [Ranks]. A released key
+// must not change, or nodes of different releases would disagree on the order.
+func (w *World) Duty(key string, format int) Duty {
+	return Duty{w.Self, Ranks(key, format, w.Nodes)}
+}
+
+// JobDuty returns the duty of coordinating j: see [World.Ranks].
+func (w *World) JobDuty(j *record.Job) Duty { return Duty{w.Self, w.Ranks(j)} }
+
+// IsFirst reports whether the duty is up to this node.
+func (d Duty) IsFirst() bool { return d.Turn() == 0 }
+
+// Turn returns how many nodes come before this one, or -1 if it takes no turn.
+func (d Duty) Turn() int { return slices.Index(d.ranks, d.self) }
+
+// TurnAfter is like [Duty.Turn] after that many tries, each of which has sent the first node to the end of the order.
+func (d Duty) TurnAfter(tries int) int {
+	turn, n := d.Turn(), len(d.ranks)
+	if turn < 0 {
+		return -1
+	}
+	return (turn + n - tries%n) % n
+}
+
+// IsShared reports whether more than one node takes a turn.
+func (d Duty) IsShared() bool { return len(d.ranks) > 1 }

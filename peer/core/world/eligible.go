@@ -1,0 +1,51 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// This file says whether a node may take a task, as far as gossip tells. The node itself has the last word, when it bids.
+
+// IsEligible reports whether n may get a new task of j that is tied to no node, given that it has room.
+func (w *World) IsEligible(n *Node, j *record.Job) bool {
+	return n.TakesTasks() && n.CanRun(j) && w.meetsConstraints(n, j)
+}
+
+// TakesTasks reports whether the node takes new tasks now, so that auctions ask it for bids.
+func (n *Node) TakesTasks() bool { return n.InService() && n.State == StateReady }
+
+// InService reports whether the node takes new tasks, or will once it has finished starting.
+func (n *Node) InService() bool { return n.Up() && !n.Moving() && !n.Cordoned() }
+
+// CanRun reports whether the node has the driver of j, and a release that reads its record.
+func (n *Node) CanRun(j *record.Job) bool { return n.HasDriver(j.Spec.Driver) && n.CanRead(j.Format) }
+
+// HasDriver reports whether the named driver works on the node.
+func (n *Node) HasDriver(driver string) bool { return slices.Contains(n.Drivers, driver) }
+
+// meetsConstraints reports whether no constraint of j is known to exclude n.
+func (w *World) meetsConstraints(n *Node, j *record.Job) bool { return w.WhyMisfit(j, n) == nil }
+
+// MayTake reports whether n could take slot k of j. Unlike [World.IsEligible], it considers room and what ties the slot
+// to nodes, and does not ask whether n reads the job's record.
+func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
+	if !n.Alive || !n.HasDriver(j.Spec.Driver) || !w.hasRoom(n, j, k) {
+		return false
+	}
+	if h := w.PreferredNodes(j, k); h != nil {
+		return slices.Contains(w.EligibleHolders(h), n.ID)
+	}
+	return n.TakesTasks() && w.meetsConstraints(n, j) && w.LacksReplicas(j, k, n.ID) == nil
+}
+
+// hasRoom reports whether n has the resources for slot k of j. A node that has an instance of the slot needs no free
+// ones, since that instance can be stopped first.
+func (w *World) hasRoom(n *Node, j *record.Job, k record.SlotKey) bool {
+	if j.Spec.Resources.Fits(n.Free) {
+		return true
+	}
+	a := w.Slots(k)
+	return a != nil && (a.Owner() == n.ID || a.Earlier != nil && a.Earlier.Node == n.ID)
+}
