@@ -191,7 +191,10 @@ func (c *Cluster) AwaitLeft(limit time.Duration, nodes ...*Node) {
 func Alarmed(nodes []*Node, target *Node, code, words string) func() string {
 	return NodeIs(nodes, string(target.ID), func(n api.Node) bool {
 		i := slices.IndexFunc(n.Alarms, func(a api.Alarm) bool { return a.Code == code })
-		return i < 0 && words == "" || i >= 0 && words != "" && strings.Contains(n.Alarms[i].Detail, words)
+		if i < 0 {
+			return words == ""
+		}
+		return words != "" && strings.Contains(n.Alarms[i].Detail, words)
 	})
 }
 

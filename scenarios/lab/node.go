@@ -224,7 +224,9 @@ func (n *Node) Run(ctx context.Context, verb ...string) error {
 	}
 	args := append(append([]string{binary}, verb...), n.flags()...)
 	cmd := n.Command(context.WithoutCancel(ctx), args...)
-	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, n.env()
+	cmd.Stdout = log
+	cmd.Stderr = log
+	cmd.Env = n.env()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", n.Name, err)

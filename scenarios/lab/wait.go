@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // The shortest and the longest pause between two checks of a condition. A check that takes
@@ -30,7 +32,7 @@ func Eventually(ctx context.Context, what string, ok func() error) error {
 		if err == nil {
 			return nil
 		}
-		if Pause(ctx, pauseAfter(checked, min(pollRare, time.Since(began)/20))) != nil {
+		if !timing.Sleep(ctx, pauseAfter(checked, min(pollRare, time.Since(began)/20))) {
 			if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 				return fmt.Errorf("%s: %w", what, cause)
 			}
@@ -68,14 +70,8 @@ func pauseAfter(checked time.Time, atLeast time.Duration) time.Duration {
 	return max(pollEvery, atLeast, min(pollLate, 4*time.Since(checked)))
 }
 
-// Pause waits for d, or returns the error of ctx if that ends first.
+// Pause is [timing.Sleep] for a step that returns an error: that of ctx, if it has ended.
 func Pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
+	timing.Sleep(ctx, d)
+	return ctx.Err()
 }

@@ -120,9 +120,7 @@ func (a *agent) rules() gossip.Rules {
 	if created := rules.Created; bug.ForgetVolumes || bug.ForgetSecrets || bug.ForgetPins {
 		rules.Created = func(r gossip.Record) (int64, bool) {
 			born, ok := created(r)
-			forgotten := bug.ForgetPins && strings.HasPrefix(r.Key, "h/") || bug.ForgetVolumes &&
-				strings.HasPrefix(r.Key, record.VolumePrefix) || bug.ForgetSecrets && strings.HasPrefix(r.Key, record.SecretPrefix)
-			return born, ok && !forgotten
+			return born, ok && !bug.neverQuarantines(r.Key)
 		}
 	}
 	return rules

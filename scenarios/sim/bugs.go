@@ -1,8 +1,11 @@
 package sim
 
 import (
+	"strings"
+
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -74,6 +77,17 @@ func plant(name, rule string, m core.Faults) Bug {
 func (b Bug) from(seed uint64) Bug {
 	b.Seed = seed
 	return b
+}
+
+// neverQuarantines reports whether b keeps the record with that key out of quarantine.
+func (b Bug) neverQuarantines(key string) bool {
+	switch {
+	case strings.HasPrefix(key, "h/"):
+		return b.ForgetPins
+	case strings.HasPrefix(key, record.VolumePrefix):
+		return b.ForgetVolumes
+	}
+	return b.ForgetSecrets && strings.HasPrefix(key, record.SecretPrefix)
 }
 
 // Bugs returns a bug for each rule of the design, in the order of their scripts.

@@ -75,7 +75,7 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 		w.whenUp(func() {
 			engine.ending[e.Container.ID] = true
 			w.sim.after(w.sim.between(10*time.Millisecond, 300*time.Millisecond), func() {
-				engine.exit(e.Container.ID, 143)
+				engine.exit(e.Container.ID, exitStopped)
 				w.whenAwake(func() { done(nil) })
 			})
 		})
@@ -94,6 +94,21 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 		})
 	case *effect.Store:
 		w.storeAll(e, done)
+	case *effect.AskCoordinates:
+		w.askCoordinates(e, done)
+	case effect.AskRelease:
+		w.askRelease(e, done)
+	case *effect.DryAuction:
+		w.dryAuction(e, done)
+	default:
+		w.doStorage(e, done)
+	}
+}
+
+// doStorage is do for the effects about mounts, volumes and leases.
+func (w *worker) doStorage(e effect.Effect, done func(error)) {
+	engine := &w.host.engine
+	switch e := e.(type) {
 	case *effect.FindMounts:
 		e.At = w.mountsOf(e.Dirs)
 		done(nil)
@@ -108,12 +123,6 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 	case *effect.MakeVolume:
 		e.Made = engine.makeVolume(e.Volume, e.Incarnation)
 		done(nil)
-	case *effect.AskCoordinates:
-		w.askCoordinates(e, done)
-	case effect.AskRelease:
-		w.askRelease(e, done)
-	case *effect.DryAuction:
-		w.dryAuction(e, done)
 	case *effect.MigrateVolumes:
 		w.migrateVolumes(e, done)
 	case *effect.UpdateReplicas:

@@ -10,6 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// These are the exit codes of containers that a signal has ended.
+const (
+	exitKilled  = 137 // SIGKILL
+	exitStopped = 143 // SIGTERM
+)
+
 // driverName is the driver that all jobs use.
 const driverName = "docker"
 
@@ -124,7 +130,9 @@ func (e *engine) exit(id string, code int) {
 	if c == nil || c.State != runtime.Running {
 		return
 	}
-	c.State, c.ExitCode, c.FinishedAt = runtime.Exited, code, e.host.clock()
+	c.State = runtime.Exited
+	c.ExitCode = code
+	c.FinishedAt = e.host.clock()
 	e.host.sim.ended(e.host, c)
 	e.host.changed()
 }
@@ -141,7 +149,10 @@ func (e *engine) killAll() {
 	})
 	for _, c := range e.containers {
 		if c.State == runtime.Running {
-			c.State, c.ExitCode, c.FinishedAt, c.Interrupted = runtime.Exited, 137*e.host.sim.rng.IntN(2), e.host.clock(), true
+			c.State = runtime.Exited
+			c.ExitCode = exitKilled * e.host.sim.rng.IntN(2)
+			c.FinishedAt = e.host.clock()
+			c.Interrupted = true
 			e.host.sim.ended(e.host, c)
 		}
 	}

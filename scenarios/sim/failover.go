@@ -117,13 +117,15 @@ func (s *Sim) promote(h *host, names []string) {
 // checkNewest checks, when h promotes its replica, that no other host has a newer one while a majority of hosts reaches both.
 func (s *Sim) checkNewest(h *host, name string) {
 	for _, o := range s.hosts {
-		if v := o.engine.volumes[name]; o == h || !o.awake() || o.engine.down ||
-			!v.replica || v.snapshotTime <= h.engine.volumes[name].snapshotTime {
+		v := o.engine.volumes[name]
+		newer := v.replica && v.snapshotTime > h.engine.volumes[name].snapshotTime
+		if o == h || !o.awake() || o.engine.down || !newer {
 			continue
 		}
 		between := 0
 		for _, m := range s.hosts {
-			if m.awake() && (m == h || s.linked(m, h)) && (m == o || s.linked(m, o)) {
+			reaches := func(to *host) bool { return m == to || s.linked(m, to) }
+			if m.awake() && reaches(h) && reaches(o) {
 				between++
 			}
 		}
@@ -169,8 +171,11 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 				}
 				v.data = 0
 			}
-			v.replica, v.left, v.snapshotTime = true, false, time.Millisecond // no other replica is older
-			volumes[name], e.Demoted = v, append(e.Demoted, name)
+			v.replica = true
+			v.left = false
+			v.snapshotTime = time.Millisecond // no other replica is older
+			volumes[name] = v
+			e.Demoted = append(e.Demoted, name)
 		}
 		done(nil)
 	})
@@ -219,7 +224,7 @@ func (a *agent) leaseUntil(id string, at time.Time) {
 	e.leases[id] = until
 	a.sim.after(max(0, until-a.sim.now), func() {
 		if e.leases[id] == until && !a.sim.bug.NoLeases {
-			e.exit(id, 137)
+			e.exit(id, exitKilled)
 		}
 	})
 }

@@ -79,7 +79,9 @@ func deadWanted(w *world.World) {
 	}
 	nodesAs(w, func(n *world.Node) {
 		if dead[n.ID] {
-			n.Alive, n.State, n.ReadsFormat = true, world.StateReady, 0 // it coordinates no global job
+			n.Alive = true
+			n.State = world.StateReady
+			n.ReadsFormat = 0 // it coordinates no global job
 		}
 	})
 	slotsAs(w, func(a *record.Assignment) {

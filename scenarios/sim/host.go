@@ -134,6 +134,9 @@ func (h *host) wipe() {
 	h.sim.retire(h)
 }
 
+// ready reports whether an agent runs on h and is ready.
+func (h *host) ready() bool { return h.agent != nil && h.agent.core.Ready() == nil }
+
 // restore puts back an earlier copy of the disk.
 func (h *host) restore() {
 	h.kill()

@@ -107,7 +107,7 @@ func (s *Sim) inProgress(agents []*agent, rec *record.Assignment) bool {
 // are checked against the table as well.
 func (s *Sim) fringe(agents []*agent) (out []*agent) {
 	for _, h := range s.hosts {
-		if h.agent == nil || h.agent.core.Ready() != nil || !s.halfBroken(agents, h.id) || h.engine.hanging || h.engine.down {
+		if !h.ready() || !s.halfBroken(agents, h.id) || h.engine.hanging || h.engine.down {
 			continue
 		}
 		if slices.ContainsFunc(agents, func(a *agent) bool { return a.synced(h.id) && h.agent.synced(a.id) }) {

@@ -24,7 +24,9 @@ func (a *agent) view() {
 	changed = a.misses() || changed
 	a.connections()
 	if own := a.link(a.id); own.tagsVersion != a.tagsVersion {
-		a.members[a.id].Tags, own.tagsVersion, changed = a.tags, a.tagsVersion, true
+		a.members[a.id].Tags = a.tags
+		own.tagsVersion = a.tagsVersion
+		changed = true
 	}
 	if changed {
 		a.viewChanged()
@@ -43,9 +45,13 @@ func (a *agent) misses() (changed bool) {
 		h := s.byID[id]
 		switch {
 		case h != nil && h.left && s.reaches(a.host, h):
-			m.Status, m.Since, changed = members.Left, a.now(), true
+			m.Status = members.Left
+			m.Since = a.now()
+			changed = true
 		case s.now < a.wrong[id], s.now-a.link(id).seen >= detection && !a.spares(m):
-			m.Status, m.Since, changed = members.Failed, a.now(), true
+			m.Status = members.Failed
+			m.Since = a.now()
+			changed = true
 			a.hangUp(id)
 		}
 	}
@@ -192,7 +198,8 @@ func (a *agent) pingPort(id api.NodeID, patience time.Duration, then func(answer
 	if h != nil && h.load.until > 0 {
 		takes += max(0, h.stopped-a.sim.now)
 	}
-	answers := h != nil && (h.awake() || h.load.until > 0 && h.agent != nil) && takes < patience && a.sim.gossips(a.host, h)
+	listens := h != nil && (h.awake() || h.load.until > 0 && h.agent != nil)
+	answers := listens && takes < patience && a.sim.gossips(a.host, h)
 	if !answers {
 		takes = patience
 	}

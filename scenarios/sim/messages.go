@@ -105,7 +105,10 @@ func (a *agent) synced(id api.NodeID) bool {
 // trusts reports whether the records in another agent's message may be merged: both sides must have
 // compared tables. sent says whether the other side had done so when it sent the message.
 func (a *agent) trusts(from *agent, sent bool) bool {
-	return sent && a.synced(from.id) && (a == from || a.sim.bug.PushUnsynced || a.link(from.id).boot == from.boot)
+	if !sent || !a.synced(from.id) {
+		return false
+	}
+	return a == from || a.sim.bug.PushUnsynced || a.link(from.id).boot == from.boot
 }
 
 // push sends records to another node's disk, if the two have compared tables. If not, it starts a

@@ -54,7 +54,9 @@ func (w *worker) migrateVolumes(e *effect.MigrateVolumes, done func(error)) {
 				to.volumes[name], made[name] = v, v.incarnation
 			}
 			answer(func() {
-				e.Incarnations, e.Existing, e.SnapshotTime = made, there, w.now()
+				e.Incarnations = made
+				e.Existing = there
+				e.SnapshotTime = w.now()
 				for name := range made {
 					if v := from.volumes[name]; e.Last {
 						v.left = true

@@ -56,7 +56,10 @@ func (s *Sim) crosses(from, to *host) bool {
 		return true
 	}
 	c := s.crossing(from, to)
-	return c.open && (c.relay == nil || c.relay.awake() && s.uncut(from, c.relay) && s.uncut(c.relay, to))
+	if !c.open || c.relay == nil {
+		return c.open
+	}
+	return c.relay.awake() && s.uncut(from, c.relay) && s.uncut(c.relay, to)
 }
 
 // tendCrossings opens the connections between networks that are due, and closes those that have been silent.

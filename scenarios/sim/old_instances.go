@@ -26,7 +26,10 @@ func (a *agent) checkEarlier() {
 				break
 			}
 			rec := a.core.Slot(j.Slot(i))
-			if rec == nil || !rec.State.Final() || rec.Earlier == nil || rec.Earlier.StartedAt.IsZero() || rec.Earlier.Node != a.id {
+			if rec == nil || !rec.State.Final() {
+				continue
+			}
+			if rec.Earlier == nil || rec.Earlier.StartedAt.IsZero() || rec.Earlier.Node != a.id {
 				continue
 			}
 			c := a.host.engine.find(rec.Earlier.ContainerID)

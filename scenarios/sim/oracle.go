@@ -136,6 +136,20 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	s.checkOwn(h, c.Labels)
 	s.checkOver(h, c)
 	s.checkRun(h, c)
+	s.checkAttempt(h, c)
+	s.checkStorage(h, c)
+	slot := slotOf(c.Labels)
+	instances := s.instances(slot)
+	if (s.plan.once && batch(c.Labels.Job) || s.plan.alone) && len(instances) > 1 {
+		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(instances))
+	}
+	if at, ok := s.completed[slot]; ok && s.plan.once && s.now-at > 5*time.Second {
+		s.violate("rerun", "%s starts %s, which had completed", h.name, c.Labels.Task())
+	}
+}
+
+// checkAttempt checks a container that starts against the earlier attempts of its slot, and notes it as the last.
+func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	slot := slotOf(c.Labels)
 	key := string(c.Labels.Node) + " " + slot
 	if c.Labels.Epoch < s.last[key] && !h.revives(c.Labels) {
@@ -152,6 +166,10 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 		s.violate("restless", "%s starts %s, whose slot has already run as %s", h.name, c.Labels.Task(), was)
 	}
 	s.ran[slot] = c.Labels.Task().String() + " on " + h.name
+}
+
+// checkStorage checks the data of a container that starts, if its job has any.
+func (s *Sim) checkStorage(h *host, c *runtime.Container) {
 	if s.plan.kept && (c.Labels.Job == "data" || c.Labels.Job == jobJar) {
 		s.checkData(h, c)
 	}
@@ -165,13 +183,6 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	s.checkDisk(h, c)
 	if c.Labels.Job == jobNAS {
 		s.checkOneWriter(c)
-	}
-	instances := s.instances(slot)
-	if (s.plan.once && batch(c.Labels.Job) || s.plan.alone) && len(instances) > 1 {
-		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(instances))
-	}
-	if at, ok := s.completed[slot]; ok && s.plan.once && s.now-at > 5*time.Second {
-		s.violate("rerun", "%s starts %s, which had completed", h.name, c.Labels.Task())
 	}
 }
 
@@ -189,11 +200,17 @@ func (s *Sim) checkData(h *host, c *runtime.Container) {
 func (s *Sim) checkAlone(c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
-			if other != c && other.State == runtime.Running && other.Labels.Job == c.Labels.Job && other.Labels.Slot == c.Labels.Slot {
+			if runsBeside(other, c) {
 				s.violate("twice", "%s writes to the data of %s, which still runs", c.Labels.Task(), other.Labels.Task())
 			}
 		}
 	}
+}
+
+// runsBeside reports whether other is another running instance of the task of c, in any incarnation of its job.
+func runsBeside(other, c *runtime.Container) bool {
+	sameTask := other.Labels.Job == c.Labels.Job && other.Labels.Slot == c.Labels.Slot
+	return sameTask && other != c && other.State == runtime.Running
 }
 
 // unreachable reports whether h cannot reach the node of the instance c, although that node neither gives up its tasks nor was removed
@@ -246,9 +263,11 @@ func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 		if of.Compare(s.newest[slot]) < 0 || h.agent == nil || h.agent.holdsAlive(o.Labels.Node) {
 			continue
 		}
-		if s.unreachable(h, o) && slices.ContainsFunc(s.hosts, func(who *host) bool {
-			return knows[who] && who.id != o.Labels.Node && who.agent != nil && (who == h || s.reaches(h, who))
-		}) {
+		couldTell := func(who *host) bool {
+			witness := knows[who] && who.id != o.Labels.Node && who.agent != nil
+			return witness && (who == h || s.reaches(h, who))
+		}
+		if s.unreachable(h, o) && slices.ContainsFunc(s.hosts, couldTell) {
 			s.violate("twice", "%s accepts %s, which runs on a node that it cannot reach:%s", h.name, slot, places(s.instances(slot)))
 		}
 	}
@@ -279,16 +298,24 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	s.checkKept(h, c)
 	s.checkPace(c)
 	s.checkLoyal(c)
-	if s.plan.fed && c.ExitCode == 143 && !s.unwanted[c.ID] {
+	if s.plan.fed && c.ExitCode == exitStopped && !s.unwanted[c.ID] {
 		s.checkFetched(c)
 	}
 	if s.plan.served && len(s.instances(slot)) == 0 && !s.unwanted[c.ID] {
 		s.violate("gap", "%s ended with code %d, and no other copy serves its slot", c.Labels.Task(), c.ExitCode)
 	}
-	if c.ExitCode != 143 {
+	if c.ExitCode != exitStopped {
 		s.broke[slot] = s.now
 	}
-	if !s.plan.seamless || c.ExitCode != 143 || batch(c.Labels.Job) || len(s.instances(slot)) > 0 || s.unwanted[c.ID] {
+	if s.plan.seamless && c.ExitCode == exitStopped {
+		s.checkReplaced(c)
+	}
+}
+
+// checkReplaced checks, when the instance c of a service was stopped, that another serves its slot if that is wanted.
+func (s *Sim) checkReplaced(c *runtime.Container) {
+	slot := slotOf(c.Labels)
+	if batch(c.Labels.Job) || len(s.instances(slot)) > 0 || s.unwanted[c.ID] {
 		return
 	}
 	if at, ok := s.broke[slot]; ok && s.now-at < time.Second {
@@ -296,7 +323,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	}
 	wanted := false
 	for _, o := range s.hosts { // it is a violation if all nodes that know the job want the slot
-		if o.agent == nil || o.agent.core.Ready() != nil {
+		if !o.ready() {
 			continue
 		}
 		j := o.agent.core.Job(c.Labels.Job)
@@ -367,8 +394,8 @@ func (s *Sim) inMotion(j *record.Job) (n int) {
 				continue
 			}
 			a := h.agent.core.Slot(j.Slot(i))
-			if a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running &&
-				len(s.instances(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
+			starting := a != nil && a.Owner() == h.id && a.State.Live() && a.State != api.Running
+			if starting && len(s.instances(fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), i))) > 0 {
 				n++
 			}
 		}

@@ -58,7 +58,9 @@ func nodesAs(w *world.World, change func(n *world.Node)) {
 func stopSuperseded(actions []action.Action, l *reconcile.State) []action.Action {
 	for _, h := range l.Containers {
 		k := h.Key()
-		if a := l.Slots[k]; a != nil && h.State == runtime.Running && a.Epoch() > h.Labels.Epoch && a.Owner() != l.Self && !l.Busy[k] {
+		a := l.Slots[k]
+		superseded := a != nil && a.Epoch() > h.Labels.Epoch && a.Owner() != l.Self
+		if superseded && h.State == runtime.Running && !l.Busy[k] {
 			actions = append(actions, action.Stop{Container: h})
 		}
 	}

@@ -76,7 +76,8 @@ func completeAsRan(r, _ gossip.Record) gossip.Record {
 
 // inPlace is a planted bug: a new specification of a batch job becomes a new version of the same incarnation.
 func inPlace(r, old gossip.Record) gossip.Record {
-	if isJob(r) && batch(strings.TrimPrefix(r.Key, "j/")) && r.Stamp.Minor == 1 && old.Key != "" && !old.Removed {
+	replaces := r.Stamp.Minor == 1 && old.Key != "" && !old.Removed
+	if replaces && isJob(r) && batch(strings.TrimPrefix(r.Key, "j/")) {
 		r.Stamp.Major, r.Stamp.Minor = old.Stamp.Major, old.Stamp.Minor+1
 	}
 	return r

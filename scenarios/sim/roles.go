@@ -113,26 +113,7 @@ func (s *Sim) watch() {
 	if s.plan.prompt == 0 || s.violation != nil || s.calm {
 		return
 	}
-	overdue := map[string]bool{}
-	for _, name := range jobNames {
-		j := s.latest(name)
-		if j == nil || batch(name) || name == jobEach || s.full(s.healed(), j.Spec.Resources) {
-			continue
-		}
-		for i := range j.Spec.Replicas {
-			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
-			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.working && !s.works(instances)) {
-				overdue["late: "+slot+" is not served"] = true
-			}
-		}
-	}
-	for _, h := range s.hosts {
-		for _, c := range h.engine.containers {
-			if h.draining && c.State == runtime.Running && c.Labels.Node == h.id { // others are of a node that the host was before
-				overdue["undrained: "+h.name+" is in use"] = true
-			}
-		}
-	}
+	overdue := s.outstanding()
 	for _, what := range sortedKeys(overdue) {
 		if since, ok := s.overdue[what]; !ok {
 			s.overdue[what] = s.now
@@ -146,6 +127,31 @@ func (s *Sim) watch() {
 			delete(s.overdue, what)
 		}
 	}
+}
+
+// outstanding returns the slots that are not served and the drains that have not ended, each as "rule: what".
+func (s *Sim) outstanding() map[string]bool {
+	found := map[string]bool{}
+	for _, name := range jobNames {
+		j := s.latest(name)
+		if j == nil || batch(name) || name == jobEach || s.full(s.healed(), j.Spec.Resources) {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
+			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.working && !s.works(instances)) {
+				found["late: "+slot+" is not served"] = true
+			}
+		}
+	}
+	for _, h := range s.hosts {
+		for _, c := range h.engine.containers {
+			if h.draining && c.State == runtime.Running && c.Labels.Node == h.id { // others are of a node that the host was before
+				found["undrained: "+h.name+" is in use"] = true
+			}
+		}
+	}
+	return found
 }
 
 // latest returns the last version of a job that any node knows.

@@ -119,8 +119,10 @@ func (s *Sim) forget() {
 		}
 		left = true
 		for _, h := range s.hosts {
-			if h.outside || h.agent == nil || h.agent.core.Ready() != nil ||
-				h.agent.members[id] != nil && h.agent.members[id].Status == members.Alive {
+			if h.outside || !h.ready() {
+				continue
+			}
+			if m := h.agent.members[id]; m != nil && m.Status == members.Alive {
 				continue
 			}
 			if r, err := h.agent.core.Removal(id, h.agent.now()); err == nil && r != nil {
@@ -258,14 +260,7 @@ func (s *Sim) known(agents []*agent, id api.NodeID) bool {
 
 // misplaced compares the running containers with what the table wants. It says what is wrong, or returns "".
 func (s *Sim) misplaced(agents []*agent) string {
-	running := map[string][]*runtime.Container{}
-	for _, a := range slices.Concat(agents, s.fringe(agents)) {
-		for _, c := range a.host.engine.containers {
-			if c.State == runtime.Running {
-				running[slotOf(c.Labels)] = append(running[slotOf(c.Labels)], c)
-			}
-		}
-	}
+	running := runningBySlot(slices.Concat(agents, s.fringe(agents)))
 	view := agents[0].core
 	for _, name := range jobNames {
 		j := view.Job(name)
@@ -279,58 +274,106 @@ func (s *Sim) misplaced(agents []*agent) string {
 			continue
 		}
 		for i := range j.Spec.Replicas {
-			k := j.Slot(i)
-			slot := fmt.Sprintf("%s/%d/%d", k.Job, k.Incarnation, k.Slot)
+			slot := slotName(j.Slot(i))
 			have := running[slot]
 			delete(running, slot)
-			rec := view.Slot(k)
-			switch {
-			case !j.Wants(i):
-				if len(have) > 0 {
-					return "leftover:" + places(have) + " is not wanted"
-				}
-			case rec != nil && rec.State == api.Complete && len(have) == 0:
-				if !s.worked[slot] {
-					return "undone: " + k.String() + " is complete, but has not done its work"
-				}
-				if name != jobTimed && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run has the new version
-					return "oldspec: " + k.String() + " is complete, but ran an old specification"
-				}
-			case rec != nil && len(have) == 0 && s.halfBroken(agents, rec.Owner()) &&
-				(rec.State == api.Running && rec.Hash == j.Hash || rec.State == api.Stopping && batch(name)):
-				// Gossip says that its node is alive, and no other node can know better.
-			case name == "once" && s.spent(agents, rec, len(have)):
-				// Its one attempt is over, or may be.
-			case batch(name):
-				return "unfinished: " + k.String() + " " + stateOf(rec)
-			case len(have) > 1:
-				return "doubled:" + places(have)
-			case j.Spec.Frozen() && s.inProgress(agents, rec):
-				return "unserved: " + k.String() + " " + stateOf(rec)
-			case j.Spec.Frozen() && rec != nil && s.away(agents, rec.Owner()) && !s.removed[rec.Owner()]:
-				// It waits for its owner, as the job asks. The instance before it goes on.
-			case j.Spec.Frozen() && len(s.plan.Rest) > 0:
-				// If the coordinator cannot reach the owner, it does not know whether the slot may
-				// move.
-			case len(have) == 0 && name == "vault" && s.lostData(j, i):
-				// It waits until a user decides to start without the data.
-			case len(have) == 0 && s.full(agents, j.Spec.Resources):
-				// No node has room.
-			case len(have) == 0:
-				return "unserved: " + k.String() + " " + stateOf(rec)
-			case s.removed[have[0].Labels.Node] && !s.known(agents, have[0].Labels.Node):
-				return "leftover:" + places(have) + ", whose node was removed"
-			case s.runsOld(j, rec, have[0]):
-				return "oldspec:" + places(have)
-			case rec != nil && rec.Replaces != "":
-				return "unproven:" + places(have) + ", and the table says " + stateOf(rec)
-			case rec == nil || rec.Owner() != have[0].Labels.Node || rec.State != api.Running || rec.ContainerID != have[0].ID:
-				return "misplaced:" + places(have) + ", but the table says " + stateOf(rec)
+			if why := s.misplacedSlot(agents, j, i, have); why != "" {
+				return why
 			}
 		}
 	}
 	for _, slot := range sortedKeys(running) {
 		return "leftover:" + places(running[slot])
+	}
+	return ""
+}
+
+// runningBySlot returns the containers that run on the hosts of agents.
+func runningBySlot(agents []*agent) map[string][]*runtime.Container {
+	running := map[string][]*runtime.Container{}
+	for _, a := range agents {
+		for _, c := range a.host.engine.containers {
+			if c.State == runtime.Running {
+				running[slotOf(c.Labels)] = append(running[slotOf(c.Labels)], c)
+			}
+		}
+	}
+	return running
+}
+
+// slotName names a slot as slotOf does.
+func slotName(k record.SlotKey) string { return fmt.Sprintf("%s/%d/%d", k.Job, k.Incarnation, k.Slot) }
+
+// misplacedSlot is misplaced for slot i of j, whose running instances are have.
+func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runtime.Container) string {
+	k := j.Slot(i)
+	rec := agents[0].core.Slot(k)
+	switch {
+	case !j.Wants(i):
+		if len(have) > 0 {
+			return "leftover:" + places(have) + " is not wanted"
+		}
+	case rec != nil && rec.State == api.Complete && len(have) == 0:
+		if !s.worked[slotName(k)] {
+			return "undone: " + k.String() + " is complete, but has not done its work"
+		}
+		if k.Job != jobTimed && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run has the new version
+			return "oldspec: " + k.String() + " is complete, but ran an old specification"
+		}
+	case rec != nil && len(have) == 0 && s.halfBroken(agents, rec.Owner()) && mayStillRun(j, rec):
+		// Gossip says that its node is alive, and no other node can know better.
+	case k.Job == "once" && s.spent(agents, rec, len(have)):
+		// Its one attempt is over, or may be.
+	case batch(k.Job):
+		return "unfinished: " + k.String() + " " + stateOf(rec)
+	default:
+		return s.misplacedService(agents, j, i, have)
+	}
+	return ""
+}
+
+// mayStillRun reports whether rec says that a task runs the current version of j, or that a batch task is stopping.
+func mayStillRun(j *record.Job, rec *record.Assignment) bool {
+	return rec.State == api.Running && rec.Hash == j.Hash || rec.State == api.Stopping && batch(j.Spec.Name)
+}
+
+// misplacedService is misplacedSlot for a wanted slot of a service, which needs exactly one instance.
+func (s *Sim) misplacedService(agents []*agent, j *record.Job, i int, have []*runtime.Container) string {
+	k := j.Slot(i)
+	rec := agents[0].core.Slot(k)
+	switch {
+	case len(have) > 1:
+		return "doubled:" + places(have)
+	case j.Spec.Frozen() && s.inProgress(agents, rec):
+		return "unserved: " + k.String() + " " + stateOf(rec)
+	case j.Spec.Frozen() && rec != nil && s.away(agents, rec.Owner()) && !s.removed[rec.Owner()]:
+		// It waits for its owner, as the job asks. The instance before it goes on.
+	case j.Spec.Frozen() && len(s.plan.Rest) > 0:
+		// If the coordinator cannot reach the owner, it does not know whether the slot may
+		// move.
+	case len(have) == 0 && k.Job == "vault" && s.lostData(j, i):
+		// It waits until a user decides to start without the data.
+	case len(have) == 0 && s.full(agents, j.Spec.Resources):
+		// No node has room.
+	case len(have) == 0:
+		return "unserved: " + k.String() + " " + stateOf(rec)
+	default:
+		return s.misplacedInstance(agents, j, rec, have)
+	}
+	return ""
+}
+
+// misplacedInstance compares the only instance in have with its job and the record of its slot.
+func (s *Sim) misplacedInstance(agents []*agent, j *record.Job, rec *record.Assignment, have []*runtime.Container) string {
+	switch {
+	case s.removed[have[0].Labels.Node] && !s.known(agents, have[0].Labels.Node):
+		return "leftover:" + places(have) + ", whose node was removed"
+	case s.runsOld(j, rec, have[0]):
+		return "oldspec:" + places(have)
+	case rec != nil && rec.Replaces != "":
+		return "unproven:" + places(have) + ", and the table says " + stateOf(rec)
+	case rec == nil || rec.Owner() != have[0].Labels.Node || rec.State != api.Running || rec.ContainerID != have[0].ID:
+		return "misplaced:" + places(have) + ", but the table says " + stateOf(rec)
 	}
 	return ""
 }

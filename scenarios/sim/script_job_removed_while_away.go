@@ -14,7 +14,9 @@ var _ = register(Script{
 		away := rng.IntN(p.Nodes)
 		job := p.write(rng, at, "submit")
 		remove := job
-		remove.Do, remove.Host, remove.At = "remove", p.other(rng, away), at+7*time.Second
+		remove.Do = "remove"
+		remove.Host = p.other(rng, away)
+		remove.At = at + 7*time.Second
 		p.Steps = []Step{job, p.write(rng, at+time.Second, "submit"), remove}
 		p.add(at+4*time.Second, away, []string{"kill", "crash"}[rng.IntN(2)], 0)
 		if rng.IntN(2) == 0 {

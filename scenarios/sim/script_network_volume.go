@@ -49,8 +49,7 @@ func nasVolume() api.Volume {
 func (s *Sim) checkOneWriter(c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
-			if other != c && other.State == runtime.Running && other.Labels.Job == c.Labels.Job &&
-				other.Labels.Slot == c.Labels.Slot && !s.removed[other.Labels.Node] {
+			if runsBeside(other, c) && !s.removed[other.Labels.Node] {
 				s.violate("twice", "%s writes to the volume of %s, which still runs on %s", c.Labels.Task(), other.Labels.Task(), o.name)
 			}
 		}

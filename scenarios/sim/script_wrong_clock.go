@@ -25,8 +25,11 @@ var _ = register(Script{
 		misset := Step{At: at + 2*time.Second, Do: "misset", Of: "coordinator", Job: jobTimed, Peer: -1, N: year, For: 12 * time.Second}
 		if rng.IntN(3) == 0 {
 			p.Nodes = 2
-		} else if misset.N = []int{10, -10, year, -year}[rng.IntN(4)]; rng.IntN(2) == 0 {
-			misset.For = chaosEnds - misset.At - time.Second
+		} else {
+			misset.N = []int{10, -10, year, -year}[rng.IntN(4)]
+			if rng.IntN(2) == 0 {
+				misset.For = chaosEnds - misset.At - time.Second
+			}
 		}
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)

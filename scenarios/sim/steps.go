@@ -56,8 +56,25 @@ func (s *Sim) do(st Step) {
 
 // doAt executes a step at one host.
 func (s *Sim) doAt(h *host, st Step) {
-	e := &h.engine
-	back := func(undo func()) { s.after(st.For, func() { s.endFault(undo) }) }
+	if s.doRequest(h, st) || s.doHostFault(h, st) || s.doNetworkFault(h, st) || s.doEngineFault(h, st) {
+		return
+	}
+	switch st.Do {
+	case "killacceptor", "cutacceptor", "crashstarter", "wipeholders":
+		s.traps = append(s.traps, st)
+	case "inventory":
+		s.inventory(st.Job)
+	case "stay":
+		s.stay()
+	default:
+		if own := s.plan.Script.steps[st.Do]; own != nil {
+			own(s, h, st)
+		}
+	}
+}
+
+// doRequest executes st if it is a request of the operator, and reports whether it has done so.
+func (s *Sim) doRequest(h *host, st Step) bool {
 	switch st.Do {
 	case "submit":
 		s.write(h, st.String(), change.Create(specOf(st.Job, st.N, 0), api.WriteOptions{}))
@@ -90,9 +107,18 @@ func (s *Sim) doAt(h *host, st Step) {
 	case "drain", "resume":
 		s.drain(h, st.Do == "drain")
 	case "leave":
-		if h.awake() && s.remaining() > 2 && h.agent.core.Leave(false) == nil {
-			h.leaving = true
-		}
+		s.leave(h)
+	case "zone eu", "zone us":
+		s.label(h, strings.TrimPrefix(st.Do, "zone "))
+	default:
+		return false
+	}
+	return true
+}
+
+// doHostFault executes st if it is about a machine, its disk or its clock, and reports whether it has done so.
+func (s *Sim) doHostFault(h *host, st Step) bool {
+	switch st.Do {
 	case "crash":
 		h.crash()
 	case "kill":
@@ -121,22 +147,28 @@ func (s *Sim) doAt(h *host, st Step) {
 			h.crash()
 			s.after(s.upTo(15*time.Second), h.boot)
 		}
-	case "cut", "reset", "oneway", "deaf", "late", "isolate", "mute":
-		s.cutLinks(st)
-	case "killacceptor", "cutacceptor", "crashstarter", "wipeholders":
-		s.traps = append(s.traps, st)
 	case "pause":
 		h.stopped = max(h.stopped, s.now+st.For)
 	case "load":
 		h.slowDown(time.Duration(st.N)*time.Millisecond, st.For)
+	case "skew":
+		h.skew = s.between(-2*time.Hour, 2*time.Hour)
+		if s.retention < h.skew.Abs() { // clocks must not differ by more than tombstones are kept
+			h.skew = 0
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// doNetworkFault executes st if it disturbs links or gossip, and reports whether it has done so.
+func (s *Sim) doNetworkFault(h *host, st Step) bool {
+	switch st.Do {
+	case "cut", "reset", "oneway", "deaf", "late", "isolate", "mute":
+		s.cutLinks(st)
 	case "lag":
 		h.lags = s.now + st.For
-	case "zone eu", "zone us":
-		s.label(h, strings.TrimPrefix(st.Do, "zone "))
-	case "inventory":
-		s.inventory(st.Job)
-	case "stay":
-		s.stay()
 	case "err":
 		if h.agent != nil {
 			h.agent.wrong[s.hosts[st.Peer].id] = s.now + st.For
@@ -147,6 +179,17 @@ func (s *Sim) doAt(h *host, st Step) {
 				o.agent.wrong[h.id] = s.now + st.For
 			}
 		}
+	default:
+		return false
+	}
+	return true
+}
+
+// doEngineFault executes st if it breaks an engine, and reports whether it has done so.
+func (s *Sim) doEngineFault(h *host, st Step) bool {
+	e := &h.engine
+	back := func(undo func()) { s.after(st.For, func() { s.endFault(undo) }) }
+	switch st.Do {
 	case "slow":
 		e.slow = 20 * time.Second
 		back(func() { e.slow = 0 })
@@ -166,16 +209,10 @@ func (s *Sim) doAt(h *host, st Step) {
 		e.down = true
 		s.after(s.between(5*time.Second, 15*time.Second), h.changed) // a check has timed out
 		back(func() { e.down = false; h.changed() })
-	case "skew":
-		h.skew = s.between(-2*time.Hour, 2*time.Hour)
-		if s.retention < h.skew.Abs() { // clocks must not differ by more than tombstones are kept
-			h.skew = 0
-		}
 	default:
-		if own := s.plan.Script.steps[st.Do]; own != nil {
-			own(s, h, st)
-		}
+		return false
 	}
+	return true
 }
 
 // endFault ends a fault, unless the chaos is over: then heal has already ended all faults.
@@ -185,6 +222,14 @@ func (s *Sim) endFault(undo func()) {
 	}
 }
 
+// leave has the node of h leave the cluster, if at least two others stay.
+func (s *Sim) leave(h *host) {
+	if h.awake() && s.remaining() > 2 && h.agent.core.Leave(false) == nil {
+		h.leaving = true
+	}
+}
+
+// remaining counts the hosts whose nodes have not left the cluster and are not leaving it.
 func (s *Sim) remaining() (n int) {
 	for _, h := range s.hosts {
 		if !h.left && !h.leaving {

@@ -55,7 +55,7 @@ func (a *agent) reap() {
 			continue
 		}
 		if c.Labels.Node != a.id && a.core.WhyLeftover(*c, a.now()) != nil {
-			a.host.engine.exit(c.ID, 137)
+			a.host.engine.exit(c.ID, exitKilled)
 			a.host.engine.remove(c.ID)
 		}
 	}

@@ -58,7 +58,7 @@ func (s *Sim) halt(h *host, st Step) {
 
 // checkPace checks, when the instance c was stopped, that at most one slot is without an instance.
 func (s *Sim) checkPace(c *runtime.Container) {
-	if !s.plan.paced || c.ExitCode != 143 {
+	if !s.plan.paced || c.ExitCode != exitStopped {
 		return
 	}
 	var missing []string
@@ -155,7 +155,7 @@ func forgetStopped(w *world.World) {
 
 // checkLoyal checks that an instance which was stopped did not run the version that its job wants.
 func (s *Sim) checkLoyal(c *runtime.Container) {
-	if !s.plan.loyal || c.ExitCode != 143 || s.unwanted[c.ID] {
+	if !s.plan.loyal || c.ExitCode != exitStopped || s.unwanted[c.ID] {
 		return
 	}
 	for _, h := range s.hosts {

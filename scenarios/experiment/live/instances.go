@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/runtime/timing"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
-	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // countEvery is the shortest pause between two counts of running instances, and so the precision of the times derived from them.
@@ -28,7 +28,7 @@ func (x *run) watchInstances(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		_, _ = x.duplicates(ctx) // the next count tries again
-		_ = lab.Pause(ctx, max(countEvery, 4*time.Since(began)))
+		timing.Sleep(ctx, max(countEvery, 4*time.Since(began)))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/timing"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 	"github.com/exitae337/orchestergo/scenarios/experiment/results"
 	"github.com/exitae337/orchestergo/scenarios/lab"
@@ -174,7 +175,7 @@ func (x *run) listen(ctx context.Context, n *lab.Node) {
 				return nil
 			})
 		}
-		_ = lab.Pause(ctx, listenAgain) // the loop ends with ctx
+		timing.Sleep(ctx, listenAgain) // the loop ends with ctx
 	}
 }
 

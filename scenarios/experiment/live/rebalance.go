@@ -20,7 +20,8 @@ func (x *run) rebalance(ctx context.Context) error {
 		}
 		for _, n := range nodes {
 			up := slices.ContainsFunc(x.cluster().Nodes, func(o *results.Node) bool { return o.Name == n.Name && o.Up() })
-			if up && (!n.Reachable || n.Status == api.NodeStarting || n.Status == api.NodeFailed || n.Status == api.NodeRestarting) {
+			away := n.Status == api.NodeStarting || n.Status == api.NodeFailed || n.Status == api.NodeRestarting
+			if up && (away || !n.Reachable) {
 				return fmt.Errorf("%s is not back yet", n.Name)
 			}
 		}

@@ -60,6 +60,23 @@ func Replay(events []Event) *Cluster {
 
 // Apply changes the cluster as an event says.
 func (c *Cluster) Apply(e Event) {
+	c.note(e)
+	if e.What == LabMend || e.What == LabThaw {
+		for job, tasks := range c.tasks {
+			for i := range tasks {
+				c.prune(job, i)
+			}
+		}
+	}
+	for name, j := range c.jobs {
+		if !j.whole && (e.Job == "" || e.Job == name) {
+			j.whole = c.Missing(name) == 0
+		}
+	}
+}
+
+// note applies an event to the nodes, job or task that it names.
+func (c *Cluster) note(e Event) {
 	switch e.What {
 	case LabReady, LabJoined:
 		for _, name := range e.Nodes {
@@ -104,18 +121,6 @@ func (c *Cluster) Apply(e Event) {
 		if id, err := api.ParseTaskID(e.Task); err == nil {
 			c.report(e, id.Job, id.Index)
 			c.prune(id.Job, id.Index)
-		}
-	}
-	if e.What == LabMend || e.What == LabThaw {
-		for job, tasks := range c.tasks {
-			for i := range tasks {
-				c.prune(job, i)
-			}
-		}
-	}
-	for name, j := range c.jobs {
-		if !j.whole && (e.Job == "" || e.Job == name) {
-			j.whole = c.Missing(name) == 0
 		}
 	}
 }

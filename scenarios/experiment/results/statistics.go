@@ -74,7 +74,9 @@ func (r *Result) figure(name, measure string) (Figure, bool) {
 		return f, false
 	}
 	sum := benchmath.AssumeNothing.Summary(benchmath.NewSample(f.values, &benchmath.DefaultThresholds), confidence)
-	f.Median, f.Low, f.High = bound(sum.Center), bound(sum.Lo), bound(sum.Hi)
+	f.Median = bound(sum.Center)
+	f.Low = bound(sum.Lo)
+	f.High = bound(sum.Hi)
 	f.Min, f.Max = bound(f.values[0]), bound(f.values[f.Runs-1])
 	f.P90 = bound(f.values[int(math.Ceil(0.9*float64(f.Runs)))-1])
 	return f, true

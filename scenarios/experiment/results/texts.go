@@ -46,7 +46,9 @@ func (r *Result) TeX() string {
 // label is a name with the characters that every LaTeX takes in a label.
 func label(name string) string {
 	return strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' {
+		letter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+		digit := r >= '0' && r <= '9'
+		if letter || digit {
 			return r
 		}
 		return '-'

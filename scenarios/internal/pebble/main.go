@@ -42,7 +42,11 @@ func main() {
 	if len(os.Args) < 3 {
 		log.Fatal("usage: pebble ADDRESS DIRECTORY [LIFETIME]")
 	}
-	lifetime, err := time.ParseDuration(append(os.Args, "2160h")[3])
+	text := "2160h"
+	if len(os.Args) > 3 {
+		text = os.Args[3]
+	}
+	lifetime, err := time.ParseDuration(text)
 	if err == nil {
 		err = serve(os.Args[1], os.Args[2], lifetime)
 	}
