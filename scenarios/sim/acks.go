@@ -27,7 +27,7 @@ func (s *Sim) acknowledged(r gossip.Record, on map[*host]bool, promised int) {
 	}
 	s.acked = append(s.acked, k)
 	version := fmt.Sprintf("version %d of %s", r.Stamp.Minor, r)
-	if other := s.ackedBy[version]; s.plan.orderly && s.plan.Nodes <= promised && other != "" {
+	if other := s.ackedBy[version]; s.plan.serialized && s.plan.Nodes <= promised && other != "" {
 		s.violate("rivals", "%s was acknowledged to %s and to %s", version, other, r.Stamp.Writer)
 	}
 	s.ackedBy[version] = r.Stamp.Writer
@@ -87,7 +87,7 @@ func (s *Sim) quarantine(a *agent, r gossip.Record) {
 func (s *Sim) lost(t *gossip.Table) string {
 	for _, k := range s.acked {
 		cur, ok := t.Get(k.rec.Key)
-		if s.plan.last {
+		if s.plan.lastWriteWins {
 			if s.wrote[k.rec.Key] == k.rec.Stamp && (ok || !k.rec.Removed) && cur.Stamp != k.rec.Stamp {
 				return k.rec.String() + ", the last write"
 			}

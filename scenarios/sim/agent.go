@@ -80,7 +80,7 @@ func newAgent(h *host, boot string) *agent {
 		Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
 		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
 		Cluster: clusterView{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID,
-		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.disks,
+		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.checksMounts,
 	})
 	if h.sim.bug.Plant != nil {
 		a.core.Plant(h.sim.bug.Plant(a.core))
@@ -219,7 +219,7 @@ func (a *agent) tick() {
 	if a.core.TableIsBack(a.now()) {
 		a.host.endLoss()
 	}
-	if a.sim.plan.timed {
+	if a.sim.plan.checksClocks {
 		a.compareClocks()
 	}
 	if a.core.Wake(a.now()) {

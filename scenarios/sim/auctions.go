@@ -203,7 +203,7 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 	promise := func() {
 		a.sim.promised(a, a.acceptances(accepted))
 		reply()
-		a.sim.hurtAcceptor(a)
+		a.sim.faultAfterAccept(a)
 	}
 	if a.sim.bug.AnswerEarly {
 		a.put(nil, accepted...)

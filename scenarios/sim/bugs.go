@@ -22,8 +22,8 @@ type Bug struct {
 	Plant func(*core.Core) core.Faults
 	// Written returns the record that a node writes in place of r, where its table has old under that key. If nil, it writes r.
 	Written func(r, old gossip.Record) gossip.Record
-	// Visited changes what a node knows when it looks for tasks that take connections. It may be nil.
-	Visited func(*world.World)
+	// MeshWorld changes what a node knows when it looks for tasks that take connections. It may be nil.
+	MeshWorld func(*world.World)
 
 	PushUnsynced        bool // nodes accept records before they have compared tables
 	AwardWithoutRecords bool // an award does not bring the records of its job and slots
@@ -55,7 +55,7 @@ type Bug struct {
 	NoPins              bool // no node writes pins, which tie a slot to the node with its data
 	NoVolumeRecords     bool // no node records which named volumes it has
 	EmptyVolumes        bool // a task starts with an empty volume if its engine has lost it
-	Unkept              bool // nodes do not say which tasks have data in anonymous volumes
+	HideAnonymous       bool // nodes do not say which tasks have data in anonymous volumes
 	ForgetVolumes       bool // the volumes of a node that was away for long are never quarantined
 	ForgetSecrets       bool // the secrets of a node that was away for long are never quarantined
 	ForgetPins          bool // the pins of a node that was away for long are never quarantined

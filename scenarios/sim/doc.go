@@ -23,7 +23,7 @@
 //
 // To add a script, make a file script_NAME.go, with the script's name in snake case, that calls register once. Its write
 // function appends steps to the [Plan], drawing only from the generator that it is given, and sets the promises that hold under
-// those steps. Sim.doAt lists the kinds of steps; a script can bring more in its field steps. Try it with
+// those steps. The file steps.go has the kinds of steps; a script can bring more in its field steps. Try it with
 //
 //	go run ./scenarios/sim/run --script NAME --runs 200
 //

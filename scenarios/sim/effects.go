@@ -113,7 +113,7 @@ func (w *worker) doStorage(e effect.Effect, done func(error)) {
 		e.At = w.mountsOf(e.Dirs)
 		done(nil)
 	case effect.SaveMounts:
-		if w.sim.plan.disks {
+		if w.sim.plan.checksMounts {
 			w.host.mounts = w.core.Mounted()
 		}
 		done(nil)

@@ -30,7 +30,7 @@ type engine struct {
 	hanging       bool            // starts do not end
 	down          bool            // the engine does not answer
 	noImages      bool            // no image can be fetched
-	ailing        bool            // tasks run, but fail their health checks
+	unhealthy     bool            // tasks run, but fail their health checks
 	sick          map[string]bool // containers that do not work until they are started again
 	fetched       map[string]bool // images on the host, by the hash of the template
 	deaths        int             // how often the host died
@@ -87,7 +87,7 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 		c = &runtime.Container{ID: fmt.Sprintf("%s-%d", e.host.name, e.made), Labels: spec.Labels}
 		e.containers = append(e.containers, c)
 	}
-	*c = runtime.Container{ID: c.ID, Labels: c.Labels, Kept: e.host.sim.kept(spec), State: runtime.Running, StartedAt: now}
+	*c = runtime.Container{ID: c.ID, Labels: c.Labels, Kept: e.host.sim.anonymousVolumes(spec), State: runtime.Running, StartedAt: now}
 	c.Network = e.networkOf(c, spec)
 	delete(e.ending, c.ID)
 	delete(e.sick, c.ID)
@@ -97,7 +97,7 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 	}
 	e.host.sim.checkImage(spec.Labels.Job, spec.Image)
 	e.host.sim.started(e.host, c)
-	e.host.sim.hurtStarter(e.host)
+	e.host.sim.faultAfterStart(e.host)
 	s, run := e.host.sim, *c
 	exits := func(least, most time.Duration, code int) {
 		s.after(s.between(least, most), func() {
@@ -107,10 +107,10 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 		})
 	}
 	switch {
-	case slices.Equal(spec.Command, spoiled), spec.Labels.Job == jobRuin && s.ruined:
-		s.ruined = s.ruined || spec.Labels.Job == jobRuin
+	case slices.Equal(spec.Command, crashingCommand), spec.Labels.Job == jobCorrupting && s.corrupted:
+		s.corrupted = s.corrupted || spec.Labels.Job == jobCorrupting
 		exits(time.Second, 5*time.Second, 1)
-	case spec.Labels.Job == jobErrand:
+	case spec.Labels.Job == jobFinishing:
 		exits(2*time.Second, 10*time.Second, 0)
 	case spec.Labels.Job == "batchlong":
 		exits(50*time.Second, 60*time.Second, 0)
@@ -118,7 +118,7 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 		exits(2*time.Second, 30*time.Second, 3*s.rng.IntN(2))
 	case batch(spec.Labels.Job):
 		exits(2*time.Second, 30*time.Second, 0)
-	case s.busy() && !s.plan.sturdy && s.chance(0.05):
+	case s.busy() && !s.plan.noCrashes && s.chance(0.05):
 		exits(time.Second, 20*time.Second, 1)
 	}
 	return c

@@ -15,9 +15,9 @@ func pinStays(r, old gossip.Record) gossip.Record {
 	return r
 }
 
-// inventory checks that at least one node has expired both the tombstone and the pin of a job that was removed long ago. The others
+// checkExpired checks that at least one node has expired both the tombstone and the pin of a job that was removed long ago. The others
 // need to hear first that all have the tombstone.
-func (s *Sim) inventory(job string) {
+func (s *Sim) checkExpired(job string) {
 	left := ""
 	for _, h := range s.hosts {
 		if h.agent == nil {

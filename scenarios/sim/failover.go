@@ -13,16 +13,16 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobLedger is a database whose volume has replicas on other hosts. One of them is promoted if the primary is lost.
-const jobLedger = "ledger"
+// jobFailover is a database whose volume has replicas on other hosts. One of them is promoted if the primary is lost.
+const jobFailover = "ledger"
 
-// failover is how long the others wait for the primary of jobLedger before they promote a replica.
+// failover is how long the others wait for the primary of jobFailover before they promote a replica.
 const failover = 20 * time.Second
 
-// ledgerSpec gives j the volume and the failover of jobLedger. The job gets one task, and j.Replicas becomes its number of volume
+// failoverSpec gives j the volume and the failover of jobFailover. The job gets one task, and j.Replicas becomes its number of volume
 // replicas.
-func ledgerSpec(j *api.Job) {
-	j.Volumes = []api.Volume{{Type: "volume", Source: jobLedger, Target: "/data"}}
+func failoverSpec(j *api.Job) {
+	j.Volumes = []api.Volume{{Type: "volume", Source: jobFailover, Target: "/data"}}
 	j.Copies = j.Replicas
 	j.Replicas = 1
 	j.CopyEvery = api.Duration(4 * time.Second)
@@ -181,21 +181,21 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 	})
 }
 
-// checkLedger checks, when a task of jobLedger starts, that no other one runs and that its volume is no replica.
-func (s *Sim) checkLedger(h *host, c *runtime.Container) {
+// checkFailoverStart checks, when a task of jobFailover starts, that no other one runs and that its volume is no replica.
+func (s *Sim) checkFailoverStart(h *host, c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
-			if other != c && other.State == runtime.Running && other.Labels.Job == jobLedger {
+			if other != c && other.State == runtime.Running && other.Labels.Job == jobFailover {
 				s.violate("writers", "%s starts %s, and %s still runs %s", h.name, c.Labels.Task(), o.name, other.Labels.Task())
 			}
 		}
 	}
-	v := h.engine.volumes[jobLedger]
+	v := h.engine.volumes[jobFailover]
 	if v.replica {
 		s.violate("copy", "%s starts %s on a copy", h.name, c.Labels.Task())
 	}
 	v.left = false
-	h.engine.volumes[jobLedger] = v
+	h.engine.volumes[jobFailover] = v
 }
 
 // lease sets the leases of containers, which takes a moment.

@@ -9,36 +9,37 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobErrand is a service whose tasks do their work and end. jobRuin is a job whose data are ruined by a version that crashes: after it,
-// no version works.
+// jobFinishing is a service whose tasks do their work and end. jobCorrupting is a job whose data are corrupted by a
+// version that crashes: after it, no version works.
 const (
-	jobErrand = "errand"
-	jobRuin   = "ruin"
+	jobFinishing  = "errand"
+	jobCorrupting = "ruin"
 )
 
-// mostRuined is how often the task of jobRuin may start: once to begin with, and four times in each version. A task can also be placed
-// twice.
-const mostRuined = 14
+// maxCorruptingStarts is how often the task of jobCorrupting may start: once to begin with, and four times in each
+// version. A task can also be placed twice.
+const maxCorruptingStarts = 14
 
-// checkOver checks that a task of jobErrand does not run again after it has done its work, and that jobRuin is not tried for ever.
-func (s *Sim) checkOver(h *host, c *runtime.Container) {
+// checkNoRerun checks that a task of jobFinishing does not run again after it has done its work, and that jobCorrupting
+// is not tried for ever.
+func (s *Sim) checkNoRerun(h *host, c *runtime.Container) {
 	slot := slotOf(c.Labels)
 	switch c.Labels.Job {
-	case jobErrand:
+	case jobFinishing:
 		if s.worked[slot] && s.destroyed == 0 {
 			s.violate("again", "%s starts %s, which has ended by itself", h.name, c.Labels.Task())
 		}
-	case jobRuin:
-		s.ruins++
-		if s.ruins > mostRuined {
+	case jobCorrupting:
+		s.corruptingStarts++
+		if s.corruptingStarts > maxCorruptingStarts {
 			s.violate("again", "%s starts %s, which has failed in both forms of its job", h.name, c.Labels.Task())
 		}
 	}
 }
 
-// undone names a task of jobErrand that has not done its work.
+// undone names a task of jobFinishing that has not done its work.
 func (s *Sim) undone(view *core.Core) string {
-	j := view.Job(jobErrand)
+	j := view.Job(jobFinishing)
 	if j == nil || j.Removed {
 		return ""
 	}
@@ -51,8 +52,8 @@ func (s *Sim) undone(view *core.Core) string {
 	return ""
 }
 
-// forgetOver is a planted bug that makes a coordinator forget that tasks have ended by themselves.
-func forgetOver(w *world.World) {
+// forgetFinished is a planted bug that makes a coordinator forget that tasks have ended by themselves.
+func forgetFinished(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) { a.Over = false })
 }
 

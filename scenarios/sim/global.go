@@ -11,21 +11,21 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobEach is a global job: it has one task on each node that is not in zone us.
-const jobEach = "each"
+// jobGlobal is a global job: it has one task on each node that is not in zone us.
+const jobGlobal = "each"
 
 // withGlobal makes one of the jobs in a random mix a global one, in one of eight plans.
 func (p *Plan) withGlobal() {
 	for i := range p.Steps {
 		if st := &p.Steps[i]; p.Seed%8 == 1 && st.Job == "api" {
-			st.Job = jobEach
+			st.Job = jobGlobal
 		}
 	}
 }
 
-// checkOwn checks that a task of a global job starts on the node that its slot belongs to.
-func (s *Sim) checkOwn(h *host, l runtime.Labels) {
-	if l.Job == jobEach && l.Slot != api.NodeIndex(l.Node) {
+// checkGlobalNode checks that a task of a global job starts on the node that its slot belongs to.
+func (s *Sim) checkGlobalNode(h *host, l runtime.Labels) {
+	if l.Job == jobGlobal && l.Slot != api.NodeIndex(l.Node) {
 		s.violate("elsewhere", "%s starts %s, which is the task of another node", h.name, l.Task())
 	}
 }
@@ -55,7 +55,7 @@ func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string
 			return "misplaced:" + places(have) + ", but the table says " + stateOf(rec)
 		}
 	}
-	for _, a := range s.fringe(agents) { // nobody can say what such a node should do
+	for _, a := range s.halfBrokenInReach(agents) { // nobody can say what such a node should do
 		delete(running, fmt.Sprintf("%s/%d/%d", j.Spec.Name, j.Incarnation(), api.NodeIndex(a.id)))
 	}
 	return ""
@@ -85,7 +85,7 @@ func deadWanted(w *world.World) {
 		}
 	})
 	slotsAs(w, func(a *record.Assignment) {
-		if a.Key.Job == jobEach && dead[a.Owner()] {
+		if a.Key.Job == jobGlobal && dead[a.Owner()] {
 			a.State = api.Failed
 		}
 	})
@@ -95,7 +95,7 @@ func deadWanted(w *world.World) {
 func noNewcomers(w *world.World) {
 	nodesAs(w, func(n *world.Node) {
 		for _, j := range w.Jobs {
-			if j.Spec.Name == jobEach && n.Joined > j.Incarnation() {
+			if j.Spec.Name == jobGlobal && n.Joined > j.Incarnation() {
 				n.Drivers = nil
 			}
 		}

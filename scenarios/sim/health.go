@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// These are times since the start of a task. Its health checks begin at firstCheck and fail until it has loaded its data. On an ailing
+// These are times since the start of a task. Its health checks begin at firstCheck and fail until it has loaded its data. On an unhealthy
 // host they fail again from collapsed on.
 const (
 	firstCheck = time.Second
@@ -17,11 +17,11 @@ const (
 	collapsed  = 6 * time.Second
 )
 
-// jobStubborn is a job that pauses a failed update, and so does not roll back.
-const jobStubborn = "stubborn"
+// jobNoRollback is a job that pauses a failed update, and so does not roll back.
+const jobNoRollback = "stubborn"
 
-// neverCure is a planted bug: a node does not stop an unhealthy old instance that serves a slot beside a later attempt.
-func neverCure(actions []action.Action, l *reconcile.State) []action.Action {
+// keepUnhealthy is a planted bug: a node does not stop an unhealthy old instance that serves a slot beside a later attempt.
+func keepUnhealthy(actions []action.Action, l *reconcile.State) []action.Action {
 	return slices.DeleteFunc(actions, func(a action.Action) bool {
 		s, ok := a.(action.Stop)
 		rec := l.Slots[s.Container.Key()]
@@ -38,9 +38,9 @@ func (s *Sim) checkHealth() {
 			switch {
 			case c.State != runtime.Running:
 				is = ""
-			case h.clock().Sub(c.StartedAt) < firstCheck, slices.Equal(s.commands[c.ID], spoiled):
+			case h.clock().Sub(c.StartedAt) < firstCheck, slices.Equal(s.commands[c.ID], crashingCommand):
 				is = runtime.HealthStarting
-			case h.clock().Sub(c.StartedAt) < loaded, h.engine.ailing && h.clock().Sub(c.StartedAt) > collapsed, h.engine.sick[c.ID]:
+			case h.clock().Sub(c.StartedAt) < loaded, h.engine.unhealthy && h.clock().Sub(c.StartedAt) > collapsed, h.engine.sick[c.ID]:
 				is = runtime.Unhealthy
 			}
 			news = news || c.Health != is
@@ -56,7 +56,7 @@ func (s *Sim) checkHealth() {
 func (s *Sim) works(instances []*runtime.Container) bool {
 	return slices.ContainsFunc(instances, func(c *runtime.Container) bool {
 		return c.Health == runtime.Healthy && !slices.ContainsFunc(s.hosts, func(h *host) bool {
-			return h.engine.ailing && h.engine.find(c.ID) != nil
+			return h.engine.unhealthy && h.engine.find(c.ID) != nil
 		})
 	})
 }

@@ -149,7 +149,7 @@ func (h *host) restore() {
 
 // counts adds n to a counter of the run, unless the host was not healed and no healed node can reach it.
 func (h *host) counts(figure *int, n int) {
-	if !h.outside || slices.Contains(h.sim.fringe(h.sim.healed()), h.agent) {
+	if !h.outside || slices.Contains(h.sim.halfBrokenInReach(h.sim.healed()), h.agent) {
 		*figure += n
 	}
 }

@@ -103,9 +103,9 @@ func (s *Sim) inProgress(agents []*agent, rec *record.Assignment) bool {
 	return h != nil && h.agent != nil && slices.ContainsFunc(agents, func(a *agent) bool { return a.synced(h.id) && h.agent.synced(a.id) })
 }
 
-// fringe returns the agents of half-broken nodes that work and that the healed nodes can reach. They get all records, so their tasks
-// are checked against the table as well.
-func (s *Sim) fringe(agents []*agent) (out []*agent) {
+// halfBrokenInReach returns the agents of half-broken nodes that work and that the healed nodes can reach. They get all
+// records, so their tasks are checked against the table as well.
+func (s *Sim) halfBrokenInReach(agents []*agent) (out []*agent) {
 	for _, h := range s.hosts {
 		if !h.ready() || !s.halfBroken(agents, h.id) || h.engine.hanging || h.engine.down {
 			continue

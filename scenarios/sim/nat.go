@@ -8,9 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 )
 
-// This file puts hosts behind NAT. A host in a home dials servers and the hosts of its own home, and only these dial it. Between different
-// networks, messages and gossip pass only over a connection. A home opens one to a server, and two homes get one through a relay: a
-// server with which both are connected.
+// This file puts hosts behind NAT. A host in a home network dials servers and the hosts of its own home, and only these
+// dial it. Between different networks, messages and gossip pass only over a connection. A home opens one to a server,
+// and two homes get one through a relay: a server with which both are connected.
 
 const (
 	redial     = 10 * time.Second // the longest that a home takes to dial a server again
@@ -18,8 +18,8 @@ const (
 	natSilence = 3 * time.Second  // after which a connection between networks is closed if nothing gets through
 )
 
-// A crossing is the connection between two hosts in different networks, or the effort to get one.
-type crossing struct {
+// A natConn is the connection between two hosts in different networks, or the effort to get one.
+type natConn struct {
 	open   bool
 	relay  *host         // nil if the connection is direct
 	dialAt time.Duration // when the next try is due, while it is not open; 0 if none is planned
@@ -41,13 +41,13 @@ func (p *Plan) behindNAT(rng *rand.Rand, servers int) time.Duration {
 // dials reports whether h can open a connection to o.
 func (h *host) dials(o *host) bool { return o.home == 0 || o.home == h.home }
 
-// crossing returns the state of the connection between two hosts in different networks.
-func (s *Sim) crossing(a, b *host) *crossing {
+// natConn returns the state of the connection between two hosts in different networks.
+func (s *Sim) natConn(a, b *host) *natConn {
 	pair := [2]int{min(a.index, b.index), max(a.index, b.index)}
-	if s.crossings[pair] == nil {
-		s.crossings[pair] = &crossing{}
+	if s.natConns[pair] == nil {
+		s.natConns[pair] = &natConn{}
 	}
-	return s.crossings[pair]
+	return s.natConns[pair]
 }
 
 // crosses reports whether NAT lets messages from one host to another.
@@ -55,35 +55,35 @@ func (s *Sim) crosses(from, to *host) bool {
 	if from.home == to.home {
 		return true
 	}
-	c := s.crossing(from, to)
+	c := s.natConn(from, to)
 	if !c.open || c.relay == nil {
 		return c.open
 	}
 	return c.relay.awake() && s.uncut(from, c.relay) && s.uncut(c.relay, to)
 }
 
-// tendCrossings opens the connections between networks that are due, and closes those that have been silent.
-func (s *Sim) tendCrossings() {
+// updateNATConns opens the connections between networks that are due, and closes those that have been silent.
+func (s *Sim) updateNATConns() {
 	for i, a := range s.hosts {
 		for _, b := range s.hosts[:i] {
 			if a.home == b.home {
 				continue
 			}
-			c := s.crossing(a, b)
+			c := s.natConn(a, b)
 			switch {
 			case !c.open:
 				s.dialAcross(a, b, c)
 			case s.linked(a, b):
 				c.worked = s.now
 			case s.now-c.worked >= natSilence:
-				s.closeCrossing(a, b)
+				s.closeNATConn(a, b)
 			}
 		}
 	}
 }
 
 // dialAcross takes the next step towards c, the connection between a and b.
-func (s *Sim) dialAcross(a, b *host, c *crossing) {
+func (s *Sim) dialAcross(a, b *host, c *natConn) {
 	direct := a.dials(b) || b.dials(a)
 	switch {
 	case !a.awake() || !b.awake() || !s.uncut(a, b) || !s.uncut(b, a):
@@ -112,16 +112,16 @@ func (s *Sim) dialAcross(a, b *host, c *crossing) {
 		route.Via = string(relay.id)
 		s.note("relay", relay.name, a.name, b.name)
 	}
-	*c = crossing{open: true, relay: relay, worked: s.now}
+	*c = natConn{open: true, relay: relay, worked: s.now}
 	for _, ends := range [][2]*host{{a, b}, {b, a}} {
 		route.Undialable = !ends[0].dials(ends[1])
 		ends[0].agent.link(ends[1].id).route = route
 	}
 }
 
-// closeCrossing closes the connection between two hosts in different networks, and tells their agents.
-func (s *Sim) closeCrossing(a, b *host) {
-	s.crossing(a, b).open = false
+// closeNATConn closes the connection between two hosts in different networks, and tells their agents.
+func (s *Sim) closeNATConn(a, b *host) {
+	s.natConn(a, b).open = false
 	for _, ends := range [][2]*host{{a, b}, {b, a}} {
 		if from, to := ends[0].agent, ends[1].agent; from != nil && to != nil {
 			from.after(s.upTo(10*time.Millisecond), func() { from.disconnected(to.id, to.boot) })
@@ -129,15 +129,15 @@ func (s *Sim) closeCrossing(a, b *host) {
 	}
 }
 
-// closeCrossingsOf closes the connections between networks of which h, whose agent has ended, was an end or the relay.
-func (s *Sim) closeCrossingsOf(h *host) {
+// closeNATConnsOf closes the connections between networks of which h, whose agent has ended, was an end or the relay.
+func (s *Sim) closeNATConnsOf(h *host) {
 	for i, a := range s.hosts {
 		for _, b := range s.hosts[:i] {
 			if a.home == b.home {
 				continue
 			}
-			if c := s.crossing(a, b); c.open && (a == h || b == h || c.relay == h) {
-				s.closeCrossing(a, b)
+			if c := s.natConn(a, b); c.open && (a == h || b == h || c.relay == h) {
+				s.closeNATConn(a, b)
 			}
 		}
 	}

@@ -13,11 +13,12 @@ import (
 )
 
 // jobNames are the jobs that the operator uses. specOf says what kind of job each is.
-var jobNames = append(slices.Concat(mixedNames, networkJobs), jobTimed, jobShelf, jobLedger)
+var jobNames = append(slices.Concat(mixedNames, networkJobs), jobScheduled, jobReplicated, jobFailover)
 
 // mixedNames are the jobs that random mixes may use, since they run without any other job.
 var mixedNames = []string{"web", "api", "freeze", "batch", "roll", "once", "batchlong", "patient", "data", "vault",
-	"annex", "keeper", jobLocal, jobSparse, jobThinned, jobEven, jobEach, jobStubborn, jobBrief, jobJar, jobSite, jobNAS}
+	"annex", "keeper", jobOneZone, jobOnePerNode, jobLimitedLater, jobSpread, jobGlobal,
+	jobNoRollback, jobStopFirst, jobAnonymous, jobPublished, jobNAS}
 
 // drawnNames are the jobs that random steps use.
 var drawnNames = jobNames[:6]
@@ -40,7 +41,7 @@ func specOf(name string, replicas, version int) api.Job {
 		j.OnPartition, j.Volumes = "freeze", []api.Volume{nasVolume()}
 	case "batch", "batchlong":
 		j.Type, j.Restart.Policy = api.BatchJob, "on-failure"
-	case jobTimed:
+	case jobScheduled:
 		j.Type, j.Schedule = api.BatchJob, "1 0 1 1 *"
 	case "once":
 		j.Type, j.Restart.Policy = api.BatchJob, "no"
@@ -49,28 +50,28 @@ func specOf(name string, replicas, version int) api.Job {
 	case "roll":
 		j.MaxParallel = 2
 	case "vault":
-		j.Volumes = vaultVolumes()
-	case jobShelf:
-		shelfSpec(&j, version)
-	case jobLedger:
-		ledgerSpec(&j)
+		j.Volumes = namedVolumes()
+	case jobReplicated:
+		replicatedSpec(&j, version)
+	case jobFailover:
+		failoverSpec(&j)
 	case "keeper":
 		j.Secrets = pinFile()
 	case "annex":
-		j.Volumes = vaultVolumes()[:1]
-	case jobEach:
+		j.Volumes = namedVolumes()[:1]
+	case jobGlobal:
 		j.Type = api.GlobalJob
 		j.Replicas = 1
 		j.Constraints = []string{"node.labels.zone!=us"}
-	case jobSite:
+	case jobPublished:
 		j.Ports = []api.Port{{Published: 80, Target: 80, Mode: api.PortIngress}}
-	case jobBrief:
+	case jobStopFirst:
 		j.Update.Order = api.StopFirst
-	case jobStubborn:
+	case jobNoRollback:
 		j.Update.FailureAction = api.FailurePause
-	case jobErrand:
+	case jobFinishing:
 		j.Restart.Policy = "on-failure"
-	case "data", jobRuin:
+	case "data", jobCorrupting:
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv/data", Target: "/data"}}
 	}
 	placedSpec(&j)
@@ -121,7 +122,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 			over = true
 			s.note("acknowledged", what)
 			s.acknowledged(r, on, wanted)
-			s.hurtHolders(on, wanted)
+			s.faultAfterAck(on, wanted)
 		}
 	}
 	if !a.put(func() { count(at) }, append(with, r)...) {

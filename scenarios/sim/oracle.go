@@ -58,8 +58,8 @@ type oracle struct {
 
 	diverged map[int]*host // the hosts with diverged data, by the number of those data
 
-	ruined bool // the data of jobRuin are lost
-	ruins  int  // how often the task of jobRuin has started
+	corrupted        bool // the data of jobCorrupting are lost
+	corruptingStarts int  // how often the task of jobCorrupting has started
 }
 
 func newOracle() oracle {
@@ -130,20 +130,20 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 	if !used.Fits(h.room) {
 		s.violate("overcommit", "%s starts %s, and then uses %v of %v", h.name, c.Labels.Task(), used, h.room)
 	}
-	if why := s.crowded(jobSparse); s.plan.placed && why != "" {
+	if why := s.crowded(jobOnePerNode); s.plan.constraintsHold && why != "" {
 		s.violate("crowded", "%s", why)
 	}
-	s.checkOwn(h, c.Labels)
-	s.checkOver(h, c)
+	s.checkGlobalNode(h, c.Labels)
+	s.checkNoRerun(h, c)
 	s.checkRun(h, c)
 	s.checkAttempt(h, c)
 	s.checkStorage(h, c)
 	slot := slotOf(c.Labels)
 	instances := s.instances(slot)
-	if (s.plan.once && batch(c.Labels.Job) || s.plan.alone) && len(instances) > 1 {
+	if (s.plan.batchOnce && batch(c.Labels.Job) || s.plan.oneInstance) && len(instances) > 1 {
 		s.violate("twice", "%s runs more than once:%s", c.Labels.Task(), places(instances))
 	}
-	if at, ok := s.completed[slot]; ok && s.plan.once && s.now-at > 5*time.Second {
+	if at, ok := s.completed[slot]; ok && s.plan.batchOnce && s.now-at > 5*time.Second {
 		s.violate("rerun", "%s starts %s, which had completed", h.name, c.Labels.Task())
 	}
 }
@@ -162,7 +162,7 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	if was := s.ran[slot]; c.Labels.Job == "once" && was != "" && s.destroyed < 3 && !s.rewound {
 		s.violate("again", "%s starts %s, whose slot may run only once and ran as %s", h.name, c.Labels.Task(), was)
 	}
-	if was := s.ran[slot]; s.plan.steady && was != "" {
+	if was := s.ran[slot]; s.plan.oneAttempt && was != "" {
 		s.violate("restless", "%s starts %s, whose slot has already run as %s", h.name, c.Labels.Task(), was)
 	}
 	s.ran[slot] = c.Labels.Task().String() + " on " + h.name
@@ -170,15 +170,15 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 
 // checkStorage checks the data of a container that starts, if its job has any.
 func (s *Sim) checkStorage(h *host, c *runtime.Container) {
-	if s.plan.kept && (c.Labels.Job == "data" || c.Labels.Job == jobJar) {
+	if s.plan.dataStay && (c.Labels.Job == "data" || c.Labels.Job == jobAnonymous) {
 		s.checkData(h, c)
 	}
-	if s.plan.kept && (c.Labels.Job == "vault" || c.Labels.Job == "annex" || c.Labels.Job == jobShelf) {
+	if s.plan.dataStay && (c.Labels.Job == "vault" || c.Labels.Job == "annex" || c.Labels.Job == jobReplicated) {
 		s.checkVolumes(h, c, s.mounts[c.ID])
 		s.checkAlone(c)
 	}
-	if c.Labels.Job == jobLedger {
-		s.checkLedger(h, c)
+	if c.Labels.Job == jobFailover {
+		s.checkFailoverStart(h, c)
 	}
 	s.checkDisk(h, c)
 	if c.Labels.Job == jobNAS {
@@ -288,26 +288,26 @@ func places(instances []*runtime.Container) string {
 func (s *Sim) ended(h *host, c *runtime.Container) {
 	s.note("ended", h.name, c.Labels.Task().String(), fmt.Sprint(c.ExitCode))
 	slot := slotOf(c.Labels)
-	if (batch(c.Labels.Job) || c.Labels.Job == jobErrand) && c.ExitCode == 0 && !c.Interrupted {
+	if (batch(c.Labels.Job) || c.Labels.Job == jobFinishing) && c.ExitCode == 0 && !c.Interrupted {
 		s.worked[slot] = true
 		if !h.engine.ending[c.ID] { // a task that was told to exit is not complete
 			s.completed[slot] = s.now
 		}
 	}
-	s.checkSpared(h, c)
-	s.checkKept(h, c)
-	s.checkPace(c)
-	s.checkLoyal(c)
-	if s.plan.fed && c.ExitCode == exitStopped && !s.unwanted[c.ID] {
+	s.checkSurvivesTableLoss(h, c)
+	s.checkNotStopped(h, c)
+	s.checkUnavailable(c)
+	s.checkCurrentStays(c)
+	if s.plan.fetchFirst && c.ExitCode == exitStopped && !s.unwanted[c.ID] {
 		s.checkFetched(c)
 	}
-	if s.plan.served && len(s.instances(slot)) == 0 && !s.unwanted[c.ID] {
+	if s.plan.alwaysServed && len(s.instances(slot)) == 0 && !s.unwanted[c.ID] {
 		s.violate("gap", "%s ended with code %d, and no other copy serves its slot", c.Labels.Task(), c.ExitCode)
 	}
 	if c.ExitCode != exitStopped {
 		s.broke[slot] = s.now
 	}
-	if s.plan.seamless && c.ExitCode == exitStopped {
+	if s.plan.startFirst && c.ExitCode == exitStopped {
 		s.checkReplaced(c)
 	}
 }
@@ -360,7 +360,7 @@ func (s *Sim) checkFetched(c *runtime.Container) {
 func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	for _, r := range recs {
 		k := keyOf(r)
-		if had := s.takes[r.Key]; s.plan.steady && had != "" {
+		if had := s.takes[r.Key]; s.plan.oneAttempt && had != "" {
 			s.violate("restless", "%s accepts %s, which %s has accepted before", a.host.name, r, had)
 		}
 		s.takes[r.Key] = a.host.name
@@ -378,7 +378,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 	if len(recs) == 0 {
 		return
 	}
-	if j := a.core.Job(keyOf(recs[0]).Job); s.plan.orderly && s.inMotion(j) > j.Spec.MaxParallel {
+	if j := a.core.Job(keyOf(recs[0]).Job); s.plan.serialized && s.inMotion(j) > j.Spec.MaxParallel {
 		s.violate("pace", "%d slots of %s move at once", s.inMotion(j), j.Spec.Name)
 	}
 	if ledger, _ := a.core.Ledger(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {

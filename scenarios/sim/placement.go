@@ -13,22 +13,22 @@ import (
 
 // Jobs that say which nodes may run their tasks.
 const (
-	jobLocal   = "local"   // only nodes in zone eu
-	jobSparse  = "sparse"  // one task on a node
-	jobThinned = "thinned" // one task on a node, from the step "thin" on
-	jobEven    = "even"    // the same number of tasks in each zone
+	jobOneZone      = "local"   // only nodes in zone eu
+	jobOnePerNode   = "sparse"  // one task on a node
+	jobLimitedLater = "thinned" // one task on a node, from the step "thin" on
+	jobSpread       = "even"    // the same number of tasks in each zone
 )
 
 // placedSpec adds to j the placement rules that its name stands for.
 func placedSpec(j *api.Job) {
 	switch j.Name {
-	case jobLocal:
+	case jobOneZone:
 		j.Constraints = []string{"node.labels.zone==eu"}
-	case jobSparse:
+	case jobOnePerNode:
 		j.MaxPerNode = 1
-	case jobEven:
+	case jobSpread:
 		j.SpreadOver = "zone"
-	case jobThinned:
+	case jobLimitedLater:
 	default:
 		return
 	}
@@ -51,11 +51,11 @@ func (s *Sim) label(h *host, zone string) {
 	}
 }
 
-// thin lowers how many tasks of the job "thinned" a node may have, and changes nothing else.
-func (s *Sim) thin(at *host) {
-	j := specOf(jobThinned, 3, 0)
+// lowerMaxPerNode lowers how many tasks of the job "thinned" a node may have, and changes nothing else.
+func (s *Sim) lowerMaxPerNode(at *host) {
+	j := specOf(jobLimitedLater, 3, 0)
 	j.MaxPerNode = 1
-	s.write(at, "thin "+jobThinned, change.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
+	s.write(at, "thin "+jobLimitedLater, change.Replace(j, api.WriteOptions{Older: true})) // the image stays as it is
 }
 
 // on counts the running tasks of a job, grouped by what of returns for their hosts.
@@ -71,16 +71,16 @@ func (s *Sim) on(job string, of func(*host) string) map[string]int {
 	return count
 }
 
-// tally checks that the tasks of the job "even" are spread evenly. It must run before any fault has moved one.
-func (s *Sim) tally() {
-	if n := s.on(jobEven, func(h *host) string { return h.zone }); max(n["eu"]-n["us"], n["us"]-n["eu"]) > 1 {
+// checkSpread checks that the tasks of the job "even" are spread evenly. It must run before any fault has moved one.
+func (s *Sim) checkSpread() {
+	if n := s.on(jobSpread, func(h *host) string { return h.zone }); max(n["eu"]-n["us"], n["us"]-n["eu"]) > 1 {
 		s.violate("uneven", "zone eu has %d tasks, zone us %d", n["eu"], n["us"])
 	}
 }
 
 // checkPlace checks that a host may run a task that it accepts.
 func (s *Sim) checkPlace(h *host, job string) {
-	if s.plan.placed && job == jobLocal && h.zone != "eu" {
+	if s.plan.constraintsHold && job == jobOneZone && h.zone != "eu" {
 		s.violate("astray", "%s accepts a task of %s in zone %s", h.name, job, h.zone)
 	}
 }
@@ -96,15 +96,15 @@ func (s *Sim) crowded(job string) string {
 	return ""
 }
 
-// astray says which task runs where it may not, once the cluster has settled, or "".
-func (s *Sim) astray() string {
-	if !s.plan.placed {
+// brokenConstraint says which task runs where it may not, once the cluster has settled, or "".
+func (s *Sim) brokenConstraint() string {
+	if !s.plan.constraintsHold {
 		return ""
 	}
-	if n := s.on(jobLocal, func(h *host) string { return h.zone }); n["us"] > 0 {
-		return fmt.Sprintf("astray: %d tasks of %s run in zone us", n["us"], jobLocal)
+	if n := s.on(jobOneZone, func(h *host) string { return h.zone }); n["us"] > 0 {
+		return fmt.Sprintf("astray: %d tasks of %s run in zone us", n["us"], jobOneZone)
 	}
-	if why := s.crowded(jobThinned); why != "" {
+	if why := s.crowded(jobLimitedLater); why != "" {
 		return "crowded: " + why
 	}
 	return ""

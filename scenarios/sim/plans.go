@@ -25,24 +25,24 @@ type Plan struct {
 
 // promises are checks that hold only in some plans, where fewer things go wrong.
 type promises struct {
-	sturdy   bool          // services do not crash
-	once     bool          // no batch task runs on two nodes, or again once it is complete
-	alone    bool          // no slot has two instances at once
-	seamless bool          // no instance stops before the next one runs
-	orderly  bool          // among three nodes, only one of two rival writes is acknowledged; updates keep to MaxParallel
-	kept     bool          // a task with data stays on its first node, and runs once at a time
-	paced    bool          // no slot lacks an instance while a task of another one is stopped
-	placed   bool          // tasks run only where their job lets them
-	served   bool          // once a slot runs, some instance of it always does
-	loyal    bool          // no instance stops that runs the version that its job wants
-	ruled    bool          // what a user wrote last wins over what coordinators write
-	fed      bool          // no instance stops before a node has fetched the next image
-	last     bool          // the last write to a job wins
-	steady   bool          // one node accepts each slot, and starts it once
-	disks    bool          // a task with data starts only if their disk is mounted
-	working  bool          // tasks have health checks, and only those that work serve their slots
-	timed    bool          // nodes compare their clocks
-	prompt   time.Duration // within which slots are served and drains end; 0 for no limit
+	noCrashes       bool          // services do not crash
+	batchOnce       bool          // no batch task runs on two nodes, or again once it is complete
+	oneInstance     bool          // no slot has two instances at once
+	startFirst      bool          // no instance stops before the next one runs
+	serialized      bool          // among three nodes, only one of two rival writes is acknowledged; updates keep to MaxParallel
+	dataStay        bool          // a task with data stays on its first node, and runs once at a time
+	oneUnavailable  bool          // no slot lacks an instance while a task of another one is stopped
+	constraintsHold bool          // tasks run only where their job lets them
+	alwaysServed    bool          // once a slot runs, some instance of it always does
+	currentStays    bool          // no instance stops that runs the version that its job wants
+	userWins        bool          // what a user wrote last wins over what coordinators write
+	fetchFirst      bool          // no instance stops before a node has fetched the next image
+	lastWriteWins   bool          // the last write to a job wins
+	oneAttempt      bool          // one node accepts each slot, and starts it once
+	checksMounts    bool          // a task with data starts only if their disk is mounted
+	checksHealth    bool          // tasks have health checks, and only those that work serve their slots
+	checksClocks    bool          // nodes compare their clocks
+	deadline        time.Duration // within which slots are served and drains end; 0 for no limit
 
 	// Between these times nothing is broken, so that each new record reaches all nodes within spreadTime.
 	intactFrom, intactUntil time.Duration
@@ -111,7 +111,7 @@ func (p *Plan) fault(rng *rand.Rand, at time.Duration, do string) Step {
 	case "lag":
 		st.For = time.Duration(rng.ExpFloat64() * float64(3*time.Second))
 	case "ambush":
-		st.Do = ambushes[rng.IntN(len(ambushes))]
+		st.Do = triggerKinds[rng.IntN(len(triggerKinds))]
 		st.For = time.Duration(rng.ExpFloat64() * float64(10*time.Second))
 	}
 	return st
@@ -138,7 +138,7 @@ func (p *Plan) addWrite(at time.Duration, host int, do, job string, n int) {
 // disturb submits a job. Again and again it drains, stops or cuts off the node that runs it, and
 // changes the job or submits it anew. It returns when the next step would be due.
 func (p *Plan) disturb(rng *rand.Rand, at time.Duration, job string) time.Duration {
-	p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
+	p.noise, p.promises = noise{}, promises{noCrashes: true, dataStay: true}
 	p.addWrite(at, rng.IntN(p.Nodes), "submit", job, 1+rng.IntN(2))
 	for at += 4 * time.Second; at < chaosEnds-10*time.Second; at += 9 * time.Second {
 		p.addOf(at, "owner", job, []string{"drain", "resume", "crash", "kill", "isolate", "upgrade"}[rng.IntN(6)], 4*time.Second)

@@ -290,8 +290,8 @@ func neverStopFirst(l *reconcile.State) {
 	}
 }
 
-// deafToRoom is a planted bug: a core waits out the backoff of a pending slot even if room has become free.
-func deafToRoom(*core.Core) core.Faults {
+// ignoreFreedRoom is a planted bug: a core waits out the backoff of a pending slot even if room has become free.
+func ignoreFreedRoom(*core.Core) core.Faults {
 	until := map[record.SlotKey]time.Time{}
 	return core.Faults{World: func(w *world.World) {
 		for k, m := range w.Memory {

@@ -19,12 +19,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// jobShelf is a job whose volume has replicas on other hosts, without failover.
-const jobShelf = "shelf"
+// jobReplicated is a job whose volume has replicas on other hosts, without failover.
+const jobReplicated = "shelf"
 
-// shelfSpec gives j the volume and replicas of jobShelf. The number of replicas, 0 to 2, depends on version, which is a time.
-func shelfSpec(j *api.Job, version int) {
-	j.Volumes = []api.Volume{{Type: "volume", Source: jobShelf, Target: "/data"}}
+// replicatedSpec gives j the volume and replicas of jobReplicated. The number of replicas, 0 to 2, depends on version, which is a time.
+func replicatedSpec(j *api.Job, version int) {
+	j.Volumes = []api.Volume{{Type: "volume", Source: jobReplicated, Target: "/data"}}
 	j.Copies, j.CopyEvery = (1+version/int(time.Millisecond))%3, api.Duration(10*time.Second)
 }
 
@@ -88,18 +88,18 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 	}
 }
 
-// unreplicated says what is wrong with the replicas of jobShelf's volume once the cluster has settled, or returns "".
+// unreplicated says what is wrong with the replicas of jobReplicated's volume once the cluster has settled, or returns "".
 func (s *Sim) unreplicated(agents []*agent) string {
-	j := agents[0].core.Job(jobShelf)
+	j := agents[0].core.Job(jobReplicated)
 	replicas := 0
 	used := false
 	for _, a := range agents {
-		v, ok := a.host.engine.volumes[jobShelf]
+		v, ok := a.host.engine.volumes[jobReplicated]
 		switch {
 		case !ok:
 		case !v.replica:
 			used = used || !v.left
-		case a.host.engine.inUse(jobShelf):
+		case a.host.engine.inUse(jobReplicated):
 			return "" // its engine cannot delete the volume before it removes an old container
 		case s.now-v.snapshotTime > 30*time.Second && j != nil && !j.Removed && j.Spec.Copies > 0:
 			return "uncopied: the copy of " + a.host.name + " is old"
@@ -107,7 +107,7 @@ func (s *Sim) unreplicated(agents []*agent) string {
 			replicas++
 		}
 	}
-	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobShelf)
+	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobReplicated)
 	status.AdviseOnVolumes(agents[0].core.World(agents[0].now()), known)
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool {
 		return !strings.Contains(v.Reason, "orch volume rm")
@@ -127,7 +127,7 @@ func (s *Sim) unreplicated(agents []*agent) string {
 
 // unexplained names a task that has fewer current replicas than its job wants and whose record gives no reason, or returns "".
 func (s *Sim) unexplained(agents []*agent) string {
-	for _, name := range []string{jobShelf, jobLedger} {
+	for _, name := range []string{jobReplicated, jobFailover} {
 		j, fresh := agents[0].core.Job(name), 0
 		if j == nil || j.Removed {
 			continue
@@ -145,17 +145,17 @@ func (s *Sim) unexplained(agents []*agent) string {
 	return ""
 }
 
-// fewerReplicas adds steps by which jobShelf gets two replicas and then wants one, without any fault: a user changes the job, or
+// fewerReplicas adds steps by which jobReplicated gets two replicas and then wants one, without any fault: a user changes the job, or
 // creates it anew.
 func fewerReplicas(p *Plan, rng *rand.Rand, at time.Duration) {
-	at = at.Truncate(3 * time.Millisecond) // see shelfSpec
-	p.addWrite(at+3*time.Second+time.Millisecond, rng.IntN(p.Nodes), "put", jobShelf, 1)
+	at = at.Truncate(3 * time.Millisecond) // see replicatedSpec
+	p.addWrite(at+3*time.Second+time.Millisecond, rng.IntN(p.Nodes), "put", jobReplicated, 1)
 	if rng.IntN(2) == 0 {
-		p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "put", jobShelf, 1)
+		p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "put", jobReplicated, 1)
 		return
 	}
-	p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "remove", jobShelf, 0)
-	p.addWrite(at+33*time.Second, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+	p.addWrite(at+30*time.Second, rng.IntN(p.Nodes), "remove", jobReplicated, 0)
+	p.addWrite(at+33*time.Second, rng.IntN(p.Nodes), "submit", jobReplicated, 1)
 }
 
 // planned reports whether the plan has a step of the kind do.

@@ -53,42 +53,42 @@ func (s *Sim) coordinator(job string) *host {
 	return s.byID[ranks[0]]
 }
 
-// ambushes are steps that wait for an event, and then hurt the node that caused it.
-var ambushes = []string{"killacceptor", "cutacceptor", "wipeholders"}
+// triggerKinds are steps that wait for an event, and then inject a fault into the node that caused it.
+var triggerKinds = []string{"killacceptor", "cutacceptor", "wipeholders"}
 
-// takeAmbush returns the ambush of that name and disarms it, if one waits.
-func (s *Sim) takeAmbush(do string) (Step, bool) {
-	for i, st := range s.traps {
+// takeTrigger returns the trigger of that name and disarms it, if one waits.
+func (s *Sim) takeTrigger(do string) (Step, bool) {
+	for i, st := range s.triggers {
 		if st.Do == do && s.busy() {
-			s.traps = append(s.traps[:i:i], s.traps[i+1:]...)
+			s.triggers = append(s.triggers[:i:i], s.triggers[i+1:]...)
 			return st, true
 		}
 	}
 	return Step{}, false
 }
 
-// hurtAcceptor hurts a node that has just answered that it accepts an award.
-func (s *Sim) hurtAcceptor(a *agent) {
-	if _, ok := s.takeAmbush("killacceptor"); ok {
+// faultAfterAccept injects a fault into a node that has just answered that it accepts an award.
+func (s *Sim) faultAfterAccept(a *agent) {
+	if _, ok := s.takeTrigger("killacceptor"); ok {
 		a.after(s.upTo(3*time.Millisecond), a.host.kill)
 	}
-	if st, ok := s.takeAmbush("cutacceptor"); ok {
+	if st, ok := s.takeTrigger("cutacceptor"); ok {
 		st.Host, st.Do = a.host.index, "cutoff"
 		s.cutLinks(st)
 	}
 }
 
-// hurtStarter hurts a host on which a container has just started.
-func (s *Sim) hurtStarter(h *host) {
-	if _, ok := s.takeAmbush("crashstarter"); ok {
+// faultAfterStart injects a fault into a host on which a container has just started.
+func (s *Sim) faultAfterStart(h *host) {
+	if _, ok := s.takeTrigger("crashstarter"); ok {
 		s.after(s.upTo(3*time.Millisecond), h.crash)
 	}
 }
 
-// hurtHolders destroys disks that have a write which was just acknowledged: one fewer than the
+// faultAfterAck destroys disks that have a write which was just acknowledged: one fewer than the
 // write needed.
-func (s *Sim) hurtHolders(on map[*host]bool, promised int) {
-	if _, ok := s.takeAmbush("wipeholders"); !ok {
+func (s *Sim) faultAfterAck(on map[*host]bool, promised int) {
+	if _, ok := s.takeTrigger("wipeholders"); !ok {
 		return
 	}
 	for _, h := range s.hosts {
@@ -107,17 +107,17 @@ func (s *Sim) hurtHolders(on map[*host]bool, promised int) {
 // watch runs once a second. It makes the health checks, and finds slots that are unserved and drains that last for longer than the plan
 // allows.
 func (s *Sim) watch() {
-	if s.plan.working {
+	if s.plan.checksHealth {
 		s.checkHealth()
 	}
-	if s.plan.prompt == 0 || s.violation != nil || s.calm {
+	if s.plan.deadline == 0 || s.violation != nil || s.chaosOver {
 		return
 	}
 	overdue := s.outstanding()
 	for _, what := range sortedKeys(overdue) {
 		if since, ok := s.overdue[what]; !ok {
 			s.overdue[what] = s.now
-		} else if s.now-since > s.plan.prompt {
+		} else if s.now-since > s.plan.deadline {
 			rule, what, _ := strings.Cut(what, ": ")
 			s.violate(rule, "%s for %s", what, (s.now - since).Round(time.Second))
 		}
@@ -134,12 +134,12 @@ func (s *Sim) outstanding() map[string]bool {
 	found := map[string]bool{}
 	for _, name := range jobNames {
 		j := s.latest(name)
-		if j == nil || batch(name) || name == jobEach || s.full(s.healed(), j.Spec.Resources) {
+		if j == nil || batch(name) || name == jobGlobal || s.full(s.healed(), j.Spec.Resources) {
 			continue
 		}
 		for i := range j.Spec.Replicas {
 			slot := fmt.Sprintf("%s/%d/%d", name, j.Incarnation(), i)
-			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.working && !s.works(instances)) {
+			if instances := s.instances(slot); j.Wants(i) && (len(instances) == 0 || s.plan.checksHealth && !s.works(instances)) {
 				found["late: "+slot+" is not served"] = true
 			}
 		}

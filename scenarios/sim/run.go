@@ -79,7 +79,7 @@ func (s *Sim) heal() {
 		core, s.plan.Rest = nil, nil
 	}
 	s.note("heal", fmt.Sprint(core))
-	s.calm = true
+	s.chaosOver = true
 	in := func(i int) bool { return core == nil || slices.Contains(core, i) }
 	clear(s.cut)
 	for i, h := range s.hosts {
@@ -88,7 +88,7 @@ func (s *Sim) heal() {
 		h.engine.hanging = false
 		h.engine.down = false
 		h.engine.noImages = false
-		h.engine.ailing = false
+		h.engine.unhealthy = false
 		h.changed()
 		h.outside = !in(i)
 		if h.outside {
@@ -220,8 +220,9 @@ func (s *Sim) unsettled() string {
 	if r := orphaned(t); r != "" {
 		return r
 	}
-	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.unkeptTime(agents[0].core), s.scattered(agents),
-		s.unreplicated(agents), s.unexplained(agents), s.divergedLost(), s.astray(), s.adrift(agents), s.overruled(t), outdated(agents))
+	return cmp.Or(s.misplaced(agents), s.undone(agents[0].core), s.missedSchedule(agents[0].core), s.splitVolume(agents),
+		s.unreplicated(agents), s.unexplained(agents), s.divergedLost(), s.brokenConstraint(),
+		s.detachedSidecar(agents), s.lostUserWrite(t), outdated(agents))
 }
 
 // split names a record that differs between two nodes although its stamp is the same.
@@ -260,14 +261,14 @@ func (s *Sim) known(agents []*agent, id api.NodeID) bool {
 
 // misplaced compares the running containers with what the table wants. It says what is wrong, or returns "".
 func (s *Sim) misplaced(agents []*agent) string {
-	running := runningBySlot(slices.Concat(agents, s.fringe(agents)))
+	running := runningBySlot(slices.Concat(agents, s.halfBrokenInReach(agents)))
 	view := agents[0].core
 	for _, name := range jobNames {
 		j := view.Job(name)
 		if j == nil || j.Removed {
 			continue
 		}
-		if name == jobEach {
+		if name == jobGlobal {
 			if why := s.misplacedGlobal(agents, j, running); why != "" {
 				return why
 			}
@@ -317,7 +318,7 @@ func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runti
 		if !s.worked[slotName(k)] {
 			return "undone: " + k.String() + " is complete, but has not done its work"
 		}
-		if k.Job != jobTimed && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run has the new version
+		if k.Job != jobScheduled && !slices.Equal(s.commands[rec.ContainerID], j.Spec.Command) { // its next run has the new version
 			return "oldspec: " + k.String() + " is complete, but ran an old specification"
 		}
 	case rec != nil && len(have) == 0 && s.halfBroken(agents, rec.Owner()) && mayStillRun(j, rec):

@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "all-kinds-of-jobs",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.promises = promises{sturdy: rng.IntN(2) == 0}
+		p.promises = promises{noCrashes: rng.IntN(2) == 0}
 		p.addWrite(at-time.Second, rng.IntN(p.Nodes), "secret", "pin", 1)
 		names := []string{}
 		for _, i := range rng.Perm(len(mixedNames))[:3] {
@@ -54,6 +54,6 @@ var _ = register(Script{
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){
-		"mend": func(s *Sim, h *host, st Step) { s.mend(h, st) },
+		"mend": func(s *Sim, h *host, st Step) { s.repairJob(h, st) },
 	},
 })

@@ -16,7 +16,7 @@ import (
 var _ = register(Script{
 	Name: "all-tables-lost",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))
 		for i := range p.Nodes {
 			p.add(at+5*time.Second, i, "losetable", 0)
@@ -54,8 +54,8 @@ func (h *host) endLoss() {
 	}
 }
 
-// checkSpared checks that no container ends on a host whose table is lost, when no other host has one to give back.
-func (s *Sim) checkSpared(h *host, c *runtime.Container) {
+// checkSurvivesTableLoss checks that no container ends on a host whose table is lost, when no other host has one to give back.
+func (s *Sim) checkSurvivesTableLoss(h *host, c *runtime.Container) {
 	if h.amnesic {
 		s.violate("unspared", "%s has ended %s, although no table knows whether its job was removed", h.name, c.Labels.Task())
 	}

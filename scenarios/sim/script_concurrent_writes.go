@@ -16,7 +16,7 @@ var _ = register(Script{
 		if p.Nodes > 5 {
 			p.Nodes = 3
 		}
-		p.noise, p.promises = noise{}, promises{sturdy: true, orderly: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, serialized: true}
 		one := rng.IntN(p.Nodes)
 		p.addWrite(at, one, "submit", "web", 6)
 		for i := range 3 {

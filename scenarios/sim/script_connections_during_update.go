@@ -13,26 +13,26 @@ import (
 var _ = register(Script{
 	Name: "connections-during-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		n := 2 + rng.IntN(2)
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobSite, n)
-		visit := at + 5*time.Second
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobPublished, n)
+		startClients := at + 5*time.Second
 		at += 8 * time.Second
 		switch rng.IntN(4) {
 		case 0:
-			p.addOf(at, "owner", jobSite, "drain", 0)
+			p.addOf(at, "owner", jobPublished, "drain", 0)
 		case 1:
-			p.addWrite(at, rng.IntN(p.Nodes), "put", jobSite, n)
+			p.addWrite(at, rng.IntN(p.Nodes), "put", jobPublished, n)
 		case 2:
-			p.addWrite(at, rng.IntN(p.Nodes), "scale", jobSite, 1)
+			p.addWrite(at, rng.IntN(p.Nodes), "scale", jobPublished, 1)
 		case 3:
-			p.addWrite(at, rng.IntN(p.Nodes), "misdirect", jobSite, 0)
+			p.addWrite(at, rng.IntN(p.Nodes), "misdirect", jobPublished, 0)
 		}
-		p.add(visit, 0, "visit", []time.Duration{0, 15 * time.Second}[rng.IntN(2)])
+		p.add(startClients, 0, "visit", []time.Duration{0, 15 * time.Second}[rng.IntN(2)])
 	},
 	steps: map[string]func(*Sim, *host, Step){
-		"visit":     func(s *Sim, _ *host, st Step) { s.visit(st.For) },
-		"misdirect": func(s *Sim, h *host, st Step) { s.spoil(h, st, misdirected) },
+		"visit":     func(s *Sim, _ *host, st Step) { s.startClients(st.For) },
+		"misdirect": func(s *Sim, h *host, st Step) { s.breakJob(h, st, misdirected) },
 	},
 	bugs: []Bug{
 		plant("end-at-once", "a task ends only after other nodes have heard that it gets no more connections",
@@ -40,6 +40,6 @@ var _ = register(Script{
 		plant("deaf-successor", "an old copy goes on until the next one listens too", core.Faults{Local: forgetPorts}).from(6),
 		plant("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes",
 			core.Faults{Local: forgetPublished}).from(3),
-		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", Visited: onlyHealthy, Seed: 4},
+		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", MeshWorld: onlyHealthy, Seed: 4},
 	},
 })

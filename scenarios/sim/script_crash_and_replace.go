@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "crash-and-replace",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, once: true, prompt: 3 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, batchOnce: true, deadline: 3 * time.Second}
 		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))
 		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", "batchlong", 1+rng.IntN(2))
 		p.addOf(at+8*time.Second, "owner", []string{"web", "batchlong"}[rng.IntN(2)], "outage", 8*time.Second)

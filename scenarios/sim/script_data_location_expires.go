@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "data-location-expires",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.promises = promises{once: true, seamless: true}
+		p.promises = promises{batchOnce: true, startFirst: true}
 		p.noise = noise{}
 		p.retention = 3 * time.Second
 		p.forget = 1500 * time.Millisecond

@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "data-of-earlier-cluster",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, dataStay: true}
 		order := rng.Perm(p.Nodes)
 		p.add(at, order[0], "leavedata", 0)
 		p.add(at+time.Second, order[1], "leavedata", 0)

@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "drain-batch-task",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, once: true, prompt: 25 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, batchOnce: true, deadline: 25 * time.Second}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "batchlong", 1+rng.IntN(2))
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1)
 		p.addOf(at+5*time.Second, "owner", "batchlong", "drain", 0)

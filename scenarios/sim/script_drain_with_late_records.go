@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "drain-with-late-records",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, once: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, batchOnce: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "batchlong", 1)
 		p.addOf(at+30*time.Millisecond, "others", "batchlong", "lag", 12*time.Second)
 		p.addOf(at+2*time.Second, "owner", "batchlong", "drain", 0)

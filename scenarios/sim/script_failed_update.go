@@ -12,10 +12,10 @@ import (
 var _ = register(Script{
 	Name: "failed-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, served: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, alwaysServed: true}
 		n, job := 2+rng.IntN(p.Nodes), "web"
 		if rng.IntN(3) == 0 {
-			job, p.served = jobBrief, false
+			job, p.alwaysServed = jobStopFirst, false
 		}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", job, n)
 		p.addWrite(at+5*time.Second, rng.IntN(p.Nodes), "spoil", job, 0)

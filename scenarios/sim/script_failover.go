@@ -15,18 +15,18 @@ var _ = register(Script{
 	Name: "failover",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}
-		p.promises = promises{sturdy: true}
+		p.promises = promises{noCrashes: true}
 		p.Nodes = 3 + rng.IntN(3)
 		replicas := 2
 		menu := strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
 		if rng.IntN(2) == 0 {
 			replicas, menu = 1, append(menu, "leave")
 		}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobLedger, replicas)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobFailover, replicas)
 		at += 8 * time.Second
 		for range 1 + rng.IntN(2) {
 			away := time.Duration(rng.Int64N(int64(min(40*time.Second, chaosEnds-time.Second-at))))
-			p.addOf(at, "owner", jobLedger, []string{"crash", "kill", "isolate", "pause", "outage", "drain"}[rng.IntN(6)], away)
+			p.addOf(at, "owner", jobFailover, []string{"crash", "kill", "isolate", "pause", "outage", "drain"}[rng.IntN(6)], away)
 			for i := range p.Nodes {
 				p.add(at+away, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
 			}

@@ -8,20 +8,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script has all others take the primary of jobLedger for dead, although it works, or divides the cluster into two halves. Or it
+// This script has all others take the primary of jobFailover for dead, although it works, or divides the cluster into two halves. Or it
 // cuts the primary off from one voter for long, and then from the other one, which restarts at that moment and so forgets its grants.
 // As long as the primary still writes, no replica may be promoted.
 var _ = register(Script{
 	Name: "failover-while-alive",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true}
+		p.promises = promises{noCrashes: true}
 		p.Nodes = 3 + rng.IntN(2)
 		for i := 1; i < p.Nodes; i++ {
 			p.add(at, i, "drain", 0)
 			p.add(at+5*time.Second, i, "resume", 0)
 		}
-		p.addWrite(at+time.Second, 0, "submit", jobLedger, 1+rng.IntN(2))
+		p.addWrite(at+time.Second, 0, "submit", jobFailover, 1+rng.IntN(2))
 		at += 12 * time.Second
 		switch {
 		case p.Nodes == 4:

@@ -14,7 +14,7 @@ var _ = register(Script{
 	Name: "full-cluster",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Nodes = 3
-		p.noise, p.promises = noise{}, promises{sturdy: true, prompt: 8 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, deadline: 8 * time.Second}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
 		if rng.IntN(2) == 0 {
 			p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "put", "web", 5*p.Nodes)
@@ -28,6 +28,6 @@ var _ = register(Script{
 			core.Faults{Bidder: func(b *bidding.Bidder) { b.OldInstances = nil }}).from(1),
 		plant("beside-anyway", "a new copy that needs the room of the old one waits until the old one is gone",
 			core.Faults{Local: neverStopFirst}).from(1),
-		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Plant: deafToRoom},
+		{Name: "deaf-to-room", Rule: "a slot that waits for room is tried again when there is more", Plant: ignoreFreedRoom},
 	},
 })

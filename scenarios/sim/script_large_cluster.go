@@ -19,7 +19,7 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {
 		p.Nodes = tree.MaxDirect + 4 + rng.IntN(3)
 		at := time.Duration(p.Nodes+3) * time.Second
-		p.noise, p.promises = noise{}, promises{sturdy: true, intactFrom: at, intactUntil: at + 9*time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, intactFrom: at, intactUntil: at + 9*time.Second}
 		for _, job := range []string{"web", "api", "roll", "batch"} {
 			p.addWrite(at+time.Duration(rng.Int64N(int64(time.Second))), rng.IntN(p.Nodes), "submit", job, 2+rng.IntN(3))
 		}

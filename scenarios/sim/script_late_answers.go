@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "late-answers",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{late: 0.3, delay: 3 * time.Second}, promises{sturdy: true, once: true}
+		p.noise, p.promises = noise{late: 0.3, delay: 3 * time.Second}, promises{noCrashes: true, batchOnce: true}
 		p.add(at-10*time.Millisecond, 0, "cutacceptor", 3*time.Second)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", "batchlong"}[rng.IntN(2)], 1+rng.IntN(p.Nodes))
 	},

@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "late-mount",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, disks: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, checksMounts: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "data", 1+rng.IntN(2))
 		for at += 5 * time.Second; at < chaosEnds-15*time.Second; at += 15 * time.Second {
 			p.addOf(at, "owner", "data", "late-disk", time.Duration(rng.Int64N(int64(12*time.Second))))

@@ -14,7 +14,7 @@ var _ = register(Script{
 	Name: "leave-during-volume-move",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, kept: true}
+		p.promises = promises{noCrashes: true, dataStay: true}
 		p.Nodes = 4
 		to := rng.IntN(p.Nodes)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1)

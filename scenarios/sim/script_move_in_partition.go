@@ -14,7 +14,7 @@ var _ = register(Script{
 	Name: "move-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true}
+		p.promises = promises{noCrashes: true}
 		p.Nodes = max(p.Nodes, 4)
 		order := rng.Perm(p.Nodes)
 		job := []string{"vault", "data"}[rng.IntN(2)]

@@ -8,21 +8,21 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script cuts off the primary of jobLedger, and a user moves the task to a replica while it still runs on the primary.
+// This script cuts off the primary of jobFailover, and a user moves the task to a replica while it still runs on the primary.
 var _ = register(Script{
 	Name: "move-to-copy-while-running",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true}
+		p.promises = promises{noCrashes: true}
 		p.Nodes = 3
 		for i := 1; i < p.Nodes; i++ {
 			p.add(at, i, "drain", 0)
 			p.add(at+5*time.Second, i, "resume", 0)
 		}
-		p.addWrite(at+time.Second, 0, "submit", jobLedger, 2)
+		p.addWrite(at+time.Second, 0, "submit", jobFailover, 2)
 		at += 18 * time.Second
 		p.add(at, 0, "isolate", 32*time.Second)
-		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobLedger, 1+rng.IntN(2))
+		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobFailover, 1+rng.IntN(2))
 	},
 	bugs: []Bug{
 		plant("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it",

@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "network-volume",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobNAS, 1)
 		for at += 4 * time.Second; at < chaosEnds-10*time.Second; at += 12 * time.Second {
 			away := 2*time.Second + time.Duration(rng.Int64N(int64(15*time.Second)))

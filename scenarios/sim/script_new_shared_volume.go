@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "new-shared-volume",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, steady: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, oneAttempt: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 2+rng.IntN(2))
 	},
 	bugs: []Bug{

@@ -12,13 +12,13 @@ import (
 var _ = register(Script{
 	Name: "old-copy-crashes",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.promises = promises{once: true, seamless: true}
+		p.promises = promises{batchOnce: true, startFirst: true}
 		p.noise = noise{}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobNoRollback, 1)
 		for i := range p.Nodes {
 			p.add(at+5*time.Second, i, "fail", time.Minute)
 		}
-		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
+		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "put", jobNoRollback, 1)
 		host := rng.IntN(p.Nodes)
 		p.add(at+12*time.Second, host, "crash", 0)
 		p.add(at+14*time.Second, host, "boot", 0)

@@ -15,7 +15,7 @@ var _ = register(Script{
 	Name: "old-data-return",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, kept: true}
+		p.promises = promises{noCrashes: true, dataStay: true}
 		p.Nodes = max(p.Nodes, 4)
 		order := rng.Perm(p.Nodes)
 		first := order[0]

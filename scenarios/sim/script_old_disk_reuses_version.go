@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "old-disk-reuses-version",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, seamless: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, startFirst: true}
 		back := rng.IntN(p.Nodes)
 		p.addWrite(at, back, "submit", "web", 1)
 		p.add(at+3*time.Second, back, "copy", 0)

@@ -10,11 +10,11 @@ import (
 var _ = register(Script{
 	Name: "one-of-two-relays-dies",
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, alone: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, oneInstance: true}
 		at := p.behindNAT(rng, 2)
 		dies := rng.IntN(2)
 		p.add(at, dies, "drain", 0)
-		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", []string{"web", jobSite}[rng.IntN(2)], p.Nodes)
+		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", []string{"web", jobPublished}[rng.IntN(2)], p.Nodes)
 		p.add(at+8*time.Second, 0, "stay", 0)
 		p.add(at+8*time.Second, dies, []string{"crash", "isolate"}[rng.IntN(2)], 30*time.Second)
 	},

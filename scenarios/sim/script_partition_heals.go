@@ -16,8 +16,8 @@ import (
 var _ = register(Script{
 	Name: "partition-heals",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", jobSite, jobBrief, "batchlong"}[rng.IntN(4)], 1+rng.IntN(4))
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", jobPublished, jobStopFirst, "batchlong"}[rng.IntN(4)], 1+rng.IntN(4))
 		for i := range p.Nodes {
 			p.add(at+8*time.Second, i, "keep", 0)
 		}
@@ -42,9 +42,9 @@ func keepTasks(s *Sim, h *host, _ Step) {
 	}
 }
 
-// checkKept checks that a container which has ended was not stopped although keepTasks had marked it. A batch task is not needed any
+// checkNotStopped checks that a container which has ended was not stopped although keepTasks had marked it. A batch task is not needed any
 // more once another instance has done its work.
-func (s *Sim) checkKept(h *host, c *runtime.Container) {
+func (s *Sim) checkNotStopped(h *host, c *runtime.Container) {
 	if _, done := s.completed[slotOf(c.Labels)]; s.keeps[c.ID] && h.engine.ending[c.ID] && !done {
 		s.violate("displaced", "%s has stopped %s, which was to stay", h.name, c.Labels.Task())
 	}

@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "paused-coordinator",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.sturdy = noise{}, true
+		p.noise, p.noCrashes = noise{}, true
 		wakes := at + detection + time.Duration(rng.Int64N(int64(3*time.Second)))
 		p.addOf(at, "coordinator", "web", "pause", wakes-at)
 		for i := range p.Nodes {

@@ -13,14 +13,14 @@ var _ = register(Script{
 	Name: "placement-constraints",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Nodes = 3 + rng.IntN(2)
-		p.noise, p.promises = noise{}, promises{sturdy: true, placed: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, constraintsHold: true}
 		zones := []string{"zone eu", "zone us"}
 		for i := range p.Nodes {
 			p.add(at, i, zones[i%2], 0)
 		}
-		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", jobEven, 6)
+		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", jobSpread, 6)
 		p.add(at+8*time.Second, 0, "tally", 0)
-		for i, job := range []string{jobLocal, jobSparse, jobThinned} {
+		for i, job := range []string{jobOneZone, jobOnePerNode, jobLimitedLater} {
 			p.addWrite(at+9*time.Second, 0, "submit", job, 2+min(i, 1))
 		}
 		for at += 13 * time.Second; at < chaosEnds-6*time.Second; at += 5 * time.Second {
@@ -31,7 +31,7 @@ var _ = register(Script{
 				}
 				p.add(at+3500*time.Millisecond, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
 			}
-			job := []string{jobLocal, jobSparse}[rng.IntN(2)]
+			job := []string{jobOneZone, jobOnePerNode}[rng.IntN(2)]
 			p.addOf(at+200*time.Millisecond, "owner", job, []string{"crash", "drain"}[rng.IntN(2)], 0)
 			p.addWrite(at+time.Second, rng.IntN(p.Nodes), "put", job, 2)
 		}
@@ -39,8 +39,8 @@ var _ = register(Script{
 		p.add(chaosEnds-500*time.Millisecond, 0, "thin", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){
-		"thin":  func(s *Sim, h *host, _ Step) { s.thin(h) },
-		"tally": func(s *Sim, _ *host, _ Step) { s.tally() },
+		"thin":  func(s *Sim, h *host, _ Step) { s.lowerMaxPerNode(h) },
+		"tally": func(s *Sim, _ *host, _ Step) { s.checkSpread() },
 	},
 	bugs: []Bug{
 		plant("anywhere", "a node refuses tasks if it does not meet a constraint of their job", core.Faults{Bidder: anywhere}),

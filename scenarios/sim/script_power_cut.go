@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "power-cut",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise.lost, p.sturdy = 0, true
+		p.noise.lost, p.noCrashes = 0, true
 		if rng.IntN(2) == 0 {
 			p.retention = time.Second
 		}

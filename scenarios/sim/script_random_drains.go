@@ -16,7 +16,7 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
 		p.retention = gossip.DefaultRetention
-		p.promises = promises{once: true, seamless: true}
+		p.promises = promises{batchOnce: true, startFirst: true}
 		p.mix(rng, at, gentleSteps)
 		p.withGlobal()
 	},

@@ -18,7 +18,7 @@ var _ = register(Script{
 	Name: "rebalance",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, served: true}
+		p.promises = promises{noCrashes: true, alwaysServed: true}
 		p.Nodes = 3 + rng.IntN(2)
 		empty := rng.IntN(p.Nodes)
 		p.add(at, empty, "drain", 0)
@@ -77,7 +77,7 @@ func (s *Sim) crashTasks(h *host) {
 			h.engine.exit(c.ID, 1)
 		}
 	}
-	if !s.calm {
+	if !s.chaosOver {
 		s.after(time.Second, func() { s.crashTasks(h) })
 	}
 }

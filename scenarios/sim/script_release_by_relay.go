@@ -11,7 +11,7 @@ var _ = register(Script{
 	Name: "release-by-relay",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Nodes = 3
-		p.noise, p.promises = noise{}, promises{sturdy: true, once: true, prompt: 25 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, batchOnce: true, deadline: 25 * time.Second}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "batchlong", 1)
 		p.addOf(at+3*time.Second, "coordinator", "batchlong", "cut", time.Minute)
 		p.Steps[len(p.Steps)-1].Peer = rng.IntN(p.Nodes)

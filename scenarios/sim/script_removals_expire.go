@@ -11,7 +11,7 @@ import (
 var _ = register(Script{
 	Name: "removals-expire",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.promises = promises{once: true, seamless: true}
+		p.promises = promises{batchOnce: true, startFirst: true}
 		p.noise = noise{}
 		p.retention = 5 * time.Second
 		p.forget = 12 * time.Second

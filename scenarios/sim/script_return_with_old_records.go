@@ -11,7 +11,7 @@ import (
 var _ = register(Script{
 	Name: "return-with-old-records",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, seamless: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, startFirst: true}
 		for i := range p.Nodes {
 			if i != 2 {
 				p.add(at, i, "drain", 0)

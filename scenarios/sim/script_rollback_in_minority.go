@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "rollback-in-minority",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		p.Nodes, p.Core = 5, []int{0, 1}
 		for i := 2; i < p.Nodes; i++ {
 			p.add(at, i, "crash", 0)
@@ -20,6 +20,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "back-by-most",
-			Rule: "a job with data goes back if all of its data is on live nodes, however many members are away", Plant: backByMost},
+			Rule: "a job with data goes back if all of its data is on live nodes, however many members are away", Plant: rollbackNeedsMajority},
 	},
 })

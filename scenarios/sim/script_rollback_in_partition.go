@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "rollback-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, ruled: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, userWins: true}
 		alone := rng.IntN(p.Nodes)
 		p.addWrite(at, p.other(rng, alone), "submit", "web", 1)
 		p.add(at+4*time.Second, alone, "isolate", 40*time.Second)

@@ -11,7 +11,7 @@ var _ = register(Script{
 	Name: "rollback-keeps-old-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, served: true, loyal: true, working: rng.IntN(2) == 0}
+		p.promises = promises{noCrashes: true, alwaysServed: true, currentStays: true, checksHealth: rng.IntN(2) == 0}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
 		p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
 	},

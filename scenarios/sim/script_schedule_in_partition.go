@@ -17,17 +17,17 @@ var _ = register(Script{
 	Name: "schedule-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, timed: true}
+		p.promises = promises{noCrashes: true, checksClocks: true}
 		p.Nodes = max(p.Nodes, 4)
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)
 		}
 		count := 1 + rng.IntN(2)
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, count)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobScheduled, count)
 		due := firstRun - ahead
 		p.split(due-time.Duration(8+rng.IntN(10))*time.Second, 1+rng.IntN(p.Nodes-1), 28*time.Second)
 		if do := []string{"", "put", "stop", "remove"}[rng.IntN(4)]; do != "" {
-			p.addWrite(due+time.Duration(rng.IntN(16)-8)*time.Second, rng.IntN(p.Nodes), do, jobTimed, count)
+			p.addWrite(due+time.Duration(rng.IntN(16)-8)*time.Second, rng.IntN(p.Nodes), do, jobScheduled, count)
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){
@@ -39,40 +39,40 @@ var _ = register(Script{
 	},
 })
 
-// jobTimed runs once a year, at firstRun of the clocks of the script.
+// jobScheduled runs once a year, at firstRun of the clocks of the script.
 const (
-	jobTimed = "batchtimed"
-	firstRun = time.Minute
-	ahead    = 20 * time.Second // how much the clocks of the script are ahead, so that the run falls into the chaos
+	jobScheduled = "batchtimed"
+	firstRun     = time.Minute
+	ahead        = 20 * time.Second // how much the clocks of the script are ahead, so that the run falls into the chaos
 )
 
 // checkRun checks that a container belongs to the run that was due. One of two nodes may go by a wrong clock.
 func (s *Sim) checkRun(h *host, c *runtime.Container) {
-	if c.Labels.Job == jobTimed && s.plan.Nodes > 2 && c.Labels.Incarnation != epoch.Add(firstRun).UnixMilli() {
+	if c.Labels.Job == jobScheduled && s.plan.Nodes > 2 && c.Labels.Incarnation != epoch.Add(firstRun).UnixMilli() {
 		s.violate("rerun", "%s starts %s for the run %s, which was never due",
 			h.name, c.Labels.Task(), time.UnixMilli(c.Labels.Incarnation).UTC())
 	}
 }
 
-// unkeptTime says that jobTimed has not run, or is not as a user has written it last, or returns "".
-func (s *Sim) unkeptTime(view *core.Core) string {
-	j := view.Job(jobTimed)
-	last := s.wrote[record.JobKey(jobTimed)]
+// missedSchedule says that jobScheduled has not run, or is not as a user has written it last, or returns "".
+func (s *Sim) missedSchedule(view *core.Core) string {
+	j := view.Job(jobScheduled)
+	last := s.wrote[record.JobKey(jobScheduled)]
 	switch {
 	case j == nil || j.Removed:
 		return ""
 	case j.Stamp != last && j.Timer.Follows != last:
-		return "overruled: a run of " + jobTimed + " does not follow what a person wrote last"
+		return "overruled: a run of " + jobScheduled + " does not follow what a person wrote last"
 	case j.Timer.Waits && !j.Stopped:
-		return "unrun: " + jobTimed + " has not run"
+		return "unrun: " + jobScheduled + " has not run"
 	}
 	return ""
 }
 
-// timed returns a record of jobTimed as change makes it. Others stay as they are.
+// timed returns a record of jobScheduled as change makes it. Others stay as they are.
 func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
 	var j record.Job
-	if r.Key != record.JobKey(jobTimed) || json.Unmarshal(r.Value, &j) != nil || j.Timer.Follows == (gossip.Stamp{}) {
+	if r.Key != record.JobKey(jobScheduled) || json.Unmarshal(r.Value, &j) != nil || j.Timer.Follows == (gossip.Stamp{}) {
 		return r
 	}
 	change(&j)
@@ -82,7 +82,7 @@ func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
 
 // runByClock is a planted bug: it numbers a scheduled run by when it was made, not by when it was due.
 func runByClock(r, old gossip.Record) gossip.Record {
-	if r.Key == record.JobKey(jobTimed) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
+	if r.Key == record.JobKey(jobScheduled) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
 		r.Stamp.Major = uint64(r.Time)
 	}
 	return r

@@ -13,12 +13,12 @@ import (
 var _ = register(Script{
 	Name: "schedule-while-relay-reboots",
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, timed: true, once: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, checksClocks: true, batchOnce: true}
 		at := p.behindNAT(rng, 1)
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)
 		}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, 1+rng.IntN(2))
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobScheduled, 1+rng.IntN(2))
 		p.add(firstRun-ahead-time.Duration(1+rng.IntN(20))*time.Second, 0, "reboot", time.Duration(10+rng.IntN(25))*time.Second)
 	},
 	steps: map[string]func(*Sim, *host, Step){

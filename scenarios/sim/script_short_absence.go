@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "short-absence",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.sturdy = noise{}, true
+		p.noise, p.noCrashes = noise{}, true
 		job := []string{"web", "patient", "freeze"}[rng.IntN(3)]
 		do := "kill"
 		if job == "web" {

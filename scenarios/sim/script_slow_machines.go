@@ -12,10 +12,10 @@ import (
 var _ = register(Script{
 	Name: "slow-machines",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, steady: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, oneAttempt: true}
 		span := func() time.Duration { return 25*time.Second + time.Duration(rng.Int64N(int64(15*time.Second))) }
 		if rng.IntN(4) == 0 {
-			p.prompt = 12 * time.Second
+			p.deadline = 12 * time.Second
 			p.addOf(at-time.Second, "coordinator", "web", "load", span())
 			p.Steps[0].N = int((detection - longestRun).Milliseconds())
 			p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(p.Nodes))

@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "starts-fail-on-one-node",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, prompt: 20 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, deadline: 20 * time.Second}
 		bad := rng.IntN(p.Nodes)
 		p.add(at, bad, "fail", time.Minute)
 		for i, name := range drawnNames[:2] {

@@ -12,14 +12,14 @@ import (
 var _ = register(Script{
 	Name: "stop-first-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, paced: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, oneUnavailable: true}
 		n := 3 + rng.IntN(p.Nodes)
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobBrief, n)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStopFirst, n)
 		if rng.IntN(3) == 0 {
-			p.addOf(at+10*time.Second, "owner", jobBrief, "drain", 0)
+			p.addOf(at+10*time.Second, "owner", jobStopFirst, "drain", 0)
 			return
 		}
-		p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobBrief, n)
+		p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobStopFirst, n)
 	},
 	bugs: []Bug{
 		plant("forget-asked", "a task that a node was asked to stop counts as being replaced", core.Faults{World: forgetAsked}),

@@ -12,8 +12,8 @@ import (
 var _ = register(Script{
 	Name: "tasks-that-finish",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobErrand, 1+rng.IntN(3))
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobFinishing, 1+rng.IntN(3))
 		if do := []string{"", "crash", "wipe"}[rng.IntN(3)]; do != "" {
 			host := rng.IntN(p.Nodes)
 			p.add(at+time.Duration(rng.Int64N(int64(12*time.Second))), host, do, 0)
@@ -21,7 +21,7 @@ var _ = register(Script{
 		}
 	},
 	bugs: []Bug{
-		plant("ended-again", "a service whose program has ended well does not start again", core.Faults{World: forgetOver}),
+		plant("ended-again", "a service whose program has ended well does not start again", core.Faults{World: forgetFinished}),
 		plant("always-again", "nor does its node start it again", core.Faults{Local: alwaysAgain}),
 	},
 })

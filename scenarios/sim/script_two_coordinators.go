@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "two-coordinators",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, alone: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, oneInstance: true}
 		p.addOf(at-time.Millisecond, "coordinator", "freeze", "doubt", 3*time.Second)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "freeze", 1+rng.IntN(3))
 		heard := at + time.Duration(rng.Int64N(int64(60*time.Millisecond)))

@@ -12,13 +12,13 @@ import (
 var _ = register(Script{
 	Name: "unhealthy-after-failed-update",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, working: true, prompt: 20 * time.Second}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobStubborn, 1+rng.IntN(3))
-		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "spoil", jobStubborn, 0)
+		p.noise, p.promises = noise{}, promises{noCrashes: true, checksHealth: true, deadline: 20 * time.Second}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobNoRollback, 1+rng.IntN(3))
+		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "spoil", jobNoRollback, 0)
 		for i := range p.Nodes {
 			p.add(at+12*time.Second, i, "sicken", 0)
 		}
-		p.addWrite(chaosEnds-time.Second, rng.IntN(p.Nodes), "put", jobStubborn, 1)
+		p.addWrite(chaosEnds-time.Second, rng.IntN(p.Nodes), "put", jobNoRollback, 1)
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"sicken": func(_ *Sim, h *host, _ Step) {
@@ -29,6 +29,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted",
-			core.Faults{Actions: neverCure}),
+			core.Faults{Actions: keepUnhealthy}),
 	},
 })

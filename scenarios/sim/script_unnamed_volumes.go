@@ -17,28 +17,28 @@ import (
 var _ = register(Script{
 	Name: "unnamed-volumes",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, kept: true}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobJar, 1+rng.IntN(2))
+		p.noise, p.promises = noise{}, promises{noCrashes: true, dataStay: true}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobAnonymous, 1+rng.IntN(2))
 		for at += 5 * time.Second; at < chaosEnds-10*time.Second; at += 11 * time.Second {
-			p.addWrite(at, rng.IntN(p.Nodes), []string{"put", "restart"}[rng.IntN(2)], jobJar, 2)
+			p.addWrite(at, rng.IntN(p.Nodes), []string{"put", "restart"}[rng.IntN(2)], jobAnonymous, 2)
 			if rng.IntN(2) == 0 {
-				p.addOf(at+time.Second, "owner", jobJar, "upgrade", 2*time.Second)
+				p.addOf(at+time.Second, "owner", jobAnonymous, "upgrade", 2*time.Second)
 			}
 		}
 	},
 	bugs: []Bug{
-		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", Unkept: true},
+		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", HideAnonymous: true},
 		plant("kept-beside", "a task takes over unnamed volumes only when the one before it has ended",
 			core.Faults{Local: startsBeside, Standing: besideAnyway}),
 	},
 })
 
-// jobJar is a job whose image has data in an anonymous volume.
-const jobJar = "jar"
+// jobAnonymous is a job whose image has data in an anonymous volume.
+const jobAnonymous = "jar"
 
-// kept returns the paths at which a task has anonymous volumes.
-func (s *Sim) kept(spec runtime.Spec) []string {
-	if spec.Labels.Job != jobJar || !spec.Keep || s.bug.Unkept {
+// anonymousVolumes returns the paths at which a task has anonymous volumes.
+func (s *Sim) anonymousVolumes(spec runtime.Spec) []string {
+	if spec.Labels.Job != jobAnonymous || !spec.Keep || s.bug.HideAnonymous {
 		return nil
 	}
 	return []string{"/jar"}
@@ -55,7 +55,7 @@ func startsBeside(l *reconcile.State) {
 
 // besideAnyway is a planted bug: a node accepts a task that would run beside the old instance whose anonymous volumes it inherits.
 func besideAnyway(st *bidding.SlotView) {
-	if st.Job.Name == jobJar {
+	if st.Job.Name == jobAnonymous {
 		st.Job.Update.Order = api.StartFirst
 	}
 }

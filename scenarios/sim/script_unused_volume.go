@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "unused-volume",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true, prompt: 25 * time.Second}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, deadline: 25 * time.Second}
 		bad := rng.IntN(p.Nodes)
 		p.add(at, bad, "fail", time.Minute)
 		for i := range p.Nodes {

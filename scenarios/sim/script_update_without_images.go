@@ -14,7 +14,7 @@ var _ = register(Script{
 	Name: "update-without-images",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.Nodes = 3
-		p.noise, p.promises = noise{}, promises{sturdy: true, fed: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true, fetchFirst: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
 		for i := range p.Nodes {
 			p.add(at+7*time.Second, i, "barren", 20*time.Second)

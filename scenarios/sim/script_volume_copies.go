@@ -14,9 +14,9 @@ var _ = register(Script{
 	Name: "volume-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}
-		p.promises = promises{sturdy: true, kept: true}
+		p.promises = promises{noCrashes: true, dataStay: true}
 		p.Nodes = 3 + rng.IntN(3)
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobShelf, 1)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobReplicated, 1)
 		if rng.IntN(4) == 0 {
 			fewerReplicas(p, rng, at)
 			return
@@ -24,7 +24,7 @@ var _ = register(Script{
 		for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {
 			soon := at + time.Duration(rng.Int64N(int64(5*time.Second)))
 			if rng.IntN(2) == 0 {
-				p.addOf(soon, "owner", jobShelf, []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
+				p.addOf(soon, "owner", jobReplicated, []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
 			} else {
 				p.add(soon, rng.IntN(p.Nodes), []string{"kill", "crash", "isolate", "drain"}[rng.IntN(4)], 4*time.Second)
 			}
@@ -32,12 +32,12 @@ var _ = register(Script{
 				p.add(soon+5*time.Second, i, []string{"boot", "resume"}[rng.IntN(2)], 0)
 			}
 			if rng.IntN(2) == 0 {
-				p.addWrite(at+time.Duration(rng.Int64N(int64(10*time.Second))), rng.IntN(p.Nodes), "put", jobShelf, 1)
+				p.addWrite(at+time.Duration(rng.Int64N(int64(10*time.Second))), rng.IntN(p.Nodes), "put", jobReplicated, 1)
 			}
 		}
 		if rng.IntN(2) == 0 {
-			p.addWrite(at, rng.IntN(p.Nodes), "remove", jobShelf, 0)
-			p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobShelf, 0)
+			p.addWrite(at, rng.IntN(p.Nodes), "remove", jobReplicated, 0)
+			p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobReplicated, 0)
 		}
 	},
 	bugs: []Bug{

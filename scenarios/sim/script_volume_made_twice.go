@@ -12,7 +12,7 @@ import (
 var _ = register(Script{
 	Name: "volume-made-twice",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.promises = noise{}, promises{sturdy: true}
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		one := rng.IntN(p.Nodes)
 		later := time.Duration(rng.Int64N(int64(100 * time.Millisecond)))
 		if rng.IntN(2) == 0 {

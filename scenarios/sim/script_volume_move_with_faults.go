@@ -14,7 +14,7 @@ var _ = register(Script{
 	Name: "volume-move-with-faults",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{lost: 0.02}
-		p.promises = promises{sturdy: true, kept: true}
+		p.promises = promises{noCrashes: true, dataStay: true}
 		p.Nodes = max(p.Nodes, 3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 		if rng.IntN(2) == 0 {

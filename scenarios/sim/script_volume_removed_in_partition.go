@@ -11,7 +11,7 @@ var _ = register(Script{
 	Name: "volume-removed-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, kept: true}
+		p.promises = promises{noCrashes: true, dataStay: true}
 		p.Nodes = max(p.Nodes, 4)
 		alone := 1 + rng.IntN(p.Nodes-2) // how many nodes are on the side without the job
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))

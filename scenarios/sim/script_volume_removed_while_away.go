@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "volume-removed-while-away",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.promises = promises{once: true, seamless: true}
+		p.promises = promises{batchOnce: true, startFirst: true}
 		p.retention, p.noise = 10*time.Second, noise{}
 		away := rng.IntN(p.Nodes)
 		by := p.other(rng, away)

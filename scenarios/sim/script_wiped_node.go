@@ -13,7 +13,7 @@ import (
 var _ = register(Script{
 	Name: "wiped-node",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.sturdy = noise{}, true
+		p.noise, p.noCrashes = noise{}, true
 		job := "freeze"
 		if rng.IntN(2) == 0 {
 			job = "web"

@@ -10,7 +10,7 @@ import (
 var _ = register(Script{
 	Name: "writes-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
-		p.noise, p.sturdy = noise{}, true
+		p.noise, p.noCrashes = noise{}, true
 		alone := rng.IntN(p.Nodes)
 		by := p.other(rng, alone)
 		p.addWrite(at, by, "submit", "web", 1+rng.IntN(p.Nodes))

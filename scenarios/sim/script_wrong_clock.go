@@ -20,9 +20,9 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		const year = 366*24 + 10 // hours
 		p.noise = noise{}
-		p.promises = promises{sturdy: true, timed: true}
+		p.promises = promises{noCrashes: true, checksClocks: true}
 		p.retention = 24 * time.Hour
-		misset := Step{At: at + 2*time.Second, Do: "misset", Of: "coordinator", Job: jobTimed, Peer: -1, N: year, For: 12 * time.Second}
+		misset := Step{At: at + 2*time.Second, Do: "misset", Of: "coordinator", Job: jobScheduled, Peer: -1, N: year, For: 12 * time.Second}
 		if rng.IntN(3) == 0 {
 			p.Nodes = 2
 		} else {
@@ -34,7 +34,7 @@ var _ = register(Script{
 		for i := range p.Nodes {
 			p.add(0, i, "ahead", 0)
 		}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobTimed, 1)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobScheduled, 1)
 		p.Steps = append(p.Steps, misset)
 		p.add(firstRun-ahead-time.Second, 0, "not yet", 0)
 		p.add(firstRun-ahead+15*time.Second, 0, "by now", 0)
@@ -51,13 +51,13 @@ var _ = register(Script{
 			s.after(st.For, func() { h.bootWith(ahead) })
 		},
 		"not yet": func(s *Sim, _ *host, _ Step) {
-			if j := s.latest(jobTimed); j != nil && !j.Timer.Waits && s.plan.Nodes > 2 {
-				s.violate("early", "the run of %s has begun before it was due", jobTimed)
+			if j := s.latest(jobScheduled); j != nil && !j.Timer.Waits && s.plan.Nodes > 2 {
+				s.violate("early", "the run of %s has begun before it was due", jobScheduled)
 			}
 		},
 		"by now": func(s *Sim, _ *host, _ Step) {
-			if j := s.latest(jobTimed); j != nil && !j.RunAt().Equal(epoch.Add(firstRun)) {
-				s.violate("unrun", "the run of %s is overdue, and its timer counts from %s", jobTimed, j.RunAt())
+			if j := s.latest(jobScheduled); j != nil && !j.RunAt().Equal(epoch.Add(firstRun)) {
+				s.violate("unrun", "the run of %s is overdue, and its timer counts from %s", jobScheduled, j.RunAt())
 			}
 		},
 	},

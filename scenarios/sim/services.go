@@ -20,19 +20,19 @@ const (
 	opens      = 3 * time.Second
 )
 
-// jobSite is a job that publishes port 80.
-const jobSite = "site"
+// jobPublished is a job that publishes port 80.
+const jobPublished = "site"
 
 // misdirected is the command of tasks that listen on another port.
 var misdirected = []string{"listen", "81"}
 
-// visit lets tasks listen from now on, and all hosts connect to them until the chaos ends. If checked is not
+// startClients lets tasks listen from now on, and all hosts connect to them until the chaos ends. If checked is not
 // 0, a task is healthy when it has run for that long.
-func (s *Sim) visit(checked time.Duration) {
+func (s *Sim) startClients(checked time.Duration) {
 	first := s.now + opens
 	s.repeat(visitEvery, func() {
 		s.openPorts(checked)
-		if s.calm {
+		if s.chaosOver {
 			return
 		}
 		for _, h := range s.hosts {
@@ -51,7 +51,7 @@ func (s *Sim) openPorts(checked time.Duration) {
 			health := runtime.Health("")
 			if c.State == runtime.Running && checked > 0 {
 				health = runtime.Healthy
-				if h.clock().Sub(c.StartedAt) < checked && !s.calm {
+				if h.clock().Sub(c.StartedAt) < checked && !s.chaosOver {
 					health = runtime.HealthStarting
 				}
 			}
@@ -75,11 +75,11 @@ func (s *Sim) openPorts(checked time.Duration) {
 // connect has a host connect to each task that takes connections to port 80, as far as the host knows.
 func (s *Sim) connect(h *host) {
 	w := h.agent.core.World(h.agent.now())
-	if s.bug.Visited != nil {
-		s.bug.Visited(w)
+	if s.bug.MeshWorld != nil {
+		s.bug.MeshWorld(w)
 	}
 	all := status.Services(w)
-	at := slices.IndexFunc(all, func(one api.NamedService) bool { return one.Job == jobSite })
+	at := slices.IndexFunc(all, func(one api.NamedService) bool { return one.Job == jobPublished })
 	if at < 0 || !slices.Contains(all[at].Ports, 80) {
 		s.violate("unanswered", "%s finds no task that takes connections to port 80", h.name)
 		return

@@ -27,10 +27,10 @@ type Sim struct {
 	hosts     []*host
 	byID      map[api.NodeID]*host
 	retired   []api.NodeID         // node IDs that wiped hosts had
-	cut       map[[2]int]cutting   // broken links, by the two hosts
-	crossings map[[2]int]*crossing // connections across NAT, by the two hosts, the lower one first
-	calm      bool                 // the chaos is over
-	traps     []Step               // ambushes that wait for their event
+	cut       map[[2]int]linkFault // broken links, by the two hosts
+	natConns  map[[2]int]*natConn  // connections across NAT, by the two hosts, the lower one first
+	chaosOver bool                 // the chaos is over
+	triggers  []Step               // triggerKinds that wait for their event
 	plan      Plan
 	noise     noise
 	retention time.Duration // how long tombstones are kept
@@ -43,15 +43,15 @@ type Sim struct {
 	auctions, writes, starts int // how many auctions, writes of records and starts of containers there were
 }
 
-// cutting says how a link is broken.
-type cutting int
+// linkFault says how a link is broken.
+type linkFault int
 
 const (
-	open      cutting = iota
-	silent            // packets vanish
-	resetting         // connections are reset
-	deaf              // only gossip gets through
-	slow              // streams are slow, as when packets are lost
+	open      linkFault = iota
+	silent              // packets vanish
+	resetting           // connections are reset
+	deaf                // only gossip gets through
+	slow                // streams are slow, as when packets are lost
 )
 
 // noise is what the network does to messages until the chaos ends.
@@ -62,8 +62,8 @@ type noise struct {
 
 func newSim(p Plan, bug Bug) *Sim {
 	s := &Sim{
-		rng: rand.New(rand.NewPCG(p.Seed, 0)), bug: bug, byID: map[api.NodeID]*host{}, cut: map[[2]int]cutting{},
-		crossings: map[[2]int]*crossing{}, noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
+		rng: rand.New(rand.NewPCG(p.Seed, 0)), bug: bug, byID: map[api.NodeID]*host{}, cut: map[[2]int]linkFault{},
+		natConns: map[[2]int]*natConn{}, noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
 	}
 	for i := range p.Nodes {
 		h := &host{sim: s, index: i, name: fmt.Sprintf("n%d", i),
@@ -116,7 +116,7 @@ func (s *Sim) newID() string {
 	return fmt.Sprintf("a%d", s.ids)
 }
 
-func (s *Sim) busy() bool { return !s.calm }
+func (s *Sim) busy() bool { return !s.chaosOver }
 
 func (s *Sim) chance(p float64) bool { return s.rng.Float64() < p }
 
@@ -180,12 +180,12 @@ func (s *Sim) vanished(h *host, a *agent) {
 		}
 		b.after(s.upTo(10*time.Millisecond), func() { b.disconnected(a.id, a.boot) })
 	}
-	s.closeCrossingsOf(h)
+	s.closeNATConnsOf(h)
 }
 
 // gossip updates what every agent knows from gossip.
 func (s *Sim) gossip() {
-	s.tendCrossings()
+	s.updateNATConns()
 	for _, h := range s.hosts {
 		if h.awake() {
 			h.agent.view()

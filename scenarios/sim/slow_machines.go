@@ -34,7 +34,7 @@ func (h *host) slowDown(worst, d time.Duration) {
 	}
 	var still func()
 	still = func() {
-		if s.now >= h.load.until || s.calm {
+		if s.now >= h.load.until || s.chaosOver {
 			h.load = load{}
 			return
 		}

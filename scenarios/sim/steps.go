@@ -61,9 +61,9 @@ func (s *Sim) doAt(h *host, st Step) {
 	}
 	switch st.Do {
 	case "killacceptor", "cutacceptor", "crashstarter", "wipeholders":
-		s.traps = append(s.traps, st)
+		s.triggers = append(s.triggers, st)
 	case "inventory":
-		s.inventory(st.Job)
+		s.checkExpired(st.Job)
 	case "stay":
 		s.stay()
 	default:
@@ -81,9 +81,9 @@ func (s *Sim) doRequest(h *host, st Step) bool {
 	case "put":
 		s.write(h, st.String(), change.Replace(specOf(st.Job, st.N, int(st.At)), api.WriteOptions{}))
 	case "spoil":
-		s.spoil(h, st, spoiled)
+		s.breakJob(h, st, crashingCommand)
 	case "halt", "proceed":
-		s.halt(h, st)
+		s.pauseUpdate(h, st)
 	case "scale":
 		s.write(h, st.String(), change.Scale(st.Job, st.N, api.WriteOptions{}))
 	case "stop":
@@ -197,8 +197,8 @@ func (s *Sim) doEngineFault(h *host, st Step) bool {
 		e.failing = true
 		back(func() { e.failing = false })
 	case "ail":
-		e.ailing = true
-		back(func() { e.ailing = false })
+		e.unhealthy = true
+		back(func() { e.unhealthy = false })
 	case "barren":
 		e.noImages = true
 		back(func() { e.noImages = false })

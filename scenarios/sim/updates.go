@@ -16,14 +16,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobBrief is a job whose tasks stop before the next ones start.
-const jobBrief = "brief"
+// jobStopFirst is a job whose tasks stop before the next ones start.
+const jobStopFirst = "brief"
 
-// spoiled is the command of tasks that crash soon after they start.
-var spoiled = []string{"crash"}
+// crashingCommand is the command of tasks that crash soon after they start.
+var crashingCommand = []string{"crash"}
 
-// spoil changes a job so that its tasks crash, or listen on the wrong port.
-func (s *Sim) spoil(h *host, st Step, command []string) {
+// breakJob changes a job so that its tasks crash, or listen on the wrong port.
+func (s *Sim) breakJob(h *host, st Step, command []string) {
 	if !h.awake() {
 		return
 	}
@@ -34,18 +34,18 @@ func (s *Sim) spoil(h *host, st Step, command []string) {
 	}
 }
 
-// mend gives a job whose tasks crash another version.
-func (s *Sim) mend(h *host, st Step) {
+// repairJob gives a job whose tasks crash another version.
+func (s *Sim) repairJob(h *host, st Step) {
 	if !h.awake() {
 		return
 	}
-	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, spoiled) || j.Spec.Update.Paused) {
+	if j := h.agent.core.Job(st.Job); j != nil && !j.Removed && (slices.Equal(j.Spec.Command, crashingCommand) || j.Spec.Update.Paused) {
 		s.write(h, st.String(), change.Replace(specOf(st.Job, j.Spec.Replicas, int(st.At)), api.WriteOptions{}))
 	}
 }
 
-// halt pauses the update of a job, or lets it go on.
-func (s *Sim) halt(h *host, st Step) {
+// pauseUpdate pauses the update of a job, or lets it go on.
+func (s *Sim) pauseUpdate(h *host, st Step) {
 	if !h.awake() {
 		return
 	}
@@ -56,9 +56,9 @@ func (s *Sim) halt(h *host, st Step) {
 	}
 }
 
-// checkPace checks, when the instance c was stopped, that at most one slot is without an instance.
-func (s *Sim) checkPace(c *runtime.Container) {
-	if !s.plan.paced || c.ExitCode != exitStopped {
+// checkUnavailable checks, when the instance c was stopped, that at most one slot is without an instance.
+func (s *Sim) checkUnavailable(c *runtime.Container) {
+	if !s.plan.oneUnavailable || c.ExitCode != exitStopped {
 		return
 	}
 	var missing []string
@@ -79,8 +79,8 @@ func forgetAsked(w *world.World) {
 	}
 }
 
-// backByMost is a planted bug: a coordinator that sees fewer than half of the members rolls no job back.
-func backByMost(*core.Core) core.Faults {
+// rollbackNeedsMajority is a planted bug: a coordinator that sees fewer than half of the members rolls no job back.
+func rollbackNeedsMajority(*core.Core) core.Faults {
 	few := false
 	return core.Faults{
 		World: func(w *world.World) {
@@ -104,18 +104,18 @@ func backByMost(*core.Core) core.Faults {
 	}
 }
 
-// overruled names a job that is not as a user has written it last, or that still has a version that crashes.
-func (s *Sim) overruled(t *gossip.Table) string {
+// lostUserWrite names a job that is not as a user has written it last, or that still has a version that crashes.
+func (s *Sim) lostUserWrite(t *gossip.Table) string {
 	for _, key := range sortedKeys(s.wrote) {
 		r, ok := t.Get(key)
 		if !ok || r.Removed || !strings.HasPrefix(key, record.JobPrefix) {
 			continue
 		}
-		if s.plan.ruled && r.Stamp != s.wrote[key] {
+		if s.plan.userWins && r.Stamp != s.wrote[key] {
 			return "overruled: " + r.String() + " is not what a person wrote last"
 		}
 		if j, err := record.DecodeJob(r, time.LoadLocation); err == nil &&
-			(slices.Equal(j.Spec.Command, spoiled) || slices.Equal(j.Spec.Command, misdirected)) {
+			(slices.Equal(j.Spec.Command, crashingCommand) || slices.Equal(j.Spec.Command, misdirected)) {
 			return "spoiled: " + r.String() + " still has a version that does not work"
 		}
 	}
@@ -147,15 +147,15 @@ func justBefore(r, old gossip.Record) gossip.Record {
 // forgetStopped is a planted bug that makes a coordinator forget which tasks worked before they stopped for the next ones.
 func forgetStopped(w *world.World) {
 	slotsAs(w, func(a *record.Assignment) {
-		if a.Key.Job == jobBrief {
+		if a.Key.Job == jobStopFirst {
 			a.Replaces = ""
 		}
 	})
 }
 
-// checkLoyal checks that an instance which was stopped did not run the version that its job wants.
-func (s *Sim) checkLoyal(c *runtime.Container) {
-	if !s.plan.loyal || c.ExitCode != exitStopped || s.unwanted[c.ID] {
+// checkCurrentStays checks that an instance which was stopped did not run the version that its job wants.
+func (s *Sim) checkCurrentStays(c *runtime.Container) {
+	if !s.plan.currentStays || c.ExitCode != exitStopped || s.unwanted[c.ID] {
 		return
 	}
 	for _, h := range s.hosts {

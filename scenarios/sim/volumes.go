@@ -17,8 +17,8 @@ import (
 
 // This file has named volumes and their checks. The job "vault" has one volume that all its tasks share, and one for each task.
 
-// vaultVolumes are the volumes of the job "vault".
-func vaultVolumes() []api.Volume {
+// namedVolumes are the volumes of the job "vault".
+func namedVolumes() []api.Volume {
 	return []api.Volume{{Type: "volume", Source: "vault", Target: "/data"}, {Type: "volume", Source: "own-{{.Task.Slot}}", Target: "/own"}}
 }
 
@@ -105,13 +105,13 @@ func (e *engine) inUse(volume string) bool {
 	return slices.ContainsFunc(e.containers, func(c *runtime.Container) bool { return slices.Contains(e.host.sim.mounts[c.ID], volume) })
 }
 
-// removeVolumes removes the volumes of the jobs "vault" and jobShelf, as a user does.
+// removeVolumes removes the volumes of the jobs "vault" and jobReplicated, as a user does.
 func (s *Sim) removeVolumes(at *host, what string) {
 	if !at.awake() || at.agent.core.Ready() != nil {
 		return
 	}
 	a := at.agent
-	for _, name := range []string{"vault", "own-0", "own-1", jobShelf} {
+	for _, name := range []string{"vault", "own-0", "own-1", jobReplicated} {
 		recs, err := a.core.Volumes().RemoveVolume(name, "", a.now())
 		if err != nil {
 			continue
@@ -180,8 +180,8 @@ func volumesMade(w *world.World) {
 	})
 }
 
-// scattered names tasks that share a volume by name but run on different engines, or returns "".
-func (s *Sim) scattered(agents []*agent) string {
+// splitVolume names tasks that share a volume by name but run on different engines, or returns "".
+func (s *Sim) splitVolume(agents []*agent) string {
 	var first *runtime.Container
 	var at *host
 	for _, a := range agents {
