@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,32 @@ import (
 
 // Mute has the agent stop asking and answering other nodes, or do so again. Its gossip goes on.
 func (a *Agent) Mute(mute bool) { a.muted.mute.Store(mute) }
+
+// Intercept hands each stream of a protocol that other nodes open to the agent to f, with the agent's own handler.
+// It resets those that are open, since nodes reuse streams. A nil f ends the interception.
+func (a *Agent) Intercept(id protocol.ID, f Interceptor) {
+	a.muted.interceptors.Store(id, f)
+	for _, conn := range a.Host.Network().Conns() {
+		for _, s := range conn.GetStreams() {
+			if s.Protocol() == id && s.Stat().Direction == network.DirInbound {
+				_ = s.Reset()
+			}
+		}
+	}
+}
+
+// An Interceptor gets a stream in place of the handler serve, which it may call.
+type Interceptor func(s network.Stream, serve network.StreamHandler)
+
+// Intercept calls [Agent.Intercept] for all agents that run.
+func (c *Cluster) Intercept(id protocol.ID, f Interceptor) {
+	for _, n := range c.Live() {
+		n.Agent.Intercept(id, f)
+	}
+}
+
+// Reset is an [Interceptor] that serves no stream.
+func Reset(s network.Stream, _ network.StreamHandler) { _ = s.Reset() }
 
 // SetClock has the clock of n be ahead by that much whenever nodes compare their clocks.
 func (n *Node) SetClock(ahead time.Duration) { n.Cluster.clocks.Store(n.ID, ahead) }
@@ -41,7 +68,8 @@ func (h tunnelHost) HostTransport(up transport.Upgrader, limits network.Resource
 // Its gossip goes on, so the other nodes still see it alive.
 type mutedHost struct {
 	host.Host
-	mute atomic.Bool
+	mute         atomic.Bool
+	interceptors sync.Map // an Interceptor by protocol.ID
 }
 
 func mutes(id protocol.ID) bool {
@@ -58,6 +86,11 @@ func (h *mutedHost) NewStream(ctx context.Context, p libp2ppeer.ID, ids ...proto
 
 func (h *mutedHost) SetStreamHandler(id protocol.ID, serve network.StreamHandler) {
 	h.Host.SetStreamHandler(id, func(s network.Stream) {
+		stored, _ := h.interceptors.Load(id)
+		if intercept, _ := stored.(Interceptor); intercept != nil {
+			intercept(s, serve)
+			return
+		}
 		if !h.mute.Load() || !mutes(id) {
 			serve(s)
 			return

@@ -34,6 +34,7 @@
 //	go run ./scenarios/sim/run --without BUG --runs 200
 //
 // and make its seed the bug's Seed. TestBugsAreCaught checks that such a run fails with the bug and passes without it.
+// A new flag also needs a test on whole nodes, which its tag names.
 //
 // The simulator does not model the timing of real libraries, disks that lie, several live nodes on
 // one machine, or nodes of different releases.
