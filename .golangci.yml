@@ -93,6 +93,9 @@ linters:
     rules:
       - path: _test\.go
         linters: [bodyclose, errcheck, errorlint, forbidigo, misspell, revive]
+      - path: ^cmd/orch/internal/clitest/fake # package api describes its methods
+        text: exported method
+        linters: [revive]
       - path: ^peer/peertest/ # it sleeps in virtual time
         text: wait for what you wait for
         linters: [forbidigo]

@@ -132,7 +132,7 @@ bench: build ## measure: repair, clusters of up to a hundred, jobs beside a plai
 docs: ## the generated files: the OpenAPI document, and the pages of commands, Compose keys and metrics
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestOpenAPI$$' ./api/rest
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
-	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch
+	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch/commands ./cmd/orch/internal/agentcmd
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/monitor/metrics
 
 clean: ## remove what was built

@@ -107,6 +107,7 @@ func raceable(t test) bool {
 		return false // they take long, and use the store from one goroutine
 	}
 	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"] || t.uses["peertest.Test"]
+	virtual = virtual || t.uses["clitest.InTime"] || t.uses["clitest.Waited"]
 	return !virtual && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
 }
 

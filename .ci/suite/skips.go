@@ -23,7 +23,7 @@ var expectedSkips = []string{
 	`^api/rest \S+: the port was taken meanwhile`,
 
 	// What a machine of CI may lack, even for root.
-	`^cmd/orch \S+: no systemd here$`,
+	`^cmd/orch/internal/agentcmd \S+: no systemd here$`,
 	`^runtime/process \S+: only who has CAP_SYS_(RESOURCE|NICE) `,
 }
 

@@ -1,19 +1,11 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"regexp"
 	"runtime"
 	"runtime/debug"
 
-	"github.com/spf13/cobra"
-
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
@@ -54,81 +46,4 @@ func commitOf(info *debug.BuildInfo) string {
 		return m[1]
 	}
 	return ""
-}
-
-// versions are what orch version prints as JSON. Server is nil if no node answers.
-type versions struct {
-	Client api.Version  `json:"client"`
-	Server *api.Version `json:"server"`
-}
-
-// A versionRow is a row of the table of orch version: the version of the client or of the server.
-type versionRow struct {
-	of string
-	api.Version
-}
-
-func newVersionCommand(env *cli.Env) *cobra.Command {
-	var f cli.FormatFlags
-	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Print the versions of this program and of the node asked",
-		Example: `  orch version
-  orch version --format '{{.Client.Version}}'`,
-		Args: cli.NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return printVersions(ctx, env, c, f.Options) })
-		},
-	}
-	return cli.WithFormat[versions](env, cmd, &f, "table")
-}
-
-// printVersions prints the versions of this binary and of the node. If no node can be reached, it prints only its own, and that is
-// no error.
-func printVersions(ctx context.Context, env *cli.Env, c cli.Client, o output.Options) error {
-	both := versions{Client: buildVersion()}
-	server, err := c.Version(ctx)
-	if err == nil {
-		both.Server = &server
-	}
-	var failed error
-	if o.Format == "json" || o.Format == "ndjson" || o.Format == output.FormatTemplate {
-		var l output.List[versions]
-		l, failed = output.One(both)
-		if failed == nil {
-			failed = output.Printer[versions]{}.Print(env.Stdout, o, l)
-		}
-	} else {
-		rows := []versionRow{{"client", both.Client}}
-		if both.Server != nil {
-			name := "server"
-			if view, ok := c.View(); ok {
-				name += " " + view.Name
-			}
-			rows = append(rows, versionRow{name, server})
-		}
-		failed = versionPrinter().PrintAll(env.Stdout, o, rows)
-	}
-	switch {
-	case failed != nil || err == nil:
-		return failed
-	case errors.Is(err, rest.ErrUnreachable), errors.Is(err, context.DeadlineExceeded):
-		fmt.Fprintf(env.Stderr, "no server: %s\n", output.Clean(err.Error()))
-		return nil
-	}
-	return fmt.Errorf("cannot ask for the server's version: %w", err)
-}
-
-func versionPrinter() output.Printer[versionRow] {
-	return output.Printer[versionRow]{
-		Name: func(r versionRow) string { return r.Version.Version },
-		Columns: []output.Column[versionRow]{
-			{Head: "OF", Key: "of", Cell: func(r versionRow) string { return r.of }},
-			{Head: "VERSION", Key: "version", Cell: func(r versionRow) string { return r.Version.Version }},
-			{Head: "WIRE", Key: "wire", Cell: func(r versionRow) string { return fmt.Sprintf("%d-%d", r.Wire[0], r.Wire[1]) }},
-			{Head: "GO", Key: "go", Cell: func(r versionRow) string { return r.Go }},
-			{Head: "OS/ARCH", Key: "platform", Cell: func(r versionRow) string { return r.OS + "/" + r.Arch }},
-			{Head: "COMMIT", Key: "commit", Cell: func(r versionRow) string { return r.Commit[:min(len(r.Commit), 12)] }},
-		},
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/consts"
@@ -24,10 +25,11 @@ type Source struct {
 	Dir      string   // where to look for them
 	Project  string   // the name of the project; "" is as Compose finds it
 	Profiles []string
-	Services []string // services whose profiles are enabled too
-	EnvFiles []string // "" is .env beside the first file
-	Environ  []string // KEY=VALUE
-	NoBuild  bool     // use images as they are
+	Services []string  // services whose profiles are enabled too
+	EnvFiles []string  // "" is .env beside the first file
+	Environ  []string  // KEY=VALUE
+	Stdin    io.Reader // the file "-"
+	NoBuild  bool      // use images as they are
 }
 
 // Project is the content of the Compose files, merged and with variables replaced, and what [Load] has found out about the
@@ -44,8 +46,14 @@ type Project struct {
 	missing     map[string]bool            // files of secrets and configs that do not exist
 }
 
+// libraryMu lets one caller at a time use compose-go, which has state for the whole process: its formats, the standard logger
+// and os.Stdin.
+var libraryMu sync.Mutex
+
 // Load reads the files as docker compose does. Its errors are for the user.
 func Load(ctx context.Context, s Source) (*Project, error) {
+	libraryMu.Lock()
+	defer libraryMu.Unlock()
 	p := &Project{}
 	restore := p.collectWarnings()
 	defer restore()
@@ -65,7 +73,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		}
 	}
 	if slices.Contains(o.ConfigPaths, "-") {
-		restore, err := limitStdin()
+		restore, err := limitStdin(s.Stdin)
 		if err != nil {
 			return nil, err
 		}
@@ -132,6 +140,8 @@ func (s Source) options() (*cli.ProjectOptions, error) {
 // Name returns the name of the project that the Compose files of s describe, or "" if there are no files. If they have errors,
 // it returns the name that their directory gives.
 func Name(ctx context.Context, s Source) string {
+	libraryMu.Lock()
+	defer libraryMu.Unlock()
 	restore := (&Project{}).collectWarnings()
 	defer restore()
 	o, err := s.options()

@@ -243,18 +243,9 @@ secrets:
 }
 
 func TestFileFromStdin(t *testing.T) {
-	stdin := os.Stdin
-	defer func() { os.Stdin = stdin }()
 	for content, want := range map[string]string{"services:\n  web: {image: x}\n": "",
 		strings.Repeat("#", 17<<20): "the standard input is larger than the limit of 16 MiB"} {
-		dir := write(t, "in", content)
-		var err error
-		os.Stdin, err = os.Open(filepath.Join(dir, "in"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		p, err := compose.Load(t.Context(), compose.Source{Files: []string{"-"}, Project: "shop"})
-		_ = os.Stdin.Close()
+		p, err := compose.Load(t.Context(), compose.Source{Files: []string{"-"}, Project: "shop", Stdin: strings.NewReader(content)})
 		if want == "" && (err != nil || len(p.Services) != 1) || want != "" && (err == nil || err.Error() != want) {
 			t.Errorf("%.20q: got the error %v, want %q", content, err, want)
 		}

@@ -76,10 +76,10 @@ func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 // Dir returns the directory of path.
 func (g *sizeChecker) Dir(path string) string { return filepath.Dir(path) }
 
-// limitStdin reads the standard input, and fails if that is too long. Until restore is called, os.Stdin yields the same
+// limitStdin reads in as the standard input, and fails if that is too long. Until restore is called, os.Stdin yields the same
 // bytes again, since compose-go takes the file "-" from nowhere else.
-func limitStdin() (restore func(), err error) {
-	content, err := io.ReadAll(io.LimitReader(os.Stdin, maxFile+1))
+func limitStdin(in io.Reader) (restore func(), err error) {
+	content, err := io.ReadAll(io.LimitReader(in, maxFile+1))
 	if err != nil {
 		return nil, err
 	}

@@ -23,12 +23,9 @@ const DefaultAPI = agent.DefaultAPI
 // RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait.
 const RequestTimeout = 30 * time.Second
 
-// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client].
+// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client]. [As] gives its optional interfaces.
 type Client interface {
 	api.Service
-	api.VolumeVerifier
-	api.ImageLoader
-	api.Rebalancer
 	// View returns how the node that sent the last response sees the cluster, or false if that is not known.
 	View() (api.View, bool)
 	// Raw sends a GET request and returns the body of the response.
@@ -40,7 +37,7 @@ func (env *Env) NewClient(endpoints []string, token string) (Client, error) {
 	if env.Connect != nil {
 		return env.Connect(endpoints, token)
 	}
-	return newHTTPClient(endpoints, token)
+	return env.newHTTPClient(endpoints, token)
 }
 
 // Dial returns a client for the addresses in --api or ORCH_API, or else for the agent on this machine, with the token from the

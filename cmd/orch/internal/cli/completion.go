@@ -174,3 +174,13 @@ func namesOf(ctx context.Context, c Client, kind NameKind) []string {
 	}
 	return names
 }
+
+// ReceiverNames lists the names of the receivers, or none if the node does not say, as one of an earlier release.
+func ReceiverNames(ctx context.Context, c Client) []string {
+	n, err := As[api.Notifier](c)
+	if err != nil {
+		return nil
+	}
+	all, _ := n.Receivers(ctx)
+	return Texts(all, func(r api.Receiver) string { return r.Name })
+}

@@ -2,5 +2,5 @@
 // node's API, checks of arguments, the flags for output and filters, and shell completion.
 //
 // A command writes its result to stdout, and progress, warnings and errors to stderr. It returns its error without printing it;
-// package main prints it and turns it into an exit code.
+// package commands prints it and turns it into an exit code.
 package cli

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // FlagVariable returns the environment variable that stands for a flag of orch start: ORCH_DATA_DIR for "data-dir".
@@ -36,9 +38,32 @@ type Env struct {
 	Environ    func() []string       // returns all environment variables, each as KEY=VALUE
 	IsTerminal func(stream any) bool // reports whether Stdin, Stdout or Stderr is a terminal
 	Now        func() time.Time
+	Version    api.Version // of this program
+
+	// Notify relays signals of the process to c until stop is called. If it is nil, only its context interrupts a command.
+	Notify func(c chan<- os.Signal, signals ...os.Signal) (stop func())
 
 	Connect   func(endpoints []string, token string) (Client, error) // makes the client of the API; nil makes an HTTP client
 	AgentFile string                                                 // overrides the path that AgentEnvFile returns
+
+	logins logins
+}
+
+// NewEnv returns an Env with these environment variables, each as KEY=VALUE. It has no input and no terminal, and discards output.
+func NewEnv(environ []string) *Env {
+	env := &Env{
+		Stdin:      strings.NewReader(""),
+		Stdout:     io.Discard,
+		Stderr:     io.Discard,
+		Environ:    func() []string { return environ },
+		IsTerminal: func(any) bool { return false },
+		Now:        time.Now,
+	}
+	env.Getenv = func(key string) string {
+		value, _ := env.LookupEnv(key)
+		return value
+	}
+	return env
 }
 
 // LookupEnv returns the value of an environment variable, and whether it is set.

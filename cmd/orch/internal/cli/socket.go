@@ -22,7 +22,7 @@ func nearestAPI(env *Env, cmd *cobra.Command) string {
 // there is none. If dataDir is "", it looks for the agent of the default directory, and then for the only agent on this machine.
 func AgentSocket(env *Env, dataDir string) string {
 	switch {
-	case env.Connect != nil: // a test's fake cluster has no socket
+	case env.Connect != nil: // a test's cluster has no socket
 		return ""
 	case dataDir != "":
 		return agent.LocalAPI(dataDir)

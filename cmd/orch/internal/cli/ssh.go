@@ -27,8 +27,8 @@ func dialScript(hasToken bool) string {
 	return script + `exec "$o" ` + DialCommand
 }
 
-// logins has the connections of this program through ssh. Its clients share them, since a command may make several, one after the other.
-var logins struct {
+// logins has the connections of a command through ssh. Its clients share them, since it may make several, one after the other.
+type logins struct {
 	mu      sync.Mutex
 	dialers map[loginKey]*ssh.Dialer
 }
@@ -38,31 +38,31 @@ type loginKey struct {
 	hasToken bool
 }
 
-func sharedDialer(target ssh.Target, hasToken bool) *ssh.Dialer {
-	logins.mu.Lock()
-	defer logins.mu.Unlock()
-	if logins.dialers == nil {
-		logins.dialers = map[loginKey]*ssh.Dialer{}
+func (env *Env) sharedDialer(target ssh.Target, hasToken bool) *ssh.Dialer {
+	env.logins.mu.Lock()
+	defer env.logins.mu.Unlock()
+	if env.logins.dialers == nil {
+		env.logins.dialers = map[loginKey]*ssh.Dialer{}
 	}
 	key := loginKey{target, hasToken}
-	if logins.dialers[key] == nil {
-		logins.dialers[key] = ssh.NewDialer(target, dialScript(hasToken))
+	if env.logins.dialers[key] == nil {
+		env.logins.dialers[key] = ssh.NewDialer(target, dialScript(hasToken))
 	}
-	return logins.dialers[key]
+	return env.logins.dialers[key]
 }
 
-// Logout ends the ssh processes of all clients. Without it, they end a moment after this program.
-func Logout() {
-	logins.mu.Lock()
-	defer logins.mu.Unlock()
-	for _, d := range logins.dialers {
+// Logout ends the ssh processes of all clients of env. Without it, they end a moment after this program.
+func (env *Env) Logout() {
+	env.logins.mu.Lock()
+	defer env.logins.mu.Unlock()
+	for _, d := range env.logins.dialers {
 		d.Close()
 	}
-	clear(logins.dialers)
+	clear(env.logins.dialers)
 }
 
 // newHTTPClient returns a client for endpoints, of which some may begin with ssh://.
-func newHTTPClient(endpoints []string, token string) (Client, error) {
+func (env *Env) newHTTPClient(endpoints []string, token string) (Client, error) {
 	dial := map[string]rest.DialFunc{}
 	for _, address := range endpoints {
 		if !strings.HasPrefix(address, ssh.Scheme) {
@@ -72,7 +72,7 @@ func newHTTPClient(endpoints []string, token string) (Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		d := sharedDialer(target, token != "")
+		d := env.sharedDialer(target, token != "")
 		dial[address] = func(ctx context.Context) (net.Conn, error) {
 			conn, err := d.Dial(ctx)
 			return conn, explainDial(target, err)

@@ -153,6 +153,7 @@ func (d *command) read(ctx context.Context, args []string) error {
 		}
 	}
 	d.source.Environ = d.env.Environ()
+	d.source.Stdin = d.env.Stdin
 	d.source.Dir, _ = os.Getwd() // used only in error messages
 	project, err := compose.Load(ctx, d.source)
 	if err == nil {

@@ -85,7 +85,11 @@ func upload(ctx context.Context, c cli.Client, load api.ImageLoad, write func(io
 	if _, err := archive.Peek(1); err != nil { // docker save can take longer to begin than the node would wait
 		return fmt.Errorf("cannot pack it: %w", err)
 	}
-	err := c.LoadImage(ctx, load, archive)
+	loader, err := cli.As[api.ImageLoader](c)
+	if err != nil {
+		return err
+	}
+	err = loader.LoadImage(ctx, load, archive)
 	select {
 	case fault := <-written:
 		if fault != nil {

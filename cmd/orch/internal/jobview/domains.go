@@ -33,8 +33,8 @@ func ShowDomains(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 
 // AwaitDomains is like [ShowDomains] for the named domains. It reports whether all have the certificate that was due.
 func AwaitDomains(ctx context.Context, env *cli.Env, c cli.Client, names []string) bool {
-	server, ok := c.(api.DomainServer)
-	if !ok {
+	server, err := cli.As[api.DomainServer](c)
+	if err != nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, certificateWait)

@@ -1,0 +1,99 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// report prints the error with which cmd has ended, if any, and returns the exit code for it.
+func report(ctx context.Context, env *cli.Env, cmd *cobra.Command, err error) int {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		if errors.Is(err, rest.ErrOutcomeUnknown) {
+			fmt.Fprintf(env.Stderr, "interrupted: %s\n", output.Clean(err.Error()))
+		}
+		return exit.Interrupted
+	}
+	all := cli.ErrorsIn(err)
+	if len(all) == 0 {
+		return exit.Done
+	}
+	for _, one := range all {
+		var usage *exit.UsageError
+		if errors.As(one, &usage) && usage.Hint == "" {
+			usage.Hint = cmd.CommandPath() + " --help shows how it is used"
+		}
+		if !errors.As(one, new(exit.Status)) {
+			printError(env, cmd, one)
+		}
+	}
+	if jobcmd.RunsCommand(cmd) && !errors.As(all[0], new(exit.Status)) {
+		return exit.NoExec
+	}
+	return exit.Code(all[0])
+}
+
+// printError prints err with its hint to stderr: as text or, if the command's output is JSON, as a problem document of the API (RFC
+// 9457).
+func printError(env *cli.Env, cmd *cobra.Command, err error) {
+	if wantsJSON(cmd) {
+		if b, failed := rest.ProblemJSON(exit.Problem(err)); failed == nil {
+			fmt.Fprintf(env.Stderr, "%s\n", b)
+			return
+		}
+	}
+	for i, line := range strings.Split(err.Error(), "\n") { // a file can have several faults
+		if i == 0 {
+			line = "error: " + line
+		}
+		fmt.Fprintln(env.Stderr, output.Clean(line))
+	}
+	if hint := exit.Hint(err); hint != "" {
+		fmt.Fprintf(env.Stderr, "hint: %s\n", output.Clean(hint))
+	}
+}
+
+func wantsJSON(cmd *cobra.Command) bool {
+	o := cmd.Flags().Lookup("output")
+	format := cmd.Flags().Lookup("format")
+	return o != nil && o.Changed && (o.Value.String() == "json" || o.Value.String() == "ndjson") ||
+		format != nil && format.Value.String() == "json"
+}
+
+// flagError converts an error of package pflag to a usage error. For an unknown flag it adds a hint: what replaces that flag of
+// docker, or the flags that are spelt alike.
+func flagError(cmd *cobra.Command, err error) error {
+	if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the flag is one of a command that does not exist
+		return cli.NoSuchCommand(cmd, words)
+	}
+	wrong := exit.Usagef("%s", err)
+	var unknown *pflag.NotExistError
+	if errors.As(err, &unknown) {
+		switch cmd.Name() {
+		case "run", "update":
+			wrong.Hint = jobcmd.DockerFlagHints[unknown.GetSpecifiedName()]
+		case "deploy":
+			wrong.Hint = deploy.ComposeFlagHints[unknown.GetSpecifiedName()]
+		}
+		if wrong.Hint != "" {
+			return wrong
+		}
+		flags := &cobra.Command{} // cobra finds similar commands, but not flags
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			flags.AddCommand(&cobra.Command{Use: f.Name, Run: func(*cobra.Command, []string) {}, Hidden: f.Hidden})
+		})
+		wrong.Hint = cli.DidYouMean("--", unknown.GetSpecifiedName(), flags)
+	}
+	return wrong
+}

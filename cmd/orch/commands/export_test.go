@@ -1,0 +1,6 @@
+package commands
+
+var (
+	NewRoot        = newRoot
+	JoinFlagValues = joinFlagValues
+)

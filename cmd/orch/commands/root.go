@@ -1,0 +1,130 @@
+package commands
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agentcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clustercmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/install"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/monitorcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/netcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/nodecmd"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/uninstall"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/upgrade"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/volumecmd"
+)
+
+// newRoot makes the command orch. It has the table of commands, in which each has a line.
+func newRoot(env *cli.Env) *cobra.Command {
+	root := &cobra.Command{
+		Use:               "orch",
+		Short:             "Run containers on your machines, with no master",
+		Long:              firstScreen,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		DisableAutoGenTag: true,
+	}
+	root.SetIn(env.Stdin)
+	root.SetOut(env.Stdout)
+	root.SetErr(env.Stderr)
+	root.SetFlagErrorFunc(flagError)
+	root.PersistentFlags().String("api", "",
+		"node to ask, or several to try in turn: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH (default $ORCH_API, then "+cli.DefaultAPI+")")
+	root.PersistentFlags().String("color", "auto", "colour states `WHEN`: auto, always or never")
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		when, _ := cmd.Flags().GetString("color")
+		return cli.CheckChoice("--color", when, "auto", "always", "never")
+	}
+
+	group := func(id, title string, cmds ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: id, Title: title})
+		for _, cmd := range cmds {
+			cmd.GroupID = id
+			root.AddCommand(cmd)
+		}
+	}
+	group("agent", "AGENT: this machine",
+		agentcmd.NewStartCommand(env),
+		agentcmd.NewJoinCommand(env),
+		agentcmd.NewLeaveCommand(env),
+		clustercmd.NewTokenCommand(env),
+		clustercmd.NewAPITokenCommand(env),
+		agentcmd.NewSystemdCommand(env),
+	)
+	group("nodes", "NODES: the machines of the cluster",
+		install.NewCommand(env, env.Version),
+		upgrade.NewCommand(env, env.Version),
+		uninstall.NewCommand(env),
+		nodecmd.NewNodesCommand(env),
+		nodecmd.NewNodeCommand(env),
+		nodecmd.NewRebalanceCommand(env),
+		clustercmd.NewClusterCommand(env),
+	)
+	group("jobs", "JOBS: what is to run",
+		jobcmd.NewRunCommand(env),
+		deploy.NewCommand(env),
+		jobcmd.NewJobsCommand(env),
+		jobcmd.NewJobCommand(env),
+		jobcmd.NewUpdateCommand(env),
+		jobcmd.NewRollbackCommand(env),
+		jobcmd.NewScaleCommand(env),
+		jobcmd.NewStopCommand(env),
+		jobcmd.NewRestartCommand(env),
+		jobcmd.NewMoveCommand(env),
+		jobcmd.NewRemoveCommand(env),
+		jobcmd.NewWaitCommand(env),
+		volumecmd.NewVolumeCommand(env),
+		jobcmd.NewImageCommand(env),
+		jobcmd.NewSecretCommand(env),
+		jobcmd.NewLoginCommand(env),
+		jobcmd.NewLogoutCommand(env),
+	)
+	group("look", "LOOK: what runs where, and why",
+		monitorcmd.NewStatusCommand(env),
+		monitorcmd.NewUICommand(env),
+		jobcmd.NewPsCommand(env),
+		jobcmd.NewProjectsCommand(env),
+		netcmd.NewServicesCommand(env),
+		netcmd.NewDomainCommand(env),
+		inspect.NewCommand(env),
+		jobcmd.NewExplainCommand(env),
+		jobcmd.NewHistoryCommand(env),
+		jobcmd.NewLogsCommand(env),
+		jobcmd.NewExecCommand(env),
+		netcmd.NewPortForwardCommand(env),
+		monitorcmd.NewEventsCommand(env),
+		monitorcmd.NewStatsCommand(env),
+		monitorcmd.NewCheckCommand(env),
+		monitorcmd.NewNotifyCommand(env),
+		clustercmd.NewRecoverCommand(env),
+	)
+	group("lab", "LAB: break a cluster on purpose",
+		labcmd.NewLabCommand(env),
+		labcmd.NewScenarioCommand(env, env.Version),
+		labcmd.NewSimulateCommand(env),
+	)
+	group("orch", "ORCH: this program",
+		newVersionCommand(env),
+	)
+	root.AddCommand( // hidden
+		agentcmd.NewGatewayCommand(),
+		agentcmd.NewAttendCommand(),
+		labcmd.NewEnclosedCommand(),
+		agentcmd.NewFenceCommand(env),
+		agentcmd.NewDialStdioCommand(env),
+	)
+	root.SetCompletionCommandGroupID("orch")
+	addHelp(root)
+	root.InitDefaultCompletionCmd()
+	if c, _, err := root.Find([]string{"completion"}); err == nil { // cobra's accepts any argument
+		cli.Parent(c)
+	}
+	cli.RegisterCompletion(env, root)
+	jobcmd.TakeServiceNames(env, root)
+	return cli.Parent(root)
+}

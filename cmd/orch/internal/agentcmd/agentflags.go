@@ -1,0 +1,279 @@
+package agentcmd
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/gologshim"
+	"github.com/sirupsen/logrus"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
+	"github.com/exitae337/orchestergo/gossip/p2p"
+	"github.com/exitae337/orchestergo/gossip/presence"
+)
+
+// The default ports for gossip and for all other traffic between nodes. They differ from those of Swarm, Nomad, Consul and
+// WireGuard, so that orch can run beside these.
+const (
+	defaultGossipPort = 7071
+	defaultPeerPort   = 7072
+)
+
+// agentFlags hold the flags of orch start and orch join. Some flags set the embedded configuration directly; parse converts the
+// others.
+type agentFlags struct {
+	agent.Config
+	name, publishOn, profile string
+	keepImages               string
+	ports                    int
+	cpus, memory, gpus       string
+	labels                   []string
+	tokenFile, token         string
+	logLevel, logFormat      string
+}
+
+func (f *agentFlags) register(flags *pflag.FlagSet, env *cli.Env) {
+	host, _ := os.Hostname() // without one, the node asks for --name
+	f.Hostname, _, _ = strings.Cut(host, ".")
+	flags.StringVar(&f.name, "name", f.Hostname, "name of this node, kept for later starts")
+	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, its table and the files of its tasks")
+	flags.StringVar(&f.Bind, "bind", "", "address to listen on for other nodes (default all)")
+	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` at which other nodes reach this one (default: the --bind address, the one it had before, the one towards the peer, or that of the default route)")
+	flags.BoolVar(&f.Discover, "discover", false,
+		"let machines that have the token find this node on the local network (mDNS), so that orch join needs no PEER there")
+	flags.IntVar(&f.GossipPort, "gossip-port", defaultGossipPort, "port for gossip, TCP and UDP")
+	flags.IntVar(&f.PeerPort, "peer-port", defaultPeerPort, "port for everything else between nodes, TCP")
+	flags.IntVar(&f.ports, "ports", 0, "`BASE` of all three ports: API on BASE, gossip on BASE+1, peers on BASE+2")
+	flags.StringSliceVar(&f.Drivers, "drivers", []string{"docker"},
+		"how this node runs tasks: docker, process (plain processes of this user), or both")
+	flags.StringSliceVar(&f.Allow, "allow", nil,
+		"what jobs may ask of this node beyond plain containers: "+strings.Join(api.Allowances(), ", ")+
+			" (each but "+api.AllowNetRaw+" is as good as root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
+	flags.StringVar(&f.publishOn, "publish-on", "", "`ADDRESS` of this machine on which containers publish ports, unless the job names another (default all); running containers keep theirs until orch restart JOB")
+	flags.BoolVar(&f.NoDomains, "no-domains", false, "serve no domains on this machine, and leave its ports 80 and 443 to other programs")
+	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "timing of gossip: lan, or fast for one machine and labs")
+	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that containers can use (default all that the Docker engine finds)")
+	flags.StringVar(&f.cpus, "cpus", "", "cores that tasks may use (default all)")
+	flags.StringVar(&f.memory, "memory", "", "memory that tasks may use, as 4GiB (default all)")
+	flags.StringArrayVarP(&f.labels, "label", "l", nil, "`KEY=VALUE` label of this node; tasks are spread over the values of zone")
+	flags.StringVar(&f.keepImages, "keep-images", "1d",
+		"`TIME` to keep images that orch has pulled and no job needs any more: 12h, 7d, or 0 for ever; they go sooner if the disk is short")
+	flags.StringVar(&f.tokenFile, "token-file", "", "file with the cluster's join token; - is standard input")
+	flags.StringVar(&f.token, "token", "", "the join token itself; ps and the shell's history show it, so prefer --token-file")
+	flags.StringVar(&f.logLevel, "log-level", "info", "error, warning, info or debug")
+	flags.StringVar(&f.TLSCert, "tls-cert", "",
+		"`FILE` with your own certificate for the API, in PEM with the chain; without it, the API answers TLS with one of the cluster")
+	flags.StringVar(&f.TLSKey, "tls-key", "", "`FILE` with the key of that certificate")
+	flags.BoolVar(&f.Profiling, "pprof", false, "serve Go's profiles of this process at /debug/pprof/ of the API, on loopback only")
+	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
+}
+
+// parse completes the configuration from the flags of cmd and the environment.
+func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
+	if err := fromEnvironment(cmd, env); err != nil {
+		return err
+	}
+	if err := f.parseAddresses(cmd, env); err != nil {
+		return err
+	}
+	for _, parse := range []func() error{f.parseLog, f.parseResources, f.parseDrivers, f.parseLabels} {
+		if err := parse(); err != nil {
+			return err
+		}
+	}
+	if cmd.Flags().Changed("name") || env.Getenv(cli.FlagVariable("name")) != "" {
+		f.Name = f.name
+	}
+	source := token.Source{File: f.tokenFile, Value: f.token, Getenv: env.Getenv, Stdin: env.Stdin,
+		Terminal: env.IsTerminal(env.Stdin), Stderr: env.Stderr}
+	f.Token, f.TokenGiven = source.Join, f.tokenFile != "" || f.token != ""
+	f.OwnDataDir = f.DataDir != cli.DefaultDataDir(env)
+	f.Profile, f.Version, f.Stdout = presence.Profile(f.profile), env.Version, env.Stdout
+	f.Log.SetOutput(env.Stderr)
+	gologshim.SetDefaultHandler(p2p.SlogHandler(f.Log))
+	return nil
+}
+
+// fromEnvironment sets each flag that was not given from its environment variable, such as ORCH_DATA_DIR for --data-dir. The flags
+// for the token are left to package token.
+func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
+	var bad error
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		name := cli.FlagVariable(f.Name)
+		v := env.Getenv(name)
+		if f.Changed || v == "" || f.Name == "token" || f.Name == "token-file" || bad != nil {
+			return
+		}
+		if err := f.Value.Set(v); err != nil {
+			bad = exit.Usagef("%s=%q: %v", name, v, err)
+		}
+	})
+	if bad == nil {
+		warnUnknown(env)
+	}
+	return bad
+}
+
+// warnUnknown warns of ORCH_* environment variables that orch does not read, since they are probably misspelt.
+func warnUnknown(env *cli.Env) {
+	known := map[string]bool{"ORCH_API": true, "ORCH_TOKEN": true, "ORCH_TOKEN_FILE": true}
+	for _, cmd := range []*cobra.Command{NewStartCommand(env), NewJoinCommand(env)} {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[cli.FlagVariable(f.Name)] = true })
+	}
+	for _, v := range env.Environ() {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "ORCH_") && !known[name] {
+			fmt.Fprintf(env.Stderr, "warning: the environment variable %s means nothing to orch (orch start --help lists the flags; --data-dir is ORCH_DATA_DIR)\n", output.Clean(name))
+		}
+	}
+}
+
+// parseAddresses derives the gossip port, the peer port and the API's address from --ports and --api, and checks them.
+func (f *agentFlags) parseAddresses(cmd *cobra.Command, env *cli.Env) error {
+	changed := cmd.Flags().Changed
+	f.API, _ = cmd.Flags().GetString("api")
+	if f.ports != 0 {
+		if f.ports < 1 || f.ports > 65533 {
+			return exit.Usagef("--ports %d: the base must be from 1 to 65533", f.ports)
+		}
+		if !changed("gossip-port") {
+			f.GossipPort = f.ports + 1
+		}
+		if !changed("peer-port") {
+			f.PeerPort = f.ports + 2
+		}
+		if f.API == "" || changed("ports") && !changed("api") { // ORCH_API may be set for the commands that ask a node
+			f.API = net.JoinHostPort("127.0.0.1", strconv.Itoa(f.ports))
+		}
+	}
+	if f.API == "" {
+		f.API = cli.DefaultAPI
+	}
+	from := "--api"
+	if !changed("api") && env.Getenv("ORCH_API") != "" {
+		from = "ORCH_API"
+	}
+	var err error
+	f.API, err = agent.ParseAddress(f.API)
+	if err != nil {
+		return exit.Usagef("%s=%s: %v", from, f.API, err)
+	}
+	if f.Profiling && !agent.IsLocalOnly(f.API) {
+		return exit.Usagef("--pprof is for an API on loopback or a socket, and this one is at %s", f.API)
+	}
+	if _, _, err := presence.SplitAdvertise(f.Advertise); err != nil {
+		return exit.Usagef("%v", err)
+	}
+	return nil
+}
+
+func (f *agentFlags) parseResources() (err error) {
+	if f.cpus != "" {
+		f.Capacity.CPUs, err = api.ParseCPUs(f.cpus)
+		if err != nil || f.Capacity.CPUs == 0 {
+			return exit.Usagef("--cpus %q: want a number of cores above 0", f.cpus)
+		}
+	}
+	if f.memory != "" {
+		f.Capacity.Memory, err = api.ParseBytes(f.memory)
+		if err != nil || f.Capacity.Memory == 0 {
+			return exit.Usagef("--memory %q: want an amount such as 4GiB", f.memory)
+		}
+	}
+	if f.gpus != "" {
+		n, err := strconv.Atoi(f.gpus)
+		if err != nil || api.ValidGPUs(n) != nil {
+			return exit.Usagef("--gpus %q: want the number of GPUs that containers can use, as 1", f.gpus)
+		}
+		f.GPUs = &n
+	}
+	return nil
+}
+
+// parseDrivers checks --drivers, and parses the flags of the Docker driver: --allow, --keep-images and --publish-on.
+func (f *agentFlags) parseDrivers() (err error) {
+	f.Drivers, f.Allow = sortedWords(f.Drivers), sortedWords(f.Allow)
+	if len(f.Drivers) == 0 {
+		return exit.Usagef("--drivers: a node needs one (docker, process)")
+	}
+	for _, name := range f.Drivers {
+		if !slices.Contains(agent.Drivers, name) {
+			return exit.Usagef("--drivers %s: there are docker and process", name)
+		}
+	}
+	for _, what := range f.Allow {
+		if all := append(api.Allowances(), api.NoNetworkVolumes); !slices.Contains(all, what) {
+			return exit.Usagef("--allow %.40q: there are %s", what, strings.Join(all, ", "))
+		}
+	}
+	keep, err := api.ParseDuration(f.keepImages)
+	if err != nil || keep < 0 {
+		return exit.Usagef("--keep-images %q: want a time such as 12h or 7d, or 0 to keep them for ever", f.keepImages)
+	}
+	f.KeepImages = time.Duration(keep)
+	if f.publishOn == "" {
+		return nil
+	}
+	f.PublishOn, err = api.ParseHostIP(f.publishOn)
+	if err != nil {
+		return exit.Usagef("--publish-on: %s", err)
+	}
+	if !slices.Contains(f.Drivers, "docker") {
+		return exit.Usagef("--publish-on is for containers, and this node runs none (--drivers %s): a process opens its ports itself",
+			strings.Join(f.Drivers, ","))
+	}
+	return nil
+}
+
+// sortedWords returns the distinct words in the values of a list flag, sorted. It drops the spaces and empty values that a
+// hand-edited list can have.
+func sortedWords(list []string) []string {
+	var out []string
+	for _, word := range list {
+		out = append(out, strings.Fields(word)...)
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+func (f *agentFlags) parseLabels() error {
+	f.Labels = map[string]string{}
+	for _, l := range f.labels {
+		k, v, err := api.ParseLabel(l)
+		if err != nil {
+			return exit.Usagef("--label %q: %v", l, err)
+		}
+		f.Labels[k] = v
+	}
+	return nil
+}
+
+func (f *agentFlags) parseLog() error {
+	f.Log = logrus.New()
+	level, err := logrus.ParseLevel(f.logLevel)
+	if err != nil {
+		return exit.Usagef("--log-level %q: want error, warning, info or debug", f.logLevel)
+	}
+	f.Log.SetLevel(level)
+	switch f.logFormat {
+	case "text":
+		f.Log.SetFormatter(&logrus.TextFormatter{FullTimestamp: true, TimestampFormat: "2006-01-02T15:04:05.000Z07:00",
+			DisableColors: true})
+	case "json":
+		f.Log.SetFormatter(&logrus.JSONFormatter{})
+	default:
+		return exit.Usagef("--log-format %q: want text or json", f.logFormat)
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package agentcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// NewDialStdioCommand returns the hidden command that a client with ORCH_API=ssh://HOST runs on that host. It connects the client
+// to the node that any other command would ask there.
+func NewDialStdioCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:    cli.DialCommand,
+		Short:  "Serve the API of this machine's node on the standard streams",
+		Hidden: true,
+		Args:   cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return ssh.Serve(cmd.Context(), env.Stdin, env.Stdout, func(ctx context.Context) (net.Conn, error) {
+				c, err := cli.Dial(env, cmd) // anew each time: an agent that restarts has no socket for a moment
+				if err != nil {
+					return nil, err
+				}
+				node, err := cli.As[cli.APIDialer](c)
+				if err != nil || cli.OverSSH(c) {
+					return nil, errors.New("ORCH_API on that machine names yet another one: ask that one")
+				}
+				conn, err := node.Dial(ctx)
+				if errors.Is(err, rest.ErrWithheld) {
+					return nil, fmt.Errorf("ssh works, but %w; if that is your agent, log in as its user", err)
+				}
+				if err != nil {
+					return nil, fmt.Errorf("ssh works, but no agent answers there (systemctl status orch): %w", err)
+				}
+				return conn, nil
+			})
+		},
+	}
+}

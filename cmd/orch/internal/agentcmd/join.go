@@ -1,0 +1,215 @@
+package agentcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+// NewJoinCommand returns the command orch join.
+func NewJoinCommand(env *cli.Env) *cobra.Command {
+	var f agentFlags
+	cmd := &cobra.Command{
+		Use:   "join [PEER...]",
+		Short: "Make this machine a node of a cluster",
+		Long: `Make this machine a node of the cluster of PEER: the HOST or HOST:PORT of its gossip,
+with port 7071 by default. It may also be dns:NAME or dns:NAME:PORT, for the nodes that the
+A, AAAA and SRV records of NAME give.
+
+Without a PEER, this command looks for the cluster of the token on the local network. It
+finds the nodes that run with --discover.
+
+If an agent runs here, this command asks it to join, and returns when it is a member. An
+agent that is alone and has never had a job leaves its own cluster for that; any other has
+to leave first (orch leave).
+
+A member needs no token to find its own cluster again, as after all machines have got new
+addresses.
+
+If no agent runs here, this command becomes the agent and runs in the foreground, like
+orch start. If it cannot join in time, it says why and exits.
+
+A machine behind NAT needs nothing more than to reach TCP 7071 and 7072 of one member.
+
+The token comes from --token-file, ORCH_TOKEN_FILE, ORCH_TOKEN, or the terminal. If a
+program of another user listens at --api, it does not get the token, unless it proves to
+be the agent of --data-dir.`,
+		Example: `  orch join 203.0.113.7                                                    # asks for the token
+  orch join                                                                # finds a node in this network
+  ssh root@203.0.113.7 orch token | orch join 203.0.113.7 --token-file -`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.parse(cmd, env); err != nil {
+				return err
+			}
+			if f.JoinTimeout <= 0 || f.JoinTimeout > api.MaxJoinTimeout {
+				return exit.Usagef("--join-timeout must be above 0, and at most %s", api.MaxJoinTimeout)
+			}
+			f.Seeds = args
+			running, err := findAgent(cmd.Context(), env, &f, socketToJoin(cmd, env, &f))
+			if errors.Is(err, rest.ErrUnreachable) {
+				running, err = nil, nil
+			}
+			if err == nil && len(args) == 0 {
+				f.Seeds, err = findPeers(cmd.Context(), env, &f)
+			}
+			if err == nil && running == nil {
+				fmt.Fprintf(env.Stderr, "no agent runs here (%s): this command becomes it, in the foreground\n", f.API)
+				fmt.Fprintf(env.Stderr, "to have systemd run it: %s, then orch join again\n", enableCommand())
+				return agent.Run(cmd.Context(), f.Config)
+			}
+			if err == nil {
+				err = askToJoin(cmd, env, &f, running)
+			}
+			if err != nil {
+				return fmt.Errorf("cannot join: %w", err)
+			}
+			return nil
+		},
+	}
+	f.register(cmd.Flags(), env)
+	cmd.Flags().DurationVar(&f.JoinTimeout, "join-timeout", 9*time.Second, "give up after that")
+	return cmd
+}
+
+// askToJoin asks the agent that already runs on this machine to join the cluster, and prints the result. It warns of flags that only
+// a new agent would use.
+func askToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags, running cli.Client) error {
+	for _, flag := range []string{"name", "bind", "advertise", "label", "cpus", "memory", "drivers", "allow", "discover"} {
+		if cmd.Flags().Changed(flag) {
+			fmt.Fprintf(env.Stderr,
+				"warning: --%s has no effect, since an agent runs here already: start that one with it (orch start --%s ...)\n", flag, flag)
+		}
+	}
+	joined, err := sendJoin(cmd.Context(), env, f, running)
+	if err != nil {
+		return err
+	}
+	if joined.Note != "" {
+		fmt.Fprintln(env.Stderr, "note: "+output.Clean(joined.Note))
+	}
+	what := "joined cluster " + output.Clean(joined.Cluster.ID)
+	if joined.Already {
+		what = "already a member"
+	}
+	_, err = fmt.Fprintf(env.Stdout, "%s (%s)\n", what, output.Count(joined.Cluster.Nodes.Known, "node"))
+	return err
+}
+
+// sendJoin sends the join request to the running agent. If no join token was given and the agent is a member of a cluster, it first
+// lets the agent try its own secret. It prompts for a token only if that secret is the wrong one.
+func sendJoin(ctx context.Context, env *cli.Env, f *agentFlags, running cli.Client) (api.Joined, error) {
+	send := func(token string) (api.Joined, error) {
+		ctx, cancel := context.WithTimeout(ctx, f.JoinTimeout+cli.RequestTimeout)
+		defer cancel()
+		return running.JoinCluster(ctx, api.Joining{Token: token, Peers: f.Seeds, Timeout: api.Duration(f.JoinTimeout)})
+	}
+	if !hasJoinToken(ctx, env, f) && knowsOthers(ctx, running) {
+		joined, err := send("")
+		code := api.CodeOf(err)
+		switch {
+		case code == api.Invalid: // agents of earlier releases want the token
+		case code == api.WrongToken && env.IsTerminal(env.Stdin) && !cli.HasTokenVariable(env):
+			fmt.Fprintln(env.Stderr, output.Clean(err.Error()))
+		default:
+			return joined, err
+		}
+	}
+	token, err := f.Token(ctx)
+	if err != nil {
+		return api.Joined{}, err
+	}
+	if _, err := identity.ParseToken(token); err != nil {
+		return api.Joined{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	return send(token)
+}
+
+// hasJoinToken reports whether a flag or the environment supplies a join token. A token in the environment may be an API token
+// instead, which does not count.
+func hasJoinToken(ctx context.Context, env *cli.Env, f *agentFlags) bool {
+	if f.TokenGiven || env.Getenv("ORCH_TOKEN_FILE") == "-" { // do not look: standard input can be read only once
+		return true
+	}
+	if !cli.HasTokenVariable(env) {
+		return false
+	}
+	token, err := f.Token(ctx)
+	return err != nil || strings.Contains(strings.ToLower(token), "orch-join-")
+}
+
+// knowsOthers reports whether the agent is a member of a cluster with other nodes, alive or not.
+func knowsOthers(ctx context.Context, running cli.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	c, err := running.Cluster(ctx)
+	return err == nil && c.Nodes.Known > 1
+}
+
+// socketToJoin returns the address of the Unix socket of the local agent that orch join is meant for. It returns "" if that agent
+// has no socket, or if the user has named the address of its API.
+func socketToJoin(cmd *cobra.Command, env *cli.Env, f *agentFlags) string {
+	switch {
+	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
+		return ""
+	case f.OwnDataDir:
+		return cli.AgentSocket(env, f.DataDir)
+	}
+	return cli.AgentSocket(env, "")
+}
+
+// findAgent returns a client of the agent that runs on this machine: through socket unless that is "", and otherwise at the API's
+// address. There it first tries without a token, since another program may be listening. The error wraps [rest.ErrUnreachable] if no
+// agent runs.
+func findAgent(ctx context.Context, env *cli.Env, f *agentFlags, socket string) (cli.Client, error) {
+	if socket != "" {
+		return env.NewClient([]string{socket}, "")
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	c, err := localClient(env, f, "")
+	if err != nil {
+		return nil, err
+	}
+	_, err = c.Version(ctx)
+	code := api.CodeOf(err)
+	switch {
+	case err == nil, code == api.NotReady:
+		return c, nil
+	case code != api.Unauthorized:
+		return nil, err
+	}
+	// The token to join with may be another cluster's. The agent's is in its directory.
+	secret, ok, err := identity.ReadSecret(f.DataDir)
+	if err != nil || !ok {
+		return nil, api.Errorf(api.Forbidden, "the agent at %s asks for the token of its own cluster, and %s has none", f.API, f.DataDir).
+			WithHint("name the data directory of that agent with --data-dir, and run this command as a user who may read it")
+	}
+	return localClient(env, f, secret.APIToken())
+}
+
+// localClient returns a client for the local API address f.API. The client sends token only to a program of root or of this user, or
+// to one that proves to be the agent of f.DataDir.
+func localClient(env *cli.Env, f *agentFlags, token string) (cli.Client, error) {
+	c, err := env.NewClient([]string{f.API}, token)
+	if err != nil {
+		return nil, err
+	}
+	proof, owner, err := identity.ReadProofKey(f.DataDir)
+	if over, ok := c.(*rest.Client); ok && err == nil {
+		over.Trust(owner, proof)
+	}
+	return c, nil
+}

@@ -1,0 +1,63 @@
+package agentcmd_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/commands"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+// A joiner is an agent that knows some nodes, and notes the tokens with which it is asked to join.
+type joiner struct {
+	*clitest.Fake
+	known        int
+	withoutToken error // its answer to a request without one
+	tokens       []string
+}
+
+func (j *joiner) Cluster(context.Context) (api.Cluster, error) {
+	return api.Cluster{Nodes: api.NodeCount{Known: j.known}}, nil
+}
+
+func (j *joiner) JoinCluster(_ context.Context, asked api.Joining) (api.Joined, error) {
+	j.tokens = append(j.tokens, asked.Token)
+	if asked.Token == "" {
+		return api.Joined{Already: true}, j.withoutToken
+	}
+	return api.Joined{}, nil
+}
+
+func TestJoinWithoutToken(t *testing.T) {
+	secret := identity.NewSecret()
+	for _, tt := range []struct {
+		name     string
+		agent    joiner
+		variable string // ORCH_TOKEN
+		code     int
+		tokens   []string
+	}{
+		{"a member", joiner{known: 3}, "", exit.Done, []string{""}},
+		{"a member, with a token for the API", joiner{known: 3}, secret.APIToken(), exit.Done, []string{""}},
+		{"a member, with a join token", joiner{known: 3}, secret.Token(), exit.Done, []string{secret.Token()}},
+		{"a member with an old secret", joiner{known: 3, withoutToken: api.Errorf(api.WrongToken, "no")}, "", exit.Forbidden, []string{""}},
+		{"a member of an earlier release", joiner{known: 3, withoutToken: api.Errorf(api.Invalid, "no")}, "", exit.Usage, []string{""}},
+		{"alone", joiner{known: 1}, "", exit.Usage, nil},
+	} {
+		var errs strings.Builder
+		tt.agent.Fake = clitest.NewCluster(nil)
+		env := clitest.NewEnv(map[string]string{"ORCH_TOKEN": tt.variable})
+		env.Stderr, env.Connect = &errs, func([]string, string) (cli.Client, error) { return &tt.agent, nil }
+		code := commands.Execute(t.Context(), env, []string{"join", "n1", "--data-dir", t.TempDir()})
+		if code != tt.code || !slices.Equal(tt.agent.tokens, tt.tokens) {
+			t.Errorf("%s: got exit code %d after the tokens %q, want %d after %q\n%s",
+				tt.name, code, tt.agent.tokens, tt.code, tt.tokens, &errs)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package agentcmd
+
+import (
+	_ "embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// unit is the systemd unit of the agent. The packages have the same file.
+//
+//go:embed orch.service
+var unit string
+
+// Where the packages put the program and the unit. orch systemd replaces packageBinary in the unit with the real path.
+const (
+	packageBinary = "/usr/bin/orch"
+	packageUnit   = "/usr/lib/systemd/system/orch.service"
+)
+
+// isPackaged reports whether a package has installed this program, and so its unit too.
+func isPackaged() bool {
+	self, _ := os.Executable() // "" is no package's
+	_, err := os.Stat(packageUnit)
+	return self == packageBinary && err == nil
+}
+
+// enableCommand returns the command line that has systemd run this program as the agent.
+func enableCommand() string {
+	if isPackaged() {
+		return "systemctl enable --now orch"
+	}
+	return "orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch"
+}
+
+// NewSystemdCommand returns the command orch systemd.
+func NewSystemdCommand(env *cli.Env) *cobra.Command {
+	var binary string
+	cmd := &cobra.Command{
+		Use:   "systemd",
+		Short: "Print a systemd unit for the agent",
+		Long: `Print a systemd unit that keeps the agent of this machine running. Put flags of orch
+start into /etc/orch/env (mode 0600) as variables: ORCH_ADVERTISE=100.64.0.3 for
+--advertise 100.64.0.3.
+
+The .deb and .rpm packages have this unit already. A file /etc/systemd/system/orch.service
+would hide theirs.`,
+		Example: `  orch systemd > /etc/systemd/system/orch.service && systemctl enable --now orch`,
+		Args:    cli.NoArguments,
+		RunE: func(*cobra.Command, []string) error {
+			if path, err := os.Executable(); binary == "" && err == nil {
+				binary = path
+			}
+			if !filepath.IsAbs(binary) || strings.ContainsAny(binary, " \t\n\"'\\%$") {
+				return exit.Usagef("--binary %q: want the absolute path of the program, without spaces and quotes", binary)
+			}
+			if isPackaged() {
+				fmt.Fprintf(env.Stderr, "note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
+					"To change settings: systemctl edit orch\n", packageUnit)
+			}
+			_, err := fmt.Fprint(env.Stdout, strings.Replace(unit, packageBinary, binary, 1))
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&binary, "binary", "", "`PATH` of the program that the unit runs (default this one)")
+	return cmd
+}

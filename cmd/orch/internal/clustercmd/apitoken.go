@@ -1,0 +1,148 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewAPITokenCommand returns the command orch api-token.
+func NewAPITokenCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "api-token",
+		Aliases: []string{"api-tokens"},
+		Short:   "Manage tokens for the HTTP API, each with a role",
+		Long: `Manage tokens for the HTTP API, so that not everybody has to be an admin. Their holders
+put them into ORCH_TOKEN. The roles are:
+
+  read    sees everything but the values of variables and secrets, and changes nothing
+  deploy  also changes the jobs of its projects, and reads their logs and variables
+  admin   does everything, like the token that orch token --api prints
+
+An API on loopback, as nodes have it by default, asks nobody for a token: whoever can use
+that machine is an admin there.`,
+	}
+	return cli.Parent(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
+}
+
+func newAPITokenCreateCommand(env *cli.Env) *cobra.Command {
+	var r api.TokenRequest
+	var role, expires, format string
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a token, and print it",
+		Long: `Create a token, and print it. Nobody can print it again: the nodes keep only a hash.
+
+A token with the role deploy is for the jobs of some projects, as orch deploy makes them.
+They can use volumes and secrets whose names begin with the project, as in shop_data, and
+those that a job of the project uses already. What could make them root on a node, such as
+a mount of one of its directories, needs --allow here as well as on the node.`,
+		Example: `  orch api-token create ci --role deploy --project shop --expires 30d
+  orch api-token create grafana --role read > token`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cli.CheckChoice("-o", format, "table", "json"); err != nil {
+				return err
+			}
+			if len(args) != 1 {
+				return exit.Usagef("write: %s", cmd.UseLine())
+			}
+			if role == "" {
+				return exit.Usagef("--role is missing: read, deploy or admin")
+			}
+			r.Name, r.Role = args[0], api.Role(role)
+			if expires != "" {
+				d, err := api.ParseDuration(expires)
+				if err != nil || d <= 0 {
+					return exit.Usagef("--expires %.40q is not a length of time: write 30d, 12h or 90m", expires)
+				}
+				r.Expires = d
+			}
+			if err := r.Validate(); err != nil {
+				return err
+			}
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+				made, err := c.CreateToken(ctx, r)
+				if err != nil {
+					return fmt.Errorf("cannot create token %s: %w", r.Name, err)
+				}
+				if format == "json" {
+					return output.PrintJSON(env.Stdout, made)
+				}
+				_, err = fmt.Fprintln(env.Stdout, made.Value)
+				return err
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&role, "role", "", "what the token may do: read, deploy or admin")
+	f.StringSliceVar(&r.Projects, "project", nil,
+		"for the role deploy: the `PROJECT` whose jobs it changes (repeatable); default has the jobs without one")
+	f.StringSliceVar(&r.Allow, "allow", nil, "for the role deploy: let its jobs use `WHAT` of the nodes that allow it: "+
+		strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
+	f.StringSliceVar(&r.Domains, "domain", nil, "for the role deploy: let its jobs have the domain `NAME`, or all below it as '*.example.org'")
+	f.StringVar(&expires, "expires", "", "how long the token works, such as 30d; without it, until somebody removes it")
+	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
+	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")
+	cli.CompleteFlag(cmd, "output", "table", "json")
+	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
+	return cmd
+}
+
+func newAPITokenListCommand(env *cli.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List tokens, without their values",
+		Example: "  orch api-token ls",
+	}, "/v1/tokens", tokenPrinter(env), nil)
+}
+
+func tokenName(t api.Token) string { return t.Name }
+
+func tokenPrinter(env *cli.Env) output.Printer[api.Token] {
+	return output.Printer[api.Token]{
+		Name: tokenName,
+		Columns: []output.Column[api.Token]{
+			{Head: "TOKEN", Key: "name", Cell: tokenName},
+			{Head: "ROLE", Key: "role", Cell: func(t api.Token) string { return string(t.Role) }},
+			{Head: "PROJECTS", Key: "projects", Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Projects, ","), "-") }},
+			{Head: "ALLOW", Key: "allow", Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Allow, ","), "-") }},
+			{Head: "CREATED", Key: "created_at", Age: true, Cell: func(t api.Token) string { return output.Ago(env.Now(), t.CreatedAt) },
+				Value: func(t api.Token) string { return output.Timestamp(t.CreatedAt) }},
+			{Head: "EXPIRES", Key: "expires_at", Cell: func(t api.Token) string { return expiryText(env, t) },
+				Value: func(t api.Token) string { return output.Timestamp(output.TimeOrZero(t.ExpiresAt)) }},
+			{Head: "DOMAINS", Key: "domains", Wide: true, Cell: func(t api.Token) string { return cmp.Or(strings.Join(t.Domains, ","), "-") }},
+		},
+	}
+}
+
+// expiryText returns when an API token expires, for a table: "never", "expired" or "in 3d".
+func expiryText(env *cli.Env, t api.Token) string {
+	switch {
+	case t.ExpiresAt == nil:
+		return "never"
+	case t.Expired:
+		return "expired"
+	}
+	return "in " + output.Span(t.ExpiresAt.Sub(env.Now()))
+}
+
+func newAPITokenRemoveCommand(env *cli.Env) *cobra.Command {
+	return cli.RemoveCommand(env, &cobra.Command{
+		Use:     "rm TOKEN...",
+		Args:    cli.SomeNames,
+		Aliases: []string{"remove", "revoke"},
+		Short:   "Remove tokens, so that they stop working on all nodes",
+		Long: `Remove tokens. They stop working on all nodes within seconds, also for logs, events and
+commands that are open. A node that is cut off from the others hears of it when it is back.`,
+		Example: "  orch api-token rm ci",
+	}, tokenPrinter(env), cli.Client.RemoveToken)
+}

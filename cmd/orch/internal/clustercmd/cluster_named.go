@@ -1,0 +1,157 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/certs"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/token"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+// namedAddresses returns the addresses by which the user has named a cluster to a command that works on a data directory. As a flag,
+// --data-dir overrides ORCH_API.
+func namedAddresses(env *cli.Env, cmd *cobra.Command) []string {
+	addresses, from := cli.NamedAPI(env, cmd)
+	if from == "ORCH_API" && cmd.Flags().Changed("data-dir") {
+		return nil
+	}
+	return addresses
+}
+
+// tryInTurn calls try for each address until it succeeds. It passes over an address that cannot be reached, and one that is of use
+// only on a node.
+func tryInTurn(env *cli.Env, addresses []string, try func(address string) error) error {
+	for i, address := range addresses {
+		err := try(address)
+		canGoOn := exit.Code(err) == exit.Unreachable || errors.Is(err, errNoNode)
+		if !canGoOn || i == len(addresses)-1 {
+			return err
+		}
+		fmt.Fprintf(env.Stderr, "%s; trying %s\n", output.Clean(err.Error()), output.Clean(addresses[i+1]))
+	}
+	return nil
+}
+
+// isOnThisMachine reports whether an agent on this machine could serve its API at address.
+func isOnThisMachine(address string) bool {
+	_, err := agent.ParseAddress(address)
+	return err == nil
+}
+
+// mayServe reports whether address may be that of the agent of dataDir. Beside the default directory, another port than the default
+// is more likely that of a rehearsal or of a tunnel.
+func mayServe(env *cli.Env, address, dataDir string) bool {
+	listen, err := agent.ParseAddress(address)
+	if err != nil {
+		return false
+	}
+	_, port, _ := net.SplitHostPort(cli.DefaultAPI)
+	return strings.HasSuffix(listen, ":"+port) || strings.HasPrefix(listen, "unix://") || dataDir != cli.DefaultDataDir(env)
+}
+
+var errNoNode = errors.New("the key of a cluster never passes its API, and this machine is no node")
+
+// checkSameCluster returns an error unless the node at address is of the cluster in dataDir. The error has the advice, which says
+// how to do the same for the cluster at address.
+func checkSameCluster(ctx context.Context, env *cli.Env, address, dataDir, advice string) error {
+	advice += ", or give --data-dir in place of the address"
+	secret, isMember, err := readSecret(dataDir)
+	if err != nil {
+		return err
+	}
+	if !isMember {
+		return fmt.Errorf("%w (there is no cluster in %s): %s", errNoNode, dataDir, advice)
+	}
+	named, err := askCluster(ctx, env, address)
+	isUnreachable := exit.Code(err) == exit.Unreachable
+	switch {
+	case err == nil && named.ID == secret.ClusterID():
+		return nil
+	case err == nil:
+		return api.Errorf(api.OtherCluster, "%s is a node of cluster %s, but this command reads %s, which has cluster %s",
+			address, named.ID, dataDir, secret.ClusterID()).WithHint("%s", advice)
+	case isUnreachable && mayServe(env, address, dataDir) && isStopped(dataDir):
+		fmt.Fprintf(env.Stderr, "warning: nothing answers at %s, which is taken for the stopped agent of %s\n",
+			output.Clean(address), dataDir)
+		return nil
+	case isUnreachable:
+		return fmt.Errorf("cannot tell whether %s is of the cluster in %s (to use that anyway, give --data-dir in its place): %w",
+			address, dataDir, err)
+	case hasKeyOf(ctx, address, secret):
+		return nil
+	}
+	return api.Errorf(api.OtherCluster, "%s does not show that it is of the cluster in %s, which this command reads: %v",
+		address, dataDir, err).WithHint("%s", advice)
+}
+
+// readSecret is [identity.ReadSecret] with advice for a user who may not read the secret.
+func readSecret(dataDir string) (identity.Secret, bool, error) {
+	secret, isMember, err := identity.ReadSecret(dataDir)
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w: only the user of the agent may read it, so try sudo", err)
+	}
+	return secret, isMember, err
+}
+
+// isStopped reports whether no agent runs in dataDir.
+func isStopped(dataDir string) bool {
+	dir := identity.Dir{Path: dataDir}
+	lock, err := filepath.Abs(dir.LockPath())
+	return err == nil && identity.LockFree(lock)
+}
+
+// askCluster asks the node at address about its cluster, with the token of the environment if there is one.
+func askCluster(ctx context.Context, env *cli.Env, address string) (api.Cluster, error) {
+	given, _ := token.ForAPI(env.Getenv) // orch token may be about to write the file of ORCH_TOKEN_FILE
+	c, err := env.NewClient([]string{address}, given)
+	if err != nil {
+		return api.Cluster{}, err
+	}
+	defer cli.CloseClient(c)
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	return c.Cluster(ctx)
+}
+
+// hasKeyOf reports whether the server at address shows in a TLS handshake that it has the key of the cluster with that secret. This
+// needs no token, and so gives none to another cluster.
+func hasKeyOf(ctx context.Context, address string, secret identity.Secret) bool {
+	if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	at, err := url.Parse(address)
+	if err != nil || !strings.HasPrefix(at.Scheme, "http") {
+		return false
+	}
+	issuer, err := secret.Issuer()
+	if err != nil {
+		return false
+	}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: cli.RequestTimeout}, Config: &tls.Config{
+		MinVersion: tls.VersionTLS12, NextProtos: []string{certs.ClusterProtocol, "http/1.1"},
+		InsecureSkipVerify: true, //nolint:gosec // the key is compared below, and nothing is sent
+	}}
+	conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), at.Scheme)))
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	secure, ok := conn.(*tls.Conn)
+	return ok && certs.Fingerprint(secure.ConnectionState().PeerCertificates[0]) == issuer.Fingerprint()
+}

@@ -1,0 +1,98 @@
+package clustercmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/backup"
+)
+
+// printBackup says what a backup of the cluster has, and what it lacks.
+func printBackup(w io.Writer, cluster string, r *backup.Report, encrypted bool) {
+	fmt.Fprintf(w, "Saved and read back: %s, %s and the key of cluster %s.\n",
+		output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"), cluster)
+	if !encrypted {
+		fmt.Fprintln(w, "Whoever has the file can read the secrets and join the cluster; --passphrase-file encrypts it.")
+	}
+	var lacks []string
+	for _, v := range r.Volumes {
+		lacks = append(lacks, describeVolume(v))
+	}
+	for _, d := range r.Dirs {
+		lacks = append(lacks, fmt.Sprintf("directory %s of %s, on %s", d.Name, d.Task, d.Node))
+	}
+	for _, d := range r.Unnamed {
+		lacks = append(lacks, fmt.Sprintf("unnamed volume at %s of %s, on %s", d.Name, d.Task, d.Node))
+	}
+	for _, image := range r.Images {
+		lacks = append(lacks, "image "+image+", which no registry is known to have")
+	}
+	printSection(w, "Not in the backup:", lacks)
+	printLeftOut(w, "is saved, but this release cannot restore it", r)
+}
+
+func describeVolume(v backup.Data) string {
+	text := fmt.Sprintf("volume %s, on %s", v.Name, v.Node)
+	if len(v.Copies) > 0 {
+		text += ", with a copy on " + strings.Join(v.Copies, ", ")
+	}
+	return text
+}
+
+// printRestore says what the new cluster has, and what is left to do. Start has the steps that start its agent.
+func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
+	fmt.Fprintf(w, "Made the new cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
+		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
+	printSection(w, "Jobs that were bound to an old machine:", cli.Texts(r.Bound, func(b backup.Binding) string {
+		return b.Job + ": " + b.What
+	}))
+	printSection(w, "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
+	printSection(w, "Images that no registry is known to have; orch deploy or orch image push brings them:", r.Images)
+	printSection(w, "API tokens work only with the old cluster. To make them again:", cli.Texts(r.Tokens, tokenCommand))
+	next := slices.Clone(start)
+	if len(r.Volumes) > 0 {
+		next = append(next, "orch volume create NAME --node NODE takes a volume that lies on a node; orch status says where they lie")
+	}
+	next = append(next, "orch restart JOB starts a job, and orch ps says if it waits for data")
+	for _, name := range r.Receivers {
+		next = append(next, "orch notify on "+name+" switches these notifications on again")
+	}
+	printSection(w, "Next:", next)
+}
+
+// tokenCommand returns the command that makes an API token with the rights of t.
+func tokenCommand(t api.Token) string {
+	line := fmt.Sprintf("orch api-token create %s --role %s", t.Name, t.Role)
+	for _, project := range t.Projects {
+		line += " --project " + project
+	}
+	for _, allow := range t.Allow {
+		line += " --allow " + allow
+	}
+	for _, name := range t.Domains {
+		line += " --domain '" + name + "'"
+	}
+	return line
+}
+
+// printLeftOut warns of each record that a restore leaves out. Fate says what that means here.
+func printLeftOut(w io.Writer, fate string, r *backup.Report) {
+	for _, line := range r.LeftOut {
+		fmt.Fprintf(w, "warning: a record %s: %s\n", fate, output.Clean(line))
+	}
+}
+
+// printSection prints a heading and its lines, or nothing if there are none.
+func printSection(w io.Writer, heading string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(w, "\n%s\n", heading)
+	}
+	for _, line := range lines {
+		fmt.Fprintf(w, "  %s\n", output.Clean(line))
+	}
+}

@@ -1,0 +1,122 @@
+package clustercmd
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+	"github.com/exitae337/orchestergo/peer/backup"
+)
+
+// staleAfter is the time since a node's last sync from which its backup comes with a warning. An agent stores that time once a minute.
+const staleAfter = 5 * time.Minute
+
+// takeBackup returns a backup of the cluster that the user has named, or else of that in dataDir. It warns if the node may have
+// missed changes.
+func takeBackup(env *cli.Env, cmd *cobra.Command, dataDir string) (*backup.Backup, error) {
+	var remote *backup.Backup
+	err := tryInTurn(env, namedAddresses(env, cmd), func(address string) (err error) {
+		if !strings.HasPrefix(address, ssh.Scheme) || cmd.Flags().Changed("data-dir") {
+			return checkSameCluster(cmd.Context(), env, address, dataDir, "name a node with ORCH_API=ssh://USER@HOST")
+		}
+		remote, err = takeOverSSH(cmd.Context(), env, address)
+		return err
+	})
+	if err != nil || remote != nil {
+		return remote, err
+	}
+	b, synced, err := backup.Take(cmd.Context(), dataDir, env.Version.Version, env.Now())
+	if err != nil {
+		return nil, err
+	}
+	if age := env.Now().Sub(synced); !synced.IsZero() && age > staleAfter {
+		fmt.Fprintf(env.Stderr, "warning: this node last synced with another member %s ago, and lacks what has changed since\n",
+			output.Span(age))
+		return b, nil
+	}
+	if !synced.IsZero() && isStopped(dataDir) {
+		fmt.Fprintln(env.Stderr, "warning: the agent of this node does not run, so it lacks what has changed on other members since")
+		return b, nil
+	}
+	if address := agentAddress(env, cmd, dataDir); address != "" {
+		c, err := askCluster(cmd.Context(), env, address) // a backup needs no agent
+		if c.Isolated {                                   // it has yet to take the others for dead
+			c.Nodes.Alive = 1
+		}
+		if err == nil && c.ID == b.Cluster() && isCutOff(c.Nodes) {
+			fmt.Fprintln(env.Stderr, cutOffWarning(c.Nodes))
+		}
+	}
+	return b, nil
+}
+
+// agentAddress returns the address at which the agent of dataDir probably serves its API, or "" if nothing tells.
+func agentAddress(env *cli.Env, cmd *cobra.Command, dataDir string) string {
+	if socket := cli.AgentSocket(env, dataDir); socket != "" {
+		return socket
+	}
+	named, _ := cli.NamedAPI(env, cmd)
+	if i := slices.IndexFunc(named, isOnThisMachine); i >= 0 {
+		return named[i]
+	}
+	if dataDir == cli.DefaultDataDir(env) {
+		return cli.DefaultAPI
+	}
+	return ""
+}
+
+// takeOverSSH returns a backup that the machine at an ssh:// address has made, and passes on its warnings.
+func takeOverSSH(ctx context.Context, env *cli.Env, address string) (*backup.Backup, error) {
+	machines, err := machine.Parse([]string{address}, machine.NewLog(env.Stderr))
+	if err != nil {
+		return nil, err
+	}
+	m := machines[0]
+	content, err := m.Backup(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b, err := backup.Decode(bytes.NewReader(content), "")
+	if err != nil || b.Floor != nil {
+		return b, err
+	}
+	// Version 0.4.0 does not warn that it is cut off, nor say which removals it has forgotten. So unless the node is in touch with
+	// the others, all that it lacks counts as missed.
+	if m.Agent == nil {
+		b.Floor = new(int64)
+	} else if nodes := countMembers(m.Agent.Nodes); isCutOff(nodes) {
+		b.Floor = new(int64)
+		m.Say("%s", cutOffWarning(nodes))
+	}
+	return b, nil
+}
+
+func countMembers(nodes []api.Node) (count api.NodeCount) {
+	for _, n := range nodes {
+		if n.Status != api.NodeLeft {
+			count.Known++
+		}
+		if n.Self || machine.IsUp(n) {
+			count.Alive++
+		}
+	}
+	return count
+}
+
+// isCutOff reports whether a node sees no majority. One that does gives no warning, or each machine that is off would cause one.
+func isCutOff(nodes api.NodeCount) bool { return 2*nodes.Alive <= nodes.Known }
+
+func cutOffWarning(nodes api.NodeCount) string {
+	return fmt.Sprintf("warning: this node is cut off from %d of the %d members, and lacks what has changed there",
+		nodes.Known-nodes.Alive, nodes.Known)
+}

@@ -1,0 +1,77 @@
+package clustercmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+)
+
+// NewTokenCommand returns the command orch token. It reads the token from the data directory and not from the API, so that only
+// users who can read that directory get it.
+func NewTokenCommand(env *cli.Env) *cobra.Command {
+	var dataDir string
+	var forAPI, ca bool
+	cmd := &cobra.Command{
+		Use:   "token",
+		Short: "Print the token that lets a machine join",
+		Long: `Print the token that lets a machine join. It comes from the data directory of this machine.
+If ORCH_API names another cluster, the command refuses, unless you give --data-dir.`,
+		Example: `  (umask 077; orch token > token)          # a file that only you can read
+  orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			err := tryInTurn(env, namedAddresses(env, cmd), func(address string) error {
+				return checkSameCluster(cmd.Context(), env, address, dataDir, tokenAdvice(address))
+			})
+			if err != nil {
+				return err
+			}
+			secret, ok, err := readSecret(dataDir)
+			if err != nil {
+				return err
+			}
+			if !ok {
+				return fmt.Errorf("there is no cluster in %s: orch start makes one; --data-dir names another directory", dataDir)
+			}
+			if ca {
+				issuer, err := secret.Issuer()
+				if err != nil {
+					return err
+				}
+				_, err = env.Stdout.Write(issuer.Root())
+				return err
+			}
+			token := secret.Token()
+			if forAPI {
+				token = secret.APIToken()
+			}
+			_, err = fmt.Fprintln(env.Stdout, token)
+			return err
+		},
+	}
+	cmd.AddCommand(newRotateCommand(env))
+	cmd.Flags().StringVar(&dataDir, "data-dir", cmp.Or(env.Getenv(cli.FlagVariable("data-dir")), cli.DefaultDataDir(env)),
+		"the node's data directory")
+	cmd.Flags().BoolVar(&forAPI, "api", false, "print the token of admins for the HTTP API instead")
+	cmd.Flags().BoolVar(&ca, "ca", false,
+		"print the certificate instead with which curl and browsers check the nodes (HTTPS); it is not secret")
+	cmd.MarkFlagsMutuallyExclusive("api", "ca")
+	return cmd
+}
+
+// tokenAdvice says how to get the token of the cluster at address.
+func tokenAdvice(address string) string {
+	target, overSSH := strings.CutPrefix(address, ssh.Scheme)
+	if !overSSH {
+		return "run orch token on a node of that cluster"
+	}
+	if strings.Contains(target, ":") { // ssh takes a port only in a URL
+		target = address
+	}
+	return "run ssh " + target + " orch token"
+}

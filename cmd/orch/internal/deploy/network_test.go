@@ -1,0 +1,40 @@
+package deploy_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// TestDeployNetworks has services that use the networks of others, in this project and elsewhere.
+func TestDeployNetworks(t *testing.T) {
+	clitest.Shop(t, `services:
+  vpn: {image: "gluetun:1"}
+  web: {image: "nginx:1", network_mode: "service:vpn", volumes: ["./data:/data"]}
+  feed: {image: "feed:1", network_mode: "container:Tunnel"}
+  late: {image: "late:1", network_mode: "container:nobody"}
+`)
+	f := clitest.ObedientCluster("")
+	f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
+		Allow: []string{api.AllowHostMounts}}}
+	f.ServiceList = []api.NamedService{{Name: "gluetun", Project: "media", Job: "media-gluetun", Aliases: []string{"tunnel"}}}
+	runDeploy(t, f).Want(t, exit.Done,
+		"vpn runs only on self: it shares its network with web, which mounts ",
+		"warning: late waits until there is a job nobody, whose network it uses")
+	for job, want := range map[string]string{"shop-vpn": "1", "shop-web": "1 job:shop-vpn",
+		"shop-feed": "0 job:media-gluetun", "shop-late": "0 job:nobody"} {
+		i, err := f.Find(job)
+		testkit.Must(t, err)
+		bound := "0"
+		if len(f.JobList[i].Constraints) > 0 {
+			bound = "1"
+		}
+		if got := strings.TrimSpace(bound + " " + f.JobList[i].NetworkMode); got != want {
+			t.Errorf("%s: got %q, want %q", job, got, want)
+		}
+	}
+}

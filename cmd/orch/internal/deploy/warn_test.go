@@ -1,0 +1,40 @@
+package deploy_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+func TestDeployOfASoundProjectWarnsOfNothing(t *testing.T) {
+	f := groupCluster(t, "services:\n  web: {image: x, volumes: [\"./logs:/logs:z\"]}\n")
+	enforced := strings.TrimSpace(clitest.ReadAll("/sys/fs/selinux/enforce")) == "1" // then :z deserves a warning
+	for _, project := range []string{"blog", "shop", "app", "cloud", "dev", "media", "wiki"} {
+		if got := runDeploy(t, f, "-p", project).Want(t, exit.Done); strings.Contains(got.Err, "warning") && !enforced {
+			t.Errorf("%s: got %s, want no warning", project, got.Text())
+		}
+	}
+}
+
+func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
+	for keys, want := range map[string]bool{
+		``:                                true,
+		`, volumes: ["v:/v"]`:             false,
+		`, volumes: ["./logs:/logs"]`:     false,
+		`, deploy: {mode: global}`:        false,
+		`, network_mode: "service:fixed"`: false,
+		`, deploy: {placement: {constraints: ["node.hostname == home"]}}`: false,
+		`, deploy: {placement: {constraints: ["node.hostname != home"]}}`: true,
+		`, volumes: ["v:/v"], x-orch-copies: 1`:                           true,
+	} {
+		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
+		f.VolumeList = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
+		if got := runDeploy(t, f, "--detach").Want(t, exit.Done); strings.Contains(got.Err,
+			"would start on another node without it") != want {
+			t.Errorf("with %q: got %s, want the advice: %t", keys, got.Text(), want)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package inspect
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// types are the kinds of objects that orch inspect prints, in the order in which it looks a name up.
+var types = []string{"task", "job", "node"}
+
+// NewCommand returns the command orch inspect.
+func NewCommand(env *cli.Env) *cobra.Command {
+	only := ""
+	cmd := inspectCommand(env, &only, &cobra.Command{
+		Use:   "inspect NAME...",
+		Short: "Print all that is known of jobs, tasks and nodes",
+		Long: `Print all that is known of jobs, tasks and nodes, as a JSON array in the order of
+the names. A node is named by its name, its short id or any unique beginning of
+its id, or self. If a job and a node have the same name, it means the job; --type node
+prints the node.`,
+		Example: `  orch inspect web
+  orch inspect web.0 vps1
+  orch inspect --format '{{json .Ports}}' web`,
+	})
+	cmd.Flags().StringVar(&only, "type", "", "look only for a `TYPE`: job, task or node")
+	cli.CompleteFlag(cmd, "type", types...)
+	return cmd
+}
+
+// NewNodeCommand returns the command orch node inspect.
+func NewNodeCommand(env *cli.Env) *cobra.Command {
+	only := "node"
+	return inspectCommand(env, &only, &cobra.Command{
+		Use:     "inspect NODE...|self",
+		Short:   "Print all that is known of nodes",
+		Long:    "Print all that is known of nodes, as a JSON array. self is the node that is asked.",
+		Example: "  orch node inspect self --format '{{.Free.Memory}}'",
+	})
+}
+
+// inspectCommand completes cmd as a command that prints the objects which its arguments name. When it runs, *only is the one kind to
+// look for: "task", "job", "node", or "" for any.
+func inspectCommand(env *cli.Env, only *string, cmd *cobra.Command) *cobra.Command {
+	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
+	cmd.Args = cli.SomeNames
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if *only != "" {
+			if err := cli.CheckChoice("--type", *only, types...); err != nil {
+				return err
+			}
+		}
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+			var found output.List[any]
+			var errs cli.ErrorList
+			for _, name := range names {
+				item, err := find(ctx, c, *only, name)
+				if err != nil {
+					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
+					continue
+				}
+				found.Items = append(found.Items, item)
+			}
+			if f.Format == "json" && !cmd.Flags().Changed("output") {
+				var b bytes.Buffer
+				if err := json.Indent(&b, found.JSON(), "", "    "); err != nil {
+					return err
+				}
+				found.Body = b.Bytes()
+			}
+			if err := (output.Printer[any]{Name: nameOf}).Print(env.Stdout, f.Options, found); err != nil {
+				return err
+			}
+			return errs.OrNil()
+		})
+	}
+	return cli.WithFormat[any](env, cmd, f, "json")
+}
+
+func nameOf(v any) string {
+	switch v := v.(type) {
+	case api.Task:
+		return v.ID
+	case api.Job:
+		return v.Name
+	case api.Node:
+		return v.ID.Short()
+	}
+	return ""
+}
+
+// find returns the task, or else the job, or else the node with the given name. If only is not "", it looks for that kind alone. It
+// skips the kinds for which the name is not valid.
+func find(ctx context.Context, c cli.Client, only, name string) (output.Item[any], error) {
+	missing := api.Errorf(api.JobNotFound, "there is no job, task or node of that name").
+		WithHint("orch jobs, orch ps --all and orch nodes list what there is")
+	for _, one := range []struct {
+		is       string
+		possible bool
+		read     func(context.Context, cli.Client, string) (output.Item[any], error)
+		path     string
+		missing  api.Code
+	}{
+		{"task", cli.IsTask(name), readAny[api.Task], "/v1/tasks/", api.TaskNotFound},
+		{"job", api.ValidJobName(name), readAny[api.Job], "/v1/jobs/", api.JobNotFound},
+		{"node", api.ValidNodeName(name), readAny[api.Node], "/v1/nodes/", api.NodeNotFound},
+	} {
+		if only != "" && only != one.is {
+			continue
+		}
+		if only != "" {
+			missing = api.Errorf(one.missing, "there is no such %s", one.is)
+		}
+		if !one.possible {
+			continue
+		}
+		item, err := one.read(ctx, c, one.path+url.PathEscape(name))
+		code := api.CodeOf(err)
+		switch {
+		case code != api.TaskNotFound && code != api.JobNotFound && code != api.NodeNotFound, only != "":
+			return item, err
+		}
+	}
+	return output.Item[any]{}, missing
+}
+
+// readAny reads the T at an API path as an untyped item, so that it can be printed in one list with objects of other types.
+func readAny[T any](ctx context.Context, c cli.Client, path string) (output.Item[any], error) {
+	l, err := cli.ReadList[T](ctx, c, path, nil)
+	if err != nil || len(l.Items) != 1 {
+		return output.Item[any]{}, err
+	}
+	return output.Item[any]{Raw: l.Items[0].Raw, Value: l.Items[0].Value}, nil
+}

@@ -1,0 +1,111 @@
+package jobcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// A jobChange is the common part of the commands that change jobs and then wait for their tasks, such as stop, scale and update.
+type jobChange struct {
+	env  *cli.Env
+	verb string // for errors: "cannot stop web"
+	cli.FormatFlags
+	detach  bool
+	timeout jobspec.Seconds
+
+	write func(ctx context.Context, c cli.Client, name string) (api.Written, error)
+	wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
+	// unchanged returns the message for a write that changed nothing. If it is nil, no message is printed.
+	unchanged func(api.Job) string
+}
+
+// register adds the flags for output and waiting to cmd, and returns it. If cmd has no RunE, its arguments become the jobs to
+// change.
+func (ch *jobChange) register(cmd *cobra.Command) *cobra.Command {
+	if ch.timeout == 0 {
+		ch.timeout = jobspec.Seconds(2 * time.Minute)
+	}
+	ch.FormatFlags.Register(cmd, "name")
+	cmd.Flags().BoolVarP(&ch.detach, "detach", "d", false, "do not wait until the tasks are as asked")
+	cmd.Flags().Var(&ch.timeout, "timeout", "how long to wait for each job; 0 waits for ever")
+	if cmd.RunE == nil {
+		cmd.Args, cmd.RunE = cli.JobNames, ch.run
+	}
+	return cmd
+}
+
+// A jobWritten is a write that the cluster has accepted, with the job's status before it and the waiter for its tasks.
+type jobWritten struct {
+	api.Written
+	before progress.Status
+	job    *progress.Job
+}
+
+func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
+	if err := cli.CheckFormat[api.Job](&ch.FormatFlags, ch.env, cmd); err != nil {
+		return err
+	}
+	out := &output.Collector[api.Job]{Out: ch.env.Stdout, Printer: jobview.Printer(ch.env), Options: ch.Options}
+	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {
+		write := func(ctx context.Context, name string) (w jobWritten, err error) {
+			w.job = &progress.Job{Waiter: cli.NewWaiter(ch.env, c, time.Duration(ch.timeout)), Name: name}
+			w.before, err = progress.StatusOf(ctx, c, name)
+			if err != nil {
+				return w, err
+			}
+			w.job.After(w.before)
+			asked := ch.env.Now()
+			w.Written, err = ch.write(ctx, c, name)
+			if err == nil {
+				w.job.Timeout = cli.RolloutTimeout(cmd, w.job.Timeout, w.Job)
+				w.job.Stored(w.Written, ch.env.Now().Sub(asked))
+				if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it
+					fmt.Fprintln(ch.env.Stderr, ch.unchanged(w.Job))
+				}
+			}
+			return w, err
+		}
+		finish := func(w jobWritten) (output.List[api.Job], error) {
+			if w.Job.Schedule != "" && (ch.verb == "update" || ch.verb == "roll back") { // only the next run is affected
+				jobview.PrintNextRun(ch.env, w.Job)
+			} else if !ch.detach {
+				if err := ch.wait(ctx, w.job, w.before); err != nil {
+					return output.List[api.Job]{}, err
+				}
+			}
+			if ch.verb == "remove" { // there is nothing left to ask for
+				return output.One(w.Job)
+			}
+			jobview.WarnOfPorts(ctx, ch.env, c, w.Job)
+			if !ch.detach {
+				jobview.ShowDomains(ctx, ch.env, c, w.Job)
+			}
+			return jobview.ChangedJob(ctx, c, w.Job, ch.Format)
+		}
+		return cli.ChangeAll(ctx, ch.verb, names, out, write, finish)
+	})
+}
+
+// untilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It
+// does not wait for a job that was stopped before, since a change does not start it.
+func untilReached(ctx context.Context, j *progress.Job, before progress.Status, old map[string]bool) error {
+	if before.Stopped() {
+		fmt.Fprintf(j.Stderr, "%s is stopped, and stays so. orch restart %s starts it\n", j.Name, j.Name)
+		return nil
+	}
+	return j.UntilReached(ctx, old)
+}
+
+func untilGone(ctx context.Context, j *progress.Job, before progress.Status) error {
+	return j.UntilGone(ctx, before)
+}

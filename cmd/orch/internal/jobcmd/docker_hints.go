@@ -1,0 +1,74 @@
+package jobcmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+const (
+	noTerminal     = "leave it out: orch run -it runs a program in your terminal, and orch exec -it JOB sh opens a shell in a task that runs"
+	allConstraints = "--constraint replaces all constraints of the job: give those that are to hold"
+)
+
+// DockerFlagHints maps flags of docker run and docker service that orch run and orch update lack to a hint about what to use
+// instead.
+var DockerFlagHints = map[string]string{
+	"i": noTerminal, "interactive": noTerminal, "t": noTerminal, "tty": noTerminal,
+	"rm":                "leave it out: orch removes the containers of its tasks itself. orch rm JOB removes a job",
+	"link":              "leave it out: jobs reach each other by their names, and --network-alias gives a job another one",
+	"volumes-from":      "-v NAME:PATH mounts a volume of another job, and --like JOB runs a command with all its mounts",
+	"volume-driver":     "--mount source=NAME,target=PATH,volume-driver=DRIVER names the driver of a volume",
+	"label-file":        "--container-label K=V labels the containers, and -l K=V the job",
+	"runtime":           "containers have the default runtime of their machine's engine; in place of nvidia, write --gpus all",
+	"limit-memory":      "-m sets the limit and the reservation; --reserve-memory lowers the reservation",
+	"limit-cpu":         "--cpus sets the limit and the reservation; --reserve-cpu lowers the reservation",
+	"P":                 "-p HOST:TARGET publishes a port; orch does not choose one",
+	"publish-all":       "-p HOST:TARGET publishes a port; orch does not choose one",
+	"stop-grace-period": "--stop-timeout says how long a task may take to stop",
+	"env-add":           "-e K=V adds a variable",
+	"label-add":         "-l K=V adds a label",
+	"constraint-add":    allConstraints, "constraint-rm": allConstraints,
+	"placement-pref-add":    "--spread-over LABEL spreads the tasks over the values of a node label",
+	"replicas-max-per-node": "--max-per-node N sets the most tasks that a node may have",
+}
+
+// warnOfFlags prints a warning for each flag of docker run that was given and that orch ignores.
+func warnOfFlags(env *cli.Env, spec *jobspec.Flags) {
+	for _, line := range spec.Warnings() {
+		fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(line))
+	}
+}
+
+// flagsAfterImage returns a warning if flags of orch run follow the image, where they are
+// part of the command. It returns "" if the command begins with the name of a program,
+// since the flags are probably meant for that.
+func flagsAfterImage(run *cobra.Command, words []string) string {
+	if len(words) < 2 || !strings.HasPrefix(words[1], "-") || run.ArgsLenAtDash() >= 0 {
+		return ""
+	}
+	var late []string
+	for _, word := range words[1:] {
+		name, _, _ := strings.Cut(word, "=")
+		var flag *pflag.Flag
+		if long, ok := strings.CutPrefix(name, "--"); ok {
+			flag = run.Flags().Lookup(long)
+		} else if len(name) == 2 && name[0] == '-' {
+			flag = run.Flags().ShorthandLookup(name[1:])
+		}
+		if flag != nil {
+			late = append(late, name)
+		}
+	}
+	if len(late) == 0 {
+		return ""
+	}
+	return "warning: " + strings.Join(late, " and ") + " after the image is part of the command: write flags of orch run before " +
+		output.Clean(words[0]) + "\n"
+}

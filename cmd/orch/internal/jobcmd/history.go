@@ -1,0 +1,93 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewHistoryCommand returns the command orch history.
+func NewHistoryCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
+	cmd := &cobra.Command{
+		Use:   "history JOB",
+		Short: "List the versions of a job that the node asked knows of",
+		Long: `List the versions of a job, newest first: the current one, the one before it, and
+up to 16 more that the node that is asked has seen. It keeps them when it restarts, and
+deletes them when the job is removed.
+
+BY has the node that took the change and, before an @, the name of the token with which
+it came, if that has a name (orch api-token).
+
+If only the digest has changed, the job runs another image of the same name.
+
+A version has the state failed if the job went back from it by itself, and -o wide
+says why. orch logs still has what its tasks wrote.
+
+A version with the state void was overwritten by another one, written at the same
+time, as can happen on the two sides of a network partition.`,
+		Example: `  orch history web
+  orch history web -o json`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return cli.NoArguments(cmd, args[1:])
+			}
+			return cli.JobNames(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.ShowList(env, cmd, &l, generationPrinter(env), "show the history of "+args[0],
+				func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
+					return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
+				})
+		},
+	}
+	return cli.WithList[api.Generation](env, cmd, &l)
+}
+
+// imageText returns the name of an image with the first 12 digits of its digest, which are enough to tell two images of that name
+// apart.
+func imageText(image, digest string) string {
+	if digest == "" {
+		return cmp.Or(image, "-")
+	}
+	const short = len("sha256:") + 12
+	return image + "@" + digest[:min(short, len(digest))]
+}
+
+// writerText returns who wrote a generation of a job: the node that accepted the write and, before an @, the name of the API token
+// if it has one, as in "ci@n1".
+func writerText(g api.Generation) string {
+	if g.Token != "" {
+		return g.Token + "@" + cmp.Or(g.WriterName, "-")
+	}
+	return cmp.Or(g.WriterName, "-")
+}
+
+func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
+	return output.Printer[api.Generation]{
+		Name: func(g api.Generation) string { return g.ETag },
+		Columns: []output.Column[api.Generation]{
+			{Head: "VERSION", Key: "generation", Cell: func(g api.Generation) string { return strconv.FormatUint(g.Generation, 10) }},
+			{Head: "ETAG", Key: "etag", Cell: func(g api.Generation) string { return g.ETag }},
+			{Head: "WRITTEN", Key: "time", Age: true, Cell: func(g api.Generation) string { return output.Ago(env.Now(), g.Time) },
+				Value: func(g api.Generation) string { return output.Timestamp(g.Time) }},
+			{Head: "BY", Key: "writer", Cell: writerText,
+				Value: func(g api.Generation) string { return string(g.Writer) }},
+			{Head: "STATE", Key: "state", State: true, Cell: func(g api.Generation) string { return g.State }},
+			{Head: "IMAGE", Key: "image", Cell: func(g api.Generation) string { return imageText(g.Image, g.Digest) },
+				Value: func(g api.Generation) string { return cmp.Or(g.Image, "-") }},
+			{Head: "REPLICAS", Key: "replicas", Cell: func(g api.Generation) string { return strconv.Itoa(g.Replicas) }},
+			{Head: "CHANGED", Key: "changed", Cell: func(g api.Generation) string { return cmp.Or(strings.Join(g.Changed, " "), "-") }},
+			{Head: "REASON", Key: "reason", Wide: true, Cell: func(g api.Generation) string { return g.Reason }},
+			{Key: "digest", Cell: func(g api.Generation) string { return g.Digest }},
+			{Key: "token", Cell: func(g api.Generation) string { return g.Token }},
+		},
+	}
+}

@@ -1,0 +1,227 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewPsCommand returns the command orch ps.
+func NewPsCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
+	var all bool
+	var project string
+	cmd := &cobra.Command{
+		Use:        "ps [JOB...]",
+		SuggestFor: []string{"tasks"},
+		Short:      "List tasks: where they are, and why one is not running",
+		Long: `List tasks: where they are, and why one is not running.
+
+A task is one replica of a job: web.0 is the first of job web. The state "unknown" means that
+Docker on its node does not answer, so nobody knows whether the task still runs. Programs get the
+last known state, and the reason in the field unknown.`,
+		Example: `  orch ps -w web
+  orch ps -p shop
+  orch ps -f node=vps1 -f state=running
+  orch ps -q -f state=pending`,
+		RunE: func(cmd *cobra.Command, jobs []string) error {
+			jobs = append(jobs, l.Filters["job"]...)
+			if len(jobs) > 0 {
+				if err := cli.JobNames(cmd, jobs); err != nil {
+					return err
+				}
+			}
+			return cli.ShowList(env, cmd, &l, taskPrinter(env, l.NoTrunc), "list tasks",
+				func(ctx context.Context, c cli.Client) (output.List[api.Task], error) {
+					names := jobs
+					if project != "" {
+						var err error
+						names, err = cli.InProject(ctx, c, project, jobs)
+						if err != nil {
+							return output.List[api.Task]{}, err
+						}
+					}
+					list, err := readTasks(ctx, c, taskQueries(names, l.Filters["node"], l.Filters["state"], all))
+					slices.SortStableFunc(list.Items, func(a, b output.Item[api.Task]) int { return byIndex(a.Value, b.Value) })
+					return list, err
+				})
+		},
+	}
+	cli.ProjectFlag(env, cmd, &project)
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "also list tasks that have ended and are not wanted any more")
+	return cli.WithList[api.Task](env, cmd, &l, cli.FilterKey{Name: "job"}, cli.FilterKey{Name: "node"},
+		cli.FilterKey{Name: "state", Values: cli.Words(api.Pending, api.Accepted, api.Pulling, api.Starting,
+			api.Running, api.Stopping, api.Stopped, api.Failed, api.Complete, api.Lost)})
+}
+
+// taskQueries returns a query for each combination of jobs, nodes and states, since
+// the API takes one of each.
+func taskQueries(jobs, nodes, states []string, all bool) []api.TaskFilter {
+	queries := []api.TaskFilter{{All: all}}
+	split := func(values []string, set func(*api.TaskFilter, string)) {
+		var more []api.TaskFilter
+		for _, v := range values {
+			for _, q := range queries {
+				set(&q, v)
+				more = append(more, q)
+			}
+		}
+		if len(values) > 0 {
+			queries = more
+		}
+	}
+	split(states, func(q *api.TaskFilter, v string) { q.State = api.TaskState(v) })
+	split(nodes, func(q *api.TaskFilter, v string) { q.Node = v })
+	split(jobs, func(q *api.TaskFilter, v string) { q.Job = v })
+	return queries
+}
+
+// readTasks makes one list of the answers to all queries. A job or node that does not
+// exist is an error.
+func readTasks(ctx context.Context, c cli.Client, queries []api.TaskFilter) (output.List[api.Task], error) {
+	var all output.List[api.Task]
+	for _, q := range queries {
+		if q.Node != "" {
+			node, err := c.Node(ctx, q.Node)
+			if err != nil {
+				return all, err
+			}
+			q.Node = string(node.ID)
+		}
+		one, err := cli.ReadList[api.Task](ctx, c, tasksPath(q), nil)
+		if err == nil {
+			err = jobExists(ctx, c, q.Job, len(one.Items))
+		}
+		if err != nil || len(queries) == 1 {
+			return one, err
+		}
+		all.Items = append(all.Items, one.Items...)
+	}
+	return all, nil
+}
+
+// jobExists returns the error from reading the named job if found, the number of its tasks, is 0. That tells a job without tasks
+// from one that does not exist. It returns nil if job is "".
+func jobExists(ctx context.Context, c cli.Client, job string, found int) error {
+	if found > 0 || job == "" {
+		return nil
+	}
+	_, err := c.Job(ctx, job)
+	return err
+}
+
+func tasksPath(f api.TaskFilter) string {
+	q := url.Values{}
+	for key, value := range map[string]string{"job": f.Job, "node": f.Node, "state": string(f.State)} {
+		if value != "" {
+			q.Set(key, value)
+		}
+	}
+	if f.All {
+		q.Set("all", "true")
+	}
+	return strings.TrimSuffix("/v1/tasks?"+q.Encode(), "?")
+}
+
+// byIndex orders tasks by job, index and epoch, so that web.2 comes before web.10.
+func byIndex(a, b api.Task) int {
+	return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Index, b.Index), cmp.Compare(a.Epoch, b.Epoch))
+}
+
+// taskPrinter prints tasks, with whole container ids if asked to.
+func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
+	return output.Printer[api.Task]{
+		Name: func(t api.Task) string { return t.ID },
+		Key:  func(t api.Task) string { return fmt.Sprint(t.Attempt, "\x00", t.Life) }, // a batch job can have run before
+		Columns: []output.Column[api.Task]{
+			{Head: "TASK", Key: "id", Cell: func(t api.Task) string { return t.ID }},
+			{Head: "NODE", Key: "node_name", Cell: func(t api.Task) string { return cmp.Or(t.NodeName, t.Node.Short(), "-") }},
+			{Key: "node", Cell: func(t api.Task) string { return string(t.Node) }},
+			{Head: "STATE", Key: "state", State: true, Cell: stateText, Value: func(t api.Task) string { return string(t.State) }},
+			{Head: "SINCE", Key: "since", Age: true, Cell: func(t api.Task) string { return output.Since(env.Now(), changedAt(t)) },
+				Value: func(t api.Task) string { return output.Timestamp(changedAt(t)) }},
+			{Head: "RESTARTS", Key: "restarts", Cell: func(t api.Task) string {
+				if t.Node == "" {
+					return "-"
+				}
+				return strconv.Itoa(t.Restarts)
+			}},
+			{Head: "CPUS", Key: "cpus", Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
+			{Head: "MEMORY", Key: "memory", Cell: func(t api.Task) string { return t.Resources.Memory.String() },
+				Value: func(t api.Task) string { return jobview.InBytes(t.Resources.Memory) }},
+			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return jobview.PortsText(t.Ports) }},
+			{Head: "ATTEMPT", Key: "attempt", Wide: true, Cell: func(t api.Task) string { return t.Attempt }},
+			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(t api.Task) string { return t.Driver }},
+			{Head: "IMAGE", Key: "image", Wide: true, Cell: func(t api.Task) string { return imageText(t.Image, t.Digest) },
+				Value: func(t api.Task) string { return cmp.Or(t.Image, "-") }},
+			{Head: "CONTAINER", Key: "container_id", Wide: true, Value: func(t api.Task) string { return t.ContainerID },
+				Cell: func(t api.Task) string {
+					if id := cmp.Or(t.ContainerID, "-"); wholeIDs || len(id) < 12 {
+						return id
+					}
+					return t.ContainerID[:12]
+				}},
+			{Head: "PID", Key: "pid", Wide: true, Cell: func(t api.Task) string {
+				if t.PID == 0 {
+					return "-"
+				}
+				return strconv.Itoa(t.PID)
+			}},
+			{Head: "EXIT", Key: "exit_code", Wide: true, Cell: func(t api.Task) string {
+				if t.ExitCode == nil {
+					return "-"
+				}
+				return strconv.Itoa(*t.ExitCode)
+			}},
+			{Head: "AUCTION", Key: "auction", Wide: true, Cell: func(t api.Task) string { return cmp.Or(t.Auction, "-") }},
+			{Head: "REASON", Key: "reason", Cell: func(t api.Task) string {
+				if t.Unknown != "" {
+					return t.Unknown
+				}
+				return cmp.Or(t.Stays, t.HealthReport, t.Reason)
+			}, Value: func(t api.Task) string { return t.Reason }},
+			{Key: "unknown", Cell: func(t api.Task) string { return t.Unknown }},
+			{Key: "stays", Cell: func(t api.Task) string { return t.Stays }},
+			{Key: "health", Cell: func(t api.Task) string { return t.Health }},
+			{Key: "digest", Cell: func(t api.Task) string { return t.Digest }},
+		},
+	}
+}
+
+// stateText returns the STATE cell of orch ps: the task's state with its health as docker ps writes it, or "unknown (was running)"
+// if the state cannot be confirmed.
+func stateText(t api.Task) string {
+	if t.Unknown != "" {
+		return "unknown (was " + string(t.State) + ")"
+	}
+	switch t.Health {
+	case "":
+		return string(t.State)
+	case "starting":
+		return string(t.State) + " (health: starting)"
+	}
+	return string(t.State) + " (" + t.Health + ")"
+}
+
+// changedAt returns when t entered its present state, or when it was created if that is not known.
+func changedAt(t api.Task) time.Time {
+	switch {
+	case (t.State.Final() || t.State == api.Starting) && t.FinishedAt != nil: // Starting: it waits to be restarted
+		return *t.FinishedAt
+	case t.State == api.Running && t.StartedAt != nil:
+		return *t.StartedAt
+	}
+	return t.CreatedAt
+}

@@ -1,0 +1,43 @@
+package jobcmd
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+// NewRemoveCommand returns the command orch rm.
+func NewRemoveCommand(env *cli.Env) *cobra.Command {
+	force, volumes := false, false
+	var names []string
+	ch := &jobChange{
+		env: env, verb: "remove", wait: untilGone,
+		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
+			if volumes {
+				return removeWithVolumes(ctx, env, c, name, names[slices.Index(names, name)+1:], api.WriteOptions{Force: force})
+			}
+			return c.Remove(ctx, name, api.WriteOptions{Force: force})
+		},
+	}
+	cmd := ch.register(&cobra.Command{
+		Use:        "rm JOB...",
+		SuggestFor: []string{"delete", "remove", "down"},
+		Short:      "Remove jobs and their tasks",
+		Long:       "Remove jobs, and wait until their tasks have ended. Their named volumes stay, unless\n--volumes is given. A new job of that name runs where the removed one had its directories,\nfor four weeks, or for one if it was a batch job.",
+		Example: `  orch rm web
+  orch rm -p shop --volumes                              # all that orch deploy made, with its data
+  orch jobs -q -f label=stage=test | xargs orch rm`,
+	})
+	cmd.Flags().BoolVarP(&force, "force", "f", false, "kill the tasks at once, without a stop signal")
+	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false,
+		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		names = args
+		return ch.run(cmd, args)
+	}
+	return withProject(env, cmd)
+}

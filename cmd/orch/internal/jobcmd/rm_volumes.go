@@ -1,0 +1,75 @@
+package jobcmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// removeWithVolumes removes a job, with the named volumes and the secrets from orch deploy that no other job uses. External volumes
+// always stay. It prints which volumes stay, except those used only by the jobs in later, which the same command removes next.
+func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string,
+	o api.WriteOptions) (api.Written, error) {
+	all, err := c.Volumes(ctx)
+	if err != nil {
+		return api.Written{}, err
+	}
+	w, err := c.Remove(ctx, name, o)
+	if err != nil {
+		return w, err
+	}
+	done := ""
+	for _, v := range all {
+		switch {
+		case v.Name == done || !slices.Contains(v.Jobs, name):
+		case slices.ContainsFunc(w.Job.Volumes, func(m api.Volume) bool { return m.External && m.Source == v.Name }):
+			fmt.Fprintf(env.Stderr, "volume %s stays: it is external. orch volume rm %s removes it\n", v.Name, v.Name)
+		case len(v.Jobs) > 1:
+			others := slices.DeleteFunc(slices.Clone(v.Jobs), func(job string) bool { return job == name || slices.Contains(later, job) })
+			if len(others) > 0 {
+				fmt.Fprintf(env.Stderr, "volume %s stays: %s uses it\n", v.Name, strings.Join(others, ", "))
+			}
+		default:
+			if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
+				return w, fmt.Errorf("the job is removed, but not its volume %s: %w", v.Name, err)
+			}
+			tellWhatStays(env, w.Job, v.Name, all)
+		}
+		done = v.Name
+	}
+	return w, removeValues(ctx, c, w.Job)
+}
+
+// removeValues removes the secrets and configs that orch deploy has made for a removed job. Their names
+// begin with that of the project. Those that other jobs use stay.
+func removeValues(ctx context.Context, c cli.Client, job api.Job) error {
+	for _, s := range job.Secrets {
+		if job.Project() == "" || !strings.HasPrefix(s.Secret, job.Project()+"_") {
+			continue
+		}
+		_, err := c.RemoveSecret(ctx, s.Secret)
+		if code := api.CodeOf(err); err != nil && code != api.SecretInUse && code != api.SecretNotFound {
+			return fmt.Errorf("the job is removed, but not its secret %s: %w", s.Secret, err)
+		}
+	}
+	return nil
+}
+
+// tellWhatStays prints the data that outlive the named volume of a removed job: the host directory that backed it, and the volumes
+// in all that hold its diverged data.
+func tellWhatStays(env *cli.Env, job api.Job, name string, all []api.VolumeCopy) {
+	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Source == name && v.Directory() != "" }); i >= 0 {
+		fmt.Fprintf(env.Stderr, "the directory %s stays where tasks have used it\n", output.Clean(job.Volumes[i].Directory()))
+	}
+	for _, v := range all {
+		if strings.HasPrefix(v.Name, name+".") && len(v.Jobs) == 0 {
+			fmt.Fprintf(env.Stderr, "volume %s on %s stays. orch volume rm %[1]s removes it\n",
+				output.Clean(v.Name), output.Clean(v.NodeName))
+		}
+	}
+}

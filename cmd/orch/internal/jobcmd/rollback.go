@@ -1,0 +1,81 @@
+package jobcmd
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// NewRollbackCommand returns the command orch rollback.
+func NewRollbackCommand(env *cli.Env) *cobra.Command {
+	which, template := "", ""
+	ch := &jobChange{env: env, verb: "roll back"}
+	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
+		w, err := rollBack(ctx, c, name, which)
+		template = w.Job.Template
+		return w, err
+	}
+	ch.wait = func(ctx context.Context, j *progress.Job, before progress.Status) error {
+		old := before.Templates()
+		delete(old, template)
+		return untilReached(ctx, j, before, old)
+	}
+	return ch.register(&cobra.Command{
+		Use:   "rollback JOB [VERSION]",
+		Short: "Give a job the specification that it had before",
+		Long: `Give a job the specification of an earlier version: the one before the current, or
+that with the given number or ETag. orch history lists them. This is an update like any
+other, so orch rollback once more undoes it. Tasks that still run that version stay.`,
+		Example: `  orch rollback web
+  orch rollback web 3`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 2 {
+				return exit.Usagef("%q: give one job and one version", args[2])
+			}
+			if len(args) == 2 {
+				which = args[1]
+			}
+			name := args[:min(1, len(args))]
+			if err := cli.JobNames(cmd, name); err != nil {
+				return err
+			}
+			return ch.run(cmd, name)
+		},
+	})
+}
+
+// rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
+// ETag, or "" for the generation before the current one.
+func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Written, error) {
+	now, err := c.Job(ctx, name)
+	if err != nil {
+		return api.Written{}, err
+	}
+	if which == "" {
+		all, err := c.History(ctx, name)
+		if err != nil {
+			return api.Written{}, err
+		}
+		for _, g := range all {
+			if g.State == "replaced" || g.State == "failed" {
+				which = strconv.FormatUint(g.Generation, 10)
+				break
+			}
+		}
+	}
+	if which == "" {
+		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it").
+			WithHint("orch history %s lists those it knows; other nodes may know more", name)
+	}
+	old, err := c.Generation(ctx, name, which)
+	if err != nil {
+		return api.Written{}, err
+	}
+	return c.Put(ctx, old.Spec(), api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+}

@@ -1,0 +1,117 @@
+package jobcmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// attended reports whether the program gets the user's terminal or standard streams, as with docker run without -d.
+func (r *runCommand) attended() bool {
+	return !r.detach && !r.dryRun && (r.stdin || r.tty || r.remove || r.like != "")
+}
+
+// jobLike returns the job for orch run --like: it runs the command in words with the image, variables, mounts and networks of the
+// job r.like, but without its ports, schedule and volume replicas.
+func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error) {
+	name := serviceNames(r.env, cmd, []string{r.like})[0]
+	if err := cli.CheckJobName(name); err != nil {
+		return api.Job{}, err
+	}
+	var job api.Job
+	err := cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
+		job, err = c.Job(ctx, name)
+		return err
+	})
+	if err != nil {
+		return job, fmt.Errorf("cannot run a task like those of %s: %w", name, err)
+	}
+	usual := api.NewJob()
+	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
+	job.Ports, job.Domains, job.Aliases, job.Hostname = usual.Ports, nil, nil, "" // the service itself keeps them
+	job.Schedule = ""
+	job.TimeZone = ""
+	job.Copies = 0
+	job.MaxPerNode = 0
+	job.SpreadOver = ""
+	job.Update = usual.Update
+	job.Resources = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
+	job.Env = maps.Clone(job.Env)
+	job.Labels = maps.Clone(job.Labels)
+	if len(words) > 0 {
+		job.Command = words
+	}
+	mounts := job.Volumes
+	if err := r.spec.Change(&job); err != nil || !cmd.Flags().Changed("volume") && !cmd.Flags().Changed("mount") {
+		return job, err
+	}
+	for _, v := range mounts { // -v and --mount add to them, as with docker compose run
+		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
+			job.Volumes = append(job.Volumes, v)
+		}
+	}
+	return job, nil
+}
+
+// attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
+// program's exit code as an error unless that is 0.
+func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
+	job.Type = api.BatchJob
+	job.Replicas = 1
+	job.Restart = api.Restart{Policy: "no"}
+	job.Attended = true
+	job.Healthcheck, job.StopSignal = api.Healthcheck{Disable: true}, "SIGTERM"
+	if r.like != "" && !cmd.Flags().Changed("tty") { // as with docker compose run
+		r.tty = r.env.IsTerminal(r.env.Stdin) && r.env.IsTerminal(r.env.Stdout)
+		r.stdin = r.stdin || r.tty
+	}
+	job.TTY, job.StdinOpen = r.tty, r.stdin
+	if job.Driver != "docker" {
+		return exit.Usagef("-i, -t and --rm are for containers: orch logs -f JOB follows the output of a process")
+	}
+	if err := job.Validate(); err != nil {
+		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
+	}
+	e := execCommand{env: r.env, exec: api.Exec{Main: true, Stdin: r.stdin, TTY: r.tty}}
+	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		if _, _, err := r.submit(ctx, c, job); err != nil {
+			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+		}
+		defer r.discard(ctx, c, job.Name)
+		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name, Short: true}
+		if err := j.UntilAttended(ctx); err != nil {
+			return err
+		}
+		return e.inTask(ctx, c, job.Name)
+	})
+}
+
+// discard removes the job of an attached orch run, even if ctx was cancelled by Ctrl-C. A failure is only a warning.
+func (r *runCommand) discard(ctx context.Context, c cli.Client, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
+	defer cancel()
+	if _, err := c.Remove(ctx, name, api.WriteOptions{Force: true}); err != nil {
+		fmt.Fprintf(r.env.Stderr, "warning: cannot remove %s: %s. orch rm %s does that\n", name, output.Clean(err.Error()), name)
+	}
+}
+
+// attendedFlags are the flags with which orch run attaches the program to the user's standard streams.
+var attendedFlags = []string{"interactive", "tty", "rm", "like"}
+
+// RunsCommand reports whether cmd passes on the exit code of a program, as orch exec and orch run -it do. Its own errors then have
+// exit code 125.
+func RunsCommand(cmd *cobra.Command) bool {
+	return cmd.Name() == "exec" || cmd.Name() == "run" && !cmd.Flags().Changed("detach") &&
+		slices.ContainsFunc(attendedFlags, cmd.Flags().Changed)
+}

@@ -1,0 +1,81 @@
+package jobcmd_test
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// TestSavedJobs runs a job from files as people save them.
+func TestSavedJobs(t *testing.T) {
+	const job, variables = "{\n\"name\": \"web\",\n\"image\": \"nginx\"}\n", "# für web\nGREETING=Grüße\nLEVEL=\"2\" \n"
+	for name, form := range map[string]func(string) string{
+		"plain":             func(s string) string { return s },
+		"byte-order mark":   func(s string) string { return "\ufeff" + s },
+		"PowerShell":        func(s string) string { return clitest.PowerShell(strings.ReplaceAll(s, "\n", "\r\n")) },
+		"old Mac line ends": func(s string) string { return strings.ReplaceAll(s, "\n", "\r") },
+	} {
+		for _, s := range []clitest.Setup{
+			{Args: []string{"-f", clitest.Save(t, form(job))}},
+			{Args: []string{"-f", "-"}, Stdin: form(job)},
+		} {
+			f := clitest.NewCluster(nil)
+			s.Args = append([]string{"run", "-d", "--env-file", clitest.Save(t, form(variables))}, s.Args...)
+			got := clitest.Call(f, s)
+			want := map[string]string{"GREETING": "Grüße", "LEVEL": `"2" `}
+			if got.Code != 0 || len(f.JobList) != 1 || f.JobList[0].Image != "nginx" || !maps.Equal(f.JobList[0].Env, want) {
+				t.Errorf("%s: got %s and the jobs %+v, want nginx with %v", name, got.Text(), f.JobList, want)
+			}
+		}
+	}
+}
+
+// The end of a file is never lost.
+func TestLongEnvFile(t *testing.T) {
+	f := clitest.NewCluster(nil)
+	got := clitest.Orch(f, "run", "-d", "--env-file", clitest.Save(t, strings.Repeat("# a comment\n", 50_000)+"LAST=1\n"), "nginx")
+	if got.Code != 0 || len(f.JobList) != 1 || f.JobList[0].Env["LAST"] != "1" {
+		t.Errorf("600 kB: got %s and the jobs %+v, want LAST=1", got.Text(), f.JobList)
+	}
+}
+
+// TestFilesThatAreNotText wants the line and the cause.
+func TestFilesThatAreNotText(t *testing.T) {
+	for _, c := range []struct{ flag, saved, want string }{
+		{"--env-file", "A=1\nDB_PASSWORD=Gr\xfc\xdfe\n", "line 2 is not text in UTF-8"},
+		{"-f", "{\"image\":\n\"nginx\",\"command\":[\"echo\",\"Cr\xe8me\"]}", "line 2 is not text in UTF-8"},
+		{"--env-file", strings.Repeat("A=1\n", 300_000), "it is larger than the limit of 1048576 bytes"},
+		{"-f", strings.Repeat(" ", 1<<20) + "{}", "it is larger than the limit of 1048576 bytes"},
+	} {
+		file := clitest.Save(t, c.saved)
+		clitest.Orch(clitest.NewCluster(nil), "run", "-d", c.flag, file, "nginx").Want(t, exit.Usage, file+": "+c.want).WantCalls(t, "")
+	}
+}
+
+// As with docker, a variable without a value is passed as it is set
+// here, also if it is empty, and left out if it is not set.
+func TestVariablesFromHere(t *testing.T) {
+	f := clitest.NewCluster(nil)
+	got := clitest.Call(f, clitest.Setup{Env: map[string]string{"EMPTY": "", "FULL": "a=b", "FULLER": "x"},
+		Args: []string{"run", "-d", "-e", "EMPTY", "-e", "MISSING", "--env-file", clitest.Save(t, "FULL\nGONE\n"), "nginx"}})
+	if want := map[string]string{"EMPTY": "", "FULL": "a=b"}; got.Code != 0 || len(f.JobList) != 1 || !maps.Equal(f.JobList[0].Env, want) {
+		t.Errorf("got %s and the jobs %+v, want the variables %v", got.Text(), f.JobList, want)
+	}
+}
+
+// What inspect prints is a job for run.
+func TestInspectAndRun(t *testing.T) {
+	f := clitest.ExampleCluster()
+	printed := clitest.Orch(f, "inspect", "web")
+	want, err := f.Job(t.Context(), "web")
+	testkit.Must(t, err)
+	f = clitest.NewCluster(nil)
+	got := clitest.Orch(f, "run", "-d", "-f", clitest.Save(t, clitest.PowerShell(printed.Out)))
+	if got.Code != 0 || len(f.JobList) != 1 || len(f.JobList[0].Differs(want)) > 0 {
+		t.Errorf("got %s and the jobs %+v, want %+v", got.Text(), f.JobList, want)
+	}
+}

@@ -1,0 +1,216 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+type updateCommand struct {
+	jobChange
+	spec           jobspec.Flags
+	image          string
+	envRm, labelRm []string
+	portRm         []string
+	command        []string // the new command of the job; empty keeps the old one
+	imageEntry     bool     // --entrypoint-rm: go back to the image's entry point
+	pause, resume  bool
+	template       string // the new template hash, once the job is written
+	changed        func(flag string) bool
+}
+
+// NewUpdateCommand returns the command orch update.
+func NewUpdateCommand(env *cli.Env) *cobra.Command {
+	u := &updateCommand{spec: jobspec.Flags{LookupEnv: env.LookupEnv}}
+	u.jobChange = jobChange{env: env, verb: "update", timeout: jobspec.Seconds(10 * time.Minute), write: u.put,
+		wait: u.untilReplaced, unchanged: u.unchanged}
+	cmd := &cobra.Command{
+		Use:   "update [flags] JOB [-- CMD...]",
+		Short: "Change a job and wait until its tasks are replaced",
+		Long: `Change a job, and wait until its tasks are replaced.
+
+What you do not give stays as it is. -e and -l add to the variables and labels of the
+job. Other flags that can be given several times, such as -p, -v, --tmpfs and --constraint,
+replace all earlier values. Words after -- are the new command.
+
+An empty value, as in --user "" or --tmpfs "", goes back to what the image says or to
+none. --entrypoint "" runs the command alone, as with docker, and --entrypoint-rm goes
+back to the entry point of the image. -p "" and --ingress "" each remove the ports of their
+kind, and --port-rm removes one port.
+
+Tasks are replaced one after the other, or --max-parallel at a time. An old task stops when
+the new one has run for as long as --update-monitor says, and listens on the published
+ports on which the old one does. Until then no other task is replaced. If the new one fails,
+or does not get so far within its --start-timeout, the job goes back to its earlier version by
+itself, and update ends with exit code 6; --update-failure-action pause leaves it as it is.
+
+If both cannot run at the same time, since they write to the same data or need the same
+port, the old one stops once the new image is pulled.
+
+To take an image that was pushed under the same name, give --image with that name. If there
+is no new one, nothing changes, and update says so.
+
+--replicas and labels restart no task. --constraint and --max-per-node move those that
+run where they may not. A batch job starts over. One with a schedule does not: its
+next run has the new version, and what runs now goes on.
+
+If somebody else changes the same field of the job at the same time, update ends with
+exit code 4 and overwrites nothing.`,
+		Example: `  orch update web --image nginx:1.28
+  orch update web -e LEVEL=debug --env-rm TRACE --max-parallel 2
+  orch update tick -- sh -c 'while sleep 5; do date; done'`,
+	}
+	f := cmd.Flags()
+	f.StringVar(&u.image, "image", "", "the new `IMAGE`")
+	f.StringArrayVar(&u.envRm, "env-rm", nil, "remove the variable `K`")
+	f.StringArrayVar(&u.labelRm, "label-rm", nil, "remove the label `K`")
+	f.StringSliceVar(&u.portRm, "port-rm", nil, "stop publishing `PORT` of the nodes, whether -p or --ingress has given it")
+	f.BoolVar(&u.imageEntry, "entrypoint-rm", false, "use the entry point of the image again")
+	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
+	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
+	u.spec.RegisterChanges(f)
+	u.changed = f.Changed
+	var changing []string // the flags that change something
+	f.VisitAll(func(one *pflag.Flag) {
+		changing = append(changing, one.Name)
+		one.DefValue = "" // what is not given stays as it is
+	})
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
+			return exit.Usagef("%q: write the new command after --, the image as --image", args[1])
+		}
+		return cli.JobNames(cmd, args[:min(1, len(args))])
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		u.command = args[1:]
+		if err := u.checkFlags(); err != nil {
+			return err
+		}
+		if len(u.command) == 0 && !slices.ContainsFunc(changing, f.Changed) {
+			return exit.Usagef("nothing to change is given")
+		}
+		warnOfFlags(env, &u.spec)
+		schedule, _ := f.GetString("schedule") // "" unless it is given
+		jobview.WarnOfDayFields(env, schedule)
+		return u.run(cmd, args[:1])
+	}
+	return u.register(cmd)
+}
+
+// checkFlags fails if the flags would be invalid for any job, by applying them to a blank one. Whether they fit the real job shows
+// once that has been read.
+func (u *updateCommand) checkFlags() error {
+	job := api.NewJob()
+	job.Copies = 1 // some flags are only for jobs whose volumes have replicas
+	_, err := u.edit(job)
+	return err
+}
+
+// edit returns job with the changes that the flags and arguments of orch update ask for.
+func (u *updateCommand) edit(job api.Job) (api.Job, error) {
+	job.Env = maps.Clone(job.Env)
+	job.Labels = maps.Clone(job.Labels)
+	for _, key := range u.envRm {
+		delete(job.Env, key)
+	}
+	for _, key := range u.labelRm {
+		delete(job.Labels, key)
+	}
+	job.Ports = slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool {
+		return slices.Contains(u.portRm, strconv.Itoa(p.Published))
+	})
+	if u.changed("image") {
+		job.Image, job.Digest = u.image, "" // the registry is asked again, also if the name is the same
+	}
+	if len(u.command) > 0 {
+		job.Command = u.command
+	}
+	if u.imageEntry {
+		job.Entrypoint = nil
+	}
+	job.Update.Paused = job.Update.Paused && !u.resume || u.pause
+	return job, u.spec.Change(&job)
+}
+
+// put reads the named job, applies the changes, and writes it. If somebody else has changed other fields meanwhile, it applies the
+// changes once more on top of theirs; if they changed the same fields, it fails.
+func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api.Written, error) {
+	old, err := c.Job(ctx, name)
+	if err != nil {
+		return api.Written{}, err
+	}
+	published := cli.Texts(old.Ports, func(p api.Port) string { return strconv.Itoa(p.Published) })
+	for _, port := range u.portRm {
+		if !slices.Contains(published, port) {
+			return api.Written{}, exit.Usagef("--port-rm %.40s: write a port that the job has on the nodes (%s)",
+				port, cmp.Or(strings.Join(published, ", "), "it has none"))
+		}
+	}
+	job, err := u.edit(old)
+	if err != nil {
+		return api.Written{}, err
+	}
+	w, err := c.Put(ctx, job, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
+	var stale *api.Error
+	if errors.As(err, &stale) && stale.Code == api.Stale && stale.Current != nil {
+		theirs := old.Differs(*stale.Current)
+		both := slices.DeleteFunc(old.Differs(job), func(field string) bool { return !slices.Contains(theirs, field) })
+		if len(both) > 0 {
+			return w, api.Errorf(api.Stale, "somebody else changed its %s meanwhile (version %d)",
+				strings.Join(both, " and "), stale.Current.Generation).
+				WithHint("orch inspect %s shows what it is now; repeat the update if it is still wanted", name)
+		}
+		job, err = u.edit(*stale.Current)
+		if err != nil {
+			return w, err
+		}
+		w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: stale.Current.ETag, KeepDigest: !u.changed("image")})
+	}
+	u.template = w.Job.Template
+	if err == nil && u.changed("image") && w.Refused != "" {
+		if w.Existed {
+			return w, errors.New(w.Refused)
+		}
+		fmt.Fprintf(u.env.Stderr, "warning: %s\n", output.Clean(w.Refused))
+	}
+	return w, err
+}
+
+// unchanged returns the message for an update that has changed nothing, with the reason if --image was given.
+func (u *updateCommand) unchanged(job api.Job) string {
+	switch {
+	case !u.changed("image"), job.Digest == "" && (job.Pull == "never" || !job.CanPin()):
+		return job.Name + " has not changed: it was like this already"
+	case job.Digest == "":
+		return fmt.Sprintf("%s has not changed. It is not known which image %s is now, so each node runs what it has of that name",
+			job.Name, job.Image)
+	}
+	return fmt.Sprintf("%s has not changed: the registry has nothing new as %s, or did not answer", job.Name, job.Image)
+}
+
+func (u *updateCommand) untilReplaced(ctx context.Context, j *progress.Job, before progress.Status) error {
+	if u.pause {
+		return nil
+	}
+	old := before.Templates()
+	delete(old, u.template)
+	j.Stable, j.ShowPlacement = time.Second, true
+	return untilReached(ctx, j, before, old)
+}

@@ -1,0 +1,41 @@
+package labcmd_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+)
+
+func TestScenarioCommands(t *testing.T) {
+	t.Chdir(t.TempDir())
+	testkit.Write(t, "windows.yaml", "\ufeffquestion: x\r\nsteps:\r\n  - kil: n1\r\n")
+	for line, want := range map[string]string{
+		"list -o json":             `[{"name":"one-dies","question":"How long`,
+		"list -o name":             "one-dies\nall-but-one\nasked-dies\n",
+		"show one-dies":            "question: How long",
+		"show none":                `there is no scenario "none", only one-dies, all-but-one`,
+		"run none.yaml":            "there is no file none.yaml, and no scenario of that name comes with orch",
+		"run":                      "takes one scenario, and there are 0",
+		"run windows.yaml":         `windows.yaml:3: there is no step "kil"`,
+		"run one-dies --nodes 3,0": "nodes are [3 0], and can be different numbers from 1 to 100",
+		"run one-dies --repeat 0":  "repeat is 0",
+		"run one-dies --dir .":     "--dir: . exists already",
+		"schema":                   `"const": "heal"`,
+		"diff . ":                  "takes two results, and there are 1",
+		"diff . none":              "there is no file none, and no scenario",
+		"diff . .":                 ". is not the folder of a result",
+		"report .":                 ". is not the folder of a result",
+		"run one-dies -o name":     `-o "name" is none of table, json`,
+	} {
+		got := clitest.Orch(&clitest.Fake{}, append([]string{"scenario"}, strings.Fields(line)...)...)
+		if !strings.Contains(got.Out+got.Err, want) || (got.Code != 0) != (got.Out == "") || got.Code != 0 && got.Code != 2 {
+			t.Errorf("orch scenario %s: got %s\nwant %q", line, got.Text(), want)
+		}
+	}
+	if left, _ := filepath.Glob("one-dies*"); left != nil {
+		t.Errorf("commands that failed left %v", left)
+	}
+}

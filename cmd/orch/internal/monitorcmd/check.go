@@ -1,0 +1,266 @@
+package monitorcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
+)
+
+const (
+	checkPause = time.Second // between two rounds of checks
+	checkWidth = 8           // nodes that are asked at the same time
+)
+
+// NewCheckCommand returns the command orch check.
+func NewCheckCommand(env *cli.Env) *cobra.Command {
+	f := cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv"}}
+	wait := jobspec.Seconds(15 * time.Second)
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "Compare what the nodes report, and list what is wrong",
+		Long: `Ask every node for its table, for the nodes that it sees, and for its containers. Then
+compare the answers and list what is wrong. In a healthy cluster
+
+  - all nodes have the same table, and agree on which nodes are alive;
+  - each wanted task runs once, on the node and with the specification of its record;
+  - nothing else runs, and no node has more tasks than fit;
+  - no disk is full, and the image of each job is on a node or in a registry.
+
+A cluster changes while it is being asked. So if something seems wrong, check looks again
+until all is well, or for as long as --wait. It lists findings of these kinds:
+
+  violation   wrong, and was wrong in each look
+  unsettled   wrong, but it changed between the looks, is still under way, or may rightly
+              take longer than the wait
+  silent      a node does not say what it has, so nobody knows
+  not_served  a wanted task does not run, or a node cannot open an ingress port, and the
+              cluster says why
+  unhealthy   a task runs, and its health checks fail or cannot run
+  uncopied    the data of a task have fewer copies than its job wants, or older ones
+  alert       an alert, as orch status shows it
+  bound       not wrong, and not in the table: a task cannot move, since its node has its data
+
+The exit code is 6 if there is a violation, 5 if something is unsettled or silent, and
+0 otherwise. Alerts do not change it: orch status exits with 0 only if there is none.`,
+		Example: `  orch check
+  orch check --wait 1m -o json`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+				s, found, err := checkCluster(ctx, env, c, time.Duration(wait))
+				if err != nil {
+					return err
+				}
+				alerts := checkAlerts(ctx, env, c)
+				found = check.WithAlerts(found, alerts, s.Nodes)
+				if err := printFindings(env, f.Options, found, alerts); err != nil {
+					return err
+				}
+				fmt.Fprintln(env.Stderr, summary(s, found))
+				switch {
+				case check.Has(found, check.Violation):
+					return exit.Status(exit.Failed)
+				case check.Has(found, check.Unsettled, check.Silent):
+					return exit.Status(exit.Waiting)
+				}
+				return nil
+			})
+		},
+	}
+	cmd.Flags().Var(&wait, "wait", "how long to look again; 0 looks once, and reports no violation")
+	return cli.WithFormat[check.Finding](env, cmd, &f, "table")
+}
+
+// checkAlerts returns the alerts of the cluster. If a node that knows alerts cannot tell them, it warns and returns none.
+func checkAlerts(ctx context.Context, env *cli.Env, c cli.Client) []api.Alert {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	alerts, err := readAlerts(ctx, c)
+	if err != nil && !errors.Is(err, errNoAlerts) {
+		fmt.Fprintf(env.Stderr, "warning: cannot tell what needs attention: %s\n", output.Clean(err.Error()))
+	}
+	return alerts
+}
+
+// printFindings prints found, which includes alerts. A table leaves out what is not wrong, and has the alerts below it.
+func printFindings(env *cli.Env, o output.Options, found []check.Finding, alerts []api.Alert) error {
+	if o.Format != "table" {
+		return findingPrinter().PrintAll(env.Stdout, o, found)
+	}
+	rows := slices.DeleteFunc(slices.Clone(found), func(f check.Finding) bool { return f.Kind == check.Bound || f.Kind == check.Alert })
+	if len(rows) > 0 {
+		if err := findingPrinter().PrintAll(env.Stdout, o, rows); err != nil {
+			return err
+		}
+	}
+	if len(alerts) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(overview.Alerts(env.Now(), alerts, len(alerts)), "\n"))
+	return err
+}
+
+// checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns
+// the last round's snapshot and the final findings.
+func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Duration) (check.Snapshot, []check.Finding, error) {
+	t := &check.History{Began: env.Now()}
+	for {
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		s, err := takeSnapshot(limited, c)
+		cancel()
+		if err != nil {
+			return s, nil, fmt.Errorf("cannot check: %w", err)
+		}
+		now := env.Now()
+		t.Add(now, check.Compare(s))
+		if t.Over(now, wait) {
+			return s, t.Verdict(now), nil
+		}
+		if t.Rounds == 1 {
+			fmt.Fprintf(env.Stderr, "%s; looking again for up to %s\n", output.Count(len(t.Found), "finding"), wait)
+		}
+		select {
+		case <-ctx.Done():
+			return s, nil, ctx.Err()
+		case <-time.After(checkPause):
+		}
+	}
+}
+
+// takeSnapshot reads the nodes, jobs and tasks from the node of c and, through that node, the report of every node that is alive.
+func takeSnapshot(ctx context.Context, c cli.Client) (check.Snapshot, error) {
+	s := check.Snapshot{Reports: map[api.NodeID]check.Report{}}
+	var err error
+	s.Nodes, err = c.Nodes(ctx)
+	if err != nil {
+		return s, err
+	}
+	s.Jobs, err = c.Jobs(ctx)
+	if err != nil {
+		return s, err
+	}
+	s.Tasks, err = c.Tasks(ctx, api.TaskFilter{All: true})
+	if err != nil {
+		return s, err
+	}
+	if slices.ContainsFunc(s.Jobs, func(j api.Job) bool { return slices.ContainsFunc(j.Ports, api.Port.Ingress) }) {
+		s.Services, err = c.Services(ctx)
+		if err != nil {
+			return s, err
+		}
+	}
+	if checker, err := cli.As[api.ImageChecker](c); err == nil {
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout/2)
+		s.Missing, _ = checker.MissingImages(limited) // an older node cannot say, nor can one without an engine
+		cancel()
+	}
+	var mu sync.Mutex // guards s.Reports
+	var g errgroup.Group
+	g.SetLimit(checkWidth)
+	for _, n := range s.Nodes {
+		if !check.IsAlive(n) {
+			continue
+		}
+		g.Go(func() error {
+			r, err := reportOf(ctx, c, string(n.ID))
+			mu.Lock()
+			defer mu.Unlock()
+			s.Reports[n.ID] = r
+			return err
+		})
+	}
+	return s, g.Wait()
+}
+
+// reportOf collects a node's table digest, view of the members, and containers. If that node does not answer, the report's Fault
+// says so; only a failure to reach the node of c is an error.
+func reportOf(ctx context.Context, c cli.Client, node string) (r check.Report, err error) {
+	var refusal *api.Error
+	defer func() {
+		if errors.As(err, &refusal) {
+			r.Fault, err = refusal.Error(), nil
+		}
+	}()
+	digest, err := c.NodeDigest(ctx, node)
+	if err != nil {
+		return r, err
+	}
+	r.Digest = &digest
+	r.Sees, err = c.NodeView(ctx, node)
+	if err != nil {
+		return r, err
+	}
+	all, err := c.NodeContainers(ctx, node)
+	if err != nil {
+		return r, err
+	}
+	r.Listed = true
+	r.Containers = slices.DeleteFunc(all, func(h api.Container) bool { return h.State == "exited" })
+	return r, nil
+}
+
+// summary returns the last line of orch check: how many nodes answered, and the number of findings of each kind.
+func summary(s check.Snapshot, found []check.Finding) string {
+	answered, containers := 0, 0
+	for _, r := range s.Reports {
+		containers += len(r.Containers)
+		if r.Fault == "" {
+			answered++
+		}
+	}
+	number := map[string]int{}
+	for _, f := range found {
+		number[f.Kind]++
+	}
+	var parts []string
+	switch n := number[check.Violation]; {
+	case n > 0:
+		parts = append(parts, output.Count(n, check.Violation))
+	case len(found) > 0:
+		parts = append(parts, "no violation")
+	default:
+		parts = append(parts, "all is as it should be")
+	}
+	for _, kind := range check.Kinds[1:] {
+		if n := number[kind]; n > 0 && kind == check.Alert {
+			parts = append(parts, output.Count(n, kind))
+		} else if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, strings.ReplaceAll(kind, "_", " ")))
+		}
+	}
+	return fmt.Sprintf("%d of %s answered, %s, %s: %s", answered, output.Count(len(s.Nodes), "node"),
+		output.Count(len(s.Jobs), "job"), output.Count(containers, "container"), strings.Join(parts, ", "))
+}
+
+func findingPrinter() output.Printer[check.Finding] {
+	return output.Printer[check.Finding]{
+		Name: check.Finding.Key,
+		Columns: []output.Column[check.Finding]{
+			{Head: "FINDING", Key: "kind", State: true, Cell: func(f check.Finding) string { return f.Kind }},
+			{Head: "RULE", Key: "rule", Cell: func(f check.Finding) string { return f.Rule }},
+			{Key: "job", Cell: func(f check.Finding) string { return f.Job }},
+			{Head: "TASK", Key: "task", Cell: func(f check.Finding) string { return cmp.Or(f.Task, "-") }},
+			{Head: "NODE", Key: "node", Cell: func(f check.Finding) string { return cmp.Or(f.NodeName, "-") },
+				Value: func(f check.Finding) string { return string(f.Node) }},
+			{Key: "node_name", Cell: func(f check.Finding) string { return f.NodeName }},
+			{Head: "FOUND", Key: "found", Whole: true, Cell: func(f check.Finding) string { return f.Found }},
+			{Head: "EXPECTED", Key: "expected", Cell: func(f check.Finding) string { return f.Expected }},
+		},
+	}
+}

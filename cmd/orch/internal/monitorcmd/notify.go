@@ -1,0 +1,315 @@
+package monitorcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewNotifyCommand returns the command orch notify.
+func NewNotifyCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "notify",
+		Short: "Get a message when something needs attention",
+		Long: `Manage receivers: webhooks that get a message when an alert of orch status has lasted for
+two minutes, and one when it is over. Any node that lives can send it.
+
+Only admins may do this. Nobody can read a URL back through orch: it is kept as a secret is.`,
+	}
+	return cli.Parent(cmd, newNotifyAddCommand(env), newNotifyListCommand(env), newNotifyTestCommand(env),
+		newNotifySwitchCommand(env, false), newNotifySwitchCommand(env, true), newNotifyRemoveCommand(env))
+}
+
+func newNotifyAddCommand(env *cli.Env) *cobra.Command {
+	var name, format, heartbeat string
+	cmd := &cobra.Command{
+		Use:   "add [URL|-]",
+		Short: "Add a webhook of ntfy, Slack, Discord or Gotify, or one that takes JSON",
+		Long: `Add a receiver, and print its name. The URL works as a password. To keep it out of the
+shell's history and the list of processes, write - or nothing, and type or pipe it.
+
+The URL tells the format for ntfy (a host that begins with ntfy.), Slack, Discord and Gotify.
+Any other gets JSON, unless --format says otherwise. Adding a URL again turns its receiver on.
+
+--heartbeat adds a URL that is called each minute, for a service that raises the alarm when
+the calls stop: when all machines are gone, none can send a message.`,
+		Example: `  orch notify add https://ntfy.sh/TOPIC
+  orch notify add --format ntfy --name phone < url.txt
+  orch notify add --heartbeat https://hc-ping.com/UUID`,
+	}
+	cmd.Flags().StringVar(&name, "name", "", "call the receiver `NAME` (default its format)")
+	cmd.Flags().StringVar(&format, "format", "", "send in this `FORMAT`: ntfy, slack, discord, gotify or json (default what the URL tells)")
+	cmd.Flags().StringVar(&heartbeat, "heartbeat", "", "call this `URL` each minute; - reads it from standard input")
+	cli.CompleteFlag(cmd, "format", "ntfy", "slack", "discord", "gotify", "json")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		var all []api.ReceiverRequest
+		beats := cmd.Flags().Changed("heartbeat")
+		switch {
+		case len(args) > 1:
+			return exit.Usagef("one URL at a time, in quotes if it has & or ?: %s", cmd.UseLine())
+		case len(args) == 1:
+			all = append(all, api.ReceiverRequest{URL: args[0], Format: api.ReceiverFormat(format)})
+		case !beats:
+			all = append(all, api.ReceiverRequest{URL: "-", Format: api.ReceiverFormat(format)})
+		case format != "":
+			return exit.Usagef("a heartbeat has no format: leave out --format")
+		}
+		if beats {
+			all = append(all, api.ReceiverRequest{URL: heartbeat, Format: api.ReceiverHeartbeat})
+		}
+		all[0].Name = name
+		if err := completeReceivers(env, all); err != nil {
+			return err
+		}
+		return withNotifier(env, cmd, func(ctx context.Context, n api.Notifier) error { return addReceivers(ctx, env, n, all) })
+	}
+	return cmd
+}
+
+// completeReceivers reads the URL that is "-", and checks all requests.
+func completeReceivers(env *cli.Env, all []api.ReceiverRequest) (err error) {
+	if len(all) == 2 && all[0].URL == all[1].URL {
+		return exit.Usagef("the heartbeat needs a URL of its own, and only one of the two can come from standard input")
+	}
+	for i := range all {
+		if all[i].URL == "-" {
+			all[i].URL, err = readURL(env)
+			if err != nil {
+				return err
+			}
+		}
+		if err := all[i].Validate(); err != nil {
+			return exit.Usagef("%s", err)
+		}
+	}
+	return nil
+}
+
+// readURL reads a URL from standard input. A terminal does not show it.
+func readURL(env *cli.Env) (url string, err error) {
+	var b []byte
+	if stdin, ok := env.Stdin.(*os.File); ok && env.IsTerminal(env.Stdin) {
+		fmt.Fprint(env.Stderr, "URL: ")
+		b, err = term.ReadPassword(int(stdin.Fd()))
+		fmt.Fprintln(env.Stderr)
+	} else {
+		b, err = io.ReadAll(io.LimitReader(env.Stdin, api.MaxSecretSize))
+	}
+	if err != nil {
+		return "", fmt.Errorf("read the URL: %w", err)
+	}
+	url = strings.TrimSpace(strings.TrimPrefix(string(b), "\ufeff"))
+	if url == "" {
+		return "", exit.Usagef("the URL is missing: name it, or pipe it to this command")
+	}
+	return url, nil
+}
+
+// addReceivers adds receivers, prints their names, and says how to try them.
+func addReceivers(ctx context.Context, env *cli.Env, n api.Notifier, all []api.ReceiverRequest) error {
+	for _, req := range all {
+		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		r, err := n.AddReceiver(limited, req)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("cannot add the receiver: %w", err)
+		}
+		gets := "gets messages in the format " + string(r.Format)
+		switch {
+		case r.Format == api.ReceiverHeartbeat:
+			gets = "is called each minute"
+		case r.Format == api.ReceiverJSON && req.Format == "":
+			gets = "gets JSON; for ntfy, Slack, Discord or Gotify, add it again with --format"
+		}
+		fmt.Fprintln(env.Stdout, output.Clean(r.Name))
+		fmt.Fprintf(env.Stderr, "%s %s. Try it: orch notify test %s\n", output.Clean(r.Host), output.Clean(gets), output.Clean(r.Name))
+	}
+	return nil
+}
+
+// withNotifier is [cli.WithClient] for the requests of api.Notifier.
+func withNotifier(env *cli.Env, cmd *cobra.Command, do func(context.Context, api.Notifier) error) error {
+	return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		n, err := cli.As[api.Notifier](c)
+		if err != nil {
+			return err
+		}
+		return ifEarlierRelease(do(ctx, n))
+	})
+}
+
+// ifEarlierRelease explains err if it comes from a node that does not have the routes for receivers.
+func ifEarlierRelease(err error) error {
+	if api.CodeOf(err) == api.NotFound {
+		return api.Errorf(api.NotSupported, "the node that answers runs an older orch, which sends no notifications").
+			WithHint("upgrade it, or ask an upgraded node with --api")
+	}
+	return err
+}
+
+func newNotifyListCommand(env *cli.Env) *cobra.Command {
+	cmd := cli.ListCommand(env, &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List receivers, and say which of them fail",
+		Example: "  orch notify ls",
+	}, "/v1/receivers", receiverPrinter(env), nil)
+	list := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return ifEarlierRelease(list(cmd, args)) }
+	return cmd
+}
+
+func receiverPrinter(env *cli.Env) output.Printer[api.Receiver] {
+	return output.Printer[api.Receiver]{
+		Name: func(r api.Receiver) string { return r.Name },
+		Columns: []output.Column[api.Receiver]{
+			{Head: "RECEIVER", Key: "name", Cell: func(r api.Receiver) string { return r.Name }},
+			{Head: "FORMAT", Key: "format", Cell: func(r api.Receiver) string { return string(r.Format) }},
+			{Head: "HOST", Key: "host", Cell: func(r api.Receiver) string { return r.Host }},
+			{Head: "STATE", Key: "state", Cell: receiverState},
+			{Head: "SENT", Key: "sent_at", Age: true,
+				Cell:  func(r api.Receiver) string { return output.Ago(env.Now(), output.TimeOrZero(r.SentAt)) },
+				Value: func(r api.Receiver) string { return output.Timestamp(output.TimeOrZero(r.SentAt)) }},
+			{Head: "WAITING", Key: "waiting", Cell: func(r api.Receiver) string { return strconv.Itoa(r.Waiting) }},
+			{Head: "FROM", Key: "sender", Wide: true, Cell: func(r api.Receiver) string { return cmp.Or(r.Sender, "-") }},
+			{Head: "FAILING", Key: "failing_since", Age: true, Wide: true,
+				Cell:  func(r api.Receiver) string { return output.Ago(env.Now(), output.TimeOrZero(r.FailingSince)) },
+				Value: func(r api.Receiver) string { return output.Timestamp(output.TimeOrZero(r.FailingSince)) }},
+			{Head: "ERROR", Key: "error", Cell: func(r api.Receiver) string { return cmp.Or(r.Error, "-") }},
+		},
+	}
+}
+
+func receiverState(r api.Receiver) string {
+	switch {
+	case r.Off:
+		return "off"
+	case r.Error != "":
+		return "failing"
+	}
+	return "on"
+}
+
+func newNotifyTestCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{}
+	cmd := &cobra.Command{
+		Use:   "test [RECEIVER...]",
+		Short: "Send a test message",
+		Long: `Send a test message to the named receivers, or to all that are on. A heartbeat is called once.
+If this node cannot reach a receiver, two others try. The exit code is 6 if one does not take it.`,
+		Example: "  orch notify test",
+	}
+	printer := output.Printer[api.ReceiverTest]{
+		Name: func(t api.ReceiverTest) string { return t.Name },
+		Columns: []output.Column[api.ReceiverTest]{
+			{Head: "RECEIVER", Key: "name", Cell: func(t api.ReceiverTest) string { return t.Name }},
+			{Head: "FROM", Key: "sender", Cell: func(t api.ReceiverTest) string { return cmp.Or(t.Sender, "-") }},
+			{Head: "RESULT", Key: "result", Cell: func(t api.ReceiverTest) string { return cmp.Or(t.Error, "sent") }},
+		},
+	}
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		refused, isOn := false, func(r api.Receiver) bool { return !r.Off }
+		test := func(n api.Notifier, ctx context.Context, name string) (api.ReceiverTest, error) {
+			t, err := n.TestReceiver(ctx, name)
+			refused = refused || t.Error != ""
+			return t, err
+		}
+		err := eachReceiver(env, cmd, "test", names, isOn, &output.Collector[api.ReceiverTest]{
+			Out: env.Stdout, Printer: printer, Options: f.Options,
+		}, test)
+		if err == nil && refused {
+			return exit.Status(exit.Failed)
+		}
+		return err
+	}
+	cmd.ValidArgsFunction = completeReceiverNames(env)
+	return cli.WithFormat[api.ReceiverTest](env, cmd, f, "table")
+}
+
+func newNotifySwitchCommand(env *cli.Env, on bool) *cobra.Command {
+	f := &cli.FormatFlags{}
+	cmd := &cobra.Command{
+		Use:     "off [RECEIVER...]",
+		Short:   "Send receivers nothing, and keep them",
+		Long:    "Send nothing to the named receivers, or to any, until orch notify on. Heartbeats stop too.",
+		Example: "  orch notify off slack",
+	}
+	if on {
+		cmd.Use = "on [RECEIVER...]"
+		cmd.Short = "Send to receivers again"
+		cmd.Example = "  orch notify on"
+		cmd.Long = "Send to the named receivers again, or to all. They are told what differs from what they heard last."
+	}
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		out := &output.Collector[api.Receiver]{Out: env.Stdout, Printer: receiverPrinter(env), Options: f.Options}
+		turn := func(n api.Notifier, ctx context.Context, name string) (api.Receiver, error) {
+			return n.SwitchReceiver(ctx, name, on)
+		}
+		return eachReceiver(env, cmd, "turn "+cmd.Name(), names, func(api.Receiver) bool { return true }, out, turn)
+	}
+	cmd.ValidArgsFunction = completeReceiverNames(env)
+	return cli.WithFormat[api.Receiver](env, cmd, f, "name")
+}
+
+func newNotifyRemoveCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{}
+	cmd := &cobra.Command{
+		Use:               "rm RECEIVER...",
+		Aliases:           []string{"remove"},
+		Short:             "Remove receivers",
+		Args:              cli.SomeNames,
+		Example:           "  orch notify rm ntfy",
+		ValidArgsFunction: completeReceiverNames(env),
+	}
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		out := &output.Collector[api.Receiver]{Out: env.Stdout, Printer: receiverPrinter(env), Options: f.Options}
+		return eachReceiver(env, cmd, "remove", names, nil, out, api.Notifier.RemoveReceiver)
+	}
+	return cli.WithFormat[api.Receiver](env, cmd, f, "name")
+}
+
+// eachReceiver calls do for the named receivers or, without names, for those that usual selects, and prints the results to out.
+func eachReceiver[T any](env *cli.Env, cmd *cobra.Command, verb string, names []string, usual func(api.Receiver) bool,
+	out *output.Collector[T], do func(api.Notifier, context.Context, string) (T, error)) error {
+	// What is no name may be the URL, so the error does not repeat it.
+	if slices.ContainsFunc(names, func(name string) bool { return !api.ValidReceiverName(name) }) {
+		return exit.Usagef("that is not the name of a receiver: orch notify ls lists them")
+	}
+	return withNotifier(env, cmd, func(ctx context.Context, n api.Notifier) error {
+		if len(names) == 0 {
+			limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+			defer cancel()
+			all, err := n.Receivers(limited)
+			if err != nil {
+				return fmt.Errorf("cannot list receivers: %w", err)
+			}
+			if len(all) == 0 {
+				return api.Errorf(api.ReceiverNotFound, "the cluster has no receiver").WithHint("orch notify add URL adds one")
+			}
+			all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !usual(r) })
+			if len(all) == 0 {
+				return api.Errorf(api.ReceiverNotFound, "all receivers are off").WithHint("name one, or turn them on: orch notify on")
+			}
+			names = cli.Texts(all, func(r api.Receiver) string { return r.Name })
+		}
+		one := func(ctx context.Context, name string) (T, error) { return do(n, ctx, name) }
+		return cli.ChangeAll(ctx, verb, names, out, one, func(v T) (output.List[T], error) { return output.All([]T{v}) })
+	})
+}
+
+func completeReceiverNames(env *cli.Env) cobra.CompletionFunc {
+	return cli.CompleteFrom(env, cobra.ShellCompDirectiveNoFileComp, cli.ReceiverNames)
+}

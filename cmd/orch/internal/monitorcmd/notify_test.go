@@ -1,0 +1,73 @@
+package monitorcmd_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/commands"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+// addsReceivers is a client that notes which receivers it is asked to add.
+type addsReceivers struct {
+	cli.Client
+	api.Notifier
+	added *[]api.ReceiverRequest
+}
+
+func (c addsReceivers) AddReceiver(_ context.Context, r api.ReceiverRequest) (api.Receiver, error) {
+	*c.added = append(*c.added, r)
+	return api.Receiver{Name: "r", Format: r.Format, Host: "h.example"}, nil
+}
+
+func TestNotifyAdd(t *testing.T) {
+	const a, b = "https://h.example/hunter2", "https://h.example/hunter3"
+	type requests = []api.ReceiverRequest
+	for _, c := range []struct {
+		line, stdin string
+		want        requests
+		err         string // part of the usage error
+	}{
+		{"add " + a, "", requests{{URL: a}}, ""},
+		{"add --format ntfy --name phone", "\ufeff" + a + "\r\n", requests{{URL: a, Name: "phone", Format: "ntfy"}}, ""},
+		{"add --heartbeat - --name beat", b + "\n", requests{{URL: b, Name: "beat", Format: "heartbeat"}}, ""},
+		{"add - --heartbeat " + b, a, requests{{URL: a}, {URL: b, Format: "heartbeat"}}, ""},
+		{"add", "", nil, "the URL is missing"},
+		{"add", a + "\n" + b, nil, "one line"},
+		{"add " + a + " " + b, "", nil, "one URL at a time"},
+		{"add h.example/hunter2", "", nil, "begins with https://"},
+		{"add https://h.example:99999/hunter2", "", nil, "its port"},
+		{"add " + a + strings.Repeat("x", api.MaxReceiverURL), "", nil, "at most 2048"},
+		{"add " + a + " --heartbeat ftp://hunter3", "", nil, "begins with https://"},
+		{"add - --heartbeat -", a, nil, "a URL of its own"},
+		{"add --heartbeat " + b + " --format slack", "", nil, "no format"},
+		{"add " + a + " --format " + b, "", nil, "must be ntfy"},
+		{"add " + a + " --name " + b, "", nil, "letters, digits"},
+		{"rm " + a, "", nil, "not the name of a receiver"},
+	} {
+		var added requests
+		var out, errs strings.Builder
+		env := &cli.Env{
+			Stdin: strings.NewReader(c.stdin), Stdout: &out, Stderr: &errs,
+			Getenv: func(string) string { return "" }, IsTerminal: func(any) bool { return false },
+			Connect: func([]string, string) (cli.Client, error) {
+				return addsReceivers{Client: clitest.NewCluster(nil), added: &added}, nil
+			},
+		}
+		code, want := commands.Execute(t.Context(), env, strings.Fields("--api 127.0.0.1:1 notify "+c.line)), exit.Done
+		if c.err != "" {
+			want = exit.Usage
+		}
+		if code != want || !slices.Equal(added, c.want) || !strings.Contains(errs.String(), c.err) {
+			t.Errorf("%.80s: got exit %d, %v and %q, want %d, %v and %q", c.line, code, added, errs.String(), want, c.want, c.err)
+		}
+		if all := out.String() + errs.String(); strings.Contains(all, "hunter") {
+			t.Errorf("%.80s prints a URL: %s", c.line, all)
+		}
+	}
+}

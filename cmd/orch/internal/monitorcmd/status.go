@@ -1,0 +1,195 @@
+package monitorcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
+)
+
+// screenAlerts is how many alerts fit a screen of 24 lines, if the sentence of each takes two.
+const screenAlerts = 5
+
+type statusCommand struct {
+	env          *cli.Env
+	format       cli.FormatFlags
+	all, dismiss bool
+}
+
+// NewStatusCommand returns the command orch status.
+func NewStatusCommand(env *cli.Env) *cobra.Command {
+	s := &statusCommand{env: env, format: cli.FormatFlags{Allowed: []string{"table", "json", "ndjson", "csv", "name"}}}
+	cmd := &cobra.Command{
+		Use:        "status [--dismiss [JOB|VOLUME|NODE...]]",
+		SuggestFor: []string{"alerts", "health", "info"},
+		Short:      "Show the nodes, the jobs, and what needs attention",
+		Long: `Show the nodes, the jobs, and the alerts: what needs attention, since when, and the command
+that helps. Formats other than the table have only the alerts.
+
+An alert ends when its cause does. One about a past event, such as an update that went back,
+ends with the next good update or run, or with --dismiss: for all jobs, or for those named.
+An alert about data is dismissed only by the name of their volume, which stays. That a
+node is the only relay is dismissed by its name, until another machine joins, and so is
+the crash of its agent, until the next one.
+
+The exit code is 0 if nothing needs attention, and 6 if something does. Any other code means
+that the node could not tell.`,
+		Example: `  orch status
+  orch status --dismiss nightly-backup
+  orch status -o json`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && !s.dismiss {
+				return &exit.UsageError{Text: "orch status shows the whole cluster, and takes names only with --dismiss",
+					Hint: "orch ps " + output.Clean(args[0]) + " shows the tasks of one job"}
+			}
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error { return s.run(ctx, c, args) })
+		},
+	}
+	cmd.Flags().BoolVarP(&s.all, "all", "a", false, "list all alerts, also if they do not fit a screen")
+	cmd.Flags().BoolVar(&s.dismiss, "dismiss", false, "first end the alerts about past events, on all nodes")
+	return cli.WithFormat[api.Alert](env, cmd, &s.format, "table")
+}
+
+func (s *statusCommand) run(ctx context.Context, c cli.Client, jobs []string) error {
+	alerts, err := readAlerts(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot tell what needs attention: %w", err)
+	}
+	if s.dismiss {
+		alerts, err = s.dismissAlerts(ctx, c, alerts, jobs)
+		if err != nil {
+			return fmt.Errorf("cannot dismiss: %w", err)
+		}
+	}
+	if s.format.Format == "table" {
+		err = s.printScreen(ctx, c, alerts)
+	} else {
+		err = alertPrinter().PrintAll(s.env.Stdout, s.format.Options, alerts)
+	}
+	if err == nil && len(alerts) > 0 {
+		return exit.Status(exit.Failed)
+	}
+	return err
+}
+
+// errNoAlerts is the error of a node that does not know alerts.
+var errNoAlerts = api.Errorf(api.NewerRelease, "the node that answers runs an older orch, which has no alerts").
+	WithHint("ask an upgraded node with --api, or run orch check")
+
+// readAlerts returns the alerts of the cluster, or errNoAlerts.
+func readAlerts(ctx context.Context, c cli.Client) ([]api.Alert, error) {
+	alerter, err := cli.As[api.Alerter](c)
+	if err != nil {
+		return nil, errNoAlerts
+	}
+	alerts, err := alerter.Alerts(ctx)
+	if api.CodeOf(err) == api.NotFound {
+		return nil, errNoAlerts
+	}
+	return alerts, err
+}
+
+// dismissAlerts dismisses those of alerts that are about past events: of the named jobs, volumes and nodes, or of all jobs if there
+// are no names. An alert's id is a name too. It returns the alerts that remain.
+func (s *statusCommand) dismissAlerts(ctx context.Context, c cli.Client, alerts []api.Alert, names []string) ([]api.Alert, error) {
+	named := func(a api.Alert, name string) bool {
+		return a.Dismissible && (cmp.Or(a.Volume, a.Job, a.Node) == name || a.ID == name)
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return named(a, name) }) {
+			return nil, api.Errorf(api.Invalid, "%.200q has no alert about a past event", name).
+				WithHint("other alerts end with their cause: orch status names the command that helps")
+		}
+	}
+	var ids []string
+	for _, a := range alerts {
+		if overview.IsPastOfJob(a) && len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return named(a, name) }) {
+			ids = append(ids, a.ID)
+		}
+	}
+	if len(ids) == 0 {
+		fmt.Fprintln(s.env.Stderr, "no alert is about a past update or run")
+		return alerts, nil
+	}
+	alerter, err := cli.As[api.Alerter](c)
+	if err != nil {
+		return nil, err
+	}
+	dismissed, err := alerter.DismissAlerts(ctx, api.Dismissal{IDs: ids})
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range dismissed {
+		fmt.Fprintf(s.env.Stderr, "dismissed: %s\n", output.Clean(a.About+": "+a.Message))
+	}
+	return slices.DeleteFunc(alerts, func(a api.Alert) bool { return slices.Contains(ids, a.ID) }), nil
+}
+
+func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []api.Alert) error {
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot list nodes: %w", err)
+	}
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot list jobs: %w", err)
+	}
+	if newer := newerThanSelf(nodes); newer != "" {
+		fmt.Fprintf(s.env.Stderr, "warning: %s runs a later release than the node that answers, and may have more alerts: ask it with --api\n",
+			output.Clean(newer))
+	}
+	limit := screenAlerts
+	if s.all {
+		limit = len(alerts)
+	}
+	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", overview.Nodes(nodes), overview.Jobs(jobs),
+		strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n"))
+	if err == nil {
+		_, err = fmt.Fprint(s.env.Stdout, suggestRebalance(ctx, c, nodes))
+	}
+	return err
+}
+
+// newerThanSelf returns the name of a live node with a later release than the one that has listed the nodes, or "".
+func newerThanSelf(nodes []api.Node) string {
+	self := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Self })
+	if self < 0 {
+		return ""
+	}
+	for _, n := range nodes {
+		if machine.IsUp(n) && machine.CompareVersions(n.Version, nodes[self].Version) > 0 {
+			return n.Name
+		}
+	}
+	return ""
+}
+
+// alertPrinter prints alerts in the formats other than the table.
+func alertPrinter() output.Printer[api.Alert] {
+	return output.Printer[api.Alert]{
+		Name: func(a api.Alert) string { return a.ID },
+		Columns: []output.Column[api.Alert]{
+			{Key: "id", Cell: func(a api.Alert) string { return a.ID }},
+			{Key: "kind", Cell: func(a api.Alert) string { return string(a.Kind) }},
+			{Key: "about", Cell: func(a api.Alert) string { return a.About }},
+			{Key: "node", Cell: func(a api.Alert) string { return a.Node }},
+			{Key: "job", Cell: func(a api.Alert) string { return a.Job }},
+			{Key: "volume", Cell: func(a api.Alert) string { return a.Volume }},
+			{Key: "since", Cell: func(a api.Alert) string { return output.Timestamp(a.Since) }},
+			{Key: "message", Cell: func(a api.Alert) string { return a.Message }},
+			{Key: "command", Cell: func(a api.Alert) string { return a.Command }},
+			{Key: "dismissible", Cell: func(a api.Alert) string { return strconv.FormatBool(a.Dismissible) }},
+		},
+	}
+}

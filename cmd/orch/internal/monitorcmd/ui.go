@@ -1,0 +1,138 @@
+package monitorcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"os/exec"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+type uiCommand struct {
+	env   *cli.Env
+	url   string
+	print bool
+}
+
+// NewUICommand returns the command orch ui.
+func NewUICommand(env *cli.Env) *cobra.Command {
+	u := &uiCommand{env: env}
+	cmd := &cobra.Command{
+		Use:        "ui",
+		SuggestFor: []string{"dashboard", "web", "gui"},
+		Short:      "Open the dashboard of the whole cluster",
+		Long: `Open the dashboard of the whole cluster: logs, what runs where and why, and what
+happened. Every node has it, at the address of its API. orch ui prints the address, and
+opens it if this machine has a browser.
+
+Where the API needs a token, the address ends with a code. It works once, within ten minutes,
+and signs the browser in for a day. With a proxy in front of the node, give the proxy's
+address with --url.
+
+For an API on a Unix socket or at ssh://HOST, orch ui goes on until Ctrl-C, since a browser
+needs it in between.`,
+		Example: `  orch ui
+  ORCH_API=ssh://root@first orch ui
+  orch ui --url https://orch.example.org`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cli.WithClient(env, cmd, u.run) },
+	}
+	cmd.Flags().StringVar(&u.url, "url", "", "the `ADDRESS` of a proxy in front of the node that is asked")
+	cmd.Flags().BoolVar(&u.print, "print", false, "print the address, and open nothing")
+	return cmd
+}
+
+// A dashboardClient is the part of [rest.Client] that orch ui needs to sign a browser in to the dashboard.
+type dashboardClient interface {
+	SignInCode(ctx context.Context) (api.Session, error)
+	Address() string
+	cli.APIDialer
+}
+
+func (u *uiCommand) run(ctx context.Context, c cli.Client) error {
+	if u.url != "" {
+		if at, err := url.Parse(u.url); err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
+			return exit.Usagef("--url %.200q is not an address such as https://orch.example.org", u.url)
+		}
+	}
+	node, err := cli.As[dashboardClient](c)
+	if err != nil {
+		return err
+	}
+	short, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	code, err := node.SignInCode(short)
+	if api.CodeOf(err) == api.NotFound {
+		return &exit.UsageError{Text: node.Address() + " runs an older orch, which has no page",
+			Hint: "give a node with this version: orch --api HOST:PORT ui"}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot open the dashboard: %w", err)
+	}
+	if (strings.HasPrefix(node.Address(), "unix://") || cli.OverSSH(c)) && u.url == "" {
+		fragment := ""
+		if cli.OverSSH(c) && cli.HasTokenVariable(u.env) { // the browser gets the rights of the token
+			fragment = "#" + code.Token
+		}
+		return u.proxy(ctx, node, fragment)
+	}
+	at := cmp.Or(u.url, node.Address())
+	if !strings.Contains(at, "://") {
+		at = "http://" + at
+	}
+	at = strings.TrimSuffix(at, "/") + "/"
+	if u.url != "" || needsToken(short, node.Address()) {
+		at += "#" + code.Token
+	}
+	u.open(at)
+	return nil
+}
+
+// needsToken reports whether the API at an address refuses requests without a token.
+func needsToken(ctx context.Context, address string) bool {
+	c, err := rest.NewClient([]string{address}, "")
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_, err = c.Version(ctx)
+	return api.CodeOf(err) == api.Unauthorized
+}
+
+// open prints the dashboard's URL, and opens it in a browser unless --print is given or this session has no display.
+func (u *uiCommand) open(at string) {
+	fmt.Fprintln(u.env.Stdout, at)
+	if ssh := strings.Fields(u.env.Getenv("SSH_CONNECTION")); len(ssh) == 4 && u.url == "" { // the browser is on the other machine
+		u.tunnel(at, ssh[2])
+		return
+	}
+	opener := map[string]string{"darwin": "open", "linux": "xdg-open"}[runtime.GOOS]
+	if u.print || !u.env.IsTerminal(u.env.Stdout) || opener == "" ||
+		runtime.GOOS == "linux" && u.env.Getenv("DISPLAY") == "" && u.env.Getenv("WAYLAND_DISPLAY") == "" {
+		return
+	}
+	if err := exec.Command(opener, at).Start(); err != nil {
+		fmt.Fprintf(u.env.Stderr, "open it in a browser: %s\n", output.Clean(err.Error()))
+	}
+}
+
+// tunnel prints the ssh command that forwards the dashboard's loopback port to the machine from which the user has logged in to
+// host. It prints nothing if the URL at is not on loopback.
+func (u *uiCommand) tunnel(at, host string) {
+	page, err := url.Parse(at)
+	if err != nil || page.Hostname() != "127.0.0.1" && page.Hostname() != "localhost" {
+		return
+	}
+	fmt.Fprintf(u.env.Stderr, "On the machine with your browser, run this first:\n  ssh -NL %s:%s %s@%s\n",
+		page.Port(), page.Host, cmp.Or(u.env.Getenv("USER"), "root"), host)
+}

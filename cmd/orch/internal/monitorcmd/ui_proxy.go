@@ -1,0 +1,51 @@
+package monitorcmd
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+// proxy serves the API of node on a loopback port for the browser, until ctx ends. Every user of this machine can connect to the
+// port, so the URL has a random path that only this user is told. The URL ends with fragment.
+func (u *uiCommand) proxy(ctx context.Context, node cli.APIDialer, fragment string) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return fmt.Errorf("cannot open the dashboard: %w", err)
+	}
+	secret := "/" + rand.Text()
+	s := &http.Server{Handler: http.StripPrefix(secret, toNode(node)), ReadHeaderTimeout: 10 * time.Second}
+	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
+	fmt.Fprintln(u.env.Stderr, "The dashboard works until Ctrl-C.")
+	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
+	if err := s.Serve(l); ctx.Err() == nil {
+		return fmt.Errorf("cannot go on to show the dashboard: %w", err)
+	}
+	return nil
+}
+
+// toNode returns a reverse proxy to the API of node.
+func toNode(node cli.APIDialer) http.Handler {
+	return &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost"
+			if !strings.HasPrefix(r.Out.URL.Path, "/") {
+				r.Out.URL.Path = "/" + r.Out.URL.Path
+			}
+		},
+		Transport: &http.Transport{
+			DisableCompression: true,
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return node.Dial(ctx)
+			},
+		},
+		FlushInterval: -1, // at once
+	}
+}

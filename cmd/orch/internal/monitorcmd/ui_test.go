@@ -1,0 +1,81 @@
+package monitorcmd_test
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/monitorcmd"
+)
+
+func TestUI(t *testing.T) {
+	open, closed := clitest.OverTheWire(t, clitest.ExampleCluster(), ""), clitest.OverTheWire(t, clitest.ExampleCluster(), "secret")
+	for _, c := range []struct {
+		name, line, ssh string
+		out, err        string // expressions
+		code            int
+	}{
+		{name: "on loopback", line: "--api " + open + " ui", out: `^http://` + open + `/\n$`, err: `^$`},
+		{name: "with a token", line: "--api " + closed + " ui", out: `^http://` + closed + `/#orch-code-\w{26}\n$`, err: `^$`},
+		{name: "behind a proxy", line: "--api " + open + " ui --url https://orch.example/x/",
+			out: `^https://orch\.example/x/#orch-code-\w{26}\n$`, err: `^$`},
+		{name: "over SSH", line: "--api " + open + " ui", ssh: "192.0.2.1 5 203.0.113.7 22", out: `^http://` + open,
+			err: `ssh -NL \d+:` + open + ` root@203\.0\.113\.7\n$`},
+		{name: "no address", line: "--api " + open + " ui --url orch.example", out: `^$`, err: `such as https://`, code: exit.Usage},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			got := clitest.Call(nil, clitest.Setup{Env: map[string]string{"ORCH_TOKEN": "secret", "SSH_CONNECTION": c.ssh}, Args: strings.Fields(c.line)})
+			if got.Code != c.code || !regexp.MustCompile(c.out).MatchString(got.Out) || !regexp.MustCompile(c.err).MatchString(got.Err) {
+				t.Errorf("got %s\nwant %d, %s and %s", got.Text(), c.code, c.out, c.err)
+			}
+		})
+	}
+}
+
+// TestUIOfASocket opens the page of an API on a Unix socket, as a browser does.
+func TestUIOfASocket(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "api")
+	l, err := net.Listen("unix", socket)
+	testkit.Must(t, err)
+	s := rest.NewServer(rest.Config{Service: clitest.ExampleCluster(), View: func() api.View { return api.View{} }, Log: testkit.Quiet()}).HTTP()
+	go func() { _ = s.Serve(l) }()
+	t.Cleanup(func() { _ = s.Close() })
+
+	ctx, cancel := context.WithCancel(t.Context())
+	at, ended := make(lines, 10), make(chan error, 1)
+	env := clitest.NewEnv(nil)
+	env.Stdout = at
+	node, err := rest.NewClient([]string{"unix://" + socket}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { ended <- monitorcmd.ProxyUI(ctx, env, node) }()
+	page := strings.TrimSpace(<-at)
+	for url, want := range map[string]int{page: http.StatusOK, page + "v1/jobs": http.StatusOK,
+		page[:strings.LastIndex(page[:len(page)-1], "/")+1]: http.StatusNotFound} {
+		if got, _ := clitest.Fetch(t, url); got != want {
+			t.Errorf("GET %s = %d, want %d", url, got, want)
+		}
+	}
+	cancel()
+	if err := <-ended; err != nil {
+		t.Errorf("after Ctrl-C: %v", err)
+	}
+}
+
+// lines has what is written to it.
+type lines chan string
+
+func (l lines) Write(b []byte) (int, error) {
+	l <- string(b)
+	return len(b), nil
+}

@@ -1,0 +1,75 @@
+package nodecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/inspect"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewNodeCommand returns the command orch node with its subcommands.
+func NewNodeCommand(env *cli.Env) *cobra.Command {
+	list := NewNodesCommand(env)
+	list.Use, list.Aliases = "ls", []string{"list"}
+	cmd := &cobra.Command{
+		Use:   "node",
+		Short: "Manage machines",
+	}
+	return cli.Parent(cmd, list, inspect.NewNodeCommand(env), newDrainCommand(env), newCordonCommand(env),
+		newResumeCommand(env), newLabelCommand(env), newNodeRemoveCommand(env))
+}
+
+// A nodeChange is the common part of the commands that change nodes, such as orch node drain and orch node label.
+type nodeChange struct {
+	env    *cli.Env
+	format cli.FormatFlags
+	verb   string // for errors: "cannot drain vps2"
+	write  func(c cli.Client, ctx context.Context, name string) (api.Node, error)
+	wait   func(ctx context.Context, c cli.Client, node api.Node) error // nil if there is nothing to wait for
+
+	// reread has the node printed as it is after the wait, and not as write returned it.
+	reread bool
+}
+
+// register adds the flags for output to cmd, and returns it. If cmd has no RunE, its arguments become the nodes to change.
+func (n *nodeChange) register(cmd *cobra.Command) *cobra.Command {
+	n.format.Register(cmd, "name")
+	if cmd.RunE == nil {
+		cmd.Args, cmd.RunE = cli.NodeNames, n.run
+	}
+	return cmd
+}
+
+func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
+	if err := cli.CheckFormat[api.Node](&n.format, n.env, cmd); err != nil {
+		return err
+	}
+	out := &output.Collector[api.Node]{Out: n.env.Stdout, Printer: nodePrinter(n.env, false), Options: n.format.Options}
+	out.Printer.Name = func(node api.Node) string { return cmp.Or(node.Name, node.ID.Short()) }
+	return cli.WithClient(n.env, cmd, func(ctx context.Context, c cli.Client) error {
+		write := func(ctx context.Context, name string) (api.Node, error) { return n.write(c, ctx, name) }
+		finish := func(node api.Node) (output.List[api.Node], error) {
+			if n.wait != nil {
+				if err := n.wait(ctx, c, node); err != nil {
+					return output.List[api.Node]{}, err
+				}
+			}
+			if !n.reread || n.format.Format == "name" {
+				return output.One(node)
+			}
+			l, err := cli.ReadList[api.Node](ctx, c, "/v1/nodes/"+url.PathEscape(string(node.ID)), nil)
+			if err != nil {
+				return l, fmt.Errorf("cannot show %s: %w", node.Name, err)
+			}
+			return l, nil
+		}
+		return cli.ChangeAll(ctx, n.verb, names, out, write, finish)
+	})
+}

@@ -1,0 +1,61 @@
+package nodecmd
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+func newDrainCommand(env *cli.Env) *cobra.Command {
+	var timeout time.Duration
+	var detach, force bool
+	cmd := &cobra.Command{
+		Use:   "drain NODE...|self",
+		Short: "Move the tasks of nodes away, and give them no new ones",
+		Long: `Move the tasks of nodes to other nodes, and wait until the last has gone. Each task runs
+elsewhere before it stops here. The nodes take no tasks until orch node resume,
+even after they restart.
+
+A task that no other node takes stays, and drain says so. --timeout ends the waiting, not
+the draining. With --force such tasks are stopped, and wait for room.
+
+Named volumes go along: they are copied first, and the task stands still for the last
+changes. A task that writes to a directory of its node stays with its data: drain names it
+and ends with exit code 5.
+
+Nodes are named by their names, their short ids or any unique beginning of their ids;
+self is the node that is asked.`,
+		Example: `  orch node drain vps2
+  orch node drain self --timeout 10m
+  orch node drain vps2 --force --timeout 10m                             # empty in ten minutes, whatever it takes`,
+	}
+	n := &nodeChange{env: env, verb: "drain", reread: true}
+	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+		var d api.Draining
+		if force {
+			d.Timeout = new(api.Duration)
+			if cmd.Flags().Changed("timeout") {
+				*d.Timeout = api.Duration(timeout)
+			}
+		}
+		return c.DrainNode(ctx, name, d)
+	}
+	n.wait = func(ctx context.Context, c cli.Client, node api.Node) error {
+		if detach {
+			return nil
+		}
+		w := cli.NewWaiter(env, c, timeout)
+		if force { // the node ends the drain in time
+			w.Timeout = 0
+		}
+		return w.UntilDrained(ctx, node, force)
+	}
+	cmd.Flags().DurationVar(&timeout, "timeout", time.Hour, "stop waiting for a node after that; 0 waits for ever")
+	cmd.Flags().BoolVar(&force, "force", false, "stop the tasks that no other node takes: at once, or after --timeout if that is given")
+	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait")
+	return n.register(cmd)
+}

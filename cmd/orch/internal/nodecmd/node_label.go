@@ -1,0 +1,89 @@
+package nodecmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+func newLabelCommand(env *cli.Env) *cobra.Command {
+	var change api.LabelChange
+	n := &nodeChange{env: env, verb: "label", write: func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+		node, err := c.LabelNode(ctx, name, change)
+		if err == nil {
+			sayKept(env, node, change)
+		}
+		return node, err
+	}}
+	return n.register(&cobra.Command{
+		Use:   "label NODE K=V...|K-...",
+		Short: "Set or remove labels of a node",
+		Long: `Set labels of a node with K=V, or remove them with K-. The node keeps them when it
+restarts. They override those of orch start --label, which apply again once they are
+removed. Tasks are spread over the values of the label zone, or as their job says with
+--spread-over. Tasks whose job has a --constraint that the node no longer meets move away.`,
+		Example: `  orch node label vps2 zone=eu disk=ssd
+  orch node label vps2 disk-`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			change, err = parseLabels(cmd, args)
+			if err != nil {
+				return err
+			}
+			return n.run(cmd, args[:1])
+		},
+	})
+}
+
+// parseLabels parses the arguments of orch node label: after the node, K=V sets a label and K- removes one.
+func parseLabels(cmd *cobra.Command, args []string) (api.LabelChange, error) {
+	if err := cli.NodeNames(cmd, args[:min(1, len(args))]); err != nil {
+		return nil, err
+	}
+	if len(args) == 1 {
+		return nil, exit.Usagef("the labels are missing: %s NODE K=V... K-...", cmd.CommandPath())
+	}
+	change := api.LabelChange{}
+	for _, arg := range args[1:] {
+		label, removed := strings.CutSuffix(arg, "-")
+		if strings.Contains(arg, "=") { // the "-" belongs to the value
+			label, removed = arg, false
+		}
+		key, value, err := api.ParseLabel(label)
+		if err == nil && !removed && !strings.Contains(arg, "=") {
+			err = fmt.Errorf("write %s=VALUE to set it, %s- to take it back", key, key)
+		}
+		if _, twice := change[key]; err == nil && twice {
+			err = fmt.Errorf("%s is there twice", key)
+		}
+		if err != nil {
+			return nil, exit.Usagef("%.80q: %s", arg, err)
+		}
+		change[key] = &value
+		if removed {
+			change[key] = nil
+		}
+	}
+	return change, nil
+}
+
+// sayKept prints the labels that change removes but that the node still has, because orch start --label gave them.
+func sayKept(env *cli.Env, node api.Node, change api.LabelChange) {
+	var kept []string
+	for key, value := range change {
+		if now, there := node.Labels[key]; value == nil && there {
+			kept = append(kept, key+"="+now)
+		}
+	}
+	slices.Sort(kept)
+	if len(kept) > 0 {
+		fmt.Fprintln(env.Stderr, output.Clean(fmt.Sprintf("%s keeps %s, with which it was started", node.Name, strings.Join(kept, ", "))))
+	}
+}

@@ -1,0 +1,16 @@
+package nodecmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+)
+
+func newResumeCommand(env *cli.Env) *cobra.Command {
+	n := &nodeChange{env: env, verb: "resume", reread: true, write: cli.Client.ResumeNode}
+	return n.register(&cobra.Command{
+		Use:     "resume NODE...",
+		Short:   "Give drained or cordoned nodes tasks again",
+		Example: "  orch node resume vps2",
+	})
+}

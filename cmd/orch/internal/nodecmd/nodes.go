@@ -1,0 +1,175 @@
+package nodecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewNodesCommand returns the command orch nodes.
+func NewNodesCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
+	cmd := &cobra.Command{
+		Use:        "nodes",
+		SuggestFor: []string{"machines", "members"},
+		Short:      "List the machines, as the node that is asked sees them",
+		Example: `  orch nodes
+  orch nodes -w -f status=draining
+  orch nodes -o csv`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes",
+				func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
+					list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
+					if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") &&
+						env.IsTerminal(env.Stderr) && !l.Watch {
+						fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
+					}
+					return list, err
+				})
+		},
+	}
+	return cli.WithList[api.Node](env, cmd, &l,
+		cli.FilterKey{Name: "status", Values: cli.Words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
+			api.NodeDrained, api.NodeFailed, api.NodeLeft)},
+		cli.FilterKey{Name: "driver"}, cli.FilterKey{Name: "label"})
+}
+
+func keepNode(node api.Node, filters map[string][]string) bool {
+	return cli.Matches(filters["status"], string(node.Status)) && cli.HasLabels(node.Labels, filters["label"]) &&
+		(len(filters["driver"]) == 0 || slices.ContainsFunc(node.Drivers, func(d string) bool { return cli.Matches(filters["driver"], d) }))
+}
+
+// nodePrinter prints nodes, with whole ids if asked to.
+func nodePrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Node] {
+	id := func(n api.Node) string {
+		if wholeIDs {
+			return string(n.ID)
+		}
+		return n.ID.Short()
+	}
+	// free returns s, or "-" for a node that is down and so has no free resources.
+	free := func(n api.Node, s string) string {
+		if n.Status == api.NodeFailed || n.Status == api.NodeLeft || n.Status == api.NodeRestarting {
+			return "-"
+		}
+		return s
+	}
+	return output.Printer[api.Node]{
+		Name: id,
+		Columns: []output.Column[api.Node]{
+			{Head: "NAME", Cell: func(n api.Node) string {
+				if n.Self {
+					return n.Name + " *"
+				}
+				return n.Name
+			}},
+			{Key: "name", Cell: func(n api.Node) string { return n.Name }},
+			{Head: "ID", Key: "id", Cell: id, Value: func(n api.Node) string { return string(n.ID) }},
+			{Head: "STATUS", State: true, Cell: nodeStatus},
+			{Key: "status", Cell: func(n api.Node) string { return string(n.Status) }},
+			{Head: "CPUS (FREE)", Cell: func(n api.Node) string {
+				return n.Capacity.CPUs.String() + " (" + free(n, n.Free.CPUs.String()) + ")"
+			}},
+			{Key: "cpus", Cell: func(n api.Node) string { return n.Capacity.CPUs.String() }},
+			{Key: "cpus_free", Cell: func(n api.Node) string { return free(n, n.Free.CPUs.String()) }},
+			{Head: "MEMORY (FREE)", Cell: func(n api.Node) string {
+				return n.Capacity.Memory.String() + " (" + free(n, n.Free.Memory.String()) + ")"
+			}},
+			{Key: "memory", Cell: func(n api.Node) string { return jobview.InBytes(n.Capacity.Memory) }},
+			{Key: "memory_free", Cell: func(n api.Node) string { return free(n, jobview.InBytes(n.Free.Memory)) }},
+			{Head: "DISK FREE", Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
+			{Head: "TASKS", Key: "tasks", Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
+			{Head: "DRIVERS", Key: "drivers", Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
+			{Head: "ADDRESS", Key: "address", Cell: nodeAddress, Value: func(n api.Node) string { return n.Address }},
+			{Head: "VERSION", Key: "version", Cell: func(n api.Node) string { return n.Version }},
+			{Head: "SEEN", Key: "seen_at", Age: true, Cell: func(n api.Node) string {
+				if n.Self {
+					return "now"
+				}
+				return output.Ago(env.Now(), n.SeenAt)
+			}, Value: func(n api.Node) string { return output.Timestamp(n.SeenAt) }},
+			{Head: "COMMIT", Wide: true, Cell: func(n api.Node) string { return cmp.Or(n.Commit, "-") }},
+			{Head: "OS/ARCH", Key: "platform", Wide: true, Cell: func(n api.Node) string { return n.OS + "/" + n.Arch }},
+			{Head: "LABELS", Key: "labels", Wide: true, Cell: func(n api.Node) string { return cmp.Or(jobview.LabelsText(n.Labels), "-") }},
+			{Head: "GPUS", Wide: true, Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
+			{Head: "REASON", Key: "reason", Wide: true, Cell: func(n api.Node) string { return n.Reason }},
+			{Key: "cordoned", Cell: func(n api.Node) string { return strconv.FormatBool(n.Cordoned) }},
+			{Key: "gpus", Cell: func(n api.Node) string { return strconv.Itoa(n.GPUs) }},
+			{Key: "disk_free", Cell: func(n api.Node) string { return diskFree(n, jobview.InBytes) }},
+			{Key: "commit", Cell: func(n api.Node) string { return n.Commit }},
+		},
+	}
+}
+
+// namedRelayed is how many members of a relay orch nodes names. More are counted.
+const namedRelayed = 3
+
+// nodeAddress returns the ADDRESS cell of orch nodes. It says if the node is not reached there, since two homes may use one address.
+func nodeAddress(n api.Node) string {
+	switch {
+	case n.Via != "":
+		return n.Address + " (via " + n.Via + ")"
+	case n.Undialable:
+		return n.Address + " (behind NAT)"
+	case len(n.RelayFor) > namedRelayed:
+		return fmt.Sprintf("%s (relay for %d nodes)", n.Address, len(n.RelayFor))
+	case len(n.RelayFor) > 0:
+		return n.Address + " (relay for " + strings.Join(n.RelayFor, ", ") + ")"
+	}
+	return n.Address
+}
+
+// diskFree returns the free disk space of a node, formatted with format, or "-" if it is not known.
+func diskFree(n api.Node, format func(api.Bytes) string) string {
+	if n.Disk == nil {
+		return "-"
+	}
+	return format(n.Disk.Free)
+}
+
+// roundedDown formats b, rounded down to whole GiB if it is at least 10 GiB.
+func roundedDown(b api.Bytes) string {
+	if b >= 10<<30 {
+		b = b >> 30 << 30
+	}
+	return b.String()
+}
+
+// nodeStatus returns the STATUS cell of orch nodes: the node's status with a note in parentheses, such as an alarm, the tasks left
+// to drain, or a driver that does not work.
+func nodeStatus(node api.Node) string {
+	has := func(code string) bool {
+		return slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == code })
+	}
+	switch {
+	case has(api.AlarmClone):
+		return string(node.Status) + " (has a clone)"
+	case has(api.AlarmTableLost):
+		return string(node.Status) + " (table lost)"
+	case has(api.AlarmDiskFull):
+		return string(node.Status) + " (disk full)"
+	case has(api.AlarmSnap):
+		return string(node.Status) + " (Docker from snap)"
+	case node.Status == api.NodeRestarting && node.Restarting > 0:
+		return fmt.Sprintf("restarting (%s left)", output.Span(time.Duration(node.Restarting)))
+	case node.Status == api.NodeDraining:
+		return fmt.Sprintf("draining (%d left)", node.Tasks)
+	case node.Status == api.NodeReady && len(node.Unusable) > 0:
+		return "ready (no " + strings.Join(node.Unusable, ", ") + ")"
+	case node.Status == api.NodeReady && node.Cordoned:
+		return "ready (cordoned)"
+	}
+	return string(node.Status)
+}

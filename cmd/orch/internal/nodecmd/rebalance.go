@@ -1,0 +1,181 @@
+package nodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+type rebalanceCommand struct {
+	env     *cli.Env
+	format  cli.FormatFlags
+	options api.RebalanceOptions
+	dryRun  bool
+}
+
+// NewRebalanceCommand returns the command orch rebalance.
+func NewRebalanceCommand(env *cli.Env) *cobra.Command {
+	r := &rebalanceCommand{env: env}
+	cmd := &cobra.Command{
+		Use:        "rebalance",
+		SuggestFor: []string{"balance"},
+		Args:       cli.NoArguments,
+		Short:      "Move tasks to nodes that suit them better now, such as one that is back",
+		Long: `Move each task for which another node would now bid at least 0.03 more than its own, one task
+of a job at a time. As in an update, the old instance serves until the new one has run, and been
+healthy, for --update-monitor. If the new one fails, the old one goes on.
+
+Batch tasks, global jobs, tasks with data or host ports, and those that cannot run twice never
+move: --dry-run says why. After Ctrl-C the nodes finish the moves that have begun.
+
+The exit code is 6 if a move has failed.`,
+		Example: `  orch rebalance --dry-run
+  orch rebalance --max 5`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("max") && r.options.Max < 1 {
+				return exit.Usagef("--max %d: give a number of moves from 1, or leave it out", r.options.Max)
+			}
+			if r.dryRun {
+				return cli.WithTimeout(env, cmd, r.plan)
+			}
+			return cli.WithClient(env, cmd, r.move)
+		},
+	}
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "list the moves with both scores, and the tasks that cannot move; change nothing")
+	cmd.Flags().IntVar(&r.options.Max, "max", 0, "make at most `N` moves, those that gain most")
+	return cli.WithFormat[api.TaskMove](env, cmd, &r.format, "table")
+}
+
+// nothingToMove is what the command says if no move is left.
+const nothingToMove = "nothing to move: no node is clearly better for a task that can move"
+
+// plan prints the moves, and the tasks that stay.
+func (r *rebalanceCommand) plan(ctx context.Context, c cli.Client) error {
+	rebalancer, err := cli.As[api.Rebalancer](c)
+	if err != nil {
+		return err
+	}
+	all, err := rebalancer.PlanRebalance(ctx, r.options)
+	if err != nil {
+		return cannotRebalance(c, err)
+	}
+	if !slices.ContainsFunc(all, func(m api.TaskMove) bool { return m.State == api.MovePlanned }) {
+		fmt.Fprintln(r.env.Stderr, nothingToMove)
+	}
+	if r.format.Format != "table" {
+		return r.print(all)
+	}
+	moves := slices.DeleteFunc(slices.Clone(all), func(m api.TaskMove) bool { return m.State == api.MoveStays })
+	if err := r.print(moves); err != nil {
+		return err
+	}
+	lines := stayLines(all)
+	if len(lines) == 0 {
+		return nil
+	}
+	if len(moves) > 0 {
+		fmt.Fprintln(r.env.Stdout)
+	}
+	_, err = fmt.Fprintf(r.env.Stdout, "Cannot move:\n%s", strings.Join(lines, ""))
+	return err
+}
+
+// stayLines returns a line for those tasks of one job that follow each other in all, and stay for the same reason.
+func stayLines(all []api.TaskMove) (lines []string) {
+	for i := 0; i < len(all); {
+		first, n := all[i], 0
+		for ; i < len(all) && all[i].State == first.State && all[i].Job == first.Job && all[i].Reason == first.Reason; i++ {
+			n++
+		}
+		what := first.Task
+		if n > 1 {
+			what = fmt.Sprintf("%d tasks of %s", n, first.Job)
+		}
+		if first.State == api.MoveStays {
+			lines = append(lines, "  "+output.Clean(what+": "+first.Reason)+"\n")
+		}
+	}
+	return lines
+}
+
+// move makes the moves, says how each goes, and then prints those that have ended.
+func (r *rebalanceCommand) move(ctx context.Context, c cli.Client) error {
+	rebalancer, err := cli.As[api.Rebalancer](c)
+	if err != nil {
+		return err
+	}
+	ended, begun := []api.TaskMove{}, false
+	err = rebalancer.Rebalance(ctx, r.options, func(m api.TaskMove) error {
+		line := fmt.Sprintf("%s: %s from %s to %s", m.Task, m.State, m.FromName, m.ToName)
+		if m.State == api.MoveFailed {
+			line = fmt.Sprintf("%s: not moved to %s: %s", m.Task, m.ToName, m.Reason)
+		}
+		fmt.Fprintln(r.env.Stderr, output.Clean(line))
+		begun = true
+		if m.State != api.MoveBegun {
+			ended = append(ended, m)
+		}
+		return nil
+	})
+	switch {
+	case err != nil && begun:
+		fmt.Fprintln(r.env.Stderr, "the nodes finish the moves that have begun; orch rebalance makes the rest")
+		return fmt.Errorf("the rebalance was broken off: %w", err)
+	case err != nil:
+		return cannotRebalance(c, err)
+	case !begun:
+		fmt.Fprintln(r.env.Stderr, nothingToMove)
+	}
+	err = r.print(ended)
+	if err == nil && slices.ContainsFunc(ended, func(m api.TaskMove) bool { return m.State == api.MoveFailed }) {
+		return exit.Status(exit.Failed)
+	}
+	return err
+}
+
+// cannotRebalance returns the error for a request about a rebalance that has failed with err.
+func cannotRebalance(c cli.Client, err error) error {
+	if api.CodeOf(err) == api.NotFound {
+		err = errors.New("the node that answers runs an earlier release")
+		if v, ok := c.View(); ok {
+			err = fmt.Errorf("%w: upgrade orch on %s", err, output.Clean(v.Name))
+		}
+	}
+	return fmt.Errorf("cannot rebalance: %w", err)
+}
+
+// print prints moves, but no table without rows.
+func (r *rebalanceCommand) print(moves []api.TaskMove) error {
+	if len(moves) == 0 && (r.format.Format == "table" || r.format.Format == "wide") {
+		return nil
+	}
+	ifMoves := func(cell func(api.TaskMove) string) func(api.TaskMove) string {
+		return func(m api.TaskMove) string {
+			if m.State == api.MoveStays {
+				return "-"
+			}
+			return cell(m)
+		}
+	}
+	return output.Printer[api.TaskMove]{
+		Name: func(m api.TaskMove) string { return m.Task },
+		Columns: []output.Column[api.TaskMove]{
+			{Head: "TASK", Key: "task", Cell: func(m api.TaskMove) string { return m.Task }},
+			{Head: "FROM", Key: "from", Cell: func(m api.TaskMove) string { return m.FromName }},
+			{Head: "SCORE", Key: "from_score", Cell: ifMoves(func(m api.TaskMove) string { return fmt.Sprintf("%.3f", m.FromScore) })},
+			{Head: "TO", Key: "to", Cell: ifMoves(func(m api.TaskMove) string { return m.ToName })},
+			{Head: "SCORE", Key: "to_score", Cell: ifMoves(func(m api.TaskMove) string { return fmt.Sprintf("%.3f", m.ToScore) })},
+			{Head: "STATE", Key: "state", State: true, Cell: func(m api.TaskMove) string { return string(m.State) }},
+			{Head: "REASON", Key: "reason", Wide: true, Whole: true, Cell: func(m api.TaskMove) string { return m.Reason }},
+		},
+	}.PrintAll(r.env.Stdout, r.format.Options, moves)
+}

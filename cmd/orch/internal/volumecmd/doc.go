@@ -1,0 +1,2 @@
+// Package volumecmd has the command orch volume.
+package volumecmd

@@ -1,0 +1,200 @@
+package volumecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// NewVolumeCommand returns the command orch volume.
+func NewVolumeCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "volume",
+		Aliases: []string{"volumes"},
+		Short:   "Manage named volumes",
+		Long: `Manage named volumes. orch run -v NAME:/path makes a volume on the node where the task runs.
+All tasks that mount it run there. With --copies, other nodes keep copies and a history of it.
+
+orch deletes data that you name: orch volume rm, orch rm --volumes, or a lower --copies. Data
+that a move or a failover would replace are set aside as a volume of their own, and stay until
+you remove it.`,
+	}
+	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env),
+		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
+}
+
+func newVolumeListCommand(env *cli.Env) *cobra.Command {
+	return cli.ListCommand(env, &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List volumes, and the nodes that have them",
+		Long: `List named volumes with their copies on other nodes (orch run --copies), and those in which
+images keep data without a name. The reason says whose data that is. It stays after its job was
+removed, or when the task has started on another node, until you remove it.
+
+The reason also says how old a copy is and what is wrong with it, and why data were set aside.
+To look at these, mount their volume in a job. Copies beyond the number that --copies asks for
+stay until you remove them with orch volume rm --node, or lower --copies.`,
+		Example: `  orch volume ls
+  orch volume ls -f node=vps2`,
+	}, "/v1/volumes", volumePrinter(env), keepVolume, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
+}
+
+func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
+	return cli.Matches(filters["node"], v.NodeName) &&
+		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return cli.Matches(filters["job"], job) }))
+}
+
+func volumePrinter(env *cli.Env) output.Printer[api.VolumeCopy] {
+	return output.Printer[api.VolumeCopy]{
+		Name: func(v api.VolumeCopy) string { return v.Name },
+		Columns: []output.Column[api.VolumeCopy]{
+			{Head: "VOLUME", Key: "name", Cell: func(v api.VolumeCopy) string { return v.Name }},
+			{Head: "NODE", Key: "node", Cell: func(v api.VolumeCopy) string { return v.NodeName }},
+			{Head: "JOBS", Key: "jobs", Cell: func(v api.VolumeCopy) string { return cmp.Or(strings.Join(v.Jobs, ","), "-") }},
+			{Head: "MADE", Key: "created_at", Age: true, Cell: func(v api.VolumeCopy) string { return output.Ago(env.Now(), v.CreatedAt) },
+				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
+			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
+			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},
+			{Head: "REASON", Key: "reason", Whole: true, Cell: func(v api.VolumeCopy) string { return volumeText(v, env.Now()) },
+				Value: func(v api.VolumeCopy) string { return v.Reason }},
+		},
+	}
+}
+
+// volumeText returns the REASON cell of orch volume ls: the record's reason, for a replica after "copy" and the age of its snapshot,
+// as in "copy, 38s old".
+func volumeText(v api.VolumeCopy, now time.Time) string {
+	text := v.Reason
+	if v.Copy {
+		text = strings.TrimSuffix("copy: "+text, ": ")
+	}
+	if v.Shows != nil {
+		text = strings.TrimSuffix(fmt.Sprintf("copy, %s old: %s", now.Sub(*v.Shows).Round(time.Second), v.Reason), ": ")
+	}
+	return text
+}
+
+func newVolumeInspectCommand(env *cli.Env) *cobra.Command {
+	f := &cli.FormatFlags{Allowed: []string{"json", "ndjson", "name"}}
+	cmd := &cobra.Command{
+		Use:     "inspect VOLUME...",
+		Args:    cli.SomeNames,
+		Short:   "Print all that is known of named volumes",
+		Long:    "Print all copies of named volumes, as a JSON array. Of each volume, the copy that tasks use\ncomes first.",
+		Example: "  orch volume inspect pgdata --format '{{.NodeName}}'",
+	}
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+			var found output.List[api.VolumeCopy]
+			var errs cli.ErrorList
+			for _, name := range names {
+				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(name), nil)
+				if err != nil {
+					errs = append(errs, fmt.Errorf("cannot inspect %.80q: %w", name, err))
+				}
+				found.Items = append(found.Items, records.Items...)
+			}
+			if err := volumePrinter(env).Print(env.Stdout, f.Options, found); err != nil {
+				return err
+			}
+			return errs.OrNil()
+		})
+	}
+	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "json")
+}
+
+func newVolumeCreateCommand(env *cli.Env) *cobra.Command {
+	v := api.VolumeCreation{Options: map[string]string{}}
+	var options []string
+	cmd := &cobra.Command{
+		Use:   "create VOLUME",
+		Args:  cli.OneName,
+		Short: "Make a named volume on a node",
+		Long: `Make a named volume on a node, or have tasks use the one that its engine has already. Tasks that
+mount it run there. Without this command, a volume is made where the first of them runs.
+
+After orch cluster restore, tasks wait for this command. It takes the volume that lies on NODE.
+If that has no data, it makes an empty one, but only while the jobs that mount it are stopped.
+
+The same goes for a volume without copies whose node was removed, or has lost it. Fill the new
+one from a backup, and start its jobs only when that has succeeded, as in the second example.`,
+		Example: `  orch volume create pgdata --node vps2
+  orch stop pg && orch volume create pgdata --node vps2 &&
+    orch run --name fetch --type batch --restart no --wait --timeout 0 -v pgdata:/data fetch:1 &&
+    orch rm fetch && orch restart pg`,
+	}
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` that has the volume (default the one that answers)")
+	cmd.Flags().StringVarP(&v.Driver, "driver", "d", "", "volume `DRIVER` of Docker (default local)")
+	cmd.Flags().StringArrayVarP(&options, "opt", "o", nil, "option for the driver, as `KEY=VALUE`")
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		v.Name = names[0]
+		for _, o := range options {
+			key, value, _ := strings.Cut(o, "=")
+			v.Options[key] = value
+		}
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			records, err := c.CreateVolume(ctx, v)
+			if err != nil {
+				return fmt.Errorf("cannot create volume %.80q: %w", v.Name, err)
+			}
+			for _, r := range records {
+				if r.Reason != "" {
+					fmt.Fprintf(env.Stderr, "%s on %s: %s\n", v.Name, output.Clean(r.NodeName), output.Clean(r.Reason))
+				}
+			}
+			_, err = fmt.Fprintln(env.Stdout, v.Name)
+			return err
+		})
+	}
+	return cmd
+}
+
+func newVolumeRemoveCommand(env *cli.Env) *cobra.Command {
+	f, node := &cli.FormatFlags{}, ""
+	cmd := &cobra.Command{
+		Use:     "rm VOLUME...",
+		Args:    cli.SomeNames,
+		Aliases: []string{"remove"},
+		Short:   "Remove named volumes with their data",
+		Long: `Remove named volumes with their data. A node that is away deletes the data when it is back.
+The jobs that use a volume have to be removed first. Its copies and their history go with it.
+Volumes that were set aside have names of their own, and stay. So does a directory of a node
+for which a volume stands.
+
+With --node, only what that node has is removed, and the copies on other nodes stay. That also
+works while jobs use the volume, for a copy or other data that their tasks do not use.`,
+		Example: `  orch volume rm pgdata
+  orch volume rm pgdata --node vps2`,
+	}
+	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
+				return c.RemoveVolume(ctx, name, node)
+			}
+			return cli.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
+				for _, v := range records {
+					if v.Adopted {
+						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n",
+							v.Name, output.Clean(v.NodeName), v.Name)
+					}
+				}
+				return output.All(records)
+			})
+		})
+	}
+	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
+}

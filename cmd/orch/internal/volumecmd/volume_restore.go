@@ -1,0 +1,136 @@
+package volumecmd
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// A snapshotTime is a row of orch volume history: an instant to which a volume can be restored.
+type snapshotTime struct {
+	At    time.Time `json:"at"`
+	Nodes []string  `json:"nodes"` // names of the nodes whose replica has that snapshot
+}
+
+func newVolumeHistoryCommand(env *cli.Env) *cobra.Command {
+	var l cli.ListFlags
+	cmd := &cobra.Command{
+		Use:   "history VOLUME",
+		Args:  cli.OneName,
+		Short: "List the moments to which a volume can be restored",
+		Long: `List the moments to which a volume with copies (orch run --copies) can be restored, newest first.
+Each copy remembers those of the last hour or two, the last one of each hour for a day, and the last one
+of each day for a week. It forgets some earlier when they take more room than the volume has had in
+that week, or than half of the free disk. The moment before a large loss goes last.`,
+		Example: `  orch volume history pgdata`,
+	}
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		return cli.ShowList(env, cmd, &l, snapshotPrinter(env), "show the history of "+names[0],
+			func(ctx context.Context, c cli.Client) (output.List[snapshotTime], error) {
+				records, err := cli.ReadList[api.VolumeCopy](ctx, c, "/v1/volumes/"+url.PathEscape(names[0]), nil)
+				if err != nil {
+					return output.List[snapshotTime]{}, err
+				}
+				past := snapshotTimes(records.Items)
+				if len(past) == 0 && !l.Watch {
+					fmt.Fprintln(env.Stderr, output.Clean(whyNoSnapshots(names[0], records.Items)))
+				}
+				return output.All(past)
+			})
+	}
+	return cli.WithList[snapshotTime](env, cmd, &l)
+}
+
+// snapshotTimes merges the snapshot times of all records of a volume, newest first.
+func snapshotTimes(records []output.Item[api.VolumeCopy]) (all []snapshotTime) {
+	for _, c := range records {
+		for _, at := range c.Value.Past {
+			i, found := slices.BinarySearchFunc(all, at, func(m snapshotTime, at time.Time) int { return at.Compare(m.At) })
+			if !found {
+				all = slices.Insert(all, i, snapshotTime{At: at})
+			}
+			all[i].Nodes = append(all[i].Nodes, c.Value.NodeName)
+		}
+	}
+	return all
+}
+
+// whyNoSnapshots returns a message that says why a volume with the given records has no snapshot to restore, and what to do.
+func whyNoSnapshots(name string, all []output.Item[api.VolumeCopy]) string {
+	why := name + " has no copies, and only copies remember earlier moments"
+	switch {
+	case slices.ContainsFunc(all, func(c output.Item[api.VolumeCopy]) bool { return c.Value.Copy || c.Value.Reason != "" }):
+		return name + " has no copy that can be restored now: orch volume ls shows the state of its copies"
+	case len(all) > 0 && len(all[0].Value.Jobs) > 0:
+		return why + ": orch update " + all[0].Value.Jobs[0] + " --copies 1 keeps one on another machine"
+	}
+	return why
+}
+
+func snapshotPrinter(env *cli.Env) output.Printer[snapshotTime] {
+	return output.Printer[snapshotTime]{
+		Name: func(m snapshotTime) string { return output.Timestamp(m.At) },
+		Columns: []output.Column[snapshotTime]{
+			{Head: "MOMENT", Key: "at", Cell: func(m snapshotTime) string { return m.At.In(env.Now().Location()).Format(time.RFC3339) },
+				Value: func(m snapshotTime) string { return output.Timestamp(m.At) }},
+			{Head: "AGE", Age: true, Cell: func(m snapshotTime) string { return output.Since(env.Now(), m.At) }},
+			{Head: "NODES", Key: "nodes", Cell: func(m snapshotTime) string { return strings.Join(m.Nodes, ",") }},
+		},
+	}
+}
+
+func newVolumeRestoreCommand(env *cli.Env) *cobra.Command {
+	v, at := api.VolumeCreation{}, ""
+	cmd := &cobra.Command{
+		Use:   "restore VOLUME --as NAME",
+		Args:  cli.OneName,
+		Short: "Make a new volume with the data that another one had",
+		Long: `Make a new volume with the data that another one had, from one of its copies (orch run --copies).
+The volume itself and its copies stay as they are. Tasks that mount the new volume run on the node with
+the copy, until orch move takes them elsewhere.`,
+		Example: `  orch volume restore pgdata --at 03:00 --as pgdata-old
+  orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17`,
+	}
+	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of the new volume")
+	cmd.Flags().StringVar(&at, "at", "", "`TIME` of the data: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest copy)")
+	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the one with the latest moment that fits)")
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		v.From = names[0]
+		if v.Name == "" {
+			return exit.Usagef("--as is missing: the name of the new volume, for example --as %s-old", v.From)
+		}
+		if at != "" {
+			when, err := cli.ParseTime("--at", at, env.Now())
+			if err != nil {
+				return err
+			}
+			if when.Nanosecond() == 0 {
+				when = when.Add(time.Second - 1) // orch volume history prints whole seconds
+			}
+			v.At = &when
+		}
+		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+			made, err := c.CreateVolume(ctx, v)
+			if err != nil {
+				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
+			}
+			if m := made[0]; m.Shows != nil {
+				fmt.Fprintf(env.Stderr, "%s has the data of %s, on %s\n",
+					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), output.Clean(m.NodeName))
+			}
+			_, err = fmt.Fprintln(env.Stdout, v.Name)
+			return err
+		})
+	}
+	return cmd
+}
