@@ -67,8 +67,10 @@ func printError(env *cli.Env, cmd *cobra.Command, err error) {
 func wantsJSON(cmd *cobra.Command) bool {
 	o := cmd.Flags().Lookup("output")
 	format := cmd.Flags().Lookup("format")
-	return o != nil && o.Changed && (o.Value.String() == "json" || o.Value.String() == "ndjson") ||
-		format != nil && format.Value.String() == "json"
+	if format != nil && format.Value.String() == "json" {
+		return true
+	}
+	return o != nil && o.Changed && (o.Value.String() == "json" || o.Value.String() == "ndjson")
 }
 
 // flagError converts an error of package pflag to a usage error. For an unknown flag it adds a hint: what replaces that flag of

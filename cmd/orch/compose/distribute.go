@@ -110,8 +110,7 @@ func (p *Project) written(dir string) bool {
 	for _, s := range p.Services {
 		if slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool {
 			other := path.Clean(v.Source)
-			return v.Type == types.VolumeTypeBind && !v.ReadOnly &&
-				(other == dir || strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/"))
+			return v.Type == types.VolumeTypeBind && !v.ReadOnly && (other == dir || areNested(dir, other))
 		}) {
 			return true
 		}
@@ -204,3 +203,6 @@ func (p *Plan) MountLive(s *Service) {
 	s.Copies = nil
 	p.dropValues()
 }
+
+// areNested reports whether one of two clean paths lies below the other.
+func areNested(a, b string) bool { return strings.HasPrefix(a, b+"/") || strings.HasPrefix(b, a+"/") }

@@ -11,9 +11,9 @@ func (p Plan) Warnings(selinux bool) []Finding {
 	fixed := slices.ContainsFunc(p.Findings,
 		func(f Finding) bool { return subject(f.Key) == "ipv4_address" || subject(f.Key) == "ipv6_address" })
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool {
-		return f.Refused ||
-			!selinux && f.selinux ||
-			fixed && subject(f.Key) == "ipam" // the warning about the addresses says the same
+		irrelevant := f.selinux && !selinux
+		repeated := fixed && subject(f.Key) == "ipam" // the warning about the addresses says the same
+		return f.Refused || irrelevant || repeated
 	})
 }
 

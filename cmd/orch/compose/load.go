@@ -63,14 +63,8 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	if err != nil {
 		return nil, p.explain(err, s.Files, nil)
 	}
-	if len(o.ConfigPaths) == 0 {
-		return nil, fmt.Errorf("there is no Compose file in %s or a directory above it (%s). To use another name, write orch deploy FILE",
-			s.Dir, strings.Join(cli.DefaultFileNames, ", "))
-	}
-	for _, name := range o.ConfigPaths {
-		if _, err := os.Stat(name); name != "-" && errors.Is(err, os.ErrNotExist) {
-			return nil, fmt.Errorf("there is no file %s", name)
-		}
+	if err := s.checkFound(o.ConfigPaths); err != nil {
+		return nil, err
 	}
 	if slices.Contains(o.ConfigPaths, "-") {
 		restore, err := limitStdin(s.Stdin)
@@ -111,13 +105,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		p.Warnings = append(p.Warnings, hint.Error())
 	}
 	p.Named = p.Named || p.Name != loader.NormalizeProjectName(filepath.Base(p.WorkingDir))
-	for i, name := range slices.Concat(p.ComposeFiles, included) {
-		if f, err := readFile(name); err == nil { // it serves to find what is written, and where
-			p.files = append(p.files, f)
-			_, given := child(f.root, "name")
-			p.Named = p.Named || given != nil && i < len(p.ComposeFiles)
-		}
-	}
+	p.readFiles(included)
 	p.readDrives()
 	p.shareVolumes()
 	p.findDistributed()
@@ -126,6 +114,31 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	p.dropBuilds()
 	p.dropDefaults()
 	return p, nil
+}
+
+// checkFound returns an error if there are no files, or one does not exist.
+func (s Source) checkFound(files []string) error {
+	if len(files) == 0 {
+		return fmt.Errorf("there is no Compose file in %s or a directory above it (%s). To use another name, write orch deploy FILE",
+			s.Dir, strings.Join(cli.DefaultFileNames, ", "))
+	}
+	for _, name := range files {
+		if _, err := os.Stat(name); name != "-" && errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("there is no file %s", name)
+		}
+	}
+	return nil
+}
+
+// readFiles parses the Compose files and those that they include, and notes whether one of the former names the project.
+func (p *Project) readFiles(included []string) {
+	for i, name := range slices.Concat(p.ComposeFiles, included) {
+		if f, err := readFile(name); err == nil { // it serves to find what is written, and where
+			p.files = append(p.files, f)
+			_, given := child(f.root, "name")
+			p.Named = p.Named || given != nil && i < len(p.ComposeFiles)
+		}
+	}
 }
 
 func (s Source) options() (*cli.ProjectOptions, error) {

@@ -112,8 +112,7 @@ func (m *maker) nested(dir string) string {
 		for _, v := range s.Volumes {
 			other := path.Clean(v.Source)
 			_, distributed := m.distributed[bindMount{other, path.Clean(v.Target)}]
-			if v.Type == types.VolumeTypeBind && !distributed && other != dir && !isSystemPath(other) &&
-				(strings.HasPrefix(other, dir+"/") || strings.HasPrefix(dir, other+"/")) {
+			if v.Type == types.VolumeTypeBind && !distributed && !isSystemPath(other) && areNested(dir, other) {
 				return other
 			}
 		}

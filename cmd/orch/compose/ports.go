@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/compose-spec/compose-go/v2/types"
+
 	"github.com/exitae337/orchestergo/api"
 )
 
@@ -19,14 +21,7 @@ func (p part) ports() {
 	var first []string // the path of the first of them
 	for i, c := range p.Ports {
 		at := p.at("ports", fmt.Sprint(i))
-		port := api.Port{Target: int(c.Target), Protocol: cmp.Or(c.Protocol, "tcp"), Mode: api.PortIngress}
-		if !slices.Contains(anyAddress, c.HostIP) {
-			port.HostIP = c.HostIP
-		}
-		if c.Mode == "host" || api.CheckIngressIP(port.HostIP) != nil || port.Protocol != "tcp" || p.job.Type != api.ServiceJob ||
-			p.NetworkMode == "host" {
-			port.Mode = "host"
-		}
+		port := p.portOf(c)
 		published, err := p.choosePort(c.Published, port.Protocol)
 		switch {
 		case p.NetworkMode == "host":
@@ -123,4 +118,17 @@ func (p part) portTaken(number int, protocol string) bool {
 	has := func(o api.Port) bool { return o.Published == number && o.Protocol == protocol }
 	return slices.ContainsFunc(p.job.Ports, has) ||
 		slices.ContainsFunc(p.plan.Services, func(s Service) bool { return slices.ContainsFunc(s.Job.Ports, has) })
+}
+
+// portOf returns the port for c, without the number under which it is published.
+func (p part) portOf(c types.ServicePortConfig) api.Port {
+	port := api.Port{Target: int(c.Target), Protocol: cmp.Or(c.Protocol, "tcp"), Mode: api.PortIngress}
+	if !slices.Contains(anyAddress, c.HostIP) {
+		port.HostIP = c.HostIP
+	}
+	canBeIngress := api.CheckIngressIP(port.HostIP) == nil && port.Protocol == "tcp" && p.job.Type == api.ServiceJob
+	if c.Mode == "host" || p.NetworkMode == "host" || !canBeIngress {
+		port.Mode = "host"
+	}
+	return port
 }

@@ -92,8 +92,8 @@ func asConfigs(m bindMount) (files []config, ok bool) {
 		rel, err := filepath.Rel(root, name)
 		files = append(files, config{name, path.Join(m.target, filepath.ToSlash(rel)), fileOf(info, true)})
 		within := target == root || strings.HasPrefix(target, root+"/")
-		if !within || !info.Mode().IsRegular() || info.Size() > api.MaxSecretSize || len(files) > maxPrivateFiles ||
-			strings.Contains(rel, ":") {
+		fitsSecret := info.Mode().IsRegular() && info.Size() <= api.MaxSecretSize
+		if !within || !fitsSecret || len(files) > maxPrivateFiles || strings.Contains(rel, ":") {
 			ok = false
 			return filepath.SkipAll
 		}

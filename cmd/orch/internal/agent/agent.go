@@ -181,7 +181,7 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 		return to, err
 	}
 	joins := len(a.Seeds) > 0
-	if joins && (a.TokenGiven && a.dir.Blank() || a.JoinTimeout > 0 && a.dir.Unbound(a.Log)) {
+	if joins && a.mayDropOwnCluster() {
 		used = false // an earlier start made a cluster, and nothing happened in it
 	}
 	switch {
@@ -215,4 +215,9 @@ func (a *agent) findCluster(ctx context.Context) (membership, error) {
 			WithHint("if this node has never had a job, orch join lets it change clusters; otherwise choose another --data-dir, or move that one away")
 	}
 	return to, nil
+}
+
+// mayDropOwnCluster reports whether nothing is lost if an agent that joins gives up the cluster in its data directory.
+func (a *agent) mayDropOwnCluster() bool {
+	return a.TokenGiven && a.dir.Blank() || a.JoinTimeout > 0 && a.dir.Unbound(a.Log)
 }

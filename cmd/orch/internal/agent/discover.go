@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // announce announces the node by mDNS on the local network until ctx ends, if --discover is set. After a failure it tries again in a
@@ -16,9 +17,6 @@ func (a *agent) announce(ctx context.Context, p *peer.Peer) {
 			return
 		}
 		a.Log.WithError(err).Warn("other machines cannot find this node by mDNS: trying again in a minute")
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Minute):
-		}
+		timing.Sleep(ctx, time.Minute)
 	}
 }

@@ -83,7 +83,7 @@ func isTrusted(path string) bool {
 func isProtected(dir string) bool {
 	for ; ; dir = filepath.Dir(dir) {
 		info, err := os.Lstat(dir)
-		if err != nil || !isOwnFile(info) || info.IsDir() && info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
+		if err != nil || !isOwnFile(info) || isOpenToAll(info) {
 			return false
 		}
 		if dir == filepath.Dir(dir) {
@@ -99,3 +99,8 @@ func isOwnFile(info os.FileInfo) bool {
 
 // isOwnUser reports whether uid is that of root or of this user.
 func isOwnUser(uid int) bool { return uid == 0 || uid == os.Geteuid() }
+
+// isOpenToAll reports whether info is of a directory whose entries every user can replace.
+func isOpenToAll(info os.FileInfo) bool {
+	return info.IsDir() && info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0
+}

@@ -100,7 +100,9 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *cli.Env) error {
 		Terminal: env.IsTerminal(env.Stdin), Stderr: env.Stderr}
 	f.Token, f.TokenGiven = source.Join, f.tokenFile != "" || f.token != ""
 	f.OwnDataDir = f.DataDir != cli.DefaultDataDir(env)
-	f.Profile, f.Version, f.Stdout = presence.Profile(f.profile), env.Version, env.Stdout
+	f.Profile = presence.Profile(f.profile)
+	f.Version = env.Version
+	f.Stdout = env.Stdout
 	f.Log.SetOutput(env.Stderr)
 	gologshim.SetDefaultHandler(p2p.SlogHandler(f.Log))
 	return nil
@@ -113,7 +115,8 @@ func fromEnvironment(cmd *cobra.Command, env *cli.Env) error {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		name := cli.FlagVariable(f.Name)
 		v := env.Getenv(name)
-		if f.Changed || v == "" || f.Name == "token" || f.Name == "token-file" || bad != nil {
+		isToken := f.Name == "token" || f.Name == "token-file"
+		if f.Changed || v == "" || isToken || bad != nil {
 			return
 		}
 		if err := f.Value.Set(v); err != nil {

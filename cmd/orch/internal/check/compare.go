@@ -126,9 +126,15 @@ func (c *comparison) checkAnswer(n api.Node) {
 	case r.Fault != "":
 		f.Found = r.Fault
 	case n.Status == api.NodeStarting:
-		f.Kind, f.Rule, f.Found, f.Expected = Unsettled, "ready", withReason("starting", n.Reason), "ready"
+		f.Kind = Unsettled
+		f.Rule = "ready"
+		f.Found = withReason("starting", n.Reason)
+		f.Expected = "ready"
 	case n.Status == api.NodeDraining:
-		f.Kind, f.Rule, f.Found, f.Expected = Unsettled, "drain", "draining, with "+output.Count(n.Tasks, "task"), "none"
+		f.Kind = Unsettled
+		f.Rule = "drain"
+		f.Found = "draining, with " + output.Count(n.Tasks, "task")
+		f.Expected = "none"
 	default:
 		return
 	}
@@ -231,7 +237,8 @@ func (c *comparison) checkViews() {
 		case len(yes) >= len(no):
 			f.Expected += ", as " + c.names(yes) + " see it"
 		default:
-			wrong, f.Found, f.Expected = yes, f.Expected, f.Found+", as "+c.names(no)+" see it"
+			wrong = yes
+			f.Found, f.Expected = f.Expected, f.Found+", as "+c.names(no)+" see it"
 		}
 		for _, id := range wrong {
 			c.add(id, f)

@@ -12,7 +12,8 @@ func (c *comparison) checkPorts() {
 	for _, s := range c.Services {
 		for _, j := range c.Jobs {
 			for _, p := range s.Ingress {
-				if j.Name != s.Job && j.HasIngress(p.Published) && j.Replicas > 0 && j.Status != nil && j.Status.State != api.JobStopped {
+				wantsTasks := j.Replicas > 0 && j.Status != nil && j.Status.State != api.JobStopped
+				if j.Name != s.Job && j.HasIngress(p.Published) && wantsTasks {
 					c.found = append(c.found, Finding{
 						Kind: NotServed, Rule: "port", Job: j.Name, Subject: strconv.Itoa(p.Published), Expected: "an open port",
 						Found: fmt.Sprintf("port %d leads to %s, which is older, and not to %s: orch update JOB --port-rm %[1]d takes it from one of them",

@@ -171,8 +171,9 @@ func (c *comparison) checkRunning(t api.Task) {
 // because nothing about it had to change.
 func belongs(h api.Container, t api.Task) bool {
 	live := t.State.Live() || t.State == api.Stopping
-	return live && slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node &&
-		(h.Epoch == t.Epoch || h.ID == t.ContainerID && h.ID != "")
+	kept := h.ID != "" && h.ID == t.ContainerID
+	samePlace := slotOf(h) == slot{t.Job, t.Life, t.Index} && h.Node == t.Node
+	return live && samePlace && (h.Epoch == t.Epoch || kept)
 }
 
 // checkContainer checks that a container that has not exited belongs to a wanted task. One that
@@ -245,7 +246,7 @@ func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job,
 // Only the first of the two has a twin, so that there is one finding.
 func (c *comparison) hasTwin(h api.Container) bool {
 	for _, o := range c.Reports[h.Node].Containers {
-		if o.ID != h.ID && o.Attempt == h.Attempt && o.Life == h.Life && (h.ID < o.ID || h.ID == o.ID && h.Driver < o.Driver) {
+		if o.Attempt == h.Attempt && o.Life == h.Life && h.ID < o.ID {
 			return true
 		}
 	}

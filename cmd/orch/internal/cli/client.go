@@ -53,23 +53,6 @@ func Dial(env *Env, cmd *cobra.Command) (Client, error) {
 	return DialAddresses(env, endpoints, from)
 }
 
-// NamedAPI returns the addresses in --api or else in ORCH_API, and which of the two has them. It returns none if both are empty.
-func NamedAPI(env *Env, cmd *cobra.Command) (addresses []string, from string) {
-	list, from := env.Getenv("ORCH_API"), "ORCH_API"
-	if given, _ := cmd.Flags().GetString("api"); given != "" {
-		list, from = given, "--api"
-	}
-	for one := range strings.SplitSeq(list, ",") {
-		if address := strings.TrimSpace(one); address != "" {
-			addresses = append(addresses, address)
-		}
-	}
-	if len(addresses) == 0 && list != "" { // "$A,$B" of unset variables does not mean this machine, and cannot be dialled
-		return []string{""}, from
-	}
-	return addresses, from
-}
-
 // DialAddresses is like [Dial] for these addresses. Its errors say where they are from.
 func DialAddresses(env *Env, endpoints []string, from string) (Client, error) {
 	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(address string) bool { return address == "" })

@@ -147,7 +147,9 @@ func (f *Fake) Put(_ context.Context, job api.Job, o api.WriteOptions) (api.Writ
 		return api.Written{}, err
 	}
 	job.Generation = f.JobList[i].Generation + 1
-	job.ETag, job.Template, job.Status = fmt.Sprintf("%d-x", job.Generation), job.TemplateHash(0), f.JobList[i].Status
+	job.ETag = fmt.Sprintf("%d-x", job.Generation)
+	job.Template = job.TemplateHash(0)
+	job.Status = f.JobList[i].Status
 	f.JobList[i] = job
 	return api.Written{Job: job, Disks: f.Disks, Wanted: 3}, nil
 }
@@ -297,8 +299,10 @@ func (f *Fake) Tasks(_ context.Context, filter api.TaskFilter) ([]api.Task, erro
 	all, err := f.TasksAt(poll)
 	var some []api.Task
 	for _, t := range all {
-		if (filter.Job == "" || t.Job == filter.Job) && (filter.State == "" || t.State == filter.State) &&
-			(filter.Node == "" || string(t.Node) == filter.Node) {
+		ofJob := filter.Job == "" || t.Job == filter.Job
+		inState := filter.State == "" || t.State == filter.State
+		onNode := filter.Node == "" || string(t.Node) == filter.Node
+		if ofJob && inState && onNode {
 			some = append(some, t)
 		}
 	}

@@ -122,7 +122,9 @@ func ObedientCluster(failing string) *Fake {
 				task.State = api.Complete
 			}
 			if job.Name == failing {
-				task.State, task.Reason, task.ExitCode = api.Failed, "exited with code 3", new(3)
+				task.State = api.Failed
+				task.Reason = "exited with code 3"
+				task.ExitCode = new(3)
 				if job.Restart.Policy == "always" {
 					task.Reason, task.ExitCode = "exited with code 0", new(0)
 				}
@@ -157,7 +159,9 @@ func ClusterFor(t *testing.T, line string, at func(f *Fake, poll int) api.Task) 
 // AttemptAt returns that attempt at web.0, in a new version of the job.
 func AttemptAt(epoch uint64, state api.TaskState) api.Task {
 	one := Task(0, state, "n1")
-	one.Epoch, one.Attempt, one.TemplateHash = epoch, fmt.Sprint("web.0@", epoch), "new"
+	one.Epoch = epoch
+	one.Attempt = fmt.Sprint("web.0@", epoch)
+	one.TemplateHash = "new"
 	return one
 }
 
@@ -186,27 +190,50 @@ func ExampleCluster() *Fake {
 		node("Zx7TbRn1", "home", api.NodeRestarting, 8000, 6000),
 		node("Hc81LmPq", "old", api.NodeDraining, 2000, 500),
 	}
-	nodes[0].Self, nodes[0].Tasks, nodes[0].Labels = true, 6, map[string]string{"zone": "eu", "disk": "ssd"}
+	nodes[0].Self = true
+	nodes[0].Tasks = 6
+	nodes[0].Labels = map[string]string{"zone": "eu", "disk": "ssd"}
 	nodes[1].SeenAt, nodes[1].Reason = Base.Add(-70*time.Second), "connection refused"
 	nodes[2].Restarting, nodes[2].SeenAt = api.Duration(41*time.Second), Base.Add(-19*time.Second)
 	nodes[3].Tasks, nodes[3].Drivers = 2, []string{"docker", "process"}
 
 	web := api.NewJob()
-	web.Name, web.Image, web.Replicas, web.Generation = "web", "nginx:1.27", 3, 4
+	web.Name = "web"
+	web.Image = "nginx:1.27"
+	web.Replicas = 3
+	web.Generation = 4
 	web.UpdatedAt, web.Labels = Base.Add(-2*time.Minute), map[string]string{"tier": "front"}
 	web.Status = &api.Status{State: api.JobDegraded, Wanted: 3, Running: 2, Pending: 1, Reason: "no room for 1"}
 	nightly := api.NewJob()
-	nightly.Name, nightly.Type, nightly.Driver, nightly.Command = "nightly", api.BatchJob, "process", []string{"/usr/bin/backup", "-v"}
-	nightly.Replicas, nightly.Generation, nightly.UpdatedAt = 5, 1, Base.Add(-6*time.Hour)
+	nightly.Name = "nightly"
+	nightly.Type = api.BatchJob
+	nightly.Driver = "process"
+	nightly.Command = []string{"/usr/bin/backup", "-v"}
+	nightly.Replicas = 5
+	nightly.Generation = 1
+	nightly.UpdatedAt = Base.Add(-6 * time.Hour)
 	nightly.Status = &api.Status{State: api.JobComplete, Wanted: 5}
 
-	first, second, third := Task(0, api.Running, "vps1"), Task(1, api.Running, "home"), Task(2, api.Pending, "")
-	first.Node, first.Ports, first.Auction = nodes[0].ID, []api.Port{{Target: 80, Published: 80, Protocol: "tcp", Mode: "host"}}, "6e01"
+	first := Task(0, api.Running, "vps1")
+	second := Task(1, api.Running, "home")
+	third := Task(2, api.Pending, "")
+	first.Node = nodes[0].ID
+	first.Ports = []api.Port{{Target: 80, Published: 80, Protocol: "tcp", Mode: "host"}}
+	first.Auction = "6e01"
 	first.ContainerID = "0123456789abcdef0123456789abcdef"
-	second.Node, second.Ports, second.Auction = nodes[2].ID, first.Ports, "7f3a"
-	second.Attempt, second.Epoch, second.StartedAt, second.Restarts = "web.1@2", 2, new(Base.Add(-4*time.Second)), 1
-	second.Reason, second.PID, second.ExitCode = "moved from vps2: node failed", 4711, new(0)
-	third.CreatedAt, third.Reason, third.Auction = Base.Add(-time.Minute), "port 80 taken on vps1, home; old draining; vps2 failed", "9b10"
+	second.Node = nodes[2].ID
+	second.Ports = first.Ports
+	second.Auction = "7f3a"
+	second.Attempt = "web.1@2"
+	second.Epoch = 2
+	second.StartedAt = new(Base.Add(-4 * time.Second))
+	second.Restarts = 1
+	second.Reason = "moved from vps2: node failed"
+	second.PID = 4711
+	second.ExitCode = new(0)
+	third.CreatedAt = Base.Add(-time.Minute)
+	third.Reason = "port 80 taken on vps1, home; old draining; vps2 failed"
+	third.Auction = "9b10"
 
 	return &Fake{
 		OwnView: api.View{Node: "8Qm3vT4k", Name: "vps1", Alive: 3, Known: 4, Synced: true}, Seen: true,
@@ -242,7 +269,10 @@ func MoveOf(task string, state api.MoveState, why string) api.TaskMove {
 	job, _, _ := strings.Cut(task, ".")
 	m := api.TaskMove{Task: task, Job: job, State: state, FromName: "n1", Reason: why}
 	if state != api.MoveStays {
-		m.FromScore, m.To, m.ToName, m.ToScore = 0.7421, "id3", "n3", 0.98
+		m.FromScore = 0.7421
+		m.To = "id3"
+		m.ToName = "n3"
+		m.ToScore = 0.98
 	}
 	return m
 }
@@ -253,7 +283,11 @@ func Recoverable() *Fake {
 	f := CheckedFake()
 	aside := func(node, file, job string, generation uint64) api.Aside {
 		j := api.NewJob()
-		j.Name, j.Image, j.Replicas, j.Generation, j.Driver = job, "nginx:1.27", 3, generation, "docker"
+		j.Name = job
+		j.Image = "nginx:1.27"
+		j.Replicas = 3
+		j.Generation = generation
+		j.Driver = "docker"
 		return api.Aside{Job: job, Life: 7, Node: CheckedID(node), NodeName: node, Time: Base.Add(-time.Hour),
 			Reason: "node n1 did not know it", Spec: &j,
 			File: file, Path: "/var/lib/orch/aside/" + file}

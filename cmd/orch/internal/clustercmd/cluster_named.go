@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/url"
 	"path/filepath"
 	"strings"
 
@@ -132,10 +131,7 @@ func askCluster(ctx context.Context, env *cli.Env, address string) (api.Cluster,
 // hasKeyOf reports whether the server at address shows in a TLS handshake that it has the key of the cluster with that secret. This
 // needs no token, and so gives none to another cluster.
 func hasKeyOf(ctx context.Context, address string, secret identity.Secret) bool {
-	if !strings.Contains(address, "://") {
-		address = "https://" + address
-	}
-	at, err := url.Parse(address)
+	at, err := cli.ParseAPI(address)
 	if err != nil || !strings.HasPrefix(at.Scheme, "http") {
 		return false
 	}

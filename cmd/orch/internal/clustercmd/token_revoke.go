@@ -61,7 +61,7 @@ func (r *rotateCommand) askRevoked(all []api.Token) (names []string, ok bool, er
 	for {
 		fmt.Fprint(r.env.Stderr, "Which of them may be in the wrong hands? Write their names, all or none: ")
 		answer, end := r.answers.ReadString('\n')
-		names = strings.FieldsFunc(answer, func(c rune) bool { return c == ',' || c == ' ' || c == '\t' || c == '\r' || c == '\n' })
+		names = strings.FieldsFunc(answer, func(c rune) bool { return strings.ContainsRune(", \t\r\n", c) })
 		unknown := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(known, name) })
 		switch {
 		case errors.Is(end, io.EOF): // that is no answer

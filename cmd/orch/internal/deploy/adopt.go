@@ -43,7 +43,8 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 		s := &d.plan.Services[i]
 		s.Adopts = slices.DeleteFunc(s.Adopts, func(v api.Volume) bool { return isKnown(v) || earlier[v.Source] })
 		for _, v := range s.Job.Volumes {
-			if v.Named() && !v.Anywhere() && s.Job.Type != api.GlobalJob && v.Directory() == "" && !isKnown(v) && there[v.Source] {
+			inEngine := v.Named() && !v.Anywhere() && v.Directory() == ""
+			if inEngine && s.Job.Type != api.GlobalJob && !isKnown(v) && there[v.Source] {
 				s.Adopts = append(s.Adopts, v)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // restartTimeout is how long the agent on this machine may take to answer again after systemctl restart.
@@ -76,7 +77,8 @@ func (d *command) needsAnywhere(ctx context.Context, c cli.Client) (needs []stri
 // offerToAllow asks whether node is to allow needs, if root runs deploy on that node's terminal and systemd runs its agent. On yes,
 // it writes line into the agent's environment file, restarts the agent, and waits for it. It reports whether node allows needs now.
 func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node, needs []string, line string) (bool, error) {
-	if d.dryRun || os.Geteuid() != 0 || !isLocal(node) || !d.env.IsTerminal(d.env.Stdin) || !d.env.IsTerminal(d.env.Stderr) {
+	canAsk := d.env.IsTerminal(d.env.Stdin) && d.env.IsTerminal(d.env.Stderr)
+	if d.dryRun || !canAsk || os.Geteuid() != 0 || !isLocal(node) {
 		return false, nil
 	}
 	lacks := slices.DeleteFunc(slices.Clone(needs), func(what string) bool { return slices.Contains(node.Allow, what) })
@@ -107,10 +109,8 @@ func (d *command) offerToAllow(ctx context.Context, c cli.Client, node api.Node,
 		if err == nil && api.Lacks(needs, now.Allow) == "" {
 			return true, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, 200*time.Millisecond) {
 			return false, errors.New("the agent does not answer yet, or does not allow it: systemctl status orch says more")
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -207,7 +207,7 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 			return nil, err
 		}
 	}
-	if exists && (before.Stopped() || j.Retried || ended(before.Job) && !s.changed && s.Job.Schedule == "") {
+	if exists && (j.Retried || s.staysDown(before)) {
 		w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{})
 		if err != nil {
 			return nil, err
@@ -255,4 +255,9 @@ func (d *command) remove(ctx context.Context, c cli.Client, names []string) erro
 		d.say("%s removed", name)
 	}
 	return errs.OrNil()
+}
+
+// staysDown reports whether the job of s, which had the status before, needs a restart to run after it was written.
+func (s *rollout) staysDown(before progress.Status) bool {
+	return before.Stopped() || ended(before.Job) && !s.changed && s.Job.Schedule == ""
 }

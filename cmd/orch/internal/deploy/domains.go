@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // requestGrace is how long an orphan that has given up its domains has for its open requests, before it is removed.
@@ -56,10 +57,7 @@ func (d *command) releaseDomains(ctx context.Context, c cli.Client, orphans []st
 		}
 	}
 	if len(orphans) > 0 {
-		select {
-		case <-ctx.Done():
-		case <-time.After(requestGrace):
-		}
+		timing.Sleep(ctx, requestGrace)
 	}
 	return ctx.Err()
 }

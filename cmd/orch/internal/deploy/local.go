@@ -228,7 +228,10 @@ func (d *command) dockerTo(ctx context.Context, env []string, stdin io.Reader, s
 		return errors.New("there is no docker command on this machine: install it, or run orch deploy on one that has it")
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = stdin, stdout, d.env.Stderr, slices.Concat(d.env.Environ(), env)
+	cmd.Stdin = stdin
+	cmd.Stdout = stdout
+	cmd.Stderr = d.env.Stderr
+	cmd.Env = slices.Concat(d.env.Environ(), env)
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("docker %s: %w", args[0], err)
 	}

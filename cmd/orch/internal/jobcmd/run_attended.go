@@ -19,7 +19,8 @@ import (
 
 // attended reports whether the program gets the user's terminal or standard streams, as with docker run without -d.
 func (r *runCommand) attended() bool {
-	return !r.detach && !r.dryRun && (r.stdin || r.tty || r.remove || r.like != "")
+	asked := r.stdin || r.tty || r.remove || r.like != ""
+	return asked && !r.detach && !r.dryRun
 }
 
 // jobLike returns the job for orch run --like: it runs the command in words with the image, variables, mounts and networks of the
@@ -39,7 +40,11 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	}
 	usual := api.NewJob()
 	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
-	job.Ports, job.Domains, job.Aliases, job.Hostname = usual.Ports, nil, nil, "" // the service itself keeps them
+	// The service itself keeps its ports and names.
+	job.Ports = usual.Ports
+	job.Domains = nil
+	job.Aliases = nil
+	job.Hostname = ""
 	job.Schedule = ""
 	job.TimeZone = ""
 	job.Copies = 0

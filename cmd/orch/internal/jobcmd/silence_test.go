@@ -92,8 +92,11 @@ func TestUnknownIsNotRunning(t *testing.T) {
 				})
 				if got := clitest.Waited(t, f, line); comesBack {
 					got.Want(t, exit.Done).WantTook(t, 14*time.Second, time.Minute)
-				} else if got.Want(t, exit.Waiting, "0/1 running: 1 unknown", c.says); strings.Contains(got.Err, "1/1 running") {
-					t.Errorf("%s: got %s, want no task to count as running", line, got.Text())
+				} else {
+					got.Want(t, exit.Waiting, "0/1 running: 1 unknown", c.says)
+					if strings.Contains(got.Err, "1/1 running") {
+						t.Errorf("%s: got %s, want no task to count as running", line, got.Text())
+					}
 				}
 			}
 		}

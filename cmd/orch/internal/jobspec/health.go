@@ -9,7 +9,10 @@ import (
 // and empty values remove that.
 func (f *Flags) setHealthProbe(job *api.Job) error {
 	h := &job.Healthcheck
-	h.Test, h.HTTP, h.TCP, h.Disable = nil, valueOf[string](f, "health-http"), valueOf[string](f, "health-tcp"), false
+	h.Test = nil
+	h.HTTP = valueOf[string](f, "health-http")
+	h.TCP = valueOf[string](f, "health-tcp")
+	h.Disable = false
 	if command := valueOf[string](f, "health-cmd"); command != "" {
 		h.Test = []string{"CMD-SHELL", command}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -53,10 +54,7 @@ func AwaitDomains(ctx context.Context, env *cli.Env, c cli.Client, names []strin
 		if !said {
 			fmt.Fprintf(env.Stderr, "waiting for the certificate of %s\n", output.Clean(last[at].Name))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(certificatePoll):
-		}
+		timing.Sleep(ctx, certificatePoll)
 	}
 	return printDomains(env, last)
 }

@@ -88,7 +88,8 @@ func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Jo
 // movable only if all of them are.
 func movable(jobs []api.Job) []api.Job {
 	stays := func(j api.Job) bool {
-		return j.Type == api.GlobalJob || len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0 ||
+		hasLocalData := len(j.Data()) > 0 || j.Copies == 0 && len(j.BindingVolumes(0)) > 0
+		return j.Type == api.GlobalJob || hasLocalData ||
 			slices.ContainsFunc(j.Constraints, func(text string) bool {
 				key, _, _ := strings.Cut(text, "==")
 				return slices.Contains([]string{"node.id", "node.hostname"}, strings.ToLower(strings.TrimSpace(key)))

@@ -175,8 +175,11 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 	}
 	for i, m := range r.File.Measure {
 		if v, ok := run.Values[m]; ok {
-			line += fmt.Sprintf("%s%s %s", map[bool]string{true: ": ", false: ", "}[i == 0], m,
-				results.Show(v, experiment.MeasureNamed(m).Unit))
+			separator := ", "
+			if i == 0 {
+				separator = ": "
+			}
+			line += fmt.Sprintf("%s%s %s", separator, m, results.Show(v, experiment.MeasureNamed(m).Unit))
 		}
 	}
 	if run.Failed != "" {

@@ -226,9 +226,18 @@ func parseFacts(name, text string, now time.Time) (Facts, error) {
 		return f, errors.New("its shell has not run the script that orch has sent")
 	}
 	f.Ahead = time.Unix(clock, 0).Sub(now.Truncate(time.Second))
-	f.Hostname, f.Boot, f.Lacks, f.Systemd = one("hostname"), one("boot"), lines["lacks"], lines["systemd"] != nil
-	f.Package, f.Program, f.Packaged, f.Command = one("package"), one("program"), lines["packaged"] != nil, one("command")
-	f.Unit, f.Masked, f.DataDir, f.Cluster = one("unit"), one("load") == "masked", one("dir"), one("cluster")
+	f.Hostname = one("hostname")
+	f.Boot = one("boot")
+	f.Lacks = lines["lacks"]
+	f.Systemd = lines["systemd"] != nil
+	f.Package = one("package")
+	f.Program = one("program")
+	f.Packaged = lines["packaged"] != nil
+	f.Command = one("command")
+	f.Unit = one("unit")
+	f.Masked = one("load") == "masked"
+	f.DataDir = one("dir")
+	f.Cluster = one("cluster")
 	f.LinkedDir = one("link")
 	f.BrokenDirs = lines["broken"]
 	f.PID, _ = strconv.Atoi(one("pid"))

@@ -23,6 +23,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A Machine is a host that is reached through ssh, or the one on which this program runs.
@@ -209,10 +210,8 @@ func Retry(ctx context.Context, limit time.Duration, try func() error) error {
 		if err == nil || time.Now().After(end) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, pause) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -127,10 +126,7 @@ func HintForSSH(address string) string {
 
 // splitAPI returns the host and the port in an address of the API. Both are empty for a socket.
 func splitAPI(address string) (host, port string) {
-	if !strings.Contains(address, "://") {
-		address = "//" + address
-	}
-	u, err := url.Parse(address)
+	u, err := cli.ParseAPI(address)
 	if err != nil {
 		return "", ""
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/overview"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -135,10 +136,8 @@ func checkCluster(ctx context.Context, env *cli.Env, c cli.Client, wait time.Dur
 		if t.Rounds == 1 {
 			fmt.Fprintf(env.Stderr, "%s; looking again for up to %s\n", output.Count(len(t.Found), "finding"), wait)
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, checkPause) {
 			return s, nil, ctx.Err()
-		case <-time.After(checkPause):
 		}
 	}
 }

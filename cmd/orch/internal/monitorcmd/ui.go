@@ -117,8 +117,8 @@ func (u *uiCommand) open(at string) {
 		return
 	}
 	opener := map[string]string{"darwin": "open", "linux": "xdg-open"}[runtime.GOOS]
-	if u.print || !u.env.IsTerminal(u.env.Stdout) || opener == "" ||
-		runtime.GOOS == "linux" && u.env.Getenv("DISPLAY") == "" && u.env.Getenv("WAYLAND_DISPLAY") == "" {
+	headless := runtime.GOOS == "linux" && u.env.Getenv("DISPLAY") == "" && u.env.Getenv("WAYLAND_DISPLAY") == ""
+	if u.print || !u.env.IsTerminal(u.env.Stdout) || opener == "" || headless {
 		return
 	}
 	if err := exec.Command(opener, at).Start(); err != nil {

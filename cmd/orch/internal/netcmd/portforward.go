@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // acceptPause is how long orch port-forward waits after it could not accept a connection, as when it has too many files open.
@@ -164,10 +165,8 @@ func (p *portForwardCommand) serve(ctx context.Context, c portForwarder, name st
 		if ctx.Err() == nil {
 			p.tellFault(err)
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, acceptPause) {
 			return
-		case <-time.After(acceptPause):
 		}
 	}
 }

@@ -32,8 +32,8 @@ func NewNodesCommand(env *cli.Env) *cobra.Command {
 			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes",
 				func(ctx context.Context, c cli.Client) (output.List[api.Node], error) {
 					list, err := cli.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
-					if v, ok := c.View(); ok && err == nil && (l.Format == "table" || l.Format == "wide") &&
-						env.IsTerminal(env.Stderr) && !l.Watch {
+					forPeople := (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr)
+					if v, ok := c.View(); ok && err == nil && forPeople && !l.Watch {
 						fmt.Fprintf(env.Stderr, "# seen from %s, %d of %d alive\n", output.Clean(v.Name), v.Alive, v.Known)
 					}
 					return list, err

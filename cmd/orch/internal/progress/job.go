@@ -96,19 +96,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		}
 		return exit.Status(exit.Waiting)
 	case Failed:
-		if s.Job.Type != api.BatchJob && s.Job.Over() {
-			j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
-		} else if s.Job.Once() {
-			j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
-		} else if len(old) > 0 && !j.Retried && !s.oldServe() {
-			j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
-				name, name, name, j.Before)
-		} else if len(old) > 0 && !j.Retried {
-			j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
-				name, name, name, j.Before)
-		} else {
-			j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
-		}
+		j.endFailed(s)
 		return exit.Status(exit.Failed)
 	case RolledBack:
 		j.end(s, "The job went back to its earlier version, since %s. orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
@@ -129,88 +117,30 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	return nil
 }
 
-// follow polls the job until its outcome is final, and returns the last status with that outcome. Blocked and Failed must be seen
-// twice in a row, since a task looks like that for a moment between two attempts.
-func (j *Job) follow(ctx context.Context, old map[string]bool) (s Status, outcome Outcome, err error) {
-	var last Outcome
-	var attempts string
-	var failed time.Time // when the change was first seen to have failed, or the job to be blocked
-	var tried retries
-	var since time.Time // when all tasks were first seen running, without a restart
-	var ran time.Time   // when all tasks were first seen running, healthy or not
-	var quiet silence
-	begun, stable := j.Now(), j.Stable
-	j.failures = failures{}
-	err = j.Poll(ctx, func(ctx context.Context) (bool, error) {
-		now, err := StatusOf(ctx, j.Service, j.Name)
-		if err != nil {
-			return false, err
-		}
-		now.Old, now.retried = old, j.Retried
-		if j.Now().Sub(begun) < staleWait {
-			now.failedBefore = j.failedBefore
-		}
-		if j.Retried || slices.ContainsFunc(now.Tasks, failedLately) {
-			stable = max(j.Stable, j.AfterFailure)
-		}
-		if now.Outcome() != Reached {
-			ran = time.Time{}
-		} else if ran.IsZero() {
-			ran = j.Now()
-		}
-		if j.Runs != nil && !ran.IsZero() && j.Now().Sub(ran) >= stable {
-			j.Runs()
-			j.Runs = nil
-		}
-		now.Healthy, now.Ended = j.Healthy, j.Ended
-		s, outcome = now, now.Outcome()
-		if back := s.Job.RolledBack; back != nil && j.written != 0 && back.From >= j.written {
-			outcome = RolledBack
-		}
-		j.update(ctx, s)
-		j.failures.note(s)
-		tried.note(s)
-		twice := outcome == last
-		last = outcome
-		switch outcome {
-		case Stopped, RolledBack:
-			return true, nil
-		case Failed:
-			if !twice {
-				failed = j.Now()
-			}
-			if err := tried.countNodes(ctx, j.Service, s.Job); err != nil {
-				return false, err
-			}
-			return twice && (tried.over(s) || j.Now().Sub(failed) >= retryWait), nil
-		case Blocked:
-			if !twice {
-				failed = j.Now()
-			}
-			if !twice || j.WaitForRoom || j.Retried && j.Now().Sub(begun) < askWait {
-				return false, nil
-			}
-			away, err := engineAway(ctx, j.Service, s.Job.Driver)
-			return !away || j.Now().Sub(failed) >= engineWait, err
-		case Reached:
-			if a := s.attempts(); !twice || a != attempts {
-				since, attempts = j.Now(), a
-			}
-			return s.completes() || j.Now().Sub(since) >= stable, nil
-		}
-		if quiet.lasts(j.Now(), s.open()) {
-			outcome = Silent
-		}
-		return outcome == Silent, nil
-	})
-	s.Name = j.Name
-	return s, outcome, err
+// endFailed ends the wait for a job whose tasks fail, and says what becomes of it.
+func (j *Job) endFailed(s Status) {
+	name := j.Name
+	isUpdate := len(s.Old) > 0 && !j.Retried
+	switch {
+	case s.Job.Type != api.BatchJob && s.Job.Over():
+		j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
+	case s.Job.Once():
+		j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)
+	case isUpdate && !s.oldServe():
+		j.end(s, "No old task runs any more, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+			name, name, name, j.Before)
+	case isUpdate:
+		j.end(s, "The old tasks go on, and the new ones are tried again. orch logs %s · orch explain %s · orch rollback %s %d",
+			name, name, name, j.Before)
+	default:
+		j.end(s, "The job is kept and tried again. orch logs %s · orch explain %s · orch rm %s", name, name, name)
+	}
 }
 
 // mayRollBack reports whether the job will roll back to its previous version by itself if its new tasks keep failing.
 func (s Status) mayRollBack() bool {
-	return len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob && s.Job.RolledBack == nil &&
-		s.Job.Update.FailureAction != api.FailurePause
+	isUpdate := len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob
+	return isUpdate && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
 }
 
 // UntilGone waits until no task runs any more of the job whose status before it was stopped or removed is given. Tasks of a new job

@@ -77,7 +77,8 @@ func remaining(n api.Node, left []api.Task) []api.Task {
 // drainEnded reports whether a drain is over, given the node's status s. Ready means that the node was resumed, but only if draining
 // says that it was seen draining before.
 func drainEnded(s api.NodeStatus, draining bool) bool {
-	return s == api.NodeDrained || s == api.NodeFailed || s == api.NodeLeft || s == api.NodeReady && draining
+	resumed := s == api.NodeReady && draining
+	return resumed || s == api.NodeDrained || s == api.NodeFailed || s == api.NodeLeft
 }
 
 func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
@@ -109,7 +110,8 @@ func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error
 			}
 		}
 		gone = errors.Is(err, rest.ErrUnreachable)
-		return gone || err == nil && !force && (allStay(left, node) || quiet.lasts(w.Now(), remaining(node, left))), nil
+		mayGiveUp := err == nil && !force
+		return gone || mayGiveUp && (allStay(left, node) || quiet.lasts(w.Now(), remaining(node, left))), nil
 	})
 	if gone || err != nil && !errors.Is(err, ErrTimeout) {
 		return err

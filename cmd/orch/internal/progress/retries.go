@@ -103,11 +103,12 @@ func (r *retries) over(s Status) bool {
 	return s.Job.Over() || slices.ContainsFunc(s.Tasks, func(t api.Task) bool {
 		tries := max(1, t.Failures-r.before[t.ID])
 		switch {
-		case !s.Job.Fails(t) && (t.State != api.Pending || t.Failures == 0):
+		case !s.hasFailed(t):
 			return false
 		case s.mayRollBack():
 			return tries > maxTries
 		}
-		return tries >= min(maxTries, r.nodes) || t.Over || t.Home != "" || s.Job.Once() || s.Job.Type == api.GlobalJob
+		boundToNode := t.Home != "" || s.Job.Type == api.GlobalJob
+		return tries >= min(maxTries, r.nodes) || t.Over || boundToNode || s.Job.Once()
 	})
 }

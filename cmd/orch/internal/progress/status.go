@@ -94,13 +94,13 @@ func (s Status) Outcome() Outcome {
 			if t.Stays != "" {
 				stays++
 			}
-		case s.Job.Fails(t), t.State == api.Pending && t.Failures > 0:
+		case s.hasFailed(t):
 			if s.Old[t.TemplateHash] || s.failedBefore[t.Attempt] {
 				busy++ // it is about to be replaced
 			} else {
 				bad++
 			}
-		case t.State == api.Pending && t.Reason != "" && reasonCode(t) != api.ReasonAwaitsNetwork:
+		case isRefused(t):
 			refused++
 		default:
 			busy++
@@ -121,6 +121,16 @@ func (s Status) Outcome() Outcome {
 		return Changing // there were two restarts, and the first is not over
 	}
 	return Reached
+}
+
+// hasFailed reports whether t has failed, or waits to be tried again.
+func (s Status) hasFailed(t api.Task) bool {
+	return s.Job.Fails(t) || t.State == api.Pending && t.Failures > 0
+}
+
+// isRefused reports whether no node takes t.
+func isRefused(t api.Task) bool {
+	return t.State == api.Pending && t.Reason != "" && reasonCode(t) != api.ReasonAwaitsNetwork
 }
 
 // wanted returns how many tasks the job should have. For a global job that is the number of listed tasks: one for each node that may
@@ -162,7 +172,12 @@ func (s Status) isDone(t api.Task) bool {
 	if t.State == api.Complete {
 		return true
 	}
-	return !s.completes() && t.State == api.Running && t.Unknown == "" && !t.Unproven && !s.unhealthy(t)
+	return !s.completes() && s.runsWell(t) && !t.Unproven
+}
+
+// runsWell reports whether t is known to run, and is as healthy as the wait requires.
+func (s Status) runsWell(t api.Task) bool {
+	return t.State == api.Running && t.Unknown == "" && !s.unhealthy(t)
 }
 
 // unhealthy reports whether the wait requires health and t has yet to pass its health checks. The checks may come from the job or
@@ -182,89 +197,6 @@ func (s Status) attempts() string {
 		fmt.Fprintf(&b, "%s %d ", t.Attempt, t.Restarts)
 	}
 	return b.String()
-}
-
-// serving counts the tasks that can serve requests: those that are done, those that run healthily in any version, and those whose
-// previous instance still runs.
-func (s Status) serving() (count int) {
-	for _, t := range s.Tasks {
-		if s.isDone(t) || t.Serving != nil || t.State == api.Running && t.Unknown == "" && !s.unhealthy(t) {
-			count++
-		}
-	}
-	return count
-}
-
-// summary counts the tasks: "2/3 running: 1 pending" or, during an update, "3/3 running, 1 up to date: 2 to be replaced".
-func (s Status) summary() string {
-	var open, failing []string
-	done := 0
-	replace := 0
-	sick := 0
-	fresh := 0
-	unknown := 0
-	by := map[api.TaskState]int{}
-	for _, t := range s.Tasks {
-		switch {
-		case t.Unknown != "":
-			unknown++
-		case t.State == api.Running && t.Unproven && t.Health == "unhealthy":
-			failing = append(failing, output.Clean(t.HealthReport))
-		case t.State == api.Running && s.unhealthy(t):
-			sick++
-		case t.State == api.Running && t.Unproven:
-			fresh++
-		case !s.isDone(t):
-			by[t.State]++
-		case s.isOld(t):
-			replace++
-		default:
-			done++
-		}
-	}
-	for _, state := range []api.TaskState{api.Pending, api.Accepted, api.Pulling, api.Starting, api.Running,
-		api.Complete, api.Stopping, api.Stopped, api.Failed, api.Lost} {
-		if by[state] > 0 {
-			open = append(open, fmt.Sprintf("%d %s", by[state], state))
-		}
-	}
-	if unknown > 0 {
-		open = append(open, fmt.Sprintf("%d unknown", unknown))
-	}
-	if fresh > 0 {
-		open = append(open, fmt.Sprintf("%d new, watched for %s", fresh, output.Span(s.Job.Monitor())))
-	}
-	if len(failing) > 0 {
-		open = append(open, fmt.Sprintf("%d new and unhealthy (%s)", len(failing), output.Shorten(failing[0], 100)))
-	}
-	if sick > 0 {
-		open = append(open, fmt.Sprintf("%d not healthy yet", sick))
-	}
-	if replace > 0 {
-		open = append(open, fmt.Sprintf("%d to be replaced", replace))
-	}
-	if len(s.Leaving) > 0 {
-		open = append(open, fmt.Sprintf("%d to stop", len(s.Leaving)))
-	}
-	if s.nowhere() && !s.Stopped() {
-		return "no node may run it"
-	}
-	if len(s.Tasks) == 0 && s.wanted() == 0 {
-		return append(open, "none left")[0]
-	}
-	word := api.Running
-	if s.completes() || done > 0 && !slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.State != api.Complete }) {
-		word = api.Complete
-	}
-	total := max(s.wanted(), len(s.Tasks))
-	text := fmt.Sprintf("%d/%d %s", done, total, word)
-	if serving := s.serving(); word == api.Running && serving > done {
-		text = fmt.Sprintf("%d/%d running, %d up to date", serving, total, done)
-	}
-	if len(open) > 0 {
-		text += ": " + strings.Join(open, ", ")
-	}
-	return text
 }
 
 // maxReasons is the largest number of different reasons that are printed for one job.

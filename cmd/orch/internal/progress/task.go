@@ -69,7 +69,9 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		for _, line := range append(migrationLines([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
 			w.log("%s", line)
 		}
-		if (t.State == api.Running || t.State == api.Complete) && (moved.Home == "" || t.Node == moved.Home) && t.Unknown == "" {
+		started := t.State == api.Running || t.State == api.Complete
+		arrived := moved.Home == "" || t.Node == moved.Home
+		if started && arrived && t.Unknown == "" {
 			quiet, stuck = silence{}, stuckMove{}
 			return true, err
 		}

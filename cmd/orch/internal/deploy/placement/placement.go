@@ -67,7 +67,10 @@ func (p *Planner) firstElsewhere(volumes []api.VolumeCopy, nodes []api.Node) int
 func sameMachine(a, b api.Node) bool {
 	hostA, _, errA := net.SplitHostPort(a.Address)
 	hostB, _, errB := net.SplitHostPort(b.Address)
-	return errA == nil && errB == nil && (hostA == hostB || net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback())
+	if errA != nil || errB != nil {
+		return false
+	}
+	return hostA == hostB || net.ParseIP(hostA).IsLoopback() && net.ParseIP(hostB).IsLoopback()
 }
 
 // KeepCompleted gives the service of a completed batch job the constraints that the stored job has, if nothing differs but the
@@ -76,8 +79,9 @@ func (p *Planner) KeepCompleted() {
 	for i := range p.Plan.Services {
 		s := &p.Plan.Services[i]
 		old := p.Jobs[s.Job.Name]
-		if old.Type != api.BatchJob || old.Schedule != "" || old.Status == nil || old.Status.State != api.JobComplete ||
-			slices.ContainsFunc(s.Constraints, func(text string) bool { return !slices.Contains(old.Constraints, text) }) {
+		complete := old.Type == api.BatchJob && old.Schedule == "" && old.Status != nil && old.Status.State == api.JobComplete
+		isNew := func(constraint string) bool { return !slices.Contains(old.Constraints, constraint) }
+		if !complete || slices.ContainsFunc(s.Constraints, isNew) {
 			continue
 		}
 		kept := *s

@@ -74,7 +74,12 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 		return ""
 	}
 	job := g[i].Job
-	job.Replicas, job.Schedule, job.TimeZone, job.Ports, job.Resources, job.Limits = 1, "", "", nil, api.Resources{}, api.Resources{}
+	job.Replicas = 1
+	job.Schedule = ""
+	job.TimeZone = ""
+	job.Ports = nil
+	job.Resources = api.Resources{}
+	job.Limits = api.Resources{}
 	for _, n := range nodes {
 		if slices.ContainsFunc(g, func(s *compose.Service) bool {
 			return api.Lacks(s.Job.Access().Needs(), n.Allow) != "" ||

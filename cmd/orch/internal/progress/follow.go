@@ -1,0 +1,113 @@
+package progress
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// follow polls the job until its outcome is final, and returns the last status with that outcome.
+func (j *Job) follow(ctx context.Context, old map[string]bool) (Status, Outcome, error) {
+	f := &follower{job: j, old: old, begun: j.Now(), stable: j.Stable}
+	j.failures = failures{}
+	err := j.Poll(ctx, f.poll)
+	f.status.Name = j.Name
+	return f.status, f.outcome, err
+}
+
+// A follower decides, poll by poll, when the outcome of a change of a job is final.
+type follower struct {
+	job    *Job
+	old    map[string]bool // template hashes of the tasks that have to be replaced
+	begun  time.Time
+	stable time.Duration // how long all tasks must run
+
+	status   Status    // of the last poll
+	outcome  Outcome   // of status
+	since    time.Time // when outcome was first seen; for Reached, with these attempts
+	attempts string    // of the tasks, when the outcome was last Reached
+	running  time.Time // since when all tasks run, healthy or not; zero if they do not
+	tried    retries
+	quiet    silence
+}
+
+// poll reads and shows the status of the job, and reports whether its outcome is final.
+func (f *follower) poll(ctx context.Context) (bool, error) {
+	j := f.job
+	s, err := StatusOf(ctx, j.Service, j.Name)
+	if err != nil {
+		return false, err
+	}
+	s.Old, s.retried = f.old, j.Retried
+	if !f.hasPassed(staleWait, f.begun) {
+		s.failedBefore = j.failedBefore
+	}
+	if j.Retried || slices.ContainsFunc(s.Tasks, failedLately) {
+		f.stable = max(j.Stable, j.AfterFailure)
+	}
+	f.noteRunning(s.Outcome() == Reached) // before s requires health
+	s.Healthy, s.Ended = j.Healthy, j.Ended
+
+	last := f.outcome
+	f.status, f.outcome = s, s.Outcome()
+	if back := s.Job.RolledBack; back != nil && j.written != 0 && back.From >= j.written {
+		f.outcome = RolledBack
+	}
+	j.update(ctx, s)
+	j.failures.note(s)
+	f.tried.note(s)
+	if f.outcome != last {
+		f.since = j.Now()
+	}
+	return f.decide(ctx, f.outcome == last)
+}
+
+// noteRunning notes whether all tasks run, and calls Job.Runs once they have for long enough.
+func (f *follower) noteRunning(all bool) {
+	if !all {
+		f.running = time.Time{}
+		return
+	}
+	if f.running.IsZero() {
+		f.running = f.job.Now()
+	}
+	if f.job.Runs != nil && f.hasPassed(f.stable, f.running) {
+		f.job.Runs()
+		f.job.Runs = nil
+	}
+}
+
+// decide reports whether the outcome is final. Blocked and Failed must be seen twice in a row, since a task looks like that for a
+// moment between two attempts.
+func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
+	j, s := f.job, f.status
+	switch f.outcome {
+	case Stopped, RolledBack:
+		return true, nil
+	case Failed:
+		if err := f.tried.countNodes(ctx, j.Service, s.Job); err != nil {
+			return false, err
+		}
+		return twice && (f.tried.over(s) || f.hasPassed(retryWait, f.since)), nil
+	case Blocked:
+		justRetried := j.Retried && !f.hasPassed(askWait, f.begun)
+		if !twice || j.WaitForRoom || justRetried {
+			return false, nil
+		}
+		away, err := engineAway(ctx, j.Service, s.Job.Driver)
+		return !away || f.hasPassed(engineWait, f.since), err
+	case Reached:
+		if attempts := s.attempts(); attempts != f.attempts {
+			f.since, f.attempts = j.Now(), attempts
+		}
+		return s.completes() || f.hasPassed(f.stable, f.since), nil
+	}
+	if f.quiet.lasts(j.Now(), s.open()) {
+		f.outcome = Silent
+	}
+	return f.outcome == Silent, nil
+}
+
+func (f *follower) hasPassed(d time.Duration, since time.Time) bool {
+	return f.job.Now().Sub(since) >= d
+}
