@@ -12,6 +12,7 @@ linters:
     - errcheck
     - errorlint
     - forbidigo
+    - gocyclo
     - godot
     - govet
     - ineffassign
@@ -33,6 +34,8 @@ linters:
         - pattern: ^os\.(Root\.)?Remove(All)?$
           msg: package erase deletes what belongs to volumes, and wants a reason
       analyze-types: true
+    gocyclo:
+      min-complexity: 20
     godot:
       scope: toplevel
       period: true
@@ -92,7 +95,7 @@ linters:
     presets: [std-error-handling] # Close, Flush, Remove where nothing can be done about it
     rules:
       - path: _test\.go
-        linters: [bodyclose, errcheck, errorlint, forbidigo, misspell, revive]
+        linters: [bodyclose, errcheck, errorlint, forbidigo, gocyclo, misspell, revive]
       - path: ^cmd/orch/internal/clitest/fake # package api describes its methods
         text: exported method
         linters: [revive]

@@ -12,7 +12,7 @@ export GOFLAGS := $(GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 BUILD     = GOGC=400 go build -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/promises ./.ci/suite ./.ci/vuln
+CHECKERS  = ./.ci/arrows ./.ci/binary ./.ci/dist ./.ci/headers ./.ci/promises ./.ci/suite ./.ci/vuln
 TOOL      = go tool -modfile=.ci/tools/go.mod
 LINT      = $(TOOL) golangci-lint
 
@@ -107,6 +107,7 @@ check: build lint ## what must hold of the source: format, vet, lint, imports, m
 lint:
 	@out=$$(gofmt -l api bidding cmd gossip peer runtime scenarios .ci) && if [ -n "$$out" ]; then echo "not formatted (gofmt -w):"; echo "$$out"; exit 1; fi
 	@for f in $$(grep -rl --include='*_test.go' 'time\.Sleep' .); do grep -qs -e testing/synctest -e peer/peertest $${f%/*}/*_test.go || { echo "$$f sleeps outside virtual time: wait for what it waits for"; exit 1; }; done
+	go run ./.ci/headers api bidding cmd gossip peer runtime scenarios .ci
 	go vet ./... $(CHECKERS)
 	$(LINT) run ./... $(CHECKERS)
 

@@ -17,12 +17,13 @@ var (
 	core      = newLayer("core", "peer/core/...", "peer/internal/rights").on(auction)
 
 	// I/O that knows nothing of a node. The utilities lie among strangers, since the top level is fixed.
-	utilities = newLayer("utilities", "api/certs", "runtime/atomicfile", "runtime/disk", "runtime/mounts")
-	streams   = newLayer("streams", "api/attach", "api/forward").on(types)
-	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
-	links     = newLayer("links", "gossip/...").on(protocols, utilities)
-	drivers   = newLayer("drivers", "runtime/...").on(types, protocols, utilities)
-	transfer  = newLayer("volume transfer", "peer/volume/...").on(types, links)
+	utilities = newLayer("utilities", "api/certs", "runtime/atomicfile", "runtime/disk",
+		"runtime/mountinfo", "peer/volume/mounts")
+	streams  = newLayer("streams", "api/attach", "api/forward").on(types)
+	httpAPI  = newLayer("HTTP", "api/...").on(streams, utilities)
+	links    = newLayer("links", "gossip/...").on(protocols, utilities)
+	drivers  = newLayer("drivers", "runtime/...").on(types, protocols, utilities)
+	transfer = newLayer("volume transfer", "peer/volume/...").on(types, links)
 
 	// A node.
 	state    = newLayer("state", "peer/...", "bidding/auctions").on(core, links, streams)
