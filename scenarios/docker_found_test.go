@@ -53,7 +53,7 @@ func TestDockerDataOfAnEarlierCluster(t *testing.T) {
 	b.must("ln -s $(docker volume inspect -f '{{.Mountpoint}}' own) /var/lib/link && " + other + "writer -v /var/lib/link:/data tiny:1 sleep")
 	a.must("orch restart -d beside.0")
 	a.shows(ctx, "orch ps --no-trunc beside", `container writer of cluster other runs with own`)
-	b.must(cutOut(t, a.types(ctx, "orch ps --all --no-trunc beside").stdout, `docker stop \w+`))
+	b.must(adviceIn(t, a.types(ctx, "orch ps --all --no-trunc beside").stdout, `docker stop \w+`))
 	a.shows(ctx, "orch logs --raw beside.0", `run 3`)
 
 	// Nor does a copy become the volume under one that only reads.

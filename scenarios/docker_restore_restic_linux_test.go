@@ -93,7 +93,7 @@ func restoreSlowly(ctx context.Context, t *testing.T, m *machine, repo *reposito
 		t.Error("the interrupted recipe: got exit code 0, want a failure")
 	}
 
-	hint := cutOut(t, m.types(ctx, "orch wait fetch").stderr, `orch wait --for .*`)
+	hint := adviceIn(t, m.types(ctx, "orch wait fetch").stderr, `orch wait --for .*`)
 	rest := recipe(t, "backup.md", "From restic", 2)
 	if !strings.HasPrefix(rest, hint+" &&") {
 		t.Errorf("the manual goes on with %q, want the hint %q", rest, hint)

@@ -37,14 +37,14 @@ func setLoginShell(t *testing.T, m *systemdtest.Machine, name string) {
 	m.Must(t, `shell=$(command -v `+name+`) && sed -i -E "/^(root|admin):/s|[^:]*$|$shell|" /etc/passwd`)
 }
 
-// adviceIn returns what the group of a regular expression matches in the output of a command.
+// adviceIn returns the first match of pattern in the output of a command, or that of its group if it has one.
 func adviceIn(t *testing.T, output, pattern string) string {
 	t.Helper()
 	match := regexp.MustCompile(pattern).FindStringSubmatch(output)
 	if match == nil {
 		t.Fatalf("got\n%swant a match of %s", output, pattern)
 	}
-	return match[1]
+	return match[len(match)-1]
 }
 
 // commandsIn returns the lines of a recipe, of which there have to be that many.

@@ -2,27 +2,16 @@ package scenarios_test
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 )
 
-// cutOut returns the first match of pattern in what a command has printed.
-func cutOut(t *testing.T, output, pattern string) string {
-	t.Helper()
-	found := regexp.MustCompile(pattern).FindString(output)
-	if found == "" {
-		t.Fatalf("got\n%s\nwant a match of %s", output, pattern)
-	}
-	return found
-}
-
 // awaitHint repeats a line until it prints a match of pattern, and returns that with the name of m in place of NODE.
 func awaitHint(t *testing.T, m *systemdtest.Machine, line, pattern string) string {
 	t.Helper()
-	return strings.ReplaceAll(cutOut(t, m.Await(t, line, pattern), pattern), "NODE", m.Name)
+	return strings.ReplaceAll(adviceIn(t, m.Await(t, line, pattern), pattern), "NODE", m.Name)
 }
 
 // Lines about the job pg, which adds a line to a file in its volume at each start.
@@ -86,8 +75,8 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 		docker commit -c 'ENTRYPOINT ["/tiny", "count", "/data/runs", "cat", "/data/mended", "exit", "0"]' $(docker create tiny) restic/restic`)
 	m.Await(t, "orch nodes", `second .* failed`)
 	const create = "orch volume create pgdata --node first"
-	m.Must(t, cutOut(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
-	m.Must(t, cutOut(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))
+	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
+	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))
 	m.Await(t, "! "+create+" 2>&1", "pg would start empty") // once the old data are deleted
 	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "it was made empty")
 
@@ -142,9 +131,9 @@ func (f *fleet) restoreOnOldDisks(t *testing.T) {
 	f.first.Must(t, restore)
 	f.third.Must(t, "systemctl start orch && ssh root@first orch token | orch join first --token-file -")
 	status := f.first.Await(t, "orch status || true", `(?s)newest of 2: node third .*older than on third: node first `)
-	says(t, "the first advice", cutOut(t, status, `orch volume create .*`), "--node third")
+	says(t, "the first advice", adviceIn(t, status, `orch volume create .*`), "--node third")
 	warning := exitsWith(t, f.first, "orch volume create pgdata --node first", 0, "third has newer data")
-	f.first.Must(t, strings.Replace(cutOut(t, warning, `orch move .*`), "TASK", "pg.0", 1)+" && orch restart pg")
+	f.first.Must(t, strings.Replace(adviceIn(t, warning, `orch move .*`), "TASK", "pg.0", 1)+" && orch restart pg")
 	awaitRuns(t, f.third, 4)
 }
 
@@ -156,9 +145,9 @@ func (f *fleet) rehearseBesideRestored(t *testing.T) {
 	m.Await(t, there+"orch nodes", `rehearsal .* ready`)
 	m.Must(t, there+"orch restart -d pg")
 	hints := strings.ReplaceAll(m.Await(t, there+tasksOfPG, "--without-data"), "NODE", "rehearsal")
-	take := cutOut(t, hints, `orch volume create \w+ --node \w+`)
+	take := adviceIn(t, hints, `orch volume create \w+ --node \w+`)
 	exitsWith(t, m, there+take, 1, "runs with pgdata: use another machine")
-	m.Must(t, there+cutOut(t, hints, `orch move \S+ \w+ --without-data`)+" -d")
+	m.Must(t, there+adviceIn(t, hints, `orch move \S+ \w+ --without-data`)+" -d")
 	m.Await(t, there+tasksOfPG, `pending .* runs with pgdata: use another machine`)
 
 	m.Must(t, "orch stop pg")
@@ -185,7 +174,7 @@ func (f *fleet) pruneWithCopy(t *testing.T) {
 	m.Await(t, prune, "notes")
 	f.third.Await(t, prune, "notes")
 	refusal := exitsWith(t, m, create, 4, "orch move wiki.0 third", "if the copies are gone too")
-	m.Must(t, cutOut(t, refusal, `orch move \S+ \w+ --without-data`)+" && "+create)
+	m.Must(t, adviceIn(t, refusal, `orch move \S+ \w+ --without-data`)+" && "+create)
 	m.Must(t, "orch run --name fetch --type batch --restart no --wait --pull never -v notes:/data tiny count /data/runs exit 0")
 	m.Must(t, "orch rm fetch && orch restart wiki")
 	m.Await(t, "wc -l </var/lib/docker/volumes/notes/_data/runs", `^2\n`)
