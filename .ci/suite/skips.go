@@ -19,10 +19,8 @@ var expectedSkips = []string{
 	// CI makes an image only of Postgres.
 	`^peer/volume/replicate TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,
 
-	// The test has to give up a port for a moment.
-	`^api/rest \S+: the port was taken meanwhile`,
-
 	// What a machine of CI may lack, even for root.
+	`^api/rest \S+: no IPv6 on loopback`,
 	`^cmd/orch/internal/agentcmd \S+: no systemd here$`,
 	`^runtime/process \S+: only who has CAP_SYS_(RESOURCE|NICE) `,
 }

@@ -185,12 +185,12 @@ func TestAWriteAfterTheServerWasReplaced(t *testing.T) { // the write must not u
 	c := dial(t, "", srv.URL)
 	_, err := c.Jobs(t.Context())
 	testkit.Must(t, err)
-	addr := srv.Listener.Addr().String()
+	port, err := srv.Listener.(*net.TCPListener).File() // keeps the port, which another test could take
+	testkit.Must(t, err)
+	defer port.Close()
 	srv.Close()
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Skipf("the port was taken meanwhile: %v", err)
-	}
+	l, err := net.FileListener(port)
+	testkit.Must(t, err)
 	again := httptest.NewUnstartedServer(newServer(f))
 	again.Listener.Close()
 	again.Listener = l

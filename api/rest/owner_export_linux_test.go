@@ -17,3 +17,12 @@ func ListenerIn(lsof, server string) int {
 	}
 	return s.uid
 }
+
+// OwnerByNetlink is like OwnerIn, but asks the kernel and reads no table.
+func OwnerByNetlink(server, client string) (int, error) {
+	sockets, err := serverSockets(addrPort(server), addrPort(client))
+	if err != nil {
+		return 0, err
+	}
+	return ownerAmong(sockets, addrPort(server), addrPort(client))
+}

@@ -29,9 +29,13 @@ func unixOwner(conn *net.UnixConn) (int, error) {
 	return int(cred.Uid), nil
 }
 
-// tcpOwner returns the uid of the user who runs the server. It looks for it in the kernel's tables
-// of sockets.
+// tcpOwner returns the uid of the user who runs the server. It asks the kernel for the server's sockets, and
+// reads the tables of all sockets only if that fails. They can have many thousand rows, and orch port-forward asks for
+// each connection.
 func tcpOwner(_ context.Context, server, client netip.AddrPort) (int, error) {
+	if sockets, err := serverSockets(server, client); err == nil {
+		return ownerAmong(sockets, server, client)
+	}
 	return ownerIn("/proc", server, client)
 }
 
@@ -41,7 +45,7 @@ func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	table, err := kernel.NetTCP() //nolint:staticcheck // netlink is faster, but a command asks only once
+	table, err := kernel.NetTCP() //nolint:staticcheck // this is for when netlink gives no answer
 	if err != nil {
 		return 0, err
 	}

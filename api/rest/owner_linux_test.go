@@ -2,9 +2,14 @@ package rest_test
 
 import (
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -75,5 +80,64 @@ func TestListenerIn(t *testing.T) {
 		if got := rest.ListenerIn(out, server); got != want {
 			t.Errorf("%s: got %d, want %d", server, got, want)
 		}
+	}
+}
+
+// openAs calls open, and returns who owns the sockets that it makes: the user uid if the test runs as root.
+func openAs(t *testing.T, uid int, open func()) int {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		uid = os.Geteuid()
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	testkit.Must(t, unix.Setfsuid(uid))
+	open()
+	testkit.Must(t, unix.Setfsuid(os.Geteuid()))
+	return uid
+}
+
+// TestOwnerByNetlink finds the owner of real connections, before and after they are accepted.
+func TestOwnerByNetlink(t *testing.T) {
+	for _, c := range []struct{ network, listen, dial string }{
+		{"tcp4", "127.0.0.1:0", "127.0.0.1"},
+		{"tcp4", ":0", "127.0.0.2"},
+		{"tcp", ":0", "127.0.0.1"},
+		{"tcp6", "[::1]:0", "::1"},
+	} {
+		t.Run(c.network+" "+c.listen, func(t *testing.T) {
+			var l net.Listener
+			var err error
+			owner := openAs(t, 1234, func() { l, err = net.Listen(c.network, c.listen) })
+			if err != nil && c.network == "tcp6" {
+				t.Skipf("no IPv6 on loopback: %v", err)
+			}
+			testkit.Must(t, err)
+			defer l.Close()
+			server := net.JoinHostPort(c.dial, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
+			client, err := net.Dial("tcp", server)
+			testkit.Must(t, err)
+			defer client.Close()
+			check := func(when string, want int) {
+				t.Helper()
+				if got, err := rest.OwnerByNetlink(server, client.LocalAddr().String()); got != want || err != nil {
+					t.Errorf("%s: got %d, %v, want %d", when, got, err, want)
+				}
+			}
+			check("not accepted yet", owner)
+			var accepted net.Conn
+			owner = openAs(t, 1235, func() { accepted, err = l.Accept() })
+			testkit.Must(t, err)
+			defer accepted.Close()
+			check("accepted", owner)
+
+			nobody := net.JoinHostPort(c.dial, "1")
+			if got, err := rest.OwnerByNetlink(server, nobody); err == nil {
+				t.Errorf("without a connection: got %d, want an error", got)
+			}
+			if got, err := rest.OwnerByNetlink(nobody, server); err == nil {
+				t.Errorf("without a listener: got %d, want an error", got)
+			}
+		})
 	}
 }
