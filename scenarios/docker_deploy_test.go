@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -54,7 +53,6 @@ func TestDockerDeploy(t *testing.T) {
 	made, err := lab.Nodes()[0].Service().Job(ctx, job)
 	must(t, err)
 	t.Cleanup(func() { removeImages(context.WithoutCancel(ctx), lab, made.Images()) })
-	forgetSecrets(ctx, t, lab)
 	if got := imagesOf(ctx, t, lab, job); len(got) != 2 {
 		t.Errorf("it runs on the nodes %v, want both", got)
 	}
@@ -166,22 +164,6 @@ func deploysWhatEnds(ctx context.Context, t *testing.T, l *lab.Lab, types func(i
 		}
 		return nil
 	}))
-}
-
-// forgetSecrets removes, after the test, the folders in memory through which the lab's containers have got files. Nodes keep them
-// until their machine stops.
-func forgetSecrets(ctx context.Context, t *testing.T, lab *lab.Lab) {
-	t.Helper()
-	list, err := lab.Containers(ctx)
-	must(t, err)
-	folders := regexp.MustCompile(`^/dev/shm/orch-[0-9a-f]+/`)
-	for _, c := range list {
-		for _, m := range inspect(ctx, t, c.Engine, c.ID).Mounts {
-			if folder := folders.FindString(m.Source); folder != "" {
-				t.Cleanup(func() { must(t, os.RemoveAll(folder)) })
-			}
-		}
-	}
 }
 
 // removeImages removes images and what they were built from, from the machine's engine.

@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios/lab"
@@ -147,6 +149,22 @@ func forgetVolumes(dir string) error {
 		}
 	}
 	return err
+}
+
+// secretFolders returns the folders through which the engine gives secrets to the containers of a lab, as the Docker
+// driver names them. Nodes leave them until their machine stops.
+func secretFolders(l *lab.Lab) (folders []string) {
+	for _, member := range l.Nodes() {
+		secret, ok, _ := identity.ReadSecret(member.DataDir)
+		if !ok {
+			continue // it has left or lost its disk, and the others know its cluster
+		}
+		for _, n := range l.Nodes() {
+			sum := sha256.Sum256([]byte(secret.ClusterID() + " " + string(n.ID())))
+			folders = append(folders, fmt.Sprintf("/dev/shm/orch-%x", sum[:8]))
+		}
+	}
+	return folders
 }
 
 // boxes returns a job of containers that run the program tiny with these steps; without steps they

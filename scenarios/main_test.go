@@ -147,8 +147,15 @@ func newLab(t testing.TB, cfg lab.Config) (context.Context, *lab.Lab) {
 				t.Logf("last words of %s:\n%s", n.Name, n.LastWords())
 			}
 		}
+		var folders []string
+		if cfg.Driver == "docker" {
+			folders = secretFolders(lab) // while the nodes have their data directories
+		}
 		if err := lab.Close(); err != nil {
 			t.Errorf("close the lab: %v", err)
+		}
+		for _, folder := range folders {
+			_ = os.RemoveAll(folder) // only root may
 		}
 		if cfg.Driver == "docker" {
 			must(t, forgetVolumes(lab.Dir()))

@@ -75,6 +75,7 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 			continue
 		}
 		began, failed := time.Now(), len(r.failures)
+		inMemory := filesOfOrch(memory)
 		fmt.Printf("== %s: %s\n", g.name, g.about)
 		for _, c := range calls {
 			if ctx.Err() == nil {
@@ -83,6 +84,7 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		}
 		if ctx.Err() == nil && len(r.failures) == failed { // after a panic, it is no news that tests have not run
 			r.expect(slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) }))
+			r.expectNothingLeft(g.name, memory, inMemory)
 		}
 		clear(r.ended)
 		fmt.Printf("== %s took %s\n\n", g.name, time.Since(began).Round(time.Second))

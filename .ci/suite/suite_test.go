@@ -6,7 +6,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -155,5 +157,25 @@ func TestTestWithoutAResultFails(t *testing.T) {
 	r.expect([]test{{pkg: "a", name: "TestRan"}, {pkg: "a", name: "Example"}, {pkg: "b", name: "TestLeftOut"}})
 	if ok := r.summarize(); ok || !strings.Contains(out.String(), "did not run: TestLeftOut\n") || len(r.failures) != 1 {
 		t.Errorf("the report is good: %t, and says\n%s\nwant one failure, that TestLeftOut did not run", ok, &out)
+	}
+}
+
+func TestFilesLeftInMemoryFail(t *testing.T) {
+	dir := t.TempDir()
+	leave := func(name string) {
+		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	leave("orch-earlier")
+	before := filesOfOrch(dir)
+	r := newReport(io.Discard, false)
+	leave("of-another-program")
+	r.expectNothingLeft("clean", dir, before)
+	leave("orch-test-1")
+	r.expectNothingLeft("untidy", dir, before)
+	want := []string{filepath.Join(dir, "orch-test-1")}
+	if len(r.failures) != 1 || !slices.Equal(r.failures[0].lines[1:], want) {
+		t.Errorf("got %q, want one failure that names %q", r.failures, want)
 	}
 }

@@ -1,14 +1,19 @@
 package testkit
 
 import (
+	"io"
 	"os"
+	"os/exec"
+	"sync"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
 )
 
 // MemoryDir is like t.TempDir, but in memory if the machine has room there. It is for tests that sync files thousands of
-// times, and do not depend on what a disk does with that.
+// times, and do not depend on what a disk does with that. The directory is removed even if the process panics, times out
+// or is killed, since it would take up memory until the next boot.
 func MemoryDir(t testing.TB) string {
 	t.Helper()
 	const memory, room = "/dev/shm", 2 << 30
@@ -25,5 +30,21 @@ func MemoryDir(t testing.TB) string {
 			t.Error(err)
 		}
 	})
+	list, err := removeAtExit()
+	Must(t, err)
+	_, err = io.WriteString(list, dir+"\x00")
+	Must(t, err)
 	return dir
 }
+
+// removeAtExit returns a pipe to a process that removes the paths in it once this process has ended: sort writes nothing
+// before its input ends. There is only one, since a fork holds the locks of all open data directories for a moment.
+var removeAtExit = sync.OnceValues(func() (io.Writer, error) {
+	cmd := exec.Command("/bin/sh", "-c", "sort -z | xargs -0 rm -rf --")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that it outlives Ctrl-C
+	list, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	return list, cmd.Start()
+})

@@ -84,7 +84,7 @@ func Test(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 		o.Tunnels = true
 	}
 	if o.Dir == "" {
-		o.Dir = tempDir(t) // is removed after the agents have ended, since they write until then
+		o.Dir = testkit.MemoryDir(t) // is removed after the agents have ended, since they write until then
 	}
 	synctest.Test(t, func(t *testing.T) {
 		if o.Volumes {

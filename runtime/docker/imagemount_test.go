@@ -1,7 +1,6 @@
 package docker_test
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +17,6 @@ import (
 func TestFilesOfAnotherImage(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	files := importImage(t, r.cli, map[string]string{
 		"site/index.html": "hello", "site/de/index.html": "hallo", "seed/dump.sql": "create",
 	}, "LABEL "+api.LabelFiles+"=1")

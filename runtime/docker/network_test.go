@@ -134,7 +134,6 @@ func (r *netRig) testNames(t *testing.T) {
 	other.Options.Hostname = "db" // which hides no service
 	namesake := r.start(t, other)
 	plain := r.task("client", "lookup", "db", "get", "db:5432", "get", "db:5433")
-	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	secret := r.task("secret", plain.Command...)
 	secret.Secrets = []runtime.SecretFile{{Path: "/run/secrets/password", Mode: 0o444, Value: []byte("hunter2")}}
 	want := fmt.Sprintf("db %s\nhello from db\ntiny: get: dial tcp %s:5433: connect: connection refused", r.db, r.db)

@@ -2,7 +2,6 @@ package docker_test
 
 import (
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"testing"
@@ -17,7 +16,6 @@ import (
 // still the same container, with all that it wrote, and finds its secret and the name server.
 func TestStartAgain(t *testing.T) {
 	r := newNetRig(t)
-	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	port := testkit.FreePort(t)
 	spec := r.task("web", "env", "HOSTNAME", "cat", "/run/secrets/password", "lookup", "db", "sleep")
 	spec.Labels.Ports = []api.Port{{Target: 80, Published: port}}

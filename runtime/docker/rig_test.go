@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,7 @@ func newDriver(t testing.TB, cfg docker.Config) *docker.Driver {
 	t.Helper()
 	d, err := docker.New(cfg)
 	testkit.Must(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(d.SecretsFolder()) }) // if the engine runs on this machine
 	return d
 }
 

@@ -2,7 +2,6 @@ package docker_test
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,7 +18,6 @@ func TestSecrets(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.OneSecretHelper()
-	t.Cleanup(func() { _ = os.RemoveAll(r.SecretsFolder()) }) // if the engine runs on this machine
 	spec := r.spec("db", "cat", "/run/secrets/password", "cat", "/etc/db.conf", "sleep")
 	spec.Options.User, spec.Options.ReadOnly = "7:7", true
 	spec.Secrets = []runtime.SecretFile{

@@ -67,12 +67,12 @@ done
 rm -rf "$1" && [ -z "$(groups "$3")" ]`
 
 // namespaces is the script for the first process in the namespaces. It prints its process
-// number as seen from outside, mounts /proc and /run, and waits. A shell that waits also
+// number as seen from outside, mounts /proc, /run and /dev/shm, and waits. A shell that waits also
 // collects the exit codes of processes without a parent. $1 is where to mount a disk of $2
 // bytes, unless $2 is 0. $3 is the name of the machine, if it is one, and $4 the directory
 // for its /var/lib.
 const namespaces = `read -r pid rest </proc/self/stat &&
-mount -t proc proc /proc && mount -t tmpfs tmpfs /run &&
+mount -t proc proc /proc && mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm &&
 mkdir "$1" && if [ "$2" != 0 ]; then mount -t tmpfs -o "size=$2" tmpfs "$1"; fi &&
 if [ -n "$3" ]; then echo "$3" >/proc/sys/kernel/hostname && mkdir "$4" && mount --bind "$4" /var/lib; fi &&
 echo "$pid" && exec 3<&0 && { cat <&3 & wait; }`
