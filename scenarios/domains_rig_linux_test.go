@@ -38,6 +38,12 @@ type internet struct {
 // newInternet returns an internet whose authority issues certificates with that lifetime.
 func newInternet(ctx context.Context, t *testing.T, lifetime time.Duration) *internet {
 	t.Helper()
+	return newInternetWith(ctx, t, lifetime, "orch")
+}
+
+// newInternetWith is like newInternet, but starts the agents with that command in place of orch.
+func newInternetWith(ctx context.Context, t *testing.T, lifetime time.Duration, orch string) *internet {
+	t.Helper()
 	pebble, err := pebbleBinary()
 	must(t, err)
 	network := newNetwork(t)
@@ -50,9 +56,9 @@ func newInternet(ctx context.Context, t *testing.T, lifetime time.Duration) *int
 		m.must("echo nameserver " + outsideAddress + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
 		n.machines = append(n.machines, m)
 		if i == 0 {
-			m.agent(ctx, "orch start")
+			m.agent(ctx, orch+" start")
 		} else {
-			m.agent(ctx, "orch join 203.0.113.1 --token-file -", n.machines[0].types(ctx, "orch token").stdout)
+			m.agent(ctx, orch+" join 203.0.113.1 --token-file -", n.machines[0].types(ctx, "orch token").stdout)
 		}
 	}
 	n.outside.shows(ctx, "cat "+n.dir+"/server.pem", "END CERTIFICATE")
@@ -86,23 +92,36 @@ func (n *internet) count(what string) int {
 }
 
 // dial connects from outside to a port of m.
-func (n *internet) dial(ctx context.Context, m *machine, port string) (c net.Conn, err error) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // for good, so that the thread ends in that namespace
-		var ns *os.File
-		ns, err = os.Open("/proc/" + n.outside.PID() + "/ns/net")
-		if err != nil {
-			return
-		}
-		defer ns.Close()
-		if err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err == nil {
-			c, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(n.address(m), port))
-		}
-	}()
-	<-done
+func (n *internet) dial(ctx context.Context, m *machine, port string) (net.Conn, error) {
+	return n.outside.dial(ctx, net.JoinHostPort(n.address(m), port))
+}
+
+// dial connects from m to an IP address and port.
+func (m *machine) dial(ctx context.Context, address string) (c net.Conn, err error) {
+	err = m.inNetwork(func() (err error) {
+		c, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+		return err
+	})
 	return c, err
+}
+
+// inNetwork calls do in the network namespace of m. The sockets that do opens stay there.
+func (m *machine) inNetwork(do func() error) error {
+	ns, err := os.Open("/proc/" + m.PID() + "/ns/net")
+	if err != nil {
+		return err
+	}
+	defer ns.Close()
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread() // for good, so that the thread ends in that namespace
+		err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
+		if err == nil {
+			err = do()
+		}
+		done <- err
+	}()
+	return <-done
 }
 
 // client returns a client that finds all names at m, follows no redirect, and opens a connection for each request unless reuse is set.

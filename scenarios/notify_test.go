@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -30,8 +31,8 @@ type hookMessage struct {
 	Test             bool
 }
 
-// A loopbackHook is a receiver of messages and heartbeats.
-type loopbackHook struct {
+// A webhook is a receiver of messages and heartbeats.
+type webhook struct {
 	messageURL, heartbeatURL string
 
 	mu       sync.Mutex // guards what follows
@@ -40,9 +41,12 @@ type loopbackHook struct {
 	beats    int
 }
 
-func newLoopbackHook(t *testing.T) *loopbackHook {
-	h := &loopbackHook{}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func newLoopbackHook(t *testing.T) *webhook { return newHookOn(t, testkit.Listen(t)) }
+
+// newHookOn returns a receiver that serves l until the test ends.
+func newHookOn(t *testing.T, l net.Listener) *webhook {
+	h := &webhook{}
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		var m hookMessage
@@ -55,26 +59,28 @@ func newLoopbackHook(t *testing.T) *loopbackHook {
 			t.Logf("the receiver gets:\n%s", m.Message)
 			h.messages = append(h.messages, m)
 		}
-	}))
+	})
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: handler}}
+	server.Start()
 	t.Cleanup(server.Close)
 	h.messageURL, h.heartbeatURL = server.URL+"/"+hookPassword, server.URL+"/beat/"+hookPassword
 	return h
 }
 
-func (h *loopbackHook) setDown(down bool) {
+func (h *webhook) setDown(down bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.down = down
 }
 
-func (h *loopbackHook) got() (messages []hookMessage, beats int) {
+func (h *webhook) got() (messages []hookMessage, beats int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.messages), h.beats
 }
 
 // awaitBeats waits for that many more heartbeats.
-func (h *loopbackHook) awaitBeats(ctx context.Context, t *testing.T, more int) {
+func (h *webhook) awaitBeats(ctx context.Context, t *testing.T, more int) {
 	t.Helper()
 	_, before := h.got()
 	eventually(ctx, t, "heartbeats arrive", 2*time.Minute, func(context.Context) error {
@@ -86,7 +92,7 @@ func (h *loopbackHook) awaitBeats(ctx context.Context, t *testing.T, more int) {
 }
 
 // awaitMessage returns the message with that number, counted from 1, once it has arrived.
-func (h *loopbackHook) awaitMessage(ctx context.Context, t *testing.T, number int) hookMessage {
+func (h *webhook) awaitMessage(ctx context.Context, t *testing.T, number int) hookMessage {
 	t.Helper()
 	var all []hookMessage
 	eventually(ctx, t, "a message arrives", 2*time.Minute, func(context.Context) error {

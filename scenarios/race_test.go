@@ -2,42 +2,58 @@ package scenarios_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"sync"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
+// raceBinary builds orch with the race detector once, and returns its path.
+var raceBinary = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(os.Getenv(root), "race", "orch")
+	const static = "-ldflags=-s -w -linkmode=external -extldflags=-static" // as releases are
+	compile := exec.Command("go", "build", "-race", "-trimpath", static, "-o", path, "../cmd/orch")
+	compile.Env = append(os.Environ(), "CGO_ENABLED=1")
+	if out, err := compile.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build orch with the race detector: %w\n%s", err, out)
+	}
+	return path, nil
+})
+
+// detectRaces returns an orch with the race detector, and a variable for its environment as NAME=VALUE. The test fails
+// if a process with both has a data race.
+func detectRaces(t *testing.T) (binary, env string) {
+	t.Helper()
+	notShort(t)
+	if _, err := exec.LookPath("gcc"); err != nil {
+		t.Skipf("the race detector needs a C compiler: %v", err)
+	}
+	binary, err := raceBinary()
+	must(t, err)
+	prefix := filepath.Join(t.TempDir(), "race")
+	t.Cleanup(func() {
+		reports, err := filepath.Glob(prefix + ".*")
+		must(t, err)
+		for _, path := range reports {
+			t.Errorf("the race detector reports:\n%s", testkit.Read(t, path))
+		}
+	})
+	return binary, "GORACE=log_path=" + prefix
+}
+
 // TestNoDataRaces has agents that are built with the race detector place, scale and remove a job,
 // and replace the tasks of a host that dies and comes back. Such agents are slow, so they get the
 // timing of a network.
 func TestNoDataRaces(t *testing.T) {
 	parallelLong(t)
-	notShort(t)
-	if _, err := exec.LookPath("gcc"); err != nil {
-		t.Skipf("the race detector needs a C compiler: %v", err)
-	}
-	raced := filepath.Join(t.TempDir(), "orch")
-	compile := exec.Command("go", "build", "-race", "-trimpath", "-ldflags=-s -w", "-o", raced, "../cmd/orch")
-	compile.Env = append(os.Environ(), "CGO_ENABLED=1")
-	if out, err := compile.CombinedOutput(); err != nil {
-		t.Fatalf("build orch with the race detector: %v\n%s", err, out)
-	}
-
-	_, lab := newLab(t, lab.Config{Profile: "lan", BinaryOf: func(string) string { return raced }})
+	binary, env := detectRaces(t)
+	_, lab := newLab(t, lab.Config{Profile: "lan", Env: []string{env}, BinaryOf: func(string) string { return binary }})
 	ctx := deadline(t, 3*patience)
-	t.Cleanup(func() { // before the lab removes the logs
-		for _, n := range lab.Nodes() {
-			if _, rest, found := strings.Cut(testkit.Read(t, n.LogFile()), "WARNING: DATA RACE"); found {
-				report, _, _ := strings.Cut(rest, "==========")
-				t.Errorf("the agent of %s has a data race:%s", n.Name, report)
-			}
-		}
-	})
 	must(t, lab.Start(ctx, 3))
 	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 4), patience)
 	out, err := lab.Orch(ctx, "scale", "web=6", "--api", lab.Nodes()[1].APIAddr())
