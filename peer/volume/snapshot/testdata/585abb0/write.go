@@ -61,7 +61,8 @@ func main() {
 		os.Exit(code)
 	}
 	s := must(store.Open(root, func() error {
-		if left--; left == -1 {
+		left--
+		if left == -1 {
 			exit(3)
 		}
 		return nil
