@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/image"
@@ -72,6 +74,11 @@ func archive(to io.Writer, name string, program *os.File, others map[string]stri
 	if err := add(w, name, program); err != nil {
 		return err
 	}
+	for _, dir := range parents(others) {
+		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o755}); err != nil {
+			return err
+		}
+	}
 	for name, path := range others {
 		f, err := os.Open(path)
 		if err != nil {
@@ -82,6 +89,18 @@ func archive(to io.Writer, name string, program *os.File, others map[string]stri
 		}
 	}
 	return w.Close()
+}
+
+// parents returns the directories above the files, the outer ones first. The archive has to list them: some engines
+// make missing ones with a mode that keeps the program from its libraries.
+func parents(files map[string]string) []string {
+	dirs := map[string]bool{}
+	for name := range files {
+		for dir := filepath.Dir(strings.TrimLeft(name, "/")); dir != "."; dir = filepath.Dir(dir) {
+			dirs[dir] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(dirs))
 }
 
 func add(w *tar.Writer, name string, f *os.File) error {
