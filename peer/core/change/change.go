@@ -82,13 +82,8 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := e.permitted(ch, old, ch.asked(old)); err != nil { // first: other errors tell of other projects
 		return nil, err
 	}
-	if old == nil || old.Removed {
-		if !ch.Options.Meets("") {
-			return nil, api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).
-				WithHint(reason.TryJobs)
-		}
-	} else if !ch.Options.Meets(old.ETag) {
-		return nil, e.stale(old, now)
+	if err := e.checkPrecondition(ch, old, now); err != nil {
+		return nil, err
 	}
 	next, err := ch.next(e, ch, old, now)
 	if err != nil || next == nil {
@@ -102,7 +97,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	// A new version only has the fields that this release knows. An unknown field cannot just be
 	// kept, since it may not fit the change. Refusing loses nothing: the node that wrote
 	// the field can make the change.
-	if old != nil && !old.Removed && old.Unknown != "" && !next.Removed {
+	if dropsUnknownFields(old, next) {
 		return nil, e.newerRelease(old, now)
 	}
 	if err := e.takesPort(old, next); err != nil {
@@ -117,14 +112,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	next.RemovedVolumes = e.removedBefore(old, next)
 	next.Rehash(old)
 	if e.keepsPrevious(old, next) {
-		last := *old.Previous
-		if spec := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both versions
-			last.Replicas, last.Constraints = spec.Replicas, spec.Constraints
-			last.SpreadOver = spec.SpreadOver
-			last.MaxPerNode = spec.MaxPerNode
-			last.Domains = spec.Domains
-		}
-		next.Previous = &last
+		next.Previous = inheritedPrevious(old, next)
 	}
 	next.SetFormat()
 	if ch.Options.Key != "" {
@@ -133,6 +121,24 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	sign(next, ch.By)
 	confine(next, ch, old)
 	return next, nil
+}
+
+// dropsUnknownFields reports whether next would lack fields of old, which may be nil, that this release does not know.
+func dropsUnknownFields(old, next *record.Job) bool {
+	return old != nil && !old.Removed && old.Unknown != "" && !next.Removed
+}
+
+// checkPrecondition returns a Stale error if ch is meant for another version of its job than old, which may be nil.
+func (e *Editor) checkPrecondition(ch Change, old *record.Job, now time.Time) error {
+	if old == nil || old.Removed {
+		if !ch.Options.Meets("") {
+			return api.Errorf(api.Stale, "the request is for an existing job, and there is no job %s", ch.Name).
+				WithHint(reason.TryJobs)
+		}
+	} else if !ch.Options.Meets(old.ETag) {
+		return e.stale(old, now)
+	}
+	return nil
 }
 
 // Done reports whether a change has an idempotency key, and the job's record shows that it was executed.
@@ -144,7 +150,10 @@ func (e *Editor) Done(ch Change) bool {
 // version. That is so while tasks of that earlier template are the last good ones, and none has worked with the template of old.
 // The job can then be rolled back to what worked, and its nodes can start these tasks again.
 func (e *Editor) keepsPrevious(old, next *record.Job) bool {
-	if old == nil || old.Previous == nil || old.Rollback != nil || next.Rollback != nil || next.Incarnation() != old.Incarnation() {
+	if old == nil || old.Previous == nil {
+		return false
+	}
+	if old.Rollback != nil || next.Rollback != nil || next.Incarnation() != old.Incarnation() {
 		return false
 	}
 	last, still := old.Previous.Template, false
@@ -208,4 +217,16 @@ func (e *Editor) awarder(before uint64) *record.Awarder {
 		a.Joined = int64(m.Stamp.Major)
 	}
 	return a
+}
+
+// inheritedPrevious returns old.Previous as the previous version of next.
+func inheritedPrevious(old, next *record.Job) *api.Job {
+	last := *old.Previous
+	if spec := next.Spec; next.Hash == old.Hash { // how many tasks a user wants, and where, holds for both versions
+		last.Replicas, last.Constraints = spec.Replicas, spec.Constraints
+		last.SpreadOver = spec.SpreadOver
+		last.MaxPerNode = spec.MaxPerNode
+		last.Domains = spec.Domains
+	}
+	return &last
 }

@@ -49,8 +49,8 @@ func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
 func (e *Editor) otherProjectWith(name string, j *record.Job) (owner *record.Job) {
 	project := func(j *record.Job) string { return cmp.Or(j.Spec.Project(), api.DefaultProject) }
 	for _, other := range e.Index.Jobs {
-		if !other.Removed && other.Spec.HasDomain(name) && other.Spec.Name != j.Spec.Name && project(other) != project(j) &&
-			(owner == nil || record.CompareAges(other, owner) < 0) {
+		rival := !other.Removed && other.Spec.HasDomain(name) && other.Spec.Name != j.Spec.Name && project(other) != project(j)
+		if rival && (owner == nil || record.CompareAges(other, owner) < 0) {
 			owner = other
 		}
 	}
@@ -87,7 +87,9 @@ func (e *Editor) takesDomainPort(old, next *record.Job) error {
 func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
-		if n := w.Nodes[id]; n.Member && !n.Left && (n.Alive || n.Version != "") && !n.CanRead(api.FormatFour) {
+		n := w.Nodes[id]
+		releaseKnown := n.Alive || n.Version != ""
+		if n.Member && !n.Left && releaseKnown && !n.CanRead(api.FormatFour) {
 			return api.Errorf(api.NewerRelease, "job %s cannot have a domain, since node %s runs an earlier release of orch",
 				j.Spec.Name, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
 		}

@@ -12,19 +12,21 @@ import (
 // another running job has. Two jobs can still come to have the same ingress port, on both sides of a partition or through a node
 // of an earlier release. Then [record.IngressOwners] decides.
 func (e *Editor) takesPort(old, next *record.Job) error {
+	if next.Removed {
+		return nil
+	}
+	existed := old != nil && !old.Removed
 	for _, p := range next.Spec.Ports {
-		if next.Removed {
-			break
-		}
 		if !p.Ingress() {
-			if e.hidesOwnPort(p) && next.Rollback == nil && (old == nil || old.Removed || !slices.Contains(old.Spec.Ports, p)) {
+			had := existed && slices.Contains(old.Spec.Ports, p)
+			if e.hidesOwnPort(p) && next.Rollback == nil && !had {
 				return api.Errorf(api.PortTaken, "job %s cannot have port %d: it is one of orch itself", next.Spec.Name, p.Published).
 					WithHint("choose another port")
 			}
 			continue
 		}
-		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil &&
-			(old == nil || old.Removed || !old.Spec.HasIngress(p.Published)) {
+		had := existed && old.Spec.HasIngress(p.Published)
+		if slices.Contains(e.OwnPorts, p.Published) && next.Rollback == nil && !had {
 			return api.Errorf(api.PortTaken, "job %s cannot have port %d of all nodes: it is one of orch itself",
 				next.Spec.Name, p.Published).
 				WithHint("choose another port")
@@ -41,5 +43,6 @@ func (e *Editor) takesPort(old, next *record.Job) error {
 // free.
 func (e *Editor) hidesOwnPort(p api.Port) bool {
 	ip, err := netip.ParseAddr(p.HostIP)
-	return p.Protocol != "udp" && slices.Contains(e.OwnPorts, p.Published) && (err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback())
+	coversLoopback := err != nil || ip.IsUnspecified() || ip.Unmap().IsLoopback()
+	return p.Protocol != "udp" && slices.Contains(e.OwnPorts, p.Published) && coversLoopback
 }

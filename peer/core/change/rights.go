@@ -61,7 +61,8 @@ func confine(j *record.Job, ch Change, old *record.Job) {
 	if exists {
 		who = old.Creator()
 	}
-	if ch.wants != nil && (who != nil || ch.By != nil && ch.By.Role != api.AdminRole) && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
+	limited := who != nil || ch.By != nil && ch.By.Role != api.AdminRole
+	if ch.wants != nil && limited && (!exists || !rights.OnlyScales(old.Spec, j.Spec)) {
 		who = ch.By
 	}
 	j.Keys = slices.DeleteFunc(slices.Clone(j.Keys), func(k record.UsedKey) bool {

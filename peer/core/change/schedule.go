@@ -33,7 +33,8 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 		return err
 	}
 	byUser := j.Timer.Follows == (gossip.Stamp{})
-	if byUser && record.InFuture(j.LastRun(), now) && e.mayCreate() == nil && (j.Awarder == nil || j.Awarder.Node == e.Self) {
+	mayAward := j.Awarder == nil || j.Awarder.Node == e.Self
+	if byUser && record.InFuture(j.LastRun(), now) && e.mayCreate() == nil && mayAward {
 		j.Timer.Last = now.UTC()
 		j.Due = j.Schedule.Next(now)
 	}

@@ -15,8 +15,10 @@ import (
 func (e *Editor) changesVolume(spec, old *api.Job) error {
 	for _, v := range spec.Volumes {
 		was := volumeIn(old, v)
-		plain := v.Driver == "" && len(v.Options) == 0 // whatever there is will do, as with docker run -v
-		if !v.Named() || was != nil && v.Unlike(*was) == "" || plain && (was == nil || v.External) {
+		plain := v.Driver == "" && len(v.Options) == 0
+		takesAny := plain && (was == nil || v.External) // as with docker run -v
+		unchanged := was != nil && v.Unlike(*was) == ""
+		if !v.Named() || unchanged || takesAny {
 			continue
 		}
 		only := api.Job{Volumes: []api.Volume{v}}
@@ -52,7 +54,8 @@ func (e *Editor) volumeMismatch(v api.Volume, was *api.Volume, name string) stri
 		if has.Driver == "" && was != nil {
 			made = *was
 		}
-		if unlike := v.Unlike(made); unlike != "" && !has.MayBeEmpty && has.Priority != record.GivenUp && (has.Driver != "" || was != nil) {
+		known := has.Driver != "" || was != nil
+		if unlike := v.Unlike(made); unlike != "" && known && !has.MayBeEmpty && has.Priority != record.GivenUp {
 			return unlike
 		}
 	}

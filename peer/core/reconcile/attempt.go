@@ -28,6 +28,12 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case c != nil && c.State != runtime.Exited:
 		return append(s.containerRuns(k, a, c), s.recordData(k, a)...)
 	}
+	return s.idleAttempt(k, a, c, containers)
+}
+
+// idleAttempt returns the actions for an attempt whose container c has exited or is nil. It holds back a start for
+// which something is missing.
+func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Container, containers []action.Container) []action.Action {
 	out := s.noContainer(k, a)
 	if c != nil {
 		out = s.containerExited(k, a, c)
@@ -36,6 +42,7 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 		out = []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
 	}
 	start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
+	needsDisk := start || c == nil && a.State != api.Running
 	switch {
 	case start && s.mustWait(k, a, containers):
 		return nil
@@ -43,7 +50,7 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 		return s.awaitQuorum(k, a, c)
 	case start && s.lacksNetwork(k, a):
 		return s.awaitNetwork(k, a, containers)
-	case (start || c == nil && a.State != api.Running) && s.MissingDisk != nil && s.MissingDisk(k) != "":
+	case needsDisk && s.MissingDisk != nil && s.MissingDisk(k) != "":
 		return s.awaitDisk(k, a, s.MissingDisk(k))
 	case start && s.Jobs[k.Job].SpecOf(a.Hash) == nil:
 		const why = "its job has changed, and this node no longer has the specification that it was started with"
@@ -81,8 +88,10 @@ func (s *State) finalAttempt(k record.SlotKey, a *record.Assignment, c *action.C
 // isEnding reports whether this node has to end a, its attempt at slot k: it was told to stop, the slot is not wanted, or
 // the deadline of a drain has passed. Then all containers of the slot are stopped.
 func (s *State) isEnding(k record.SlotKey, a *record.Assignment) bool {
-	return a != nil && a.Owner() == s.Self && s.isCurrent(k) && !a.State.Final() &&
-		(a.State == api.Stopping || s.DrainExpired || !s.Wanted(k))
+	if a == nil || a.Owner() != s.Self || !s.isCurrent(k) || a.State.Final() {
+		return false
+	}
+	return a.State == api.Stopping || s.DrainExpired || !s.Wanted(k)
 }
 
 // endAttempt returns the actions that stop all containers of slot k and end the attempt a. The record says stopped only
@@ -121,9 +130,16 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 // completedBeforeStop reports whether the container c of a batch task exited with code 0 before this node told it to stop.
 // The code alone does not show that the work is done: a task that obeys the stop may exit with 0 too.
 func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *action.Container) bool {
+	if !s.Wanted(k) || !s.Jobs[k.Job].Lifecycle().Batch {
+		return false
+	}
+	succeeded := c.State == runtime.Exited && c.ExitCode == 0 && !c.Interrupted
+	ofAttempt := !a.StartedAt.IsZero() && c.ID == a.ContainerID
+	if !succeeded || !ofAttempt || !s.sawStart(c) {
+		return false
+	}
 	at, asked := s.StopRequested[c.ID]
-	return s.Wanted(k) && s.Jobs[k.Job].Lifecycle().Batch && c.State == runtime.Exited && c.ExitCode == 0 && !c.Interrupted &&
-		!a.StartedAt.IsZero() && c.ID == a.ContainerID && s.sawStart(c) && (!asked || c.FinishedAt.Before(at))
+	return !asked || c.FinishedAt.Before(at)
 }
 
 // containerRuns returns the actions for an attempt whose container c has not exited. Mostly it reports what has changed. A
@@ -150,7 +166,9 @@ func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, a.HealthReport)}}
 	}
 	if why := s.whyNotInTime(a, c); why != nil {
-		r.State, r.Failed, r.Reason = api.Failed, true, why.String()
+		r.State = api.Failed
+		r.Failed = true
+		r.Reason = why.String()
 		return []action.Action{r}
 	}
 	if s.hasProved(a, c, 0) { // good by now, unless it has exited since the last list: so list again

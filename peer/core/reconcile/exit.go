@@ -19,16 +19,11 @@ const exitKilled = 128 + 9
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the
 // restart policy.
 func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
-	why := c.Reason
-	if why == "" {
-		why = fmt.Sprintf("exited with code %d", c.ExitCode)
-	}
-	if c.OOM && c.ExitCode == exitKilled && !strings.Contains(why, "out of memory") {
-		why = "out of memory (" + why + ")"
-	}
+	why := describeExit(c)
 	code, spec := c.ExitCode, s.Jobs[k.Job].Spec
 	at, asked := s.StopRequested[c.ID]
-	if asked && !c.FinishedAt.Before(at) && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
+	stopped := asked && !c.FinishedAt.Before(at)
+	if stopped && spec.NetworkOf() != "" && !c.StartedAt.IsZero() && !s.endedUnhealthy(a, c) {
 		// This node stopped the sidecar so that it can join the new network of its owner.
 		slot, _ := NetworkOwners(&spec, k.Slot, s.Jobs, nil)
 		why = reason.New(reason.NewNetwork, slot).String()
@@ -40,7 +35,10 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 		code = -1
 	}
 	if c.StartedAt.IsZero() {
-		code, endedItself, crashed, why = -1, false, false, "it never started" // whatever code an engine gives such a container
+		code = -1 // whatever code an engine gives such a container
+		endedItself = false
+		crashed = false
+		why = "it never started"
 	} else if s.endedUnhealthy(a, c) {
 		code = -1
 		endedItself = false
@@ -53,16 +51,30 @@ func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *actio
 	for i := range out {
 		if r, ok := out[i].(action.Report); ok {
 			r.Container = &c.Container
-			if endedItself && !a.OnRebalanceTrial() {
-				s.markOver(a, &r)
-			}
-			if crashed && !a.OnRebalanceTrial() {
-				s.markOverAfterRollback(a, &r)
+			if !a.OnRebalanceTrial() {
+				if endedItself {
+					s.markOver(a, &r)
+				}
+				if crashed {
+					s.markOverAfterRollback(a, &r)
+				}
 			}
 			out[i] = r
 		}
 	}
 	return out
+}
+
+// describeExit tells users how the container c has ended.
+func describeExit(c *action.Container) string {
+	why := c.Reason
+	if why == "" {
+		why = fmt.Sprintf("exited with code %d", c.ExitCode)
+	}
+	if c.OOM && c.ExitCode == exitKilled && !strings.Contains(why, "out of memory") {
+		why = "out of memory (" + why + ")"
+	}
+	return why
 }
 
 // applyRestartPolicy returns the actions for a task that ended at the given time, with that exit code and for that reason:
@@ -105,7 +117,10 @@ func (s *State) markOver(a *record.Assignment, r *action.Report) {
 // and only a user can tell.
 func (s *State) markOverAfterRollback(a *record.Assignment, r *action.Report) {
 	j := s.Jobs[a.Key.Job]
-	if !r.Over && r.State == api.Failed && !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
+	if r.Over || r.State != api.Failed {
+		return
+	}
+	if !j.Lifecycle().Batch && j.Rollback != nil && a.Replaces != "" {
 		r.Over = true
 		r.Reason = reason.Join(r.Reason, reason.New(reason.FailedTwice, j.Rollback.From, a.Key.Job).String())
 	}

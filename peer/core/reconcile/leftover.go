@@ -42,7 +42,9 @@ func (o Leftover) WhyEnd() *reason.Reason {
 		return nil
 	case !j.Wants(labels.Slot), j.Lifecycle().Global: // the node is dead, and a global job wants no task there
 		return reason.New(reason.SlotUnwanted)
-	case a != nil && a.Owner() != labels.Node && (a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst()):
+	case a == nil || a.Owner() == labels.Node:
+		return nil
+	case a.State == api.Running || a.State == api.Complete || j.Spec.StopFirst():
 		return reason.New(reason.SlotTaken) // until the slot runs on its new owner, this instance may be the only one
 	}
 	return nil

@@ -18,13 +18,16 @@ func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Acti
 		return nil
 	}
 	paths, err := PathsToPin(s.Jobs[k.Job], a, s.Pins(k.Pin()), s.Self)
+	if err != nil {
+		return nil // if another node has the data, the coordinator moves the task
+	}
 	spec := s.Jobs[k.Job].SpecFor(a)
 	unrecorded := slices.ContainsFunc(spec.BindingVolumes(k.Slot), func(name string) bool { return len(s.Volumes(name)) == 0 }) ||
 		slices.ContainsFunc(spec.NamedVolumes(k.Slot), func(v api.Volume) bool {
 			return slices.ContainsFunc(s.Volumes(v.Source), s.lacksDriver)
 		})
-	if err != nil || len(paths) == 0 && !unrecorded && (s.DisksUnrecorded == nil || !s.DisksUnrecorded(k)) {
-		return nil // if another node has the data, the coordinator moves the task
+	if len(paths) == 0 && !unrecorded && (s.DisksUnrecorded == nil || !s.DisksUnrecorded(k)) {
+		return nil
 	}
 	return []action.Action{action.RecordPin{Key: k, Epoch: a.Epoch()}}
 }

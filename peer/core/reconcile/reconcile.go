@@ -137,20 +137,12 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 		return false
 	}
 	c, k := stop.Container, stop.Container.Key()
-	j, a := s.Jobs[k.Job], s.Slots[k]
-	if a == nil || !s.isCurrent(k) || j.Removed || j.Stopped || j.Lifecycle().Batch ||
-		a.ListensOn(&c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+	a := s.Slots[k]
+	if a == nil || !s.isCurrent(k) || !othersCouldServe(s.Jobs[k.Job], a, &c) {
 		return false
 	}
-	others := j.Spec.Replicas
-	if j.Lifecycle().Global {
-		others = 2 // the tasks of other nodes
-	}
-	if j.Wants(k.Slot) && (!a.Good() || a.ContainerID == c.ID) {
-		others-- // nobody serves this slot in its place
-	}
 	wait := min(s.HeadStart, stop.Grace)
-	if others == 0 || wait <= 0 {
+	if wait <= 0 {
 		return false
 	}
 	if a.Owner() == s.Self && a.ContainerID == c.ID && a.State.Live() {
@@ -158,4 +150,23 @@ func (s *State) tooSoonToStop(act action.Action) bool {
 	}
 	since := s.Now.Sub(s.Changed(k))
 	return since >= 0 && since < wait // a clock that was set back must not keep the task
+}
+
+// othersCouldServe reports whether the container c of job j takes connections that another task could serve. The
+// record of its slot is a.
+func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) bool {
+	if j.Removed || j.Stopped || j.Lifecycle().Batch {
+		return false
+	}
+	if a.ListensOn(&c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+		return false
+	}
+	others := j.Spec.Replicas
+	if j.Lifecycle().Global {
+		others = 2 // the tasks of other nodes
+	}
+	if j.Wants(c.Key().Slot) && (!a.Good() || a.ContainerID == c.ID) {
+		others-- // nobody serves this slot in its place
+	}
+	return others != 0
 }

@@ -50,7 +50,9 @@ func (s *State) lacksNetwork(k record.SlotKey, a *record.Assignment) bool {
 func (s *State) awaitNetwork(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
 	slot, _ := NetworkOwners(s.Jobs[k.Job].SpecFor(a), k.Slot, s.Jobs, nil)
 	owner := s.Slots[slot]
-	if owner == nil || (owner.Owner() != s.Self || owner.State.Final()) && (owner.Earlier == nil || owner.Earlier.Node != s.Self) {
+	latestHere := owner != nil && owner.Owner() == s.Self && !owner.State.Final()
+	earlierHere := owner != nil && owner.Earlier != nil && owner.Earlier.Node == s.Self
+	if !latestHere && !earlierHere {
 		r := giveBack(k, a, containers, fmt.Sprintf("%s, whose network it uses, does not run here any more", slot))
 		r.Declined = a.State == api.Accepted && s.Jobs[k.Job].Lifecycle().AtMostOnce // it has not run
 		return []action.Action{r}

@@ -68,6 +68,14 @@ func (s *State) whyStop(k record.SlotKey, a *record.Assignment, c *action.Contai
 		return reason.New(reason.NotWanted)
 	case a == nil || s.outranks(c, a):
 		return nil // the container will be adopted
+	}
+	return s.whyGiveWay(j, a, c)
+}
+
+// whyGiveWay says why the container c should stop in favour of a, the latest attempt at its slot of job j, or
+// returns nil.
+func (s *State) whyGiveWay(j *record.Job, a *record.Assignment, c *action.Container) *reason.Reason {
+	switch {
 	case a.State == api.Complete:
 		return reason.New(reason.TaskComplete)
 	case j.Spec.StopFirst():
@@ -138,7 +146,8 @@ func (s *State) logsExpired(c *action.Container) bool {
 // the job's current version. Nothing outlasts a task that has run to its end, or one that a user has rebalanced.
 func (s *State) Outlasts(mine, other *record.Assignment) bool {
 	k := mine.Key
-	if !s.Wanted(k) || other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1 || mine.OwnedSince() >= other.OwnedSince() {
+	irreplaceable := other.Unreadable || other.Over || other.Epoch() >= bidding.MaxEpoch-1
+	if !s.Wanted(k) || irreplaceable || mine.OwnedSince() >= other.OwnedSince() {
 		return false
 	}
 	if other.AuctionKind == reason.KindRebalanced && other.Good() {

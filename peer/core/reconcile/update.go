@@ -52,7 +52,8 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 // same data, the new one gets all the time that it needs.
 func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
 	spec := &s.Jobs[a.Key.Job].Spec
-	if a.Replaces == "" || a.Replaces == a.Hash && !a.OnRebalanceTrial() || spec.StopFirst() || c.Reason == runtime.Paused ||
+	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
+	if !onTrial || spec.StopFirst() || c.Reason == runtime.Paused ||
 		s.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {
 		return nil
 	}
@@ -70,9 +71,11 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 // writes the slot's record any more, so this node notes there which instance serves. If two nodes have an earlier instance, the
 // record goes on naming that of the node which wrote first.
 func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, containers []action.Container) []action.Action {
+	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] {
+		return nil
+	}
 	e := a.Earlier
-	if a.State == api.Complete || a.Good() || !s.Wanted(k) || s.Unlisted[s.Jobs[k.Job].Spec.Driver] ||
-		e != nil && e.Node != s.Self || e == nil && !a.State.Final() {
+	if e != nil && e.Node != s.Self || e == nil && !a.State.Final() {
 		return nil
 	}
 	c := s.findEarlierInstance(k, a, containers)
@@ -81,11 +84,20 @@ func (s *State) tendEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 		return nil
 	case c == nil:
 		return s.restartEarlierInstance(k, a, containers)
-	case a.State.Final() && (e == nil || e.ContainerID != c.ID || c.StartedAt.After(e.StartedAt) ||
-		e.HealthyAt.IsZero() && c.Health == runtime.Healthy):
+	}
+	return s.earlierInstanceRuns(k, a, c)
+}
+
+// earlierInstanceRuns returns the actions for c, the running earlier instance of slot k with the latest attempt a.
+func (s *State) earlierInstanceRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
+	e := a.Earlier
+	recorded := e != nil && e.ContainerID == c.ID && !c.StartedAt.After(e.StartedAt)
+	turnedHealthy := recorded && e.HealthyAt.IsZero() && c.Health == runtime.Healthy
+	turnedUnhealthy := recorded && !e.HealthyAt.IsZero() && c.Health == runtime.Unhealthy
+	switch {
+	case a.State.Final() && (!recorded || turnedHealthy):
 		return []action.Action{action.Serve{Key: k, Epoch: a.Epoch(), Container: c}}
-	case c.ID == e.ContainerID && !c.StartedAt.After(e.StartedAt) &&
-		!e.HealthyAt.IsZero() && c.Health == runtime.Unhealthy && c.Reason != runtime.Paused:
+	case turnedUnhealthy && c.Reason != runtime.Paused:
 		return []action.Action{action.Stop{Container: *c, Grace: s.grace(c), Why: reason.New(reason.Unhealthy, c.HealthReport)}}
 	}
 	return nil
@@ -97,7 +109,8 @@ func (s *State) findEarlierInstance(k record.SlotKey, a *record.Assignment, cont
 	e, own := a.Earlier, action.ContainerOf(a, containers)
 	for i := range containers {
 		c := &containers[i]
-		if c == own && a.Owner() == s.Self || c.State != runtime.Running || c.Labels.Epoch >= a.Epoch() || s.whyStop(k, a, c) != nil {
+		latest := c == own && a.Owner() == s.Self
+		if latest || c.State != runtime.Running || c.Labels.Epoch >= a.Epoch() || s.whyStop(k, a, c) != nil {
 			continue
 		}
 		if e != nil && e.ContainerID == c.ID {

@@ -60,7 +60,10 @@ func FillPlan(w *world.World, job api.Job, result bidding.Result) {
 	name := func(slot int) string { return record.SlotKey{Job: job.Name, Slot: slot}.String() }
 	for _, placed := range result.Placed {
 		s := bySlot[name(placed.Slot)]
-		s.Node, s.NodeName, s.Score, s.StopFirst = placed.Node, w.NameOf(placed.Node), placed.Score, placed.StopFirst
+		s.Node = placed.Node
+		s.NodeName = w.NameOf(placed.Node)
+		s.Score = placed.Score
+		s.StopFirst = placed.StopFirst
 	}
 	for _, left := range result.Unplaced {
 		bySlot[name(left.Slot)].Reason = left.Why

@@ -69,7 +69,10 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 func taskSummary(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{State: TaskState(w, j, k), Serving: showOldInstance(w, k, w.Earlier(j, k))}
 	if a := w.Slots(k); a != nil {
-		t.TemplateHash, t.Unproven, t.Health, t.Over = a.Hash, a.Unproven(), string(a.Health), a.IsOver(j)
+		t.TemplateHash = a.Hash
+		t.Unproven = a.Unproven()
+		t.Health = string(a.Health)
+		t.Over = a.IsOver(j)
 		if t.State != api.Lost {
 			t.Unknown = whyUnknown(w, j, a).String()
 		}
@@ -113,8 +116,8 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 // whyNotRolledBack says that j is not rolled back although a, an attempt of its new version, has failed, because too many
 // members are away. It returns nil otherwise.
 func whyNotRolledBack(w *world.World, j *record.Job, a *record.Assignment) *reason.Reason {
-	if a.State != api.Failed || a.Hash != j.Hash || a.Replaces == "" || a.OnRebalanceTrial() || !j.MayRollBack() ||
-		w.SeesHalf() || w.SeesAllDataOf(j) {
+	updateFailed := a.State == api.Failed && a.Hash == j.Hash && a.Replaces != "" && !a.OnRebalanceTrial()
+	if !updateFailed || !j.MayRollBack() || w.SeesHalf() || w.SeesAllDataOf(j) {
 		return nil
 	}
 	alive, all := w.MembersAlive()

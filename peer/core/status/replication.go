@@ -51,8 +51,8 @@ func divergedVolume(w *world.World, volume string, failover *record.Failover) st
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
 		for _, v := range w.Index.Volumes[name] {
-			if v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume &&
-				v.Key.Engine == failover.Engine && int64(v.Stamp.Major) >= failover.At.UnixMilli() {
+			preserves := v.Aside != nil && v.Aside.Filled && v.Aside.Volume == volume
+			if preserves && v.Key.Engine == failover.Engine && int64(v.Stamp.Major) >= failover.At.UnixMilli() {
 				return name
 			}
 		}

@@ -171,8 +171,8 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 // ready. Health checks that the node makes itself use no names, so with those a task waits until it is healthy.
 func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
-	return whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero() && open &&
-		w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
+	awaitsHealth := whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
+	return awaitsHealth && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
 // whyClosed says why the attempt a can get no connections even if its node is alive: it is stopping, does not run, or is

@@ -28,15 +28,17 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if j.Lifecycle().AtMostOnce && w.Wants(j, k.Slot) && shouldReplace(w, j, a) {
 		return reason.New(reason.StaysOnce)
 	}
-	if a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash == j.Hash {
+	live := a != nil && a.State.Live()
+	outdated := live && a.Hash != j.Hash
+	if live && !outdated && w.Wants(j, k.Slot) {
 		if why := cmp.Or(whyDataStays(w, j, a), whyMisplacedStays(w, j, a)); why != nil {
 			return why
 		}
 	}
-	if j.Spec.Update.Paused && a != nil && a.State.Live() && w.Wants(j, k.Slot) && a.Hash != j.Hash {
+	if j.Spec.Update.Paused && outdated && w.Wants(j, k.Slot) {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
-	if why := w.WhyNoSecret(j); why != nil && a != nil && a.State.Live() && j.Wants(k.Slot) && a.Hash != j.Hash {
+	if why := w.WhyNoSecret(j); why != nil && outdated && j.Wants(k.Slot) {
 		return reason.New(reason.NotReplaced, why)
 	}
 	if s.Why == "" || !stayHolds(w, j, a, s) {

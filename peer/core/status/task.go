@@ -83,13 +83,18 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 		t.Ports = slices.Clone(old.Ports)
 	}
 	t.Ports = record.PortsOn(a.PublishedOn, t.Ports)
-	t.TemplateHash, t.Node, t.ContainerID, t.PID = a.Hash, a.Owner(), a.ContainerID, a.PID
+	t.TemplateHash = a.Hash
+	t.Node = a.Owner()
+	t.ContainerID = a.ContainerID
+	t.PID = a.PID
 	t.Restarts = a.Restarts
 	t.Failures = a.Failures
 	t.ExitCode = a.ExitCode
 	t.Auction = a.Auction
 	t.Unproven, t.Over = a.Unproven(), a.IsOver(j)
-	t.CreatedAt, t.StartedAt, t.FinishedAt = a.AcceptedAt, record.TimeOrNil(a.StartedAt), record.TimeOrNil(a.FinishedAt)
+	t.CreatedAt = a.AcceptedAt
+	t.StartedAt = record.TimeOrNil(a.StartedAt)
+	t.FinishedAt = record.TimeOrNil(a.FinishedAt)
 	if t.State == api.Running {
 		t.Health, t.HealthReport = string(a.Health), a.HealthReport
 	}
@@ -110,6 +115,11 @@ func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	t.NodeName, t.Stays = w.NameOf(a.Owner()), whyStays(w, j, a.Key).String()
 	unknown := whyUnknown(w, j, a)
 	t.Unknown, t.UnknownCode = unknown.String(), unknown.Kind().Public()
+	addWarnings(w, t, j, a)
+}
+
+// addWarnings adds to the reasons of t what is amiss with the data or the node of its attempt a.
+func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
 	var failover string
 	if t.State != api.Lost && !t.State.Final() && !w.Node(a.Owner()).Up() && w.AbsentHolders(j, a.Key) != nil {
 		failover = WhyNoFailoverYet(w, j, a.Key).String()
@@ -185,7 +195,8 @@ func SlotsToShow(w *world.World, j *record.Job, all bool) []record.SlotKey {
 	}
 	for k, a := range w.Index.Slots[j.Spec.Name] {
 		n := w.Nodes[a.Owner()]
-		if k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || !a.State.Final() && n != nil && !n.Left) {
+		mayRun := !a.State.Final() && n != nil && !n.Left
+		if k.Incarnation == j.Incarnation() && !w.Wants(j, k.Slot) && (all || mayRun) {
 			out = append(out, k)
 		}
 	}

@@ -48,35 +48,65 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
 	}
-	switch {
-	case v.Awaited():
-		out.Reason = reason.New(reason.NotTakenYet, v.Key.Name).String()
-	case v.Replica && n.Up():
-	case v.Aside != nil && len(jobs) == 0 && n.Up():
-		out.Reason = v.WhyAside(v.Aside.Filled).String()
-	case n.Up() && !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
-		out.Reason = reason.New(reason.OnlyScratch).String()
-	case v.Priority == record.GivenUp && !v.Replica:
-		out.Reason = "given up: tasks start without it"
-	case primary != nil && !out.Used && !v.Replica:
-		out.Reason = fmt.Sprintf("tasks use the copy on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
-		if primary.NodeName == out.NodeName {
-			out.Reason += fmt.Sprintf("; this one is of %s, another node of that name", out.Node.Short())
-		}
-	case v.Shared || n.Up():
-	case n.Left || !n.Member:
-		out.Reason = "its node has left the cluster"
-	default:
-		out.Reason = "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
-	}
-	if slots := w.Index.SlotsMounting(v.Key.Name); v == primary && v.Lost && out.Reason == "" && len(slots) > 0 {
-		out.Reason = w.WhyVolumeLost(slots[0], out.NodeName, v.Key.Name).String()
-	}
+	out.Reason = cmp.Or(describePurpose(w, v, n, jobs), describeDisuse(v, primary, out), describeAbsence(v, n))
 	if v == primary && out.Reason == "" {
-		out.Reason = w.ReplicationError(v.Key.Name)
+		out.Reason = describePrimary(w, v, out.NodeName)
 	}
 	out.Reason = reason.Join(out.Reason, faultOf(w, v))
 	return out
+}
+
+// describePurpose says that the volume v on node n, which the jobs mount, is no ordinary one: it is awaited, set
+// aside, or scratch space. It returns "" otherwise.
+func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []string) string {
+	switch {
+	case v.Awaited():
+		return reason.New(reason.NotTakenYet, v.Key.Name).String()
+	case v.Replica || !n.Up():
+		return ""
+	case v.Aside != nil && len(jobs) == 0:
+		return v.WhyAside(v.Aside.Filled).String()
+	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
+		return reason.New(reason.OnlyScratch).String()
+	}
+	return ""
+}
+
+// describeDisuse says why tasks do not use v although it is no replica, or returns "". Primary may be nil.
+func describeDisuse(v, primary *record.Volume, shown api.VolumeCopy) string {
+	switch {
+	case v.Replica:
+		return ""
+	case v.Priority == record.GivenUp:
+		return "given up: tasks start without it"
+	case primary == nil || shown.Used:
+		return ""
+	}
+	why := fmt.Sprintf("tasks use the copy on %s", cmp.Or(primary.NodeName, primary.Node.Short()))
+	if primary.NodeName == shown.NodeName {
+		why += fmt.Sprintf("; this one is of %s, another node of that name", shown.Node.Short())
+	}
+	return why
+}
+
+// describeAbsence says that the data of v are out of reach with their node n, or returns "".
+func describeAbsence(v *record.Volume, n *world.Node) string {
+	switch {
+	case v.Shared || n.Up():
+		return ""
+	case n.Left || !n.Member:
+		return "its node has left the cluster"
+	}
+	return "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)
+}
+
+// describePrimary says that the named node has lost the primary v or fails to replicate it, or returns "".
+func describePrimary(w *world.World, v *record.Volume, node string) string {
+	var lost string
+	if slots := w.Index.SlotsMounting(v.Key.Name); v.Lost && len(slots) > 0 {
+		lost = w.WhyVolumeLost(slots[0], node, v.Key.Name).String()
+	}
+	return cmp.Or(lost, w.ReplicationError(v.Key.Name))
 }
 
 // TaskVolume returns an anonymous volume of a task of this node as users see it. It counts as used as long as the task's

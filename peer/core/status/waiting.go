@@ -79,6 +79,11 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if why := w.WhyAwaits(j, k); why != nil {
 		return why
 	}
+	return whyHoldersAway(w, j, k, h)
+}
+
+// whyHoldersAway says that slot k of j waits for the absent holders h of its data, and what a user can do.
+func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Holders) *reason.Reason {
 	how := reason.New(reason.StartsWithout, k)
 	advice := w.AdviseReplica(k)
 	if without := w.AdviseEmpty(j, k); advice != nil && without != nil {
@@ -111,16 +116,22 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 	if soon := WhyNoFailoverYet(w, j, k); soon != nil {
 		how = reason.New(reason.OneAndOther, soon, how)
 	}
-	last := w.Node(h.Nodes[0])
-	for _, id := range h.Nodes {
-		if n := w.Node(id); n.Member && !n.Left && n.AbsentSince.After(last.AbsentSince) {
-			last = n
-		}
-	}
+	last := lastSeen(w, h.Nodes)
 	if last.Left || !last.Member {
 		return reason.New(reason.DataLeft, h.Why, how)
 	}
 	return reason.New(reason.DataGone, h.Why, last.AbsentSince.UTC().Format(time.RFC3339), how)
+}
+
+// lastSeen returns the first of the absent nodes, or the member among them that went away last, if that was later.
+func lastSeen(w *world.World, nodes []api.NodeID) *world.Node {
+	last := w.Node(nodes[0])
+	for _, id := range nodes {
+		if n := w.Node(id); n.Member && !n.Left && n.AbsentSince.After(last.AbsentSince) {
+			last = n
+		}
+	}
+	return last
 }
 
 // whyUnfenced warns that the primary of a replicated volume of slot k of j is away, and that no lease stops its tasks. A
@@ -129,8 +140,10 @@ func whyDataAway(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryOf(name)
-		if primary == nil || primary.MayBeEmpty && !w.HasData(name) || primary.Quorum.Fences() ||
-			w.IsReachable(primary) || j.Spec.Copies == 0 && w.ReplicasOf(k) == nil {
+		if primary == nil || primary.MayBeEmpty && !w.HasData(name) {
+			continue
+		}
+		if primary.Quorum.Fences() || w.IsReachable(primary) || j.Spec.Copies == 0 && w.ReplicasOf(k) == nil {
 			continue
 		}
 		if n := w.Node(w.NodeOfVolume(primary)); n.Member && !n.Left {

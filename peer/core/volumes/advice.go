@@ -21,8 +21,11 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 		return nil
 	}
 	for _, name := range replicas.Volumes {
-		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}); v != nil && !v.Removed && !v.Replica &&
-			(!v.LeftAt.IsZero() || v.Priority == record.GivenUp) {
+		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
+		if v == nil || v.Removed || v.Replica {
+			continue
+		}
+		if !v.LeftAt.IsZero() || v.Priority == record.GivenUp {
 			names = append(names, name)
 		}
 	}

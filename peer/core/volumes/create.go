@@ -32,7 +32,8 @@ type ToMake struct {
 // node's.
 func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
 	a, j := m.index.Slot(k), m.index.Jobs[k.Job]
-	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != m.self || a.Epoch() != epoch {
+	own := a != nil && a.Owner() == m.self && a.Epoch() == epoch
+	if !own || j == nil || j.Incarnation() != k.Incarnation {
 		return nil, nil
 	}
 	return m.volumesFor(j.SpecFor(a), k.Slot, now)
@@ -61,7 +62,8 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 			}
 		}
 		todo := ToMake{Volume: v, Project: spec.Project(), Incarnation: m.index.NextVolumeIncarnation(key, now)}
-		todo.Find = had || !v.Anywhere() && len(records) > 0 && records[0].Shared && !spec.StaysOnNode(v.Source)
+		shared := len(records) > 0 && records[0].Shared
+		todo.Find = had || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
 		switch {
 		case own == nil:
 		case own.Removed && m.index.MissedBy(own) == nil:
@@ -118,8 +120,8 @@ func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.
 	}
 	for _, got := range made {
 		v := m.index.Volume(record.VolumeKey{Name: got.Source, Engine: m.engine})
-		if v == nil || v.Removed || got.Made != got.Incarnation || int64(v.Stamp.Major) != got.Incarnation ||
-			m.index.OthersMount(k, v.Key) {
+		justMade := v != nil && !v.Removed && got.Made == got.Incarnation && int64(v.Stamp.Major) == got.Incarnation
+		if !justMade || m.index.OthersMount(k, v.Key) {
 			continue
 		}
 		out = append(out, m.writer.Withdraw(v))

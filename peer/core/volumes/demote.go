@@ -46,7 +46,10 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 func (m *Manager) awaitsDemotion(name string) bool {
 	v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
-	return v != nil && v.AwaitsDemotion && !v.Removed && primary != nil && primary.Key != v.Key && primary.LeftAt.IsZero()
+	if v == nil || v.Removed || !v.AwaitsDemotion {
+		return false
+	}
+	return primary != nil && primary.Key != v.Key && primary.LeftAt.IsZero()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.

@@ -76,9 +76,13 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 // canPromote reports whether this node may try a failover of a volume group: it has replicas of all volumes, their primaries are gone,
 // nothing is mounted below them, and the jobs want replicas and at least one of the tasks.
 func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
-	return len(g.Volumes) > 0 && !slices.ContainsFunc(g.Volumes, func(name string) bool {
+	unfit := func(name string) bool {
 		return !primaryIsGone(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
-	}) && m.policyOf(g).count > 0 && len(mountsOf(w, g)) == 0 &&
+	}
+	if len(g.Volumes) == 0 || slices.ContainsFunc(g.Volumes, unfit) {
+		return false
+	}
+	return m.policyOf(g).count > 0 && len(mountsOf(w, g)) == 0 &&
 		slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
 }
 
@@ -204,7 +208,9 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 // requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few do, or if they
 // respond too late. Otherwise it returns how many of how many voters have agreed.
 func (f *volumeFlow) requestVotes(a action.Promote) (agreed, of int, err error) {
-	m, w, ask, primaries := f.m, f.m.host.World(f.Now), &effect.RequestLeases{}, []*record.Volume{}
+	m, w := f.m, f.m.host.World(f.Now)
+	ask := &effect.RequestLeases{}
+	var primaries []*record.Volume
 	for _, name := range a.Volumes {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if primary == nil || primary.Quorum == nil {
@@ -284,7 +290,9 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 	for _, name := range m.index.ReplicatedVolumes() {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		slots := m.index.SlotsMounting(name)
-		if len(slots) == 0 || !m.index.HasReplica(name, m.engine) || !w.LacksPrimary(name) && (primary == nil || w.IsReachable(primary)) {
+		hasReplica := len(slots) > 0 && m.index.HasReplica(name, m.engine)
+		orphaned := hasReplica && (w.LacksPrimary(name) || primary != nil && !w.IsReachable(primary))
+		if !orphaned {
 			delete(m.timeRecorded, name)
 			continue
 		}
@@ -309,11 +317,13 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	var recs []*record.Volume
 	for _, name := range a.Volumes {
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
-		if v == nil || v.Removed || !v.Replica || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
+		if !m.index.HasReplica(name, m.engine) || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v
-		next.SnapshotTime, next.Damaged, next.Stamp = e.SnapshotTime.UTC(), e.Damaged, m.writer.Next(v.Stamp)
+		next.SnapshotTime = e.SnapshotTime.UTC()
+		next.Damaged = e.Damaged
+		next.Stamp = m.writer.Next(v.Stamp)
 		recs = append(recs, &next)
 	}
 	_, _ = f.StoreVolumes(recs...) // if too few disks have them, they are in the table of this node all the same

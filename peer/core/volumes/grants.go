@@ -42,8 +42,8 @@ func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now tim
 	engine := w.Node(from).Engine()
 	for _, p := range requests {
 		primary := record.PrimaryOf(m.index.Volumes[p.Volume])
-		if engine == "" || primary == nil || primary.Quorum == nil || primary.Stamp != p.Stamp ||
-			!m.mayGrant(w, engine, primary, p.Failover) {
+		sameQuorum := primary != nil && primary.Quorum != nil && primary.Stamp == p.Stamp
+		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, p.Failover) {
 			continue
 		}
 		until := now.Add(time.Duration(primary.Quorum.LeaseTime))
@@ -63,10 +63,16 @@ func (m *Manager) mayGrant(w *world.World, engine string, primary *record.Volume
 	last := m.given[primary.Key.Name]
 	elsewhere := last.engine != engine && w.Now.Before(last.until) && !m.bug.GrantsTwice()
 	forgot := w.Now.Sub(m.started) < time.Duration(primary.Quorum.LeaseTime) && !m.bug.GrantsAfterRestart()
-	if failover {
-		return primary.Key.Engine != engine && !w.IsReachable(primary) && !elsewhere && !forgot
+	free := !elsewhere && !forgot
+	switch {
+	case failover:
+		return primary.Key.Engine != engine && !w.IsReachable(primary) && free
+	case primary.Key.Engine != engine:
+		return false
+	case primary.Quorum.Unconfirmed:
+		return free
 	}
-	return primary.Key.Engine == engine && (!primary.Quorum.Unconfirmed || !elsewhere && !forgot) && !(elsewhere && last.failover)
+	return !elsewhere || !last.failover
 }
 
 // A receivedGrant is a voter's grant of a volume's lease to this node. It counts from when this node asked, so that it ends here before

@@ -64,7 +64,9 @@ func (m *Manager) dueExtensions(w *world.World) []action.Action {
 			delete(m.leases, h.ID) // it may start again, with another lease
 			continue
 		}
-		if !until.IsZero() && !until.After(w.Now) || known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause {
+		expired := !until.IsZero() && !until.After(w.Now)
+		unchanged := known && last.IsZero() == until.IsZero() && until.Sub(last).Abs() < leasePause
+		if expired || unchanged {
 			continue
 		}
 		i := slices.IndexFunc(a.Leases, func(l action.Lease) bool { return l.Until.Equal(until) })

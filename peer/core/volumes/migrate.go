@@ -98,7 +98,7 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
-		if primary == nil || primary.MigrateTo == "" || primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self {
+		if !m.manages(w, primary) || primary.MigrateTo == "" {
 			continue
 		}
 		for _, k := range m.index.SlotsMounting(name) {
@@ -114,8 +114,8 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	for _, k := range m.index.OwnSlots() {
 		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
 		h := w.DataHolders(j, k)
-		if h == nil || len(j.Spec.BindingVolumes(k.Slot)) == 0 || !slices.Contains(w.EligibleHolders(h), m.self) ||
-			!w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
+		dataHere := h != nil && len(j.Spec.BindingVolumes(k.Slot)) > 0 && slices.Contains(w.EligibleHolders(h), m.self)
+		if !dataHere || !w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
 			continue
 		}
 		if g := w.GroupOf(k); len(g.Volumes) > 0 {
@@ -176,7 +176,9 @@ func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) 
 			return nil, world.VolumeNotFound(name)
 		}
 		next := *primary
-		next.MigrateTo, next.AcceptDamaged, next.Stamp = s.To, s.Damaged, m.writer.Next(primary.Stamp)
+		next.MigrateTo = s.To
+		next.AcceptDamaged = s.Damaged
+		next.Stamp = m.writer.Next(primary.Stamp)
 		out = append(out, &next)
 	}
 	return record.EncodeVolumes(out, now)
@@ -197,7 +199,8 @@ func movesFrom(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
 func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.CombinedJob(a.Slots)
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
-		return (a.To == "" || a.To == n.ID) && n.CanMigrate() && n.Engine() != m.engine && !m.migrations[a.Volumes[0]].excluded[n.ID]
+		wanted := a.To == "" || a.To == n.ID
+		return wanted && n.CanMigrate() && n.Engine() != m.engine && !m.migrations[a.Volumes[0]].excluded[n.ID]
 	})
 	switch {
 	case some:

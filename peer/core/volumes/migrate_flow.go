@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // migrationFlow returns the flow of one try to migrate a volume group. After a failure it sets the time of the next try, with backoff.
@@ -29,7 +30,7 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 			return
 		}
 		t.tries++
-		t.retryAt = f.Now.Add(min(migratePause<<min(t.tries-1, 10), migratePauseMax))
+		t.retryAt = f.Now.Add(timing.Backoff{Min: migratePause, Max: migratePauseMax}.At(t.tries - 1))
 		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 			Warn("volumes were not copied to another node, trying again")
 		var why *reason.Reason

@@ -48,6 +48,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
+	abandonsLiveData := to.ID == "" && h != nil && w.AnyUp(h)
 	switch {
 	case j.Lifecycle().Global:
 		return nil, api.Errorf(api.NotMovable, "%s is a global job: each node has its own task, and none moves", k.Job).
@@ -55,10 +56,10 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	case h == nil && len(old) == 0:
 		return nil, api.Errorf(api.NotMovable, "no node has data of %s that would keep it there", k).
 			WithHint(reason.TryCordon)
-	case to.ID == "" && h != nil && w.AnyUp(h) && !h.Fenced && w.WhyNotMigratable(j, k) == nil:
+	case abandonsLiveData && !h.Fenced && w.WhyNotMigratable(j, k) == nil:
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to", h.Why, k).
 			WithHint(reason.TryMoveWithData, k)
-	case to.ID == "" && h != nil && w.AnyUp(h):
+	case abandonsLiveData:
 		return nil, api.Errorf(api.NotMovable, "%s, and is up: to start %s without the data, name a node", h.Why, k).
 			WithHint(reason.TryCopyData, k)
 	case to.ID == "":
@@ -142,10 +143,16 @@ func (m *Manager) moveVolumes(
 // wouldSplit returns an error if the named volumes of slot k moved to a node while a task of their group goes on writing to them where it
 // is, since it has other volumes there.
 func wouldSplit(w *world.World, k record.SlotKey, g record.VolumeGroup, names []string, to api.Node) error {
+	if to.ID == "" {
+		return nil
+	}
 	engine := w.Node(to.ID).Engine()
 	for _, other := range g.Slots {
 		a, j := w.Slots(other), w.Index.Jobs[other.Job]
-		if other == k || j == nil || to.ID == "" || a == nil || a.State.Final() || !w.Node(a.Owner()).Up() || w.Node(a.Owner()).Engine() == engine {
+		if other == k || j == nil || a == nil || a.State.Final() {
+			continue
+		}
+		if n := w.Node(a.Owner()); !n.Up() || n.Engine() == engine {
 			continue
 		}
 		own := j.Spec.BindingVolumes(other.Slot)

@@ -25,7 +25,7 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
-		if primary == nil || m.engine == "" || primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self {
+		if m.engine == "" || !m.manages(w, primary) {
 			continue
 		}
 		failover := slices.Contains(replicated, name) && m.mayFailOver(w, primary) && !m.handingOver(name)
@@ -50,8 +50,8 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 	}
 	var names []string
 	for k, v := range m.index.VolumeRecords {
-		if k.Engine == m.engine && v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero() &&
-			v != record.PrimaryOf(m.index.Volumes[k.Name]) && w.NodeOfVolume(v) == m.self {
+		leftWithQuorum := v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero()
+		if leftWithQuorum && m.manages(w, v) && v != record.PrimaryOf(m.index.Volumes[k.Name]) {
 			names = append(names, k.Name)
 		}
 	}
@@ -120,7 +120,8 @@ func (m *Manager) votersOf(w *world.World, now *record.Quorum) []api.NodeID {
 		out = slices.DeleteFunc(slices.Clone(now.Voters), m.index.IsRemovedNode)
 	}
 	for _, n := range byAge(w) {
-		if !slices.Contains(out, n.ID) && len(out) < maxVoters && n.Member && n.Coordinates() && n.CanRead(api.FormatThree) {
+		canVote := n.Member && n.Coordinates() && n.CanRead(api.FormatThree)
+		if canVote && len(out) < maxVoters && !slices.Contains(out, n.ID) {
 			out = append(out, n.ID)
 		}
 	}

@@ -63,7 +63,9 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 	slices.SortFunc(missed, record.PrimaryFirst)
 	for _, v := range missed {
 		next := *v
-		next.Removed, next.Unfinished, next.Stamp = false, false, m.writer.First(v.Stamp.Major+1)
+		next.Removed = false
+		next.Unfinished = false
+		next.Stamp = m.writer.First(v.Stamp.Major + 1)
 		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
 		}

@@ -77,29 +77,22 @@ func (m *Manager) checkReplicas(w *world.World) []action.Action {
 func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	kept := map[string]bool{}
 	for _, name := range m.index.ReplicatedVolumes() {
-		primary := record.PrimaryOf(m.index.Volumes[name])
+		if kept[name] || !m.isSource(w, name) {
+			continue
+		}
 		slots := m.index.SlotsMounting(name)
-		if kept[name] || primary == nil || primary.Unused || w.LacksPrimary(name) || !w.HasData(name) ||
-			primary.Key.Engine != m.engine || w.NodeOfVolume(primary) != m.self || len(slots) == 0 {
+		if len(slots) == 0 {
 			continue // without a job, the replicas stay as they are until somebody removes the volume
 		}
 		g := w.GroupOf(slots[0])
 		for _, name := range g.Volumes {
 			kept[name] = true
 		}
-		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || slices.ContainsFunc(g.Volumes, func(name string) bool {
-			return m.migrations[name] != nil
-		}) {
+		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.migrations[name] != nil })
+		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
 			continue
 		}
-		t := m.replications[g.Volumes[0]]
-		if t == nil || !slices.Equal(t.Volumes, g.Volumes) {
-			t = &replication{
-				began: w.Now, snapshotTimes: map[string]time.Time{}, failures: map[string]string{},
-				refusedUntil: map[string]time.Time{}, newer: map[string]bool{},
-			}
-			m.replications[g.Volumes[0]] = t
-		}
+		t := m.ensureReplication(g, w.Now)
 		if next := m.policyOf(g); next != t.policy || !w.Now.Before(t.due) {
 			t.VolumeGroup, t.policy = g, next
 			out = append(out, action.Replicate{VolumeGroup: g})
@@ -107,6 +100,31 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	}
 	maps.DeleteFunc(m.replications, func(name string, t *replication) bool { return !kept[name] && t.flow == nil })
 	return out
+}
+
+// isSource reports whether this node manages the primary of the named volume, and that has the tasks' current data.
+func (m *Manager) isSource(w *world.World, name string) bool {
+	primary := record.PrimaryOf(m.index.Volumes[name])
+	return m.manages(w, primary) && !primary.Unused && !w.LacksPrimary(name) && w.HasData(name)
+}
+
+// manages reports whether v, which may be nil, is on this node's engine, and this node acts for it among those that
+// share the engine.
+func (m *Manager) manages(w *world.World, v *record.Volume) bool {
+	return v != nil && v.Key.Engine == m.engine && w.NodeOfVolume(v) == m.self
+}
+
+// ensureReplication returns the state of the replication of g. It begins anew if the group's volumes have changed.
+func (m *Manager) ensureReplication(g record.VolumeGroup, now time.Time) *replication {
+	t := m.replications[g.Volumes[0]]
+	if t == nil || !slices.Equal(t.Volumes, g.Volumes) {
+		t = &replication{
+			began: now, snapshotTimes: map[string]time.Time{}, failures: map[string]string{},
+			refusedUntil: map[string]time.Time{}, newer: map[string]bool{},
+		}
+		m.replications[g.Volumes[0]] = t
+	}
+	return t
 }
 
 // replicating lists the replications with a running flow that include one of the volumes.
@@ -146,8 +164,11 @@ func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []stri
 		}
 	}
 	slices.SortFunc(engines, func(a, b string) int {
-		if can[a] != can[b] {
-			return map[bool]int{true: -1, false: 1}[can[a]]
+		switch {
+		case can[a] && !can[b]:
+			return -1
+		case can[b] && !can[a]:
+			return 1
 		}
 		return cmp.Or(t.snapshotTimes[b].Compare(t.snapshotTimes[a]),
 			cmp.Compare(m.index.VolumeCreatedAt(t.Volumes[0], a), m.index.VolumeCreatedAt(t.Volumes[0], b)), strings.Compare(a, b))
@@ -179,7 +200,8 @@ func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) 
 // canHoldReplica reports whether n is fit for a replica of a volume group: it is a member that has not been away for long, and could run
 // the group's tasks if the primary were lost.
 func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.Node) bool {
-	if n.Left || !n.Member || n.State == world.StateLeaving || !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter {
+	longAway := !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter
+	if n.Left || !n.Member || n.State == world.StateLeaving || longAway {
 		return false
 	}
 	return !slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
@@ -222,7 +244,9 @@ func (m *Manager) refusedReplica(v *record.Volume) *record.Volume {
 		return m.writer.Withdraw(v)
 	}
 	next := *v
-	next.Replica, next.Unused, next.Stamp = false, false, m.writer.Next(v.Stamp)
+	next.Replica = false
+	next.Unused = false
+	next.Stamp = m.writer.Next(v.Stamp)
 	return &next
 }
 

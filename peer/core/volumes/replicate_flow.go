@@ -198,13 +198,9 @@ func (m *Manager) replicaLot(t *replication, have []string, room bool, now time.
 		}
 		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
 			v := m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
-			if v != nil && !v.Removed && !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero() {
-				why = reason.New(reason.OwnInTheWay, w.NameOf(n.ID), name)
-			} else if v != nil && !v.Removed && v.AwaitsDemotion {
-				why = reason.New(reason.NotDemoted, w.NameOf(n.ID), name)
-			}
-			// The node is out if its volume of that name awaits demotion, is being deleted, or has data of its own.
-			return v != nil && !v.Replica && (v.AwaitsDemotion && !v.Removed || v.Incarnation != 0 && (v.Removed || v.LeftAt.IsZero()))
+			blocks, obstacle := blocksReplica(v, w.NameOf(n.ID))
+			why = cmp.Or(obstacle, why)
+			return blocks
 		})
 	})
 	if !some {
@@ -216,6 +212,22 @@ func (m *Manager) replicaLot(t *replication, have []string, room bool, now time.
 		}
 	}
 	return lot, nil
+}
+
+// blocksReplica reports whether v, which may be nil, keeps the named node from getting a replica of that volume: v is
+// being deleted, has data of its own, or awaits demotion. Why is what users are told, or nil.
+func blocksReplica(v *record.Volume, node string) (blocks bool, why *reason.Reason) {
+	switch {
+	case v == nil:
+		return false, nil
+	case v.Removed:
+		return !v.Replica && v.Incarnation != 0, nil
+	case !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero():
+		return true, reason.New(reason.OwnInTheWay, node, v.Key.Name)
+	case v.AwaitsDemotion:
+		return !v.Replica, reason.New(reason.NotDemoted, node, v.Key.Name)
+	}
+	return false, nil
 }
 
 // updateReplicas sends a new snapshot of a volume group to the replicas whose nodes are up, and notes the outcome for each.
@@ -269,10 +281,15 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 // updated, and so are no longer damaged.
 func (m *Manager) correctedReplicas(engine string, made map[string]int64, current bool) (recs []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(made)) {
-		if v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine}); m.index.HasReplica(name, engine) &&
-			(v.Incarnation != made[name] && made[name] != 0 || v.Damaged && current) {
-			next := *v
-			next.Incarnation, next.Damaged, next.Stamp = cmp.Or(made[name], v.Incarnation), v.Damaged && !current, m.writer.Next(v.Stamp)
+		if !m.index.HasReplica(name, engine) {
+			continue
+		}
+		v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
+		next := *v
+		next.Incarnation = cmp.Or(made[name], v.Incarnation)
+		next.Damaged = v.Damaged && !current
+		if next.Incarnation != v.Incarnation || next.Damaged != v.Damaged {
+			next.Stamp = m.writer.Next(v.Stamp)
 			recs = append(recs, &next)
 		}
 	}
@@ -298,8 +315,8 @@ func (m *Manager) demandLowered(t *replication) bool {
 			return false
 		}
 		j := m.index.Jobs[primary.Demand.Job]
-		return j != nil && !j.Removed && j.Incarnation() == primary.Demand.Incarnation && j.Rollback == nil &&
-			j.Spec.Copies < primary.Demand.Count
+		sameJob := j != nil && !j.Removed && j.Incarnation() == primary.Demand.Incarnation
+		return sameJob && j.Rollback == nil && j.Spec.Copies < primary.Demand.Count
 	})
 }
 
@@ -309,12 +326,13 @@ func (f *volumeFlow) dropReplicas(t *replication) error {
 	m := f.m
 	if m.demandLowered(t) || m.bug.DropsReplicas() {
 		engines, usable := m.replicaEngines(m.host.World(f.Now), t)
-		if t.count > 0 && len(engines) > t.count &&
-			(usable < t.count || t.snapshotTimes[engines[t.count-1]].IsZero() || len(m.newerReplicas(t.VolumeGroup, f.Now)) > 0) {
-			return nil
-		}
-		if t.count > 0 && len(engines) > t.count && !f.intact(t, engines[:t.count]) {
-			return nil // the next update repairs them
+		if t.count > 0 && len(engines) > t.count { // some replicas go, and some stay
+			if usable < t.count || t.snapshotTimes[engines[t.count-1]].IsZero() || len(m.newerReplicas(t.VolumeGroup, f.Now)) > 0 {
+				return nil
+			}
+			if !f.intact(t, engines[:t.count]) {
+				return nil // the next update repairs them
+			}
 		}
 		var recs []*record.Volume
 		for _, engine := range engines[min(t.count, len(engines)):] {

@@ -108,7 +108,10 @@ func TargetOfAwaited(w *world.World, k record.SlotKey, a *world.Awaited, to api.
 	}
 	byReplica := replicas != nil && replicas.Primary == ""
 	elsewhere := to != "" && w.Node(to).Engine() != w.Node(a.Rest).Engine()
-	if len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica || len(a.Dirs) > 0 && to == "" || a.Rest != "" && elsewhere {
+	lacksVolumes := len(a.Anonymous) > 0 || len(a.Volumes) > 0 && !byReplica
+	lacksDirs := len(a.Dirs) > 0 && to == ""
+	leavesRest := a.Rest != "" && elsewhere
+	if lacksVolumes || lacksDirs || leavesRest {
 		return "", refused
 	}
 	return to, nil

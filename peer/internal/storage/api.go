@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Volumes lists named volumes, see api.Service.
@@ -154,10 +155,7 @@ func (m *Manager) takenVolume(ctx context.Context, name string, on api.Node, new
 	defer cancel()
 	taken := m.state.View().Index.Volume(key)
 	for ; (taken == nil || taken.Removed) && limited.Err() == nil; taken = m.state.View().Index.Volume(key) {
-		select { // the record comes by gossip
-		case <-limited.Done():
-		case <-time.After(20 * time.Millisecond):
-		}
+		timing.Sleep(limited, 20*time.Millisecond) // the record comes by gossip
 	}
 	all, err := m.Volume(ctx, name)
 	if taken != nil && !taken.Replica { // the removal of the awaited record may still be on its way

@@ -43,7 +43,10 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none survey
 	}
 	if !f.Replica {
 		f.Changed = lastChange(files.Dir, limit)
-	} else if f.Changed, err = m.replicator.SnapshotTime(ctx, []string{name}); err != nil {
+		return f, nil
+	}
+	f.Changed, err = m.replicator.SnapshotTime(ctx, []string{name})
+	if err != nil {
 		return none, err
 	}
 	return f, nil

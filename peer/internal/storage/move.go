@@ -94,6 +94,12 @@ func (mv *move) run(ctx context.Context) error {
 	case replicas != nil && replicas.Primary == "":
 		return mv.startWithReplica(ctx, replicas)
 	}
+	return mv.withData(ctx, w, replicas)
+}
+
+// withData moves the task by a migration of its volumes, unless they need none or a user has to bring them. Replicas
+// is nil if the volumes have none.
+func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Replicas) error {
 	s, err := mv.migrateTask(ctx, mv.slot, mv.to, replicas != nil)
 	mv.follows, mv.note = s.sent, s.note
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -40,10 +41,7 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 				WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
 		}
 		var lost, mounts []string
-		there, _, err := m.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
-		if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
-			there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
-		}
+		there, err := m.volumesOnTarget(ctx, w, k, s)
 		missing := slices.DeleteFunc(slices.Clone(s.All), func(name string) bool { return slices.Contains(there, name) })
 		if err == nil && len(missing) > 0 {
 			lost, mounts, err = m.checkVolumes(ctx, s.From, rpc.CheckVolumesRequest{Volumes: s.All, Send: true})
@@ -72,10 +70,7 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 		case replicated && w.AwaitsDisk(k, s.From):
 			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
 		case len(there) > 0:
-			out.note = to.Name + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
-			if len(missing) > 0 {
-				out.note = reason.Join(out.note, "copies "+strings.Join(missing, ", ")+" there")
-			}
+			out.note = describeExisting(to.Name, there, missing)
 		default:
 			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), m.notVerified(ctx, s))
 		}
@@ -92,6 +87,25 @@ func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node
 	})
 	out.sent = err == nil
 	return out, err
+}
+
+// volumesOnTarget lists the volumes of the migration s of slot k that its target has already, except outdated ones
+// that the migration sets aside.
+func (m *Manager) volumesOnTarget(ctx context.Context, w *world.World, k record.SlotKey, s *volumes.Migration) ([]string, error) {
+	there, _, err := m.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
+	if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
+		there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
+	}
+	return there, err
+}
+
+// describeExisting tells users that a task uses the volumes that are there on a node, and that the missing are copied.
+func describeExisting(node string, there, missing []string) string {
+	note := node + " has a volume " + strings.Join(there, ", ") + " already: the task uses that as it is"
+	if len(missing) > 0 {
+		note = reason.Join(note, "copies "+strings.Join(missing, ", ")+" there")
+	}
+	return note
 }
 
 // checkVolumes asks a node whether it can receive volumes, or send them. It returns those that a receiver has already or a sender has

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Anonymous volumes, which the engine makes for the VOLUME lines of images, have no records in the table.
@@ -79,10 +80,8 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		if err == nil {
 			return none, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, time.Second) {
 			return none, err
-		case <-time.After(time.Second):
 		}
 	}
 }
