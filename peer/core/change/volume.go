@@ -55,7 +55,7 @@ func (e *Editor) volumeMismatch(v api.Volume, was *api.Volume, name string) stri
 			made = *was
 		}
 		known := has.Driver != "" || was != nil
-		if unlike := v.Unlike(made); unlike != "" && known && !has.MayBeEmpty && has.Priority != record.GivenUp {
+		if unlike := v.Unlike(made); unlike != "" && known && has.IsSettled() {
 			return unlike
 		}
 	}

@@ -35,7 +35,7 @@ func (s *State) recordData(k record.SlotKey, a *record.Assignment) []action.Acti
 // lacksDriver reports whether this node wrote the volume record v under an earlier release, which did not record the
 // volume's driver.
 func (s *State) lacksDriver(v *record.Volume) bool {
-	return v.Node == s.Self && v.Driver == "" && !v.MayBeEmpty && v.Priority != record.GivenUp
+	return v.Node == s.Self && v.Driver == "" && v.IsSettled()
 }
 
 // PathsToPin returns what the pin of a slot has to list for a, an attempt of the node self: the directories that the task

@@ -46,6 +46,8 @@ const GivenUp = -1
 // Volume is a volume record: it says that one engine has a named volume, as the primary or as a replica. A node writes it before
 // it starts the first task that mounts the volume there. Of the records of one name, tasks use one, the primary: that which a
 // user or a failover chose last or, as after a partition in which both sides made the volume, the oldest.
+//
+// The fields that make up its role change only by the transitions of [VolumeRole].
 type Volume struct {
 	Node     api.NodeID `json:"node"` // the node that wrote the record; other nodes can share its engine
 	NodeName string     `json:"name"` // the name of Node, whose member record may go before this one
@@ -183,7 +185,7 @@ func PrimaryFirst(a, b *Volume) int {
 // PrimaryOf returns the primary among the records of one volume name, which must be sorted by [PrimaryFirst]. It returns nil if
 // all are given up, replicas, or on network storage.
 func PrimaryOf(records []*Volume) *Volume {
-	if len(records) == 0 || records[0].Priority == GivenUp {
+	if len(records) == 0 || records[0].IsGivenUp() {
 		return nil
 	}
 	at := slices.IndexFunc(records, func(v *Volume) bool { return !v.Shared && !v.Replica })
@@ -197,7 +199,7 @@ func PrimaryOf(records []*Volume) *Volume {
 // sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
 	primary := PrimaryOf(records)
-	return (primary == nil || !primary.LeftAt.IsZero()) && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+	return (primary == nil || primary.WasLeft()) && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
 }
 
 // WhyAside tells users which data v preserves; v.Aside must be set. Filled says that the data are known to have arrived in v.

@@ -90,7 +90,7 @@ func whyGroupSplit(w *world.World, k record.SlotKey) *reason.Reason {
 // since v may then have data that no other machine has.
 func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
 	slots := w.Index.SlotsMounting(v.Key.Name)
-	if !v.Replica || len(slots) == 0 || w.LacksPrimary(v.Key.Name) {
+	if !v.IsReplica() || len(slots) == 0 || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
 	if primary := w.PrimaryOf(v.Key.Name); primary == nil || primary.Lost || !w.IsReachable(primary) {
@@ -104,7 +104,7 @@ func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
 		wanted = max(wanted, w.Index.Jobs[k.Job].Spec.Copies)
 	}
 	for _, o := range w.Index.Volumes[v.Key.Name] {
-		if o.Replica && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
+		if o.IsReplica() && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
 			older++
 		}
 	}
@@ -122,7 +122,7 @@ func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
 func whyUpgrade(w *world.World, k record.SlotKey) *reason.Reason {
 	for _, name := range w.GroupOf(k).Volumes {
 		for _, v := range w.Index.Volumes[name] {
-			if n := w.Node(w.NodeOfVolume(v)); (v.Replica || v == w.PrimaryOf(name)) && n.Up() && !n.SetsAside {
+			if n := w.Node(w.NodeOfVolume(v)); (v.IsReplica() || v == w.PrimaryOf(name)) && n.Up() && !n.SetsAside {
 				return reason.New(reason.UpgradeNode, w.NameOf(n.ID))
 			}
 		}

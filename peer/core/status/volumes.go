@@ -43,7 +43,7 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
 		Used: v == primary || v.Shared || w.Index.OnEachNode(v.Key.Name), Shared: v.Shared,
-		Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.Replica,
+		Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
 	}
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
@@ -62,7 +62,7 @@ func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []str
 	switch {
 	case v.Awaited():
 		return reason.New(reason.NotTakenYet, v.Key.Name).String()
-	case v.Replica || !n.Up():
+	case v.IsReplica() || !n.Up():
 		return ""
 	case v.Aside != nil && len(jobs) == 0:
 		return v.WhyAside(v.Aside.Filled).String()
@@ -75,9 +75,9 @@ func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []str
 // describeDisuse says why tasks do not use v although it is no replica, or returns "". Primary may be nil.
 func describeDisuse(v, primary *record.Volume, shown api.VolumeCopy) string {
 	switch {
-	case v.Replica:
+	case v.IsReplica():
 		return ""
-	case v.Priority == record.GivenUp:
+	case v.IsGivenUp():
 		return "given up: tasks start without it"
 	case primary == nil || shown.Used:
 		return ""
@@ -138,7 +138,7 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
 		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], func(v *record.Volume) bool { return v.Replica }) {
+		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {
 			continue
 		}
 		shown.Reason = reason.Join(shown.Reason, whySpare(w, v, shown.NodeName).String())

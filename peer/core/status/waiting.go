@@ -157,7 +157,7 @@ func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 // none will. It returns nil if the volumes have no quorum, or no undamaged replica on a live node.
 func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica }) {
+		if !slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica) {
 			continue
 		}
 		primary := w.PrimaryOf(name)
@@ -182,7 +182,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if need := world.QuorumSize(len(primary.Quorum.Voters), left, true); up < need {
 			return reason.New(reason.TooFewMembers, up, left, need)
 		}
-		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.Replica && !v.Damaged && w.IsReachable(v) }) {
+		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.IsReplica() && !v.Damaged && w.IsReachable(v) }) {
 			return nil
 		}
 		return reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime))

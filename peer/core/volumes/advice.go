@@ -22,10 +22,7 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 	}
 	for _, name := range replicas.Volumes {
 		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
-		if v == nil || v.Removed || v.Replica {
-			continue
-		}
-		if !v.LeftAt.IsZero() || v.Priority == record.GivenUp {
+		if v.IsOutdated() {
 			names = append(names, name)
 		}
 	}
@@ -117,7 +114,8 @@ func (m *Manager) KeepPrimary(volumes []string, now time.Time) ([]gossip.Record,
 	for _, name := range volumes {
 		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
 			next := *primary
-			next.Priority, next.Stamp = primary.Priority+1, m.writer.Next(primary.Stamp)
+			next.Outrank(primary)
+			next.Stamp = m.writer.Next(primary.Stamp)
 			out = append(out, &next)
 		}
 	}

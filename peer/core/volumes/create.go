@@ -95,13 +95,16 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 			v.Options = got.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
 		v.Project, v.Stamp = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project), m.writer.First(uint64(got.Incarnation))
-		if old := m.index.Volume(v.Key); old == nil || old.Removed {
-			v.Unused = got.Made == got.Incarnation // else the engine had it already
+		if old := m.index.Volume(v.Key); !old.Exists() {
+			if got.Made == got.Incarnation { // else the engine had it already
+				v.MarkUnused()
+			}
 		} else {
-			if !old.MayBeEmpty && old.Priority != record.GivenUp && old.Driver != "" && old.Shared == v.Shared {
+			if old.IsSettled() && old.Driver != "" && old.Shared == v.Shared {
 				continue
 			}
-			v.Priority, v.Stamp = max(old.Priority, 0), m.writer.Next(old.Stamp)
+			v.Succeed(old)
+			v.Stamp = m.writer.Next(old.Stamp)
 		}
 		out = append(out, v)
 	}
@@ -120,7 +123,7 @@ func (m *Manager) WithdrawVolumes(k record.SlotKey, made []Made) (out []*record.
 	}
 	for _, got := range made {
 		v := m.index.Volume(record.VolumeKey{Name: got.Source, Engine: m.engine})
-		justMade := v != nil && !v.Removed && got.Made == got.Incarnation && int64(v.Stamp.Major) == got.Incarnation
+		justMade := v.Exists() && got.Made == got.Incarnation && int64(v.Stamp.Major) == got.Incarnation
 		if !justMade || m.index.OthersMount(k, v.Key) {
 			continue
 		}
@@ -252,7 +255,8 @@ func (f *volumeFlow) createVolume(driver string, v api.Volume, project string) e
 		return nil
 	}
 	next := *made
-	next.Unused, next.Stamp = false, f.m.writer.Next(made.Stamp) // else a task that fails to start would give it up
+	next.MarkUsed() // else a task that fails to start would give it up
+	next.Stamp = f.m.writer.Next(made.Stamp)
 	_, err = f.StoreVolumes(&next)
 	return err
 }
@@ -264,7 +268,7 @@ func mayMount(x *index.Index, j *record.Job, m Made, engine string) error {
 		return nil
 	}
 	old := x.Volume(record.VolumeKey{Name: m.Source, Engine: engine})
-	known := m.Find || old != nil && !old.Removed && !old.MayBeEmpty
+	known := m.Find || old.Exists() && !old.MayBeEmpty
 	v := rights.Volume{Foreign: m.Made == 0 && !known, As: []api.Volume{{Type: "volume", Driver: m.Driver, Options: m.Options}}}
 	return v.Permit(*j.Creator(), m.Source)
 }
@@ -279,7 +283,7 @@ func (m *Manager) unusedData(a *record.Assignment) (pin *record.Pin, volumes []*
 	}
 	if j := m.index.Jobs[a.Key.Job]; j != nil {
 		for _, name := range j.SpecFor(a).BindingVolumes(a.Key.Slot) {
-			if v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}); v != nil && v.Unused && !v.Replica && !v.Removed {
+			if v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine}); v.IsOriginal() && v.Unused {
 				volumes = append(volumes, v)
 			}
 		}
@@ -311,7 +315,8 @@ func (m *Manager) SettleData(a *record.Assignment, now time.Time) {
 	}
 	for _, v := range volumes {
 		next := *v
-		next.Unused, next.Stamp = false, m.writer.Next(v.Stamp)
+		next.MarkUsed()
+		next.Stamp = m.writer.Next(v.Stamp)
 		switch {
 		case ran:
 			m.host.Put(next.Record, now)

@@ -46,10 +46,10 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 func (m *Manager) awaitsDemotion(name string) bool {
 	v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
-	if v == nil || v.Removed || !v.AwaitsDemotion {
+	if !v.Exists() || !v.AwaitsDemotion {
 		return false
 	}
-	return primary != nil && primary.Key != v.Key && primary.LeftAt.IsZero()
+	return primary != nil && primary.Key != v.Key && !primary.WasLeft()
 }
 
 // usesVolume reports whether a container of this node may still write to a volume.
@@ -98,11 +98,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 			left := *m.index.Volume(v.Key)
 			left.Stamp, v = v.Stamp, &left
 		}
-		v.AwaitsDemotion, v.SnapshotTime = false, (time.Time{})
-		if v.Replica && v.Incarnation == 0 {
-			v.Incarnation = int64(v.Stamp.Major) // so that the replica can be deleted, though orch did not make the volume
-		}
-		v.Diverged = v.Replica && e.Sent.IsZero()
+		v.EndDemotion(!e.Sent.IsZero())
 		next = append(next, v)
 	}
 	_, _ = f.StoreVolumes(next...) // if too few disks have them, they are in the table of this node all the same
@@ -126,7 +122,7 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key,
 		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
-	if old := m.index.Volume(key); old != nil && !old.Removed {
+	if old := m.index.Volume(key); old.Exists() {
 		*next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
@@ -138,7 +134,7 @@ func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.
 // OwnAsides lists the volumes in which this node's engine keeps data that were set aside, sorted by name. Only a user removes them.
 func OwnAsides(w *world.World) (out []*record.Volume) {
 	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v != nil && !v.Removed && v.Aside != nil {
+		if v := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine}); v.Exists() && v.Aside != nil {
 			out = append(out, v)
 		}
 	}
@@ -150,7 +146,7 @@ func OwnAsides(w *world.World) (out []*record.Volume) {
 func (m *Manager) NoteFault(volume, text string, now time.Time) {
 	own := m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
 	text = reason.Cut(text, maxStatusText)
-	if own == nil || own.Removed || own.Fault == text {
+	if !own.Exists() || own.Fault == text {
 		return
 	}
 	if !m.awaitsDemotion(volume) && !m.holds(m.host.World(now), []string{volume}) { // other nodes may be writing the record

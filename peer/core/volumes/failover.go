@@ -147,7 +147,7 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 	here := &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	w := m.host.World(f.Now)
 	for _, v := range m.index.Volumes[a.Volumes[0]] {
-		if v.Replica && v.Key.Engine != m.engine {
+		if v.IsReplica() && v.Key.Engine != m.engine {
 			find.At = append(find.At, w.NodeOfVolume(v))
 		}
 	}
@@ -317,7 +317,7 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	var recs []*record.Volume
 	for _, name := range a.Volumes {
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: m.engine})
-		if !m.index.HasReplica(name, m.engine) || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
+		if !v.IsReplica() || v.SnapshotTime.Equal(e.SnapshotTime) && v.Damaged == e.Damaged {
 			continue
 		}
 		next := *v

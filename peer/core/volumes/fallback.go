@@ -24,9 +24,9 @@ func (f *volumeFlow) inspectPrimary(g record.VolumeGroup) (*effect.InspectVolume
 	m.updatePrimaries(g, f.Now, func(v *record.Volume) {
 		v.Lost = slices.Contains(found.Lost, v.Key.Name)
 		v.Mounts = found.Mounts[v.Key.Name]
-		v.MayBeEmpty = v.MayBeEmpty && v.Lost // it exists now, so a later task must not start with an empty one
-		if !v.Lost {                          // it may be the primary again, since a user has removed its successor
-			v.LeftAt, v.AwaitsDemotion = time.Time{}, false
+		if !v.Lost {
+			v.MarkPresent()
+			v.Reinstate() // it may be the primary again, since a user has removed its successor
 		}
 	})
 	return found, nil

@@ -19,7 +19,7 @@ import (
 func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 	for _, i := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(i) {
-			if v := m.OwnRecord(name); v != nil && !v.Removed && slices.Contains(v.FillFor, call.Job.Name) && !slices.Contains(names, name) {
+			if v := m.OwnRecord(name); v.Exists() && slices.Contains(v.FillFor, call.Job.Name) && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -55,7 +55,7 @@ func RefuseHalfFilled(w *world.World, k record.SlotKey) error {
 
 // whyHalfFilled says that slot k waits for a job that fills the volume v and has not succeeded, or returns nil. V may be nil.
 func whyHalfFilled(x *index.Index, v *record.Volume, k record.SlotKey) *reason.Reason {
-	if v == nil || v.Removed || !slices.Contains(v.FillFor, k.Job) {
+	if !v.Exists() || !slices.Contains(v.FillFor, k.Job) {
 		return nil
 	}
 	jobs := x.JobsMounting(v.Key.Name)
@@ -99,7 +99,7 @@ func (m *Manager) noteFilled(a *record.Assignment, now time.Time) {
 	}
 	for _, name := range j.SpecFor(a).BindingVolumes(a.Key.Slot) {
 		v := m.OwnRecord(name)
-		if v == nil || v.Removed {
+		if !v.Exists() {
 			continue
 		}
 		next := *v

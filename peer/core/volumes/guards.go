@@ -71,7 +71,7 @@ type Local struct {
 // too. That is for a primary whose disk was set back to a time when it was a replica.
 func (l Local) Revives() (whole, damaged bool) {
 	r := l.Record
-	if r == nil || r.Removed || r.Replica || !r.LeftAt.IsZero() {
+	if !r.IsOriginal() || r.WasLeft() {
 		return false, false
 	}
 	return true, r.MayBeEmpty // a person has just chosen this node

@@ -136,7 +136,7 @@ func (m *Manager) migratedVolume(w *world.World, primary *record.Volume, to api.
 	recs := m.movedVolume(w, primary.Key.Name, primary, to, made)
 	for _, v := range recs {
 		if v.Key == primary.Key && e.HasReplicas { // the two nodes change places
-			v.AwaitsDemotion, v.SnapshotTime = true, e.SnapshotTime
+			v.BeginDemotion(e.SnapshotTime)
 		}
 	}
 	return recs

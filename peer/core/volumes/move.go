@@ -118,7 +118,7 @@ func (m *Manager) moveVolumes(
 	for _, name := range names {
 		primary := w.PrimaryFor(j, k, name)
 		records := w.Volumes(name)
-		if primary == nil && !slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Priority == record.GivenUp }) {
+		if primary == nil && !slices.ContainsFunc(records, (*record.Volume).IsGivenUp) {
 			continue
 		}
 		if to.ID != "" && w.Node(to.ID).Engine() == "" {
@@ -185,14 +185,10 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		left.AcceptDamaged = false
 		left.Failover = nil
 		if v == primary {
-			left.LeftAt = w.Now.UTC()
-			left.SnapshotTime = time.Time{}
-			left.Lost = false
-			left.Mounts = nil
-			left.Demand = nil
+			left.Leave(w.Now.UTC())
 		}
 		if to.ID == "" {
-			left.Priority = record.GivenUp
+			left.GiveUp()
 		}
 		if v.Awaited() {
 			left = *m.writer.Deleted(v)
@@ -207,7 +203,7 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 	chosen := m.primaryRecord(key, to, max(0, records[0].Priority)+1, w.Now)
 	if made != notMigrated {
 		chosen.Incarnation = made
-		chosen.MayBeEmpty = false
+		chosen.MarkPresent()
 		chosen.Driver = "local"
 	}
 	if made != notMigrated && primary != nil {
@@ -244,7 +240,9 @@ func (m *Manager) movedToReplica(
 		Engine: primary.Key.Engine, Node: last.ID, SnapshotTime: snapshotTime, Seen: last.AbsentSince, At: w.Now.UTC(),
 	}
 	for _, v := range next {
-		v.AwaitsDemotion = v.Key == primary.Key
+		if v.Key == primary.Key {
+			v.BeginDemotion(time.Time{})
+		}
 	}
 	return next
 }
@@ -256,27 +254,11 @@ func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, n
 		Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key,
 		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
-	if old := m.index.Volume(key); old != nil && !old.Removed {
+	if old := m.index.Volume(key); old.Exists() {
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
-	next.Priority = chosen
-	next.MayBeEmpty = true
-	next.Filling = record.Filling{}
-	next.Replica = false
-	next.Shared = false
-	next.Unused = false
-	next.Damaged = false
-	next.Diverged = false
-	next.Lost = false
-	next.SnapshotTime, next.LeftAt = time.Time{}, time.Time{}
-	next.MigrateTo = ""
-	next.AcceptDamaged = false
-	next.AwaitsDemotion = false
-	next.Quorum = nil
-	next.Failover = nil
-	next.Mounts = nil
-	next.Demand = nil
+	next.Promote(chosen)
 	return &next
 }
 

@@ -36,7 +36,7 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 		next := *primary
 		next.Quorum, next.Stamp = quorum, m.writer.Next(primary.Stamp)
 		if confirmed {
-			next.Priority++ // the record wins over that of another node which was promoted at the same time
+			next.Outrank(primary) // the record wins over that of another node which was promoted at the same time
 		}
 		m.host.Put(next.Record, w.Now)
 	}
@@ -50,7 +50,7 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 	}
 	var names []string
 	for k, v := range m.index.VolumeRecords {
-		leftWithQuorum := v.Quorum != nil && !v.Removed && !v.LeftAt.IsZero()
+		leftWithQuorum := v.Quorum != nil && !v.Removed && v.WasLeft()
 		if leftWithQuorum && m.manages(w, v) && v != record.PrimaryOf(m.index.Volumes[k.Name]) {
 			names = append(names, k.Name)
 		}

@@ -62,10 +62,7 @@ func (m *Manager) RestoreRemoved(w *world.World) {
 	}
 	slices.SortFunc(missed, record.PrimaryFirst)
 	for _, v := range missed {
-		next := *v
-		next.Removed = false
-		next.Unfinished = false
-		next.Stamp = m.writer.First(v.Stamp.Major + 1)
+		next := m.writer.Restore(v)
 		if len(m.index.Volumes[v.Key.Name]) > 0 && !m.index.OthersMount(record.SlotKey{}, v.Key) {
 			next.Stamp.Major = uint64(m.index.NextVolumeIncarnation(v.Key, w.Now)) // tasks go on with the volume on the other engine
 		}
@@ -125,12 +122,14 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
-		if !v.Replica && len(by) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
+		if !v.IsReplica() && len(by) > 0 && w.IsReachable(v) && m.index.OthersMount(record.SlotKey{}, v.Key) {
 			return nil, api.Errorf(api.VolumeInUse, "a task on %s still has volume %s", w.NameOf(w.NodeOfVolume(v)), name).
 				WithHint("orch ps shows it")
 		}
 		gone := m.writer.Remove(v)
-		gone.Unused = v.Unused || len(by) > 0
+		if len(by) > 0 {
+			gone.MarkUnused()
+		}
 		out = append(out, gone)
 	}
 	if len(out) == 0 {

@@ -152,7 +152,7 @@ func (m *Manager) cancelReplication(volumes []string) bool {
 func (m *Manager) replicaEngines(w *world.World, t *replication) (engines []string, usable int) {
 	for _, name := range t.Volumes {
 		for _, v := range m.index.Volumes[name] {
-			if v.Replica && !slices.Contains(engines, v.Key.Engine) {
+			if v.IsReplica() && !slices.Contains(engines, v.Key.Engine) {
 				engines = append(engines, v.Key.Engine)
 			}
 		}
@@ -214,38 +214,32 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *record.Volume, news bool) {
 	key := record.VolumeKey{Name: name, Engine: on.Engine()}
 	old := m.index.Volume(key)
-	if old != nil && !old.Removed && old.Replica {
+	if old.IsReplica() {
 		return old, false
 	}
 	incarnation := m.index.NextVolumeIncarnation(key, now)
 	next := record.Volume{
 		Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
 	}
-	if old != nil && !old.Removed { // an old primary, which its tasks have left
+	if old.Exists() { // an old primary, which its tasks have left
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
 	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
 		next.Options = primary.Options
 	}
-	next.Replica = true
-	next.Unused = true
-	next.Priority = record.GivenUp
-	next.MayBeEmpty = false
-	next.AwaitsDemotion = false
-	next.Quorum = nil
+	next.BecomeReplica()
 	return &next, true
 }
 
 // refusedReplica returns the record that undoes the replica v, whose engine has refused the first snapshot. If v is an old primary, it
 // goes back to being that, and keeps its data.
 func (m *Manager) refusedReplica(v *record.Volume) *record.Volume {
-	if v.LeftAt.IsZero() {
+	if !v.WasLeft() {
 		return m.writer.Withdraw(v)
 	}
 	next := *v
-	next.Replica = false
-	next.Unused = false
+	next.UndoReplica()
 	next.Stamp = m.writer.Next(v.Stamp)
 	return &next
 }

@@ -99,7 +99,7 @@ func (m *Manager) forgetReplicas(t *replication, engine string, without func(*re
 	delete(t.failures, engine)
 	for _, name := range t.Volumes {
 		v := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
-		if v == nil || v.Removed || !v.Replica {
+		if !v.IsReplica() {
 			continue
 		}
 		recs = append(recs, without(v))
@@ -222,7 +222,7 @@ func blocksReplica(v *record.Volume, node string) (blocks bool, why *reason.Reas
 		return false, nil
 	case v.Removed:
 		return !v.Replica && v.Incarnation != 0, nil
-	case !v.Replica && v.Incarnation != 0 && v.LeftAt.IsZero():
+	case !v.Replica && v.Incarnation != 0 && !v.WasLeft():
 		return true, reason.New(reason.OwnInTheWay, node, v.Key.Name)
 	case v.AwaitsDemotion:
 		return !v.Replica, reason.New(reason.NotDemoted, node, v.Key.Name)

@@ -67,7 +67,7 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 	primary := record.PrimaryOf(m.index.Volumes[name])
 	own := m.index.Volume(key)
-	taken := own != nil && !own.Removed && !own.Replica
+	taken := own.IsOriginal()
 	switch {
 	case taken && former.Awaited():
 		return m.writer.Deleted(former), nil
@@ -80,15 +80,16 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 		return nil, err
 	}
 	own = &record.Volume{
-		Node: m.self, NodeName: m.name, Priority: former.Priority + 1, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
+		Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
 		Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
+	own.Outrank(former)
 	switch has {
 	case NoData:
 		own.Filling = record.Filling{TakenEmpty: true, FillFor: m.index.JobsMounting(name)}
 	case OnlyReplica:
-		own.Replica, own.Priority = true, record.GivenUp
+		own.AdoptReplica()
 	}
 	return own, nil
 }
