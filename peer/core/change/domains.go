@@ -89,7 +89,7 @@ func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		n := w.Nodes[id]
 		releaseKnown := n.Alive || n.Version != ""
-		if n.Member && !n.Left && releaseKnown && !n.CanRead(api.FormatFour) {
+		if n.IsMember() && releaseKnown && !n.CanRead(api.FormatFour) {
 			return api.Errorf(api.NewerRelease, "job %s cannot have a domain, since node %s runs an earlier release of orch",
 				j.Spec.Name, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
 		}

@@ -94,7 +94,7 @@ func describeAbsence(v *record.Volume, n *world.Node) string {
 	switch {
 	case v.Shared || n.Up():
 		return ""
-	case n.Left || !n.Member:
+	case !n.IsMember():
 		return "its node has left the cluster"
 	}
 	return "its node has been away since " + n.AbsentSince.UTC().Format(time.RFC3339)

@@ -117,7 +117,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 		how = reason.New(reason.OneAndOther, soon, how)
 	}
 	last := lastSeen(w, h.Nodes)
-	if last.Left || !last.Member {
+	if !last.IsMember() {
 		return reason.New(reason.DataLeft, h.Why, how)
 	}
 	return reason.New(reason.DataGone, h.Why, last.AbsentSince.UTC().Format(time.RFC3339), how)
@@ -127,7 +127,7 @@ func whyHoldersAway(w *world.World, j *record.Job, k record.SlotKey, h *world.Ho
 func lastSeen(w *world.World, nodes []api.NodeID) *world.Node {
 	last := w.Node(nodes[0])
 	for _, id := range nodes {
-		if n := w.Node(id); n.Member && !n.Left && n.AbsentSince.After(last.AbsentSince) {
+		if n := w.Node(id); n.IsMember() && n.AbsentSince.After(last.AbsentSince) {
 			last = n
 		}
 	}
@@ -146,7 +146,7 @@ func whyUnfenced(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 		if primary.Quorum.Fences() || w.IsReachable(primary) || j.Spec.Copies == 0 && w.ReplicasOf(k) == nil {
 			continue
 		}
-		if n := w.Node(w.NodeOfVolume(primary)); n.Member && !n.Left {
+		if n := w.Node(w.NodeOfVolume(primary)); n.IsMember() {
 			return reason.New(reason.Unfenced, w.NameOf(n.ID))
 		}
 	}
@@ -172,7 +172,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		}
 		up, left := 0, 0
 		for _, id := range primary.Quorum.Voters {
-			if n := w.Node(id); n.Member && !n.Left {
+			if n := w.Node(id); n.IsMember() {
 				left++
 				if n.Up() {
 					up++
@@ -267,7 +267,7 @@ func whyDeployedElsewhere(w *world.World, j *record.Job) *reason.Reason {
 		return nil
 	case successor(w, w.NameOf(id)) != "":
 		return reason.New(reason.HeldToEarlier, w.NameOf(id))
-	case n.Left || !n.Member:
+	case !n.IsMember():
 		return reason.New(reason.HeldToLeft)
 	}
 	return nil

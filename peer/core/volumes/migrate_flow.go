@@ -252,7 +252,7 @@ func (f *volumeFlow) recordHandover(
 	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
 	// A target that leaves may be gone before it hears of the volumes.
-	if n := w.Node(id); (n.Left || !n.Member || n.State == world.StateLeaving) && !m.bug.MigratesToLeaver() {
+	if n := w.Node(id); (!n.IsMember() || n.State == world.StateLeaving) && !m.bug.MigratesToLeaver() {
 		return fmt.Errorf("%s leaves the cluster", to.Name)
 	}
 	recs := m.movedUnmade(w, a.VolumeGroup, to)

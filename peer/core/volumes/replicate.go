@@ -201,7 +201,7 @@ func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) 
 // the group's tasks if the primary were lost.
 func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.Node) bool {
 	longAway := !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter
-	if n.Left || !n.Member || n.State == world.StateLeaving || longAway {
+	if !n.IsMember() || n.State == world.StateLeaving || longAway {
 		return false
 	}
 	return !slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
