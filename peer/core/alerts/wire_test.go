@@ -1,0 +1,67 @@
+package alerts_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// pinned has each kind of condition as it travels between nodes. Other releases read these lines, so none may change.
+const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/trace","age":60}
+{"kind":"clock_off","detail":"1h2m"}
+{"kind":"copy_damaged","subject":"a"}
+{"kind":"copy_missing","subject":"a"}
+{"kind":"copy_old","subject":"a","detail":"2026-01-01T12:00:00Z"}
+{"kind":"copy_old","subject":"b"}
+{"kind":"data_found","subject":"a","detail":"7 true 1767268800"}
+{"kind":"data_found","subject":"b","detail":"8 false 0"}
+{"kind":"disk_low","subject":"data","detail":"992/102400/b"}
+{"kind":"image_missing","subject":"db:1"}
+{"kind":"jobs_set_aside","detail":"a, b, c and 1 more"}
+{"kind":"no_memory_limit","detail":"a, b"}
+{"kind":"node_cut_off","subject":"id","detail":"boot"}
+{"kind":"only_relay","subject":"dialable a2zzzzzz v1zzzzzz"}
+{"kind":"only_relay","subject":"relayed b1zzzzzz"}
+{"kind":"only_relay","subject":"relays v1zzzzzz"}
+{"kind":"port_closed","subject":"web/80","detail":"taken"}
+{"kind":"table_full"}
+{"kind":"versions_vary","age":172800}
+`
+
+func TestConditionsOnTheWire(t *testing.T) {
+	found := slices.Concat(
+		alerts.Crashed(noon.Add(-time.Minute), "/trace", noon),
+		alerts.DiskLow(alerts.DataDisk, world.Disk{Free: 1000 << 20, Size: 100 << 30}, nil),
+		alerts.Routes(newHomes("v1", "a1", "a2", "b1").input().World),
+		alerts.VersionsVary(noon.Add(-48*time.Hour), noon),
+		[]alerts.Condition{
+			alerts.DataFound("a", 7, true, noon),
+			alerts.DataFound("b", 8, false, time.Time{}),
+			alerts.JobsSetAside([]string{"d", "c", "b", "a"}),
+			alerts.PortClosed("web", 80, "taken"),
+			{Kind: api.AlertClockOff, Detail: "1h2m"},
+			{Kind: api.AlertCopyDamaged, Subject: "a"},
+			{Kind: api.AlertCopyMissing, Subject: "a"},
+			{Kind: api.AlertCopyOld, Subject: "a", Detail: "2026-01-01T12:00:00Z"},
+			{Kind: api.AlertCopyOld, Subject: "b"},
+			{Kind: api.AlertImageMissing, Subject: "db:1"},
+			{Kind: api.AlertNoMemoryLimit, Detail: "a, b"},
+			{Kind: api.AlertNodeCutOff, Subject: "id", Detail: "boot"},
+			{Kind: api.AlertTableFull},
+		})
+	sent := alerts.NewReport("a", 1, alerts.Continue(nil, found, noon), noon)
+	var got strings.Builder
+	for _, c := range sent.Conditions {
+		testkit.Must(t, json.NewEncoder(&got).Encode(c))
+	}
+	if got.String() != pinned {
+		t.Errorf("got\n%swant\n%s", &got, pinned)
+	}
+}
