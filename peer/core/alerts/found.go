@@ -15,7 +15,7 @@ import (
 )
 
 // A machine that was in another cluster may have the newest data of a volume, while tasks use another one of that name. No list of
-// volumes shows them. So nodes look for such volumes, and report a [Condition] of the kind data_found for each.
+// volumes shows them. So nodes look for such volumes, and report [FoundData] for each.
 
 // VolumesElsewhere lists the volumes whose primaries are on other engines, and of which this node's engine should have no data, sorted.
 func VolumesElsewhere(w *world.World) []string {
@@ -26,21 +26,17 @@ func VolumesElsewhere(w *world.World) []string {
 // in it too. The record of a replica does not: its data lie beside the volume.
 func isElsewhere(w *world.World, name, engine string) bool {
 	primary := w.PrimaryOf(name)
+	if engine == "" || primary == nil || primary.Shared || primary.MigrateTo != "" {
+		return false
+	}
 	own := w.Index.Volume(record.VolumeKey{Name: name, Engine: engine})
-	return engine != "" && primary != nil && !primary.Shared && primary.MigrateTo == "" &&
-		(own == nil || own.Replica && !own.Removed && !own.Diverged && own.LeftAt.IsZero())
+	if own == nil {
+		return true
+	}
+	return own.Replica && !own.Removed && !own.Diverged && own.LeftAt.IsZero()
 }
 
-// foundDetail is the form of the detail of such a condition: incarnation, whether it is only a replica, and Unix seconds or 0.
-const foundDetail = "%d %t %d"
-
-// DataFound returns the condition that this node's engine has data, or only a replica, in the named volume of that incarnation. Changed
-// is when they last changed, or zero.
-func DataFound(name string, incarnation int64, replica bool, changed time.Time) Condition {
-	return Condition{Kind: api.AlertDataFound, Subject: name, Detail: fmt.Sprintf(foundDetail, incarnation, replica, max(changed.Unix(), 0))}
-}
-
-// A finding is such a condition, decoded.
+// A finding is [FoundData] with the node that reports them.
 type finding struct {
 	bidding.Found
 	node        *world.Node
@@ -53,18 +49,17 @@ func findings(in Input) map[string][]finding {
 	w := in.World
 	out := map[string][]finding{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
-		for _, c := range in.Reports[id] {
-			if c.Kind != api.AlertDataFound || !isElsewhere(w, c.Subject, w.Node(id).Engine()) || w.Index.OnEachNode(c.Subject) {
+		n := w.Node(id)
+		for data, since := range facts[FoundData](in.Reports[id]) {
+			if !isElsewhere(w, data.Volume, n.Engine()) || w.Index.OnEachNode(data.Volume) {
 				continue
 			}
-			f := finding{Found: bidding.Found{Volume: c.Subject, Engine: w.Node(id).Engine()}, node: w.Node(id), since: c.Since}
+			f := finding{
+				Found: bidding.Found{Volume: data.Volume, Engine: n.Engine(), Replica: data.Replica, Changed: data.Changed},
+				node:  n, incarnation: data.Incarnation, since: since,
+			}
 			if slices.ContainsFunc(out[f.Volume], func(other finding) bool { return other.Engine == f.Engine }) { // nodes share the engine
 				continue
-			}
-			var changed int64
-			_, _ = fmt.Sscanf(c.Detail, foundDetail, &f.incarnation, &f.Replica, &changed) // the alert does without them
-			if changed > 0 {
-				f.Changed = time.Unix(changed, 0)
 			}
 			if !f.Replica || !w.Index.HasReplica(f.Volume, f.Engine) {
 				out[f.Volume] = append(out[f.Volume], f)

@@ -15,7 +15,7 @@ func TestNewestFoundDataComeFirst(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	c.SetVolume(string(record.FormerNode), record.FormerEngine, record.Volume{})
 	found := func(incarnation, changed int64, replica bool) []alerts.Condition {
-		return []alerts.Condition{alerts.DataFound("pgdata", incarnation, replica, time.Unix(changed, 0))}
+		return []alerts.Condition{dataFound("pgdata", incarnation, replica, time.Unix(changed, 0))}
 	}
 	const unranked = "one of 2, and their times do not tell the newest: node "
 	for _, tt := range []struct {
@@ -44,7 +44,7 @@ func TestNewestFoundDataComeFirst(t *testing.T) {
 func TestFoundDataAreInDoubtWhileNodesStillLook(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	c.SetVolume(string(record.FormerNode), record.FormerEngine, record.Volume{})
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {alerts.DataFound("pgdata", 1, false, c.Now)}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {dataFound("pgdata", 1, false, c.Now)}}
 	c.Others[2].Since = c.Now
 	for _, want := range []bool{true, false} {
 		c.Pass(15 * time.Second)
@@ -58,7 +58,7 @@ func TestFoundDataAreInDoubtWhileNodesStillLook(t *testing.T) {
 func TestAlertOfFoundData(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	finds := func(node string, incarnation int64, replica bool) {
-		c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID(node): {alerts.DataFound("data", incarnation, replica, time.Unix(1e9, 0))}}
+		c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID(node): {dataFound("data", incarnation, replica, time.Unix(1e9, 0))}}
 	}
 	id := func(node string) string { return "data_found/data/" + nodetest.ID(node).Short() }
 	finds("n1", 7, false)
@@ -78,9 +78,16 @@ func TestAlertOfFoundData(t *testing.T) {
 func TestAlertOfDataInTheWayOfAReplica(t *testing.T) {
 	c := nodetest.NewWatched(t, 2)
 	c.Pass(time.Minute)
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {alerts.DataFound("data", 7, true, time.Time{})}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {dataFound("data", 7, true, time.Time{})}}
 	c.Wants("when a node has found the replica that the table lists")
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {alerts.DataFound("data", 7, false, time.Time{})}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {dataFound("data", 7, false, time.Time{})}}
 	c.Says(c.Wants("when it has data there", "data_found/data/"+nodetest.ID("n2").Short()), "db.0 n2 --without-data",
 		"orch status --dismiss data")
+}
+
+func dataFound(volume string, incarnation int64, replica bool, changed time.Time) alerts.Condition {
+	if changed.Unix() == 0 {
+		changed = time.Time{}
+	}
+	return alerts.Condition{Fact: alerts.FoundData{Volume: volume, Incarnation: incarnation, Replica: replica, Changed: changed}}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// One node searches the cluster and the registries for images, and reports a [Condition] whose subject is an image that it finds nowhere.
+// One node searches the cluster and the registries for images, and reports a [MissingImage] for each that it finds nowhere.
 
 // ImagesToSearch returns the images that this node should search for, each with whether some job may pull it. Those are the images of
 // jobs that are going to start tasks with that driver, and have none that runs. It returns nil unless the search is up to this node: the
@@ -66,9 +66,9 @@ func needsImages(w *world.World, j *record.Job) bool {
 func aboutImages(in Input) (out []api.Alert) {
 	w, missing := in.World, map[string]time.Time{}
 	for id, report := range in.Reports {
-		for _, c := range report {
-			if c.Kind == api.AlertImageMissing && w.Node(id).Up() {
-				missing[c.Subject] = c.Since
+		for f, since := range facts[MissingImage](report) {
+			if w.Node(id).Up() {
+				missing[f.Image] = since
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // An engine lets users delete a volume that no container has, and nothing would show that before the next start of a task. So nodes
-// look for such volumes, and report a [Condition] of the kind copy_missing for each that is gone.
+// look for such volumes, and report a [LostVolume] for each that is gone.
 
 // IdleVolumes lists the volumes whose primaries have data on this node's engine, that a job needs, and with which no task runs, sorted.
 func IdleVolumes(w *world.World) []string {
@@ -38,7 +38,7 @@ func IdleVolumes(w *world.World) []string {
 
 // isLost reports whether the engine of a primary does not have it any more, by its record or by the report of its node.
 func isLost(in Input, primary *record.Volume) bool {
-	_, gone := reported(in, primary, api.AlertCopyMissing)
+	_, _, gone := reported[LostVolume](in, primary)
 	return gone || primary.Lost
 }
 
@@ -52,7 +52,8 @@ func ofLost(w *world.World, primary *record.Volume) api.Alert {
 	}
 	var d demand
 	for _, j := range w.Index.Jobs {
-		if !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(name) && (d.job == nil || j.Spec.Name < d.job.Spec.Name) {
+		mounts := !j.Removed && len(j.Spec.Volumes) > 0 && j.Spec.Mounts(name)
+		if mounts && (d.job == nil || j.Spec.Name < d.job.Spec.Name) {
 			d.job = j
 		}
 	}

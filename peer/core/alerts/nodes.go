@@ -93,17 +93,13 @@ func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 	if len(in.Before) == 0 {
 		return nil
 	}
-	silent := map[string]bool{}
 	for _, n := range in.World.Nodes {
-		if isMember(n) && (!n.Alive || n.State == world.StateStarting) {
-			silent[n.ID.Short()] = true
+		silent := !n.Alive || n.State == world.StateStarting
+		if !isMember(n) || !silent {
+			continue
 		}
-	}
-	for _, a := range in.Before {
-		switch a.Kind {
-		case api.AlertEngineDown, api.AlertDockerSnap, api.AlertTableLost, api.AlertDiskLow:
-			parts := strings.Split(a.ID, "/")
-			if silent[parts[1]] && !slices.ContainsFunc(present, func(p api.Alert) bool { return p.ID == a.ID }) {
+		for _, a := range in.Before {
+			if isGossipOf(n, a) && !slices.ContainsFunc(present, func(p api.Alert) bool { return p.ID == a.ID }) {
 				out = append(out, a)
 			}
 		}
@@ -111,41 +107,46 @@ func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 	return out
 }
 
-// PortClosed returns the condition that this node cannot open an ingress port of a job.
-func PortClosed(job string, port int, why string) Condition {
-	return Condition{Kind: api.AlertPortClosed, Subject: job + "/" + strconv.Itoa(port), Detail: why}
+// isGossipOf reports whether a is about n, and of a kind that can follow from its gossip.
+func isGossipOf(n *world.Node, a api.Alert) bool {
+	switch a.Kind {
+	case api.AlertEngineDown, api.AlertDockerSnap, api.AlertTableLost:
+		return a.ID == ID(a.Kind, n.ID.Short())
+	case api.AlertDiskLow: // of any of its disks
+		return strings.HasPrefix(a.ID, ID(a.Kind, n.ID.Short(), ""))
+	}
+	return false
 }
 
 // ofConditions returns the alerts of those conditions of n that need to be compared with nothing else.
 func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []api.Alert) {
 	for _, c := range conditions {
-		a := nodeAlert(w, n, c.Kind)
+		a := nodeAlert(w, n, c.kind())
 		var message *reason.Reason
-		switch c.Kind {
-		case api.AlertClockOff:
-			message = reason.New(reason.ClockDiffers, a.Node, c.Detail)
+		switch f := c.Fact.(type) {
+		case WrongClock:
+			message = reason.New(reason.ClockDiffers, a.Node, wholeMinutes(f.Off))
 			a.Command = reason.SetClock
-		case api.AlertPortClosed:
-			job, port, _ := strings.Cut(c.Subject, "/")
-			j := w.Job(job)
+		case ClosedPort:
+			j := w.Job(f.Job)
 			if j == nil || j.Removed {
 				continue
 			}
-			a = nodeAlert(w, n, c.Kind, port)
-			a.Job, a.Project = job, j.Spec.Project()
-			message = reason.New(reason.PortNotOpen, a.Node, job, c.Detail)
-			a.Command = reason.ShowService + job
-			if number, _ := strconv.Atoi(port); j.HasDomainPort(number) {
+			a = nodeAlert(w, n, a.Kind, strconv.Itoa(f.Port))
+			a.Job, a.Project = f.Job, j.Spec.Project()
+			message = reason.New(reason.PortNotOpen, a.Node, f.Job, f.Why)
+			a.Command = reason.ShowService + f.Job
+			if j.HasDomainPort(f.Port) {
 				a.Command = reason.RunDomains
 			}
-		case api.AlertNoMemoryLimit:
-			message = reason.New(reason.MemoryUnlimited, a.Node, c.Detail)
+		case UnlimitedMemory:
+			message = reason.New(reason.MemoryUnlimited, a.Node, f.Jobs)
 			a.Command = reason.ShowTasksOn + argument(w, n)
-		case api.AlertTableFull:
+		case FullTable:
 			message = reason.New(reason.TableRefuses, a.Node)
 			a.Command = reason.ShowJobs
-		case api.AlertJobsSetAside:
-			message = reason.New(reason.Quarantines, a.Node, c.Detail)
+		case QuarantinedJobs:
+			message = reason.New(reason.Quarantines, a.Node, f.Jobs)
 			a.Command = reason.ShowAsideOn + argument(w, n)
 		default:
 			continue
@@ -158,5 +159,10 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 
 // JobsSetAside returns the condition that this node has quarantined the named jobs.
 func JobsSetAside(jobs []string) Condition {
-	return Condition{Kind: api.AlertJobsSetAside, Detail: reason.List(slices.Compact(slices.Sorted(slices.Values(jobs)))).String()}
+	return Condition{Fact: QuarantinedJobs{inWords(jobs)}}
+}
+
+// inWords names the first few of names for a sentence, sorted and each once.
+func inWords(names []string) string {
+	return reason.List(slices.Compact(slices.Sorted(slices.Values(names)))).String()
 }

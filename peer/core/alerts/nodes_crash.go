@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,42 +18,38 @@ func Crashed(at time.Time, trace string, now time.Time) []Condition {
 	if now.Sub(at) >= crashMemory {
 		return nil
 	}
-	return []Condition{{Kind: api.AlertAgentCrashed, Subject: strconv.FormatInt(at.UnixMilli(), 10), Detail: trace, Since: at}}
+	return []Condition{{Fact: Crash{at, trace}, Since: at}}
 }
 
 // crashes returns an event for the latest crash of each member.
 func crashes(in Input) (out []Event) {
 	for _, n := range in.World.Nodes {
-		c, at := latestCrash(in.Reports[n.ID])
-		if at == 0 || !isMember(n) {
+		c, since := latestCrash(in.Reports[n.ID])
+		if c.At.IsZero() || !isMember(n) {
 			continue
 		}
-		a := nodeAlert(in.World, n, c.Kind)
-		a.Since = c.Since
-		when := timestamp(time.UnixMilli(at))
-		if c.Detail == "" {
+		a := nodeAlert(in.World, n, api.AlertAgentCrashed)
+		a.Since = since
+		when := timestamp(c.At)
+		if c.Trace == "" {
 			a.Message = reason.New(reason.AgentKilled, a.Node, when).String()
 			a.Command = reason.ShowKernelLog
 		} else {
-			a.Message = reason.New(reason.AgentCrashed, a.Node, when, c.Detail).String()
-			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Detail, "'", `'\''`) + "'"
+			a.Message = reason.New(reason.AgentCrashed, a.Node, when, c.Trace).String()
+			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Trace, "'", `'\''`) + "'"
 		}
-		out = append(out, Event{a, record.DismissalKey{Kind: c.Kind, Name: string(n.ID)}, at})
+		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(n.ID)}, c.At.UnixMilli()})
 	}
 	return out
 }
 
-// latestCrash returns the latest crash in a report with its time in Unix ms, or 0 if there is none. Right after a restart, a report
-// also has the conditions of the agent before.
-func latestCrash(report []Condition) (latest Condition, at int64) {
-	for _, c := range report {
-		if c.Kind != api.AlertAgentCrashed {
-			continue
-		}
-		if ms, err := strconv.ParseInt(c.Subject, 10, 64); err == nil && ms > at {
-			latest = c
-			at = ms
+// latestCrash returns the latest crash in a report and the beginning of its condition, or zero values. Right after a
+// restart, a report also has the conditions of the agent before.
+func latestCrash(report []Condition) (latest Crash, since time.Time) {
+	for c, began := range facts[Crash](report) {
+		if c.At.After(latest.At) {
+			latest, since = c, began
 		}
 	}
-	return latest, at
+	return latest, since
 }

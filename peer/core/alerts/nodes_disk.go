@@ -16,7 +16,7 @@ const (
 	lowInodes = 1 << 20
 )
 
-// DataDisk is the subject of the condition about the disk with a node's data directory. That of another disk is a directory on it.
+// DataDisk names the disk with a node's data directory. Another disk is named by a directory on it.
 const DataDisk = "data"
 
 // lack returns what d will soon run out of, or "". Was says whether it was low before.
@@ -37,34 +37,42 @@ func lack(d world.Disk, was bool) world.Shortage {
 	return ""
 }
 
-// DiskLow returns the condition that the disk d with that subject is nearly full, or nothing. Before has this node's last conditions.
-func DiskLow(subject string, d world.Disk, before []Condition) []Condition {
-	c := Condition{Kind: api.AlertDiskLow, Subject: subject}
-	lacks := lack(d, slices.ContainsFunc(before, func(b Condition) bool { return Same(b, c) }))
+// DiskLow returns the condition that the disk d with dir is nearly full, or nothing. Before has this node's last conditions.
+func DiskLow(dir string, d world.Disk, before []Condition) []Condition {
+	lacks := lack(d, hasLowDisk(before, dir))
 	if lacks == "" {
 		return nil
 	}
-	c.Detail = world.EncodeDisk(d, lacks)
-	return []Condition{c}
+	return []Condition{{Fact: LowDisk{dir, api.Bytes(d.Free), api.Bytes(d.Size), lacks}}}
+}
+
+func hasLowDisk(conditions []Condition, dir string) bool {
+	for d := range facts[LowDisk](conditions) {
+		if d.Dir == dir {
+			return true
+		}
+	}
+	return false
 }
 
 // diskAlerts returns an alert for each disk of n that is full or nearly so.
 func diskAlerts(w *world.World, n *world.Node, report []Condition) (out []api.Alert) {
-	conditions := slices.DeleteFunc(slices.Clone(report), func(c Condition) bool { return c.Kind != api.AlertDiskLow })
 	full := n.Alive && n.Shortage != "" // gossip says that sooner, and also of a node that is not ready
-	if full && !slices.ContainsFunc(conditions, func(c Condition) bool { return c.Subject == DataDisk }) {
-		conditions = append(conditions, Condition{Subject: DataDisk})
+	if full && !hasLowDisk(report, DataDisk) {
+		report = append(slices.Clone(report), Condition{Fact: LowDisk{Dir: DataDisk}})
 	}
-	for _, c := range conditions {
+	for d, since := range facts[LowDisk](report) {
 		a := nodeAlert(w, n, api.AlertDiskLow, DataDisk)
-		message := reason.New(reason.DataDiskLow, a.Node, room(world.DecodeDisk(c.Detail)))
-		if c.Subject != DataDisk {
-			a = nodeAlert(w, n, api.AlertDiskLow, "docker"+c.Subject)
-			message = reason.New(reason.EngineDiskLow, a.Node, c.Subject, room(world.DecodeDisk(c.Detail)))
+		message := reason.New(reason.DataDiskLow, a.Node, room(d.Free, d.Size, d.Lacks))
+		if d.Dir != DataDisk {
+			a = nodeAlert(w, n, api.AlertDiskLow, "docker"+d.Dir)
+			message = reason.New(reason.EngineDiskLow, a.Node, d.Dir, room(d.Free, d.Size, d.Lacks))
 		} else if full {
 			message = reason.New(reason.DataDiskFull, a.Node, room(n.DiskFree, n.DiskSize, n.Shortage))
 		}
-		a.Since, a.Message, a.Command = c.Since, message.String(), reason.ShowVolumesOn+argument(w, n)
+		a.Since = since
+		a.Message = message.String()
+		a.Command = reason.ShowVolumesOn + argument(w, n)
 		out = append(out, a)
 	}
 	return out

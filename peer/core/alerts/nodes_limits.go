@@ -1,17 +1,13 @@
 package alerts
 
 import (
-	"slices"
-
-	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // NoMemoryLimit returns the condition of a node whose engine drops limits of memory: the jobs that have one, and run there. Without
 // such a job nothing is wrong.
 func NoMemoryLimit(w *world.World) []Condition {
-	var jobs reason.List
+	var jobs []string
 	for name, j := range w.Index.Jobs {
 		hasLimit := j.Spec.Driver == "docker" && j.Spec.Limits.Memory > 0
 		if hasLimit && runsHere(w, name) {
@@ -21,8 +17,7 @@ func NoMemoryLimit(w *world.World) []Condition {
 	if len(jobs) == 0 {
 		return nil
 	}
-	slices.Sort(jobs)
-	return []Condition{{Kind: api.AlertNoMemoryLimit, Detail: jobs.String()}}
+	return []Condition{{Fact: UnlimitedMemory{inWords(jobs)}}}
 }
 
 // runsHere reports whether this node starts or runs a task of the named job.

@@ -16,31 +16,33 @@ const cutOffAfter = 30 * time.Second
 // one that has broken. The zero value is ready to use.
 type Links struct {
 	at     time.Time // of the last call of Observe
-	broken map[api.NodeID]brokenLink
+	broken map[api.NodeID]outage
 }
 
-type brokenLink struct {
+type outage struct {
 	boot   string
 	lasted time.Duration // only while the node was alive: gossip calls a node behind a firewall dead and alive by turns
 }
 
 // Observe notes to which nodes this one is connected now, and returns a condition for each link that has been broken for long.
 func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []Condition) {
-	broken := map[api.NodeID]brokenLink{}
+	broken := map[api.NodeID]outage{}
 	for id, n := range w.Nodes {
 		link, known := l.broken[id]
 		known = known && link.boot == n.Boot
 		switch {
-		case id == w.Self || !isMember(n) || !n.Alive && !known || connected(id) && !n.LinkBroken:
+		case id == w.Self || !isMember(n):
+			continue
+		case !n.Alive && !known, connected(id) && !n.LinkBroken:
 			continue
 		case !known:
-			link = brokenLink{boot: n.Boot}
+			link = outage{boot: n.Boot}
 		case n.Alive:
 			link.lasted += min(w.Now.Sub(l.at), cutOffAfter/3) // more is a stall of this agent
 		}
 		broken[id] = link
 		if link.lasted >= cutOffAfter {
-			out = append(out, Condition{Kind: api.AlertNodeCutOff, Subject: string(id), Detail: n.Boot, Since: w.Now.Add(-link.lasted)})
+			out = append(out, Condition{Fact: BrokenLink{id, n.Boot}, Since: w.Now.Add(-link.lasted)})
 		}
 	}
 	l.at, l.broken = w.Now, broken
@@ -112,11 +114,11 @@ func brokenLinks(in Input) map[api.NodeID]map[api.NodeID]time.Time {
 		}
 	}
 	for id, conditions := range in.Reports {
-		for _, c := range conditions {
-			other := api.NodeID(c.Subject)
-			if c.Kind == api.AlertNodeCutOff && other != id && up(id) && up(other) && in.World.Nodes[other].Boot == c.Detail {
-				add(id, other, c.Since)
-				add(other, id, c.Since)
+		for link, since := range facts[BrokenLink](conditions) {
+			other := link.To
+			if other != id && up(id) && up(other) && in.World.Nodes[other].Boot == link.Boot {
+				add(id, other, since)
+				add(other, id, since)
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,7 +13,7 @@ import (
 // A route belongs to a pair of nodes, so no node knows by itself who could relay for whom. Each node that has relayed members reports
 // three lists of members. Any member that is dialable for both nodes of a relayed pair can be their relay.
 //
-// The subject of such a condition is the name of a list and short ids, separated by spaces. A long list takes several conditions. So a
+// A long list takes several conditions, each a [RouteList] that is identified by all that it says. So a
 // change is a new condition, which is sent at once, and whose age says for how long the routes have been as they are.
 
 // The names of the lists.
@@ -47,7 +46,7 @@ func Routes(w *world.World) (out []Condition) {
 	for name, ids := range lists {
 		slices.Sort(ids)
 		for some := range slices.Chunk(slices.Compact(ids), idsPerCondition) {
-			out = append(out, Condition{Kind: api.AlertOnlyRelay, Subject: name + " " + strings.Join(some, " ")})
+			out = append(out, Condition{Fact: RouteList{name, some}})
 		}
 	}
 	return sorted(out)
@@ -55,9 +54,9 @@ func Routes(w *world.World) (out []Condition) {
 
 // listed returns the short ids in the list with that name, among the conditions of one node.
 func listed(conditions []Condition, name string) (ids []string) {
-	for _, c := range conditions {
-		if rest, ok := strings.CutPrefix(c.Subject, name+" "); ok && c.Kind == api.AlertOnlyRelay {
-			ids = append(ids, strings.Fields(rest)...)
+	for list := range facts[RouteList](conditions) {
+		if list.Name == name {
+			ids = append(ids, list.ShortIDs...)
 		}
 	}
 	return ids
@@ -103,8 +102,10 @@ func onlyRelays(in Input) (out []Event) {
 			if a.Kind != api.AlertOnlyRelay {
 				continue
 			}
-			if relay := presentMembers(w)[strings.TrimPrefix(a.ID, ID(a.Kind, ""))]; relay != nil {
-				add(relay, a)
+			for short, relay := range presentMembers(w) {
+				if a.ID == ID(a.Kind, short) {
+					add(relay, a)
+				}
 			}
 		}
 		return out
@@ -136,7 +137,7 @@ func namesOf(w *world.World, nodes map[*world.Node]bool) (names reason.List) {
 func routesSettled(in Input) bool {
 	w := in.World
 	recent := func(t time.Time) bool { return w.Now.Sub(t) < routesSettle }
-	changed := func(c Condition) bool { return c.Kind == api.AlertOnlyRelay && recent(c.Since) }
+	changed := func(c Condition) bool { return recent(c.Since) && c.kind() == api.AlertOnlyRelay }
 	for id, n := range w.Nodes {
 		if isMember(n) && (n.PresenceAt(w.Now, 0) == world.Unknown || recent(n.Since) || slices.ContainsFunc(in.Reports[id], changed)) {
 			return false

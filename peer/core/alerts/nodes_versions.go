@@ -45,16 +45,16 @@ func VersionsVary(since, now time.Time) []Condition {
 	if since.IsZero() || now.Sub(since) <= upgradeTime {
 		return nil
 	}
-	return []Condition{{Kind: api.AlertVersionsVary, Since: since}}
+	return []Condition{{Fact: MixedVersions{}, Since: since}}
 }
 
 // versionsAlert returns the alert that the members run different versions, if they do and a live one says that it has been too long.
 func versionsAlert(in Input) []api.Alert {
 	a := api.Alert{ID: ID(api.AlertVersionsVary), Kind: api.AlertVersionsVary, About: "cluster", Command: reason.ShowNodes}
 	for id, conditions := range in.Reports {
-		for _, c := range conditions {
-			if c.Kind == api.AlertVersionsVary && in.World.Node(id).Alive && (a.Since.IsZero() || c.Since.Before(a.Since)) {
-				a.Since = c.Since
+		for _, since := range facts[MixedVersions](conditions) {
+			if in.World.Node(id).Alive && (a.Since.IsZero() || since.Before(a.Since)) {
+				a.Since = since
 			}
 		}
 	}

@@ -9,16 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
-// A Condition is a fault that a node sees on its own machine. Kind and Subject identify it there. Nodes ignore kinds that they do not know.
-type Condition struct {
-	Kind    api.AlertKind `json:"kind"`
-	Subject string        `json:"subject,omitempty"` // such as a port, a volume or an image
-	// Detail says more, in a form that Kind defines. Each change is sent to all nodes, so it has no figure that changes all the time.
-	Detail string `json:"detail,omitempty"`
-	// Since is when the condition began, by the clock of the node that has this value. Who finds a condition may leave it zero.
-	Since time.Time `json:"-"`
-}
-
 // Limits of a report, which keep it in one frame.
 const (
 	MaxConditions = 256
@@ -33,9 +23,9 @@ type Report struct {
 	Conditions []Aged `json:"conditions,omitempty"`
 }
 
-// Aged is a Condition with its age in place of its beginning, since the clock of its node may be wrong.
+// Aged is an encoded Condition with its age in place of its beginning, since the clock of its node may be wrong.
 type Aged struct {
-	Condition
+	Encoded
 	Age int64 `json:"age,omitempty"` // in seconds
 }
 
@@ -43,7 +33,7 @@ type Aged struct {
 func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) Report {
 	r := Report{Boot: boot, Seq: seq}
 	for _, c := range conditions {
-		r.Conditions = append(r.Conditions, Aged{c, int64(now.Sub(c.Since) / time.Second)})
+		r.Conditions = append(r.Conditions, Aged{c.Fact.encode(), int64(now.Sub(c.Since) / time.Second)})
 	}
 	return r
 }
@@ -53,7 +43,10 @@ func NewReport(boot string, seq uint64, conditions []Condition, now time.Time) R
 func Continue(before, found []Condition, now time.Time) []Condition {
 	out := slices.Clone(found)
 	for i := range out {
-		out[i].Subject, out[i].Detail = reason.Shorten(out[i].Subject, maxText), reason.Shorten(out[i].Detail, maxText)
+		e := out[i].Fact.encode()
+		e.Subject = reason.Shorten(e.Subject, maxText)
+		e.Detail = reason.Shorten(e.Detail, maxText)
+		out[i].Fact = e.decode() // so the finder makes the same alert of it as the others
 	}
 	out = share(sorted(out))
 	for i := range out {
@@ -79,21 +72,27 @@ func share(all []Condition) []Condition {
 	}
 	taken := map[api.AlertKind]int{}
 	for _, c := range all {
-		taken[c.Kind] = 0
+		taken[c.kind()] = 0
 	}
 	places := MaxConditions / len(taken)
 	return slices.DeleteFunc(all, func(c Condition) bool {
-		taken[c.Kind]++
-		return taken[c.Kind] > places
+		taken[c.kind()]++
+		return taken[c.kind()] > places
 	})
 }
 
+func (c Condition) kind() api.AlertKind { return c.Fact.encode().Kind }
+
 func compareConditions(a, b Condition) int {
-	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject))
+	x, y := a.Fact.encode(), b.Fact.encode()
+	return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Subject, y.Subject))
 }
 
 // Same reports whether a and b are the same condition, whatever their details.
 func Same(a, b Condition) bool { return compareConditions(a, b) == 0 }
+
+// Equal reports whether a and b also have the same details and beginning.
+func Equal(a, b Condition) bool { return a.Fact.encode() == b.Fact.encode() && a.Since.Equal(b.Since) }
 
 // lookTime is how long an agent that has started may take to find the conditions of its machine again.
 const lookTime = 20 * time.Second
@@ -119,10 +118,11 @@ func (h Heard) With(r Report, now time.Time) Heard {
 	}
 	var found []Condition
 	for _, c := range r.Conditions {
-		c.Since = now.Add(-time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second)
-		found = append(found, c.Condition)
+		age := time.Duration(min(max(c.Age, 0), int64(maxAge/time.Second))) * time.Second
+		found = append(found, Condition{c.Encoded, now.Add(-age)})
 	}
-	h.Boot, h.seq, h.latest = r.Boot, r.Seq, Continue(before, found, now)
+	h.Boot, h.seq = r.Boot, r.Seq
+	h.latest = Continue(before, found, now)
 	return h
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,8 +20,8 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 // Each step is a report that comes so many seconds after noon, from a node whose clock is a year behind.
 func TestHeard(t *testing.T) {
 	theirs := noon.AddDate(-1, 0, 0)
-	port := func(subject string, age time.Duration) alerts.Condition {
-		return alerts.Condition{Kind: api.AlertPortClosed, Subject: subject, Since: theirs.Add(-age)}
+	port := func(number int, age time.Duration) alerts.Condition {
+		return alerts.Condition{Fact: alerts.ClosedPort{Port: number}, Since: theirs.Add(-age)}
 	}
 	var h alerts.Heard
 	for _, step := range []struct {
@@ -31,19 +32,19 @@ func TestHeard(t *testing.T) {
 		has  []alerts.Condition
 		want string
 	}{
-		{"the first report", 0, "a", 2, []alerts.Condition{port("80", time.Minute)}, "80 11:59:00 "},
+		{"the first report", 0, "a", 2, []alerts.Condition{port(80, time.Minute)}, "80 11:59:00 "},
 		{"one that was overtaken", 1, "a", 1, nil, "80 11:59:00 "},
-		{"another condition", 5, "a", 3, []alerts.Condition{port("81", 0), port("80", time.Hour)}, "80 11:59:00 81 12:00:05 "},
+		{"another condition", 5, "a", 3, []alerts.Condition{port(81, 0), port(80, time.Hour)}, "80 11:59:00 81 12:00:05 "},
 		{"the next boot has not looked", 10, "b", 0, nil, "80 11:59:00 81 12:00:05 "},
 		{"it has found nothing yet", 20, "b", 1, nil, "80 11:59:00 81 12:00:05 "},
-		{"it has found one again", 25, "b", 2, []alerts.Condition{port("81", 0)}, "80 11:59:00 81 12:00:05 "},
+		{"it has found one again", 25, "b", 2, []alerts.Condition{port(81, 0)}, "80 11:59:00 81 12:00:05 "},
 		{"the other has ended", 40, "b", 2, nil, "81 12:00:05 "},
 		{"all have ended", 45, "b", 3, nil, ""},
 	} {
 		now, got := noon.Add(time.Duration(step.at)*time.Second), ""
 		h = h.With(alerts.NewReport(step.boot, step.seq, step.has, theirs), now)
 		for _, c := range h.Conditions(now) {
-			got += c.Subject + " " + c.Since.Format(time.TimeOnly) + " "
+			got += strconv.Itoa(c.Fact.(alerts.ClosedPort).Port) + " " + c.Since.Format(time.TimeOnly) + " "
 		}
 		if got != step.want {
 			t.Errorf("%s: got %q, want %q", step.what, got, step.want)
@@ -52,13 +53,13 @@ func TestHeard(t *testing.T) {
 }
 
 func TestManyConditionsFitOneFrame(t *testing.T) {
-	found := []alerts.Condition{{Kind: api.AlertVersionsVary}}
+	found := []alerts.Condition{{Fact: alerts.MixedVersions{}}}
 	for port := range 5000 {
-		found = append(found, alerts.PortClosed("web", port, strings.Repeat("<", 4000)))
+		found = append(found, alerts.Condition{Fact: alerts.ClosedPort{Job: "web", Port: port, Why: strings.Repeat("<", 4000)}})
 	}
 	kept := alerts.Continue(nil, found, noon)
-	if got := kept[len(kept)-1].Kind; got != api.AlertVersionsVary {
-		t.Errorf("the last condition is %s, want that the ports do not crowd out %s", got, api.AlertVersionsVary)
+	if got := kept[len(kept)-1].Fact; got != (alerts.MixedVersions{}) {
+		t.Errorf("the last condition is %T, want that the ports do not crowd out %s", got, api.AlertVersionsVary)
 	}
 	b, err := json.Marshal(alerts.NewReport("a", 1, alerts.Continue(nil, found[1:], noon), noon))
 	if err != nil || len(b) > wire.MaxFrame {
@@ -68,7 +69,7 @@ func TestManyConditionsFitOneFrame(t *testing.T) {
 
 func TestDiskLow(t *testing.T) {
 	const gib = 1 << 30
-	was := []alerts.Condition{{Kind: api.AlertDiskLow, Subject: alerts.DataDisk}}
+	was := []alerts.Condition{{Fact: alerts.LowDisk{Dir: alerts.DataDisk}}}
 	for _, tt := range []struct {
 		disk         world.Disk
 		begins, goes bool // whether the condition begins, and whether it goes on

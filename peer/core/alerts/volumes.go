@@ -13,7 +13,7 @@ import (
 )
 
 // Two sides watch the replicas of a volume. The primary writes what goes wrong into the records of its tasks. It may hang, or have no
-// task, so the node of each replica also reports a [Condition], whose subject is the volume, when its snapshot is old or damaged.
+// task, so the node of each replica also reports an [OldReplica] or a [DamagedReplica].
 
 const (
 	copyGrace = time.Minute      // a replica may miss one update, and be this much later; and a first one may take this long to be placed
@@ -43,7 +43,8 @@ func demands(w *world.World) map[string]demand {
 					d.job, d.since = j, j.UpdatedAt
 				}
 				d.every = min(cmp.Or(d.every, time.Duration(j.Spec.CopyEvery)), time.Duration(j.Spec.CopyEvery))
-				if a != nil && a.State.Live() && a.ReplicationError != "" && (d.fault == nil || a.Key.Compare(d.fault.Key) < 0) {
+				faulty := a != nil && a.State.Live() && a.ReplicationError != ""
+				if faulty && (d.fault == nil || a.Key.Compare(d.fault.Key) < 0) {
 					d.fault = a
 				}
 				out[name] = d
@@ -70,14 +71,10 @@ func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condi
 	wanted := demands(w)
 	for name, r := range replicas {
 		if r.Damaged {
-			out = append(out, Condition{Kind: api.AlertCopyDamaged, Subject: name})
+			out = append(out, Condition{Fact: DamagedReplica{name}})
 		}
 		if d, ok := wanted[name]; ok && r.Unchanged > d.patience() {
-			c := Condition{Kind: api.AlertCopyOld, Subject: name}
-			if !r.SnapshotTime.IsZero() {
-				c.Detail = timestamp(r.SnapshotTime)
-			}
-			out = append(out, c)
+			out = append(out, Condition{Fact: OldReplica{name, r.SnapshotTime}})
 		}
 	}
 	return out
@@ -95,9 +92,9 @@ func aboutCopies(in Input) (out []api.Alert) {
 			if !v.Replica {
 				continue
 			}
-			if c, ok := reported(in, v, api.AlertCopyDamaged); ok || v.Damaged {
+			if _, since, ok := reported[DamagedReplica](in, v); ok || v.Damaged {
 				node := w.NameOf(w.NodeOfVolume(v))
-				a := ofVolume(api.AlertCopyDamaged, name, d, c.Since, reason.New(reason.CopyHasDamage, name, node))
+				a := ofVolume(api.AlertCopyDamaged, name, d, since, reason.New(reason.CopyHasDamage, name, node))
 				a.ID = ID(a.Kind, name, w.NodesWith(v)[0].Short())
 				a.Node = node
 				a.Command = fmt.Sprintf(reason.RunVerify, name)
@@ -122,23 +119,25 @@ func aboutCopies(in Input) (out []api.Alert) {
 	return out
 }
 
-// reported returns the condition of that kind which the node of the replica v reports of it.
-func reported(in Input, v *record.Volume, kind api.AlertKind) (Condition, bool) {
+// reported returns the fact of type F that the node of v reports of that volume, and its beginning.
+func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 	for id, report := range in.Reports {
-		for _, c := range report {
-			if c.Kind == kind && c.Subject == v.Key.Name && in.World.Node(id).Engine() == v.Key.Engine {
-				return c, true
+		for f, since := range facts[F](report) {
+			if f.volume() == v.Key.Name && in.World.Node(id).Engine() == v.Key.Engine {
+				return f, since, true
 			}
 		}
 	}
-	return Condition{}, false
+	var none F
+	return none, time.Time{}, false
 }
 
 // ofVolume returns an alert about the named volume, for which d may be the zero value.
 func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
 	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
 	if d.job != nil {
-		a.Job, a.Project, a.Command = d.job.Spec.Name, d.job.Spec.Project(), fmt.Sprintf(reason.RunVolumes, d.job.Spec.Name)
+		a.Job, a.Project = d.job.Spec.Name, d.job.Spec.Project()
+		a.Command = fmt.Sprintf(reason.RunVolumes, d.job.Spec.Name)
 	}
 	return a
 }
@@ -206,7 +205,7 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 	var first *api.Alert
 	current := 0
 	for _, v := range usableReplicas(w, name) {
-		c, old := reported(in, v, api.AlertCopyOld)
+		replica, since, old := reported[OldReplica](in, v)
 		if !old {
 			current++
 			continue
@@ -215,9 +214,9 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 			continue
 		}
 		node := w.NameOf(w.NodeOfVolume(v))
-		a := ofVolume(api.AlertCopyOld, name, d, c.Since, reason.New(reason.CopyStale, name, node, c.Detail))
-		if c.Detail == "" {
-			a = ofVolume(api.AlertCopyMissing, name, d, c.Since, reason.New(reason.CopyNotWhole, name, node))
+		a := ofVolume(api.AlertCopyOld, name, d, since, reason.New(reason.CopyStale, name, node, timestamp(replica.Snapshot)))
+		if replica.Snapshot.IsZero() {
+			a = ofVolume(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyNotWhole, name, node))
 		}
 		a.Node, first = node, &a
 	}

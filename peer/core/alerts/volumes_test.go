@@ -46,12 +46,12 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.SetAway("n4")
 	c.Pass(15 * time.Minute)
 	c.Says(c.Wants("when too few nodes are left", "copy_missing/data"), "has 1 of the 2 copies", list)
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n3"): {{Kind: api.AlertCopyOld, Subject: "data", Detail: "yesterday"}}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n3"): {{Fact: alerts.OldReplica{Volume: "data", Snapshot: noon}}}}
 	c.Wants("when the last one is old too", "copy_missing/data", "copy_old/data")
 	c.Reports = nil
 	c.Write(change.Stop("db", api.WriteOptions{}))
 	c.Wait(2 * time.Minute)
 	c.Wants("when the job is stopped", "copy_missing/data")
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n1"): {{Kind: api.AlertCopyMissing, Subject: "data"}}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n1"): {{Fact: alerts.LostVolume{Volume: "data"}}}}
 	c.Says(c.Wants("when the volume is gone", "copy_missing/data"), "its copies have the only data", list)
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -42,19 +41,19 @@ func TestConditionsOnTheWire(t *testing.T) {
 		alerts.Routes(newHomes("v1", "a1", "a2", "b1").input().World),
 		alerts.VersionsVary(noon.Add(-48*time.Hour), noon),
 		[]alerts.Condition{
-			alerts.DataFound("a", 7, true, noon),
-			alerts.DataFound("b", 8, false, time.Time{}),
+			dataFound("a", 7, true, noon),
+			dataFound("b", 8, false, time.Time{}),
 			alerts.JobsSetAside([]string{"d", "c", "b", "a"}),
-			alerts.PortClosed("web", 80, "taken"),
-			{Kind: api.AlertClockOff, Detail: "1h2m"},
-			{Kind: api.AlertCopyDamaged, Subject: "a"},
-			{Kind: api.AlertCopyMissing, Subject: "a"},
-			{Kind: api.AlertCopyOld, Subject: "a", Detail: "2026-01-01T12:00:00Z"},
-			{Kind: api.AlertCopyOld, Subject: "b"},
-			{Kind: api.AlertImageMissing, Subject: "db:1"},
-			{Kind: api.AlertNoMemoryLimit, Detail: "a, b"},
-			{Kind: api.AlertNodeCutOff, Subject: "id", Detail: "boot"},
-			{Kind: api.AlertTableFull},
+			{Fact: alerts.ClosedPort{Job: "web", Port: 80, Why: "taken"}},
+			{Fact: alerts.WrongClock{Off: time.Hour + 110*time.Second}},
+			{Fact: alerts.DamagedReplica{Volume: "a"}},
+			{Fact: alerts.LostVolume{Volume: "a"}},
+			{Fact: alerts.OldReplica{Volume: "a", Snapshot: noon}},
+			{Fact: alerts.OldReplica{Volume: "b"}},
+			{Fact: alerts.MissingImage{Image: "db:1"}},
+			{Fact: alerts.UnlimitedMemory{Jobs: "a, b"}},
+			{Fact: alerts.BrokenLink{To: "id", Boot: "boot"}},
+			{Fact: alerts.FullTable{}},
 		})
 	sent := alerts.NewReport("a", 1, alerts.Continue(nil, found, noon), noon)
 	var got strings.Builder
@@ -63,5 +62,19 @@ func TestConditionsOnTheWire(t *testing.T) {
 	}
 	if got.String() != pinned {
 		t.Errorf("got\n%swant\n%s", &got, pinned)
+	}
+	for _, c := range (alerts.Heard{}).With(sent, noon).Conditions(noon) {
+		if e, ok := c.Fact.(alerts.Encoded); ok {
+			t.Errorf("the kind %s is not decoded", e.Kind)
+		}
+	}
+}
+
+func TestConditionOfALaterReleaseMakesNoAlert(t *testing.T) {
+	h := newHomes("a1", "a2")
+	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.Aged{{Encoded: alerts.Encoded{Kind: "later"}}}}
+	h.reports[idOf("a2")] = alerts.Heard{}.With(sent, h.now).Conditions(h.now)
+	if got := alerts.List(h.input()); len(got) > 0 {
+		t.Errorf("got %+v, want no alert", got)
 	}
 }

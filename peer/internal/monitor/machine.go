@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -53,10 +52,10 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	found = slices.Concat(found, m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected),
 		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w))
 	if off > record.ClockLimit {
-		found = append(found, alerts.Condition{Kind: api.AlertClockOff, Detail: strings.TrimSuffix(off.Round(time.Minute).String(), "0s")})
+		found = append(found, alerts.Condition{Fact: alerts.WrongClock{Off: off}})
 	}
 	if since := m.state.Table.FullSince(); !since.IsZero() {
-		found = append(found, alerts.Condition{Kind: api.AlertTableFull, Since: since})
+		found = append(found, alerts.Condition{Fact: alerts.FullTable{}, Since: since})
 	}
 	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
 		found = append(found, alerts.Crashed(c.At, c.Trace, w.Now)...)

@@ -61,12 +61,12 @@ func (r *reports) setOwn(conditions []alerts.Condition, w *world.World) {
 	defer r.mu.Unlock()
 	if r.seq > 0 && slices.EqualFunc(r.own, conditions, alerts.Same) {
 		due := w.Now.Sub(r.changed) >= max(detailsEvery, time.Duration(len(w.Nodes))*detailsPerNode)
-		if !due || slices.Equal(r.own, conditions) {
+		if !due || slices.EqualFunc(r.own, conditions, alerts.Equal) {
 			return
 		}
 	}
 	r.own = conditions
-	r.seq = r.seq + 1
+	r.seq++
 	r.changed = w.Now
 }
 

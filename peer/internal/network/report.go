@@ -17,7 +17,7 @@ func (n *Network) Conditions() []alerts.Condition {
 	var out []alerts.Condition
 	for job, ports := range n.mesh.Unopened() {
 		for port, why := range ports {
-			out = append(out, alerts.PortClosed(job, port, why))
+			out = append(out, alerts.Condition{Fact: alerts.ClosedPort{Job: job, Port: port, Why: why}})
 		}
 	}
 	return out

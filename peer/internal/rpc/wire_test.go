@@ -50,8 +50,8 @@ func samples() []sample {
 		job     = rpc.JobRequest{Job: "web", Incarnation: 7}
 		secret  = rpc.SecretRequest{Token: "s"}
 		line    = rpc.LogsResponse{Line: &api.LogLine{Line: "up"}}
-		closed  = alerts.Condition{Kind: api.AlertPortClosed, Subject: "web/80", Detail: "taken"}
-		report  = alerts.Report{Boot: "b1", Seq: 2, Conditions: []alerts.Aged{{Condition: closed, Age: 60}}}
+		closed  = alerts.Encoded{Kind: api.AlertPortClosed, Subject: "web/80", Detail: "taken"}
+		report  = alerts.Report{Boot: "b1", Seq: 2, Conditions: []alerts.Aged{{Encoded: closed, Age: 60}}}
 	)
 	return []sample{
 		of(rpc.Time, none, rpc.TimeResponse{Time: 1763842000000}),

@@ -54,7 +54,8 @@ func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[str
 			}
 		}
 		if f.Incarnation != 0 {
-			out = append(out, alerts.DataFound(name, f.Incarnation, f.Replica, f.Changed))
+			data := alerts.FoundData{Volume: name, Incarnation: f.Incarnation, Replica: f.Replica, Changed: f.Changed}
+			out = append(out, alerts.Condition{Fact: data})
 		}
 	}
 	return out

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -51,7 +50,7 @@ func (s *Survey) searchImages(ctx context.Context, w *world.World, known map[str
 	}
 	for name, i := range known {
 		if i.missing {
-			out = append(out, alerts.Condition{Kind: api.AlertImageMissing, Subject: name})
+			out = append(out, alerts.Condition{Fact: alerts.MissingImage{Image: name}})
 		}
 	}
 	return out

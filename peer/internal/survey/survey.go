@@ -4,7 +4,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -91,9 +90,6 @@ func (s *Survey) repeat(ctx context.Context, found *[]alerts.Condition, look fun
 		}
 		if w := s.cfg.View(); w.Ready() == nil {
 			all := look(w)
-			slices.SortFunc(all, func(a, b alerts.Condition) int {
-				return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject))
-			})
 			s.mu.Lock()
 			*found = all
 			s.mu.Unlock()

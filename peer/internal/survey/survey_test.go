@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -71,7 +72,7 @@ func (m *machine) finds(when string, after time.Duration, want ...string) {
 	time.Sleep(after)
 	synctest.Wait()
 	var got []string
-	for _, c := range m.Conditions() {
+	for _, c := range alerts.NewReport("", 1, m.Conditions(), time.Now()).Conditions {
 		got = append(got, fmt.Sprint(c.Kind, " ", c.Subject))
 	}
 	if !slices.Equal(got, want) {

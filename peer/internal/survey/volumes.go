@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -34,7 +33,7 @@ func (s *Survey) lookForVolumes(ctx context.Context, w *world.World, known *prim
 	}
 	for _, name := range known.lost {
 		if slices.Contains(idle, name) {
-			out = append(out, alerts.Condition{Kind: api.AlertCopyMissing, Subject: name})
+			out = append(out, alerts.Condition{Fact: alerts.LostVolume{Volume: name}})
 		}
 	}
 	return out

@@ -1,0 +1,153 @@
+package alerts
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Encoded is a [Fact] as it travels between nodes. Other releases read these strings, so no encoding may change.
+// A fact of an unknown kind stays in this form, and makes no alert.
+type Encoded struct {
+	Kind    api.AlertKind `json:"kind"`
+	Subject string        `json:"subject,omitempty"` // tells the fact from the node's others of its kind
+	Detail  string        `json:"detail,omitempty"`
+}
+
+// foundDetail is the detail of [FoundData]: the incarnation, whether it is only a replica, and Unix seconds or 0.
+const foundDetail = "%d %t %d"
+
+func (e Encoded) encode() Encoded { return e }
+
+func (f WrongClock) encode() Encoded {
+	return Encoded{Kind: api.AlertClockOff, Detail: wholeMinutes(f.Off)}
+}
+
+func (FullTable) encode() Encoded {
+	return Encoded{Kind: api.AlertTableFull}
+}
+
+func (f LowDisk) encode() Encoded {
+	d := world.Disk{Free: int64(f.Free), Size: int64(f.Size)}
+	return Encoded{Kind: api.AlertDiskLow, Subject: f.Dir, Detail: world.EncodeDisk(d, f.Lacks)}
+}
+
+func (f Crash) encode() Encoded {
+	return Encoded{Kind: api.AlertAgentCrashed, Subject: strconv.FormatInt(f.At.UnixMilli(), 10), Detail: f.Trace}
+}
+
+func (f QuarantinedJobs) encode() Encoded {
+	return Encoded{Kind: api.AlertJobsSetAside, Detail: f.Jobs}
+}
+
+func (f UnlimitedMemory) encode() Encoded {
+	return Encoded{Kind: api.AlertNoMemoryLimit, Detail: f.Jobs}
+}
+
+func (f ClosedPort) encode() Encoded {
+	return Encoded{Kind: api.AlertPortClosed, Subject: f.Job + "/" + strconv.Itoa(f.Port), Detail: f.Why}
+}
+
+func (f BrokenLink) encode() Encoded {
+	return Encoded{Kind: api.AlertNodeCutOff, Subject: string(f.To), Detail: f.Boot}
+}
+
+func (f RouteList) encode() Encoded {
+	return Encoded{Kind: api.AlertOnlyRelay, Subject: f.Name + " " + strings.Join(f.ShortIDs, " ")}
+}
+
+func (MixedVersions) encode() Encoded {
+	return Encoded{Kind: api.AlertVersionsVary}
+}
+
+func (f OldReplica) encode() Encoded {
+	detail := ""
+	if !f.Snapshot.IsZero() {
+		detail = f.Snapshot.UTC().Format(time.RFC3339)
+	}
+	return Encoded{Kind: api.AlertCopyOld, Subject: f.Volume, Detail: detail}
+}
+
+func (f DamagedReplica) encode() Encoded {
+	return Encoded{Kind: api.AlertCopyDamaged, Subject: f.Volume}
+}
+
+func (f LostVolume) encode() Encoded {
+	return Encoded{Kind: api.AlertCopyMissing, Subject: f.Volume}
+}
+
+func (f FoundData) encode() Encoded {
+	detail := fmt.Sprintf(foundDetail, f.Incarnation, f.Replica, max(f.Changed.Unix(), 0))
+	return Encoded{Kind: api.AlertDataFound, Subject: f.Volume, Detail: detail}
+}
+
+func (f MissingImage) encode() Encoded {
+	return Encoded{Kind: api.AlertImageMissing, Subject: f.Image}
+}
+
+// wholeMinutes formats d as in "1h2m".
+func wholeMinutes(d time.Duration) string {
+	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+}
+
+// decode returns the fact that e stands for.
+func (e Encoded) decode() Fact {
+	if decode := decoders[e.Kind]; decode != nil {
+		return decode(e)
+	}
+	return e
+}
+
+// decoders has the inverse of encode for each kind. A figure that cannot be read is zero, since an alert without it
+// is better than none.
+var decoders = map[api.AlertKind]func(Encoded) Fact{
+	api.AlertTableFull:     func(Encoded) Fact { return FullTable{} },
+	api.AlertJobsSetAside:  func(e Encoded) Fact { return QuarantinedJobs{e.Detail} },
+	api.AlertNoMemoryLimit: func(e Encoded) Fact { return UnlimitedMemory{e.Detail} },
+	api.AlertNodeCutOff:    func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
+	api.AlertVersionsVary:  func(Encoded) Fact { return MixedVersions{} },
+	api.AlertCopyDamaged:   func(e Encoded) Fact { return DamagedReplica{e.Subject} },
+	api.AlertCopyMissing:   func(e Encoded) Fact { return LostVolume{e.Subject} },
+	api.AlertImageMissing:  func(e Encoded) Fact { return MissingImage{e.Subject} },
+	api.AlertClockOff: func(e Encoded) Fact {
+		off, _ := time.ParseDuration(e.Detail)
+		return WrongClock{off}
+	},
+	api.AlertDiskLow: func(e Encoded) Fact {
+		free, size, lacks := world.DecodeDisk(e.Detail)
+		return LowDisk{e.Subject, free, size, lacks}
+	},
+	api.AlertAgentCrashed: func(e Encoded) Fact {
+		ms, err := strconv.ParseInt(e.Subject, 10, 64)
+		if err != nil || ms <= 0 { // it could not be dismissed
+			return e
+		}
+		return Crash{time.UnixMilli(ms), e.Detail}
+	},
+	api.AlertPortClosed: func(e Encoded) Fact {
+		job, number, _ := strings.Cut(e.Subject, "/")
+		port, _ := strconv.Atoi(number)
+		return ClosedPort{job, port, e.Detail}
+	},
+	api.AlertOnlyRelay: func(e Encoded) Fact {
+		name, ids, _ := strings.Cut(e.Subject, " ")
+		return RouteList{name, strings.Fields(ids)}
+	},
+	api.AlertCopyOld: func(e Encoded) Fact {
+		snapshot, _ := time.Parse(time.RFC3339, e.Detail)
+		return OldReplica{e.Subject, snapshot}
+	},
+	api.AlertDataFound: func(e Encoded) Fact {
+		f := FoundData{Volume: e.Subject}
+		var changed int64
+		_, _ = fmt.Sscanf(e.Detail, foundDetail, &f.Incarnation, &f.Replica, &changed)
+		if changed > 0 {
+			f.Changed = time.Unix(changed, 0)
+		}
+		return f
+	},
+}
