@@ -24,7 +24,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/peer/internal/survey"
 )
 
 // A Monitor knows what needs attention. It implements [api.Alerter], [api.Notifier] and [api.StatsReader].
@@ -35,7 +34,7 @@ type Monitor struct {
 	cfg        *state.Config // that of state
 	network    *network.Network
 	quarantine *quarantine.Store
-	images     *survey.Survey
+	images     *imageSearch
 
 	meter    meter                               // measures what this machine uses
 	tasks    *stats.Meter                        // measures what the tasks of this node use
@@ -52,7 +51,7 @@ type Monitor struct {
 // New returns the monitor of the node with these parts, and registers its RPC handlers.
 func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *images.Images) *Monitor {
 	m := &Monitor{
-		state: s, cfg: &s.Config, network: n, quarantine: q, images: surveyImages(s, transfers),
+		state: s, cfg: &s.Config, network: n, quarantine: q, images: newImageSearch(s, transfers),
 		reports: newReports(s), informed: make(chan struct{}),
 	}
 	m.Notifier = notifier.New(s, m.Alerts)
@@ -70,11 +69,11 @@ func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *ima
 func (m *Monitor) Run(ctx context.Context, volumes func() []alerts.Condition) error {
 	own := &machine{
 		state:   m.state,
-		sources: []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.Conditions, m.network.Conditions},
+		sources: []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.found.Conditions, m.network.Conditions},
 	}
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return m.watch(ctx, own) })
 	work.Go(func() error { return m.Notifier.Run(ctx) })
-	m.images.Run(ctx)
+	m.images.run(ctx, m.state.View)
 	return work.Wait()
 }

@@ -104,7 +104,7 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 		tableLost = c.TableLoss() != nil
 	})
 	for _, name := range names {
-		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the survey asks again
+		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the inspector asks again
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
 			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
 		}

@@ -11,14 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // find returns what an earlier cluster has left on this node under the name of a volume that should have no data here. Volumes that
 // orch has not made are not its business, and neither are those of a cluster that is rehearsed beside. It looks at no more than
 // limit files to find out when the data last changed.
-func (m *Manager) find(ctx context.Context, name string, limit int) (none survey.Found, err error) {
+func (m *Manager) find(ctx context.Context, name string, limit int) (none foundVolume, err error) {
 	d := state.DriverWith[runtime.FilesDriver](m.state)
 	if d == nil {
 		return none, nil
@@ -37,7 +36,7 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none survey
 	if err != nil || has == volumes.NoData {
 		return none, err
 	}
-	f := survey.Found{Incarnation: files.Made, Replica: has == volumes.OnlyReplica}
+	f := foundVolume{Incarnation: files.Made, Replica: has == volumes.OnlyReplica}
 	if len(files.Writers) > 0 {
 		f.Writer = files.Writers[0]
 	}
@@ -54,8 +53,8 @@ func (m *Manager) find(ctx context.Context, name string, limit int) (none survey
 
 // At how many files of a found volume a node looks. A bid cannot wait for long.
 const (
-	lookedForBid    = 20_000
-	lookedForSurvey = 1_000_000
+	lookedForBid   = 20_000
+	lookedForAlert = 1_000_000
 )
 
 // lastChange returns when a file below dir was last written, or the zero time if there are more than limit, or one is unreadable.

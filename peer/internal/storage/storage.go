@@ -27,7 +27,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
-	"github.com/exitae337/orchestergo/peer/internal/survey"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
 	"github.com/exitae337/orchestergo/peer/volume/migrate"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
@@ -60,9 +59,9 @@ type Manager struct {
 	replicator *replicate.Replicator // keeps replicas of named volumes, on and from other nodes
 	scrubber   *scrub.Scrubber       // verifies the replicas on this node
 
-	views   views
-	mounted atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
-	survey  *survey.Survey
+	views     views
+	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
+	inspector *inspector
 
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
 	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
@@ -77,7 +76,7 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
 		s.Update((*core.Core).EnableComparisons)
 	}
-	m.survey = survey.New(m.surveyConfig())
+	m.inspector = m.newInspector()
 	m.loadMounts()
 	if m.canCopy {
 		m.openCopying(files, tunnels)
@@ -134,7 +133,7 @@ func (m *Manager) registerHandlers() {
 func (m *Manager) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	work.Go(func() { m.watchEngine(ctx) })
-	work.Go(func() { m.survey.Run(ctx) })
+	work.Go(func() { m.inspector.run(ctx, m.state.View) })
 	if m.canCopy {
 		work.Go(func() { m.watchViews(ctx) })
 		work.Go(func() { m.scrubber.Run(ctx) })

@@ -1,4 +1,4 @@
-package survey
+package storage
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // askEvery is how often the engine is asked for the same idle volumes, while it has them all.
 const askEvery = time.Minute
 
-// primaries is what the survey remembers of the idle volumes on this node.
+// primaries is what the inspector remembers of the idle volumes on this node.
 type primaries struct {
 	asked, lost []string
 	askAt       time.Time
@@ -20,14 +20,14 @@ type primaries struct {
 
 // lookForVolumes asks the engine for the idle volumes if that is due, and returns a condition for each that is gone. If the engine does
 // not answer, the last answer holds.
-func (s *Survey) lookForVolumes(ctx context.Context, w *world.World, known *primaries) (out []alerts.Condition) {
+func (in *inspector) lookForVolumes(ctx context.Context, w *world.World, known *primaries) (out []alerts.Condition) {
 	idle := alerts.IdleVolumes(w)
 	if len(idle) == 0 {
 		*known = primaries{}
 		return nil
 	}
 	if len(known.lost) > 0 || !slices.Equal(idle, known.asked) || !time.Now().Before(known.askAt) {
-		if lost, err := s.cfg.Lost(ctx, idle); err == nil {
+		if lost, err := in.lost(ctx, idle); err == nil {
 			*known = primaries{idle, lost, time.Now().Add(askEvery)}
 		}
 	}

@@ -1,4 +1,4 @@
-package survey_test
+package storage
 
 import (
 	"context"
@@ -15,22 +15,20 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/survey"
 )
 
-// A machine is a node with a replica of the volume of a scheduled job. Tests change it only while the survey sleeps.
+// A machine is a node with a replica of the volume of a scheduled job. Tests change it only while the inspector sleeps.
 type machine struct {
-	*survey.Survey
+	*inspector
 	t *testing.T
 
-	snapshot           time.Time // zero while the replica is kept current
-	damaged, hangs     bool
-	hasImage, gives    bool
-	checks, registries int // how often the replica was checked for damage, and the registry asked
+	snapshot      time.Time // zero while the replica is kept current
+	broken, hangs bool
+	checks        int // how often the replica was checked for damage
 }
 
 func start(t *testing.T) *machine {
-	m := &machine{t: t, hasImage: true}
+	m := &machine{t: t}
 	x, stamp := index.New("a", time.Now(), nil, testkit.Quiet()), gossip.Stamp{Major: 1, Minor: 1, Writer: "w"}
 	spec := api.NewJob()
 	spec.Name, spec.Driver, spec.Image, spec.Copies = "db", "docker", "db:1", 1
@@ -39,12 +37,12 @@ func start(t *testing.T) *machine {
 	r, err := (&record.Volume{Replica: true, Key: record.VolumeKey{Name: "data", Engine: "engineofa"}, Stamp: stamp}).Record(time.Now())
 	testkit.Must(t, err)
 	x.Apply(r, time.Now())
-	m.Survey = survey.New(survey.Config{
-		View: func() *world.World {
-			nodes := map[api.NodeID]*world.Node{"a": {ID: "a", Drivers: []string{"docker"}}}
-			return &world.World{Self: "a", Engine: "engineofa", Now: time.Now(), Index: x, Slots: x.Slot, Nodes: nodes}
-		},
-		SnapshotTime: func(ctx context.Context, _ string) (time.Time, error) {
+	view := func() *world.World {
+		nodes := map[api.NodeID]*world.Node{"a": {ID: "a", Drivers: []string{"docker"}}}
+		return &world.World{Self: "a", Engine: "engineofa", Now: time.Now(), Index: x, Slots: x.Slot, Nodes: nodes}
+	}
+	m.inspector = &inspector{
+		snapshotTime: func(ctx context.Context, _ string) (time.Time, error) {
 			if m.hangs {
 				<-ctx.Done()
 			}
@@ -53,16 +51,9 @@ func start(t *testing.T) *machine {
 			}
 			return m.snapshot, ctx.Err()
 		},
-		Damaged: func(ctx context.Context, _ string) (bool, error) { m.checks++; return m.damaged, ctx.Err() },
-		Driver:  "docker",
-		Missing: func(_ context.Context, _ string, askRegistry bool) bool {
-			if askRegistry {
-				m.registries++
-			}
-			return !m.hasImage && !(askRegistry && m.gives)
-		},
-	})
-	go m.Run(t.Context())
+		damaged: func(ctx context.Context, _ string) (bool, error) { m.checks++; return m.broken, ctx.Err() },
+	}
+	go m.run(t.Context(), view)
 	return m
 }
 
@@ -72,7 +63,7 @@ func (m *machine) finds(when string, after time.Duration, want ...string) {
 	time.Sleep(after)
 	synctest.Wait()
 	var got []string
-	for _, c := range alerts.NewReport("", 1, m.Conditions(), time.Now()).Conditions {
+	for _, c := range alerts.NewReport("", 1, m.replicas.Conditions(), time.Now()).Conditions {
 		got = append(got, fmt.Sprint(c.Kind, " ", c.Subject))
 	}
 	if !slices.Equal(got, want) {
@@ -104,26 +95,10 @@ func TestDamagedReplica(t *testing.T) {
 		if m.checks != 3 {
 			t.Errorf("it was checked %d times, want 3: at the start and each hour", m.checks)
 		}
-		m.damaged = true
-		m.Suspect("data")
+		m.broken = true
+		m.suspect("data")
 		m.finds("after a verification", time.Minute, "copy_damaged data")
-		m.damaged = false
+		m.broken = false
 		m.finds("after the repair", time.Minute)
-	})
-}
-
-func TestMissingImage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := start(t)
-		m.finds("while a node has it", time.Hour)
-		m.hasImage = false
-		m.finds("when it was pruned", time.Minute, "image_missing db:1")
-		m.hasImage = true
-		m.finds("when it was pushed", time.Minute)
-		m.hasImage, m.gives = false, true
-		m.finds("when the registry has it", 5*time.Hour)
-		if m.registries != 2 {
-			t.Errorf("the registry was asked %d times, want 2", m.registries)
-		}
 	})
 }

@@ -1,4 +1,4 @@
-package survey
+package storage
 
 import (
 	"context"
@@ -16,8 +16,8 @@ const findsPerRound = 100
 // restFactor is how many times as long as a look at a large volume the pause after it lasts.
 const restFactor = 100
 
-// A Found is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
-type Found struct {
+// A foundVolume is what an earlier cluster has left on an engine under the name of a volume. The zero value is nothing.
+type foundVolume struct {
 	Incarnation int64     // never 0, since orch has made the volume
 	Replica     bool      // the volume is empty, and has a complete replica beside it
 	Changed     time.Time // when the data last changed; zero if that is not known
@@ -26,13 +26,13 @@ type Found struct {
 
 // finding is the last answer of the engine about one name.
 type finding struct {
-	Found
+	foundVolume
 	askAt time.Time
 }
 
 // lookForFound returns a condition for each volume of other engines in which this one has data too. Known has the answers so far, by
 // name. The engine is asked again only for what it had, since nobody else makes such volumes while the agent runs.
-func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[string]finding) (out []alerts.Condition) {
+func (in *inspector) lookForFound(ctx context.Context, w *world.World, known map[string]finding) (out []alerts.Condition) {
 	names := alerts.VolumesElsewhere(w)
 	maps.DeleteFunc(known, func(name string, _ finding) bool {
 		_, still := slices.BinarySearch(names, name)
@@ -48,7 +48,7 @@ func (s *Survey) lookForFound(ctx context.Context, w *world.World, known map[str
 		}
 		if f.Incarnation != 0 && !time.Now().Before(f.askAt) || !asked && fresh <= findsPerRound {
 			began := time.Now()
-			if now, err := s.cfg.Find(ctx, name); err == nil {
+			if now, err := in.find(ctx, name); err == nil {
 				f = finding{now, time.Now().Add(max(askEvery, restFactor*time.Since(began)))}
 				known[name] = f
 			}

@@ -1,8 +1,9 @@
-package survey
+package storage
 
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/alerts"
@@ -15,42 +16,42 @@ const (
 	checkShare = 20               // checks of a damaged replica, which wait for its repair, take one part in so many of the time at most
 )
 
-// A replica is what the survey remembers of one replica on this node.
-type replica struct {
+// A seenReplica is what the inspector remembers of one replica on this node.
+type seenReplica struct {
 	alerts.Replica
 	seen    time.Time // since when it has had its SnapshotTime; zero until that was read
 	checkAt time.Time // when it is checked for damage next
 }
 
-// Suspect has the replica of a volume checked for damage in the next round, since a verification has found some.
-func (s *Survey) Suspect(volume string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.suspects[volume] = true
+// suspect has the replica of a volume checked for damage in the next round, since a verification has found some.
+func (in *inspector) suspect(volume string) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.suspects = append(in.suspects, volume)
 }
 
 // lookAtReplicas brings known up to date with the replicas on this node, and returns their conditions. A replica that cannot be read
 // stays as it was last seen, and so gets old.
-func (s *Survey) lookAtReplicas(ctx context.Context, w *world.World, known map[string]*replica) []alerts.Condition {
-	s.mu.Lock()
-	suspects := s.suspects
-	s.suspects = map[string]bool{}
-	s.mu.Unlock()
+func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known map[string]*seenReplica) []alerts.Condition {
+	in.mu.Lock()
+	suspects := in.suspects
+	in.suspects = nil
+	in.mu.Unlock()
 
-	maps.DeleteFunc(known, func(name string, _ *replica) bool { return !w.Index.HasReplica(name, w.Engine) })
+	maps.DeleteFunc(known, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
 	found := map[string]alerts.Replica{}
 	for name := range w.Index.Volumes {
 		if !w.Index.HasReplica(name, w.Engine) {
 			continue
 		}
 		if known[name] == nil {
-			known[name] = &replica{}
+			known[name] = &seenReplica{}
 		}
 		r := known[name]
-		if suspects[name] {
+		if slices.Contains(suspects, name) {
 			r.checkAt = time.Time{}
 		}
-		s.read(ctx, name, r)
+		in.read(ctx, name, r)
 		if !r.seen.IsZero() {
 			r.Unchanged = time.Since(r.seen)
 		}
@@ -60,17 +61,17 @@ func (s *Survey) lookAtReplicas(ctx context.Context, w *world.World, known map[s
 }
 
 // read updates r from the replica of a volume, and checks that for damage if it is due.
-func (s *Survey) read(ctx context.Context, volume string, r *replica) {
+func (in *inspector) read(ctx context.Context, volume string, r *seenReplica) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
-	if at, err := s.cfg.SnapshotTime(ctx, volume); err == nil {
+	if at, err := in.snapshotTime(ctx, volume); err == nil {
 		r.noteSnapshot(at, time.Now())
 	}
 	began := time.Now()
 	if began.Before(r.checkAt) {
 		return
 	}
-	damaged, err := s.cfg.Damaged(ctx, volume)
+	damaged, err := in.damaged(ctx, volume)
 	if err == nil {
 		r.Damaged = damaged
 	}
@@ -82,7 +83,7 @@ func (s *Survey) read(ctx context.Context, volume string, r *replica) {
 
 // noteSnapshot notes that the replica has the snapshot time at now. Only the first one is compared with this node's clock, so that a
 // restart does not make an old replica look new.
-func (r *replica) noteSnapshot(at, now time.Time) {
+func (r *seenReplica) noteSnapshot(at, now time.Time) {
 	switch {
 	case r.seen.IsZero() && !at.IsZero():
 		r.seen = now.Add(-max(0, now.Sub(at)))
