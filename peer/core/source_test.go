@@ -52,7 +52,7 @@ func TestWords(t *testing.T) {
 		switch n := n.(type) {
 		case *ast.ValueSpec:
 			if of, ok := n.Type.(*ast.Ident); ok && of.Name == "Code" && filepath.Dir(path) == "reason" {
-				words[n.Names[0].Name] = verbsIn(n.Values[0])
+				words[n.Names[0].Name] = factsIn(n.Values[0])
 			}
 		case *ast.CallExpr:
 			if nameIn("reason", n.Fun) == "New" && nameIn("reason", n.Args[0]) != "" {
@@ -81,6 +81,9 @@ func TestWords(t *testing.T) {
 func TestOnlyLifecycleKnowsJobTypes(t *testing.T) {
 	got := map[string]bool{}
 	inspect(t, "..", func(path string, n ast.Node) {
+		if strings.HasPrefix(path, "../peertest/") { // test support, which makes jobs as a user does
+			return
+		}
 		if name := nameIn("api", n); name == "BatchJob" || name == "GlobalJob" {
 			got[path] = true
 		}
@@ -90,13 +93,21 @@ func TestOnlyLifecycleKnowsJobTypes(t *testing.T) {
 	}
 }
 
-var verb = regexp.MustCompile(`%[a-z]`) // without those that repeat a fact, as %[1]s does
+var verb = regexp.MustCompile(`%(?:\[([1-9])\])?[a-z]`)
 
-// verbsIn counts the verbs in the strings of an expression.
-func verbsIn(e ast.Expr) (count int) {
+// factsIn returns how many facts the verbs in the strings of an expression need. As in package fmt, a verb takes the
+// fact after that of the verb before it, unless it names one, as %[3]s does.
+func factsIn(e ast.Expr) (count int) {
+	fact := 0
 	ast.Inspect(e, func(n ast.Node) bool {
 		if s, ok := n.(*ast.BasicLit); ok {
-			count += len(verb.FindAllString(s.Value, -1))
+			for _, match := range verb.FindAllStringSubmatch(s.Value, -1) {
+				fact++
+				if index := match[1]; index != "" {
+					fact = int(index[0] - '0')
+				}
+				count = max(count, fact)
+			}
 		}
 		return true
 	})
