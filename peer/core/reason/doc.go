@@ -5,6 +5,6 @@
 // without a change of behaviour. Where a sentence is stored or sent, its [Kind] goes with it, and the reader decides by that.
 // Releases up to 0.3.0 know no kinds, and read the beginnings of some sentences. These must stay, and a test pins them.
 //
-// All codes are in words.go, the only file of the core that names commands. The sentences use the words that users know, such as
-// "copy" for a replica and "home" for a primary.
+// The codes are in the files words_*.go, by subject. No other file of the core names commands. The sentences use the words
+// that users know, such as "copy" for a replica and "home" for a primary.
 package reason
