@@ -137,7 +137,10 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 	}
 	a := c.index.Slot(k)
 	if a != nil {
-		st.Known, st.Epoch, st.Owner, st.Complete = true, a.Epoch(), a.Owner(), a.State == api.Complete
+		st.Known = true
+		st.Epoch = a.Epoch()
+		st.Owner = a.Owner()
+		st.Complete = a.State == api.Complete
 		st.Served = a.State.Live() || a.State == api.Stopping // a task that must not run twice serves the slot until it is gone
 		if n := w.Nodes[a.Owner()]; n != nil {
 			st.OwnerAlive, st.OwnerUnreachable = n.Up(), n.IsMember() && !n.Up()
@@ -146,6 +149,21 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 			}
 		}
 	}
+	c.viewContainers(&st, k)
+	if j.Lifecycle().AtMostOnce {
+		if a != nil && a.State == record.Awarded && a.Owner() == c.cfg.ID {
+			st.Epoch-- // the record is the note of this award, which is not decided yet
+		} else {
+			st.MayHaveRun = a != nil && !a.Declined
+		}
+		st.MayHaveRun = st.MayHaveRun || st.LabelEpoch > 0
+	}
+	return st
+}
+
+// viewContainers adds to st what the containers of slot k on this node show.
+func (c *Core) viewContainers(st *bidding.SlotView, k record.SlotKey) {
+	j, a := c.index.Jobs[k.Job], c.index.Slot(k)
 	for _, h := range c.listing.Containers {
 		if h.Key() != k {
 			continue
@@ -159,15 +177,6 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
 		}
 	}
-	if j.Lifecycle().AtMostOnce {
-		if a != nil && a.State == record.Awarded && a.Owner() == c.cfg.ID {
-			st.Epoch-- // the record is the note of this award, which is not decided yet
-		} else {
-			st.MayHaveRun = a != nil && !a.Declined
-		}
-		st.MayHaveRun = st.MayHaveRun || st.LabelEpoch > 0
-	}
-	return st
 }
 
 func hashOf(j *record.Job) string {

@@ -50,7 +50,9 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 	if c.faults.Bug.HidesFoundVolumes() {
 		b.Found = nil
 	}
-	b.HasImage, b.HasVolumes, b.NewVolumes = here.Image, here.Volumes, len(c.NewVolumes(call))
+	b.HasImage = here.Image
+	b.HasVolumes = here.Volumes
+	b.NewVolumes = len(c.NewVolumes(call))
 	return bidding.MakeBid(call, b)
 }
 
@@ -167,7 +169,9 @@ func (c *Core) blame(a *record.Assignment, now time.Time) {
 	if a.StartedAt.IsZero() && !a.AcceptedAt.IsZero() {
 		pause = max(pause, min(now.Sub(a.AcceptedAt), bidding.BackoffMax))
 	}
-	f.at, f.until, f.task = now, now.Add(pause), a.Key.String()
+	f.at = now
+	f.until = now.Add(pause)
+	f.task = a.Key.String()
 }
 
 // excluded returns how often tasks of a job with that template hash have failed here lately and, while this node sits out the job's

@@ -161,6 +161,13 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	if t.Standing == members.Unreported { // a clone of an earlier release records its own address
 		return s.moved || c.recordedAddress() == ""
 	}
+	return c.losesAgainst(t, now)
+}
+
+// losesAgainst reports whether this agent yields to t when both claim to be the original. The address in the member
+// record decides, and failing that, the agent that does not act yet or has started later yields first.
+func (c *Core) losesAgainst(t members.Member, now time.Time) bool {
+	s := &c.standing
 	acts := t.Tags[world.TagState] != world.StateStarting
 	first := acts && !c.acts() || acts == c.acts() && c.startedAfter(t)
 	theirs := t.GossipAddr().String()
@@ -169,12 +176,18 @@ func (c *Core) yieldsTo(t members.Member, now time.Time) bool {
 	case theirs == s.Address:
 		// Neither agent knows the other's hardware. The waits are tieWait apart, so that the two never both yield.
 		tied := s.tiedFor(now)
-		return s.newHardware && (first || tied >= tieWait) || first && tied >= 2*tieWait
+		if s.newHardware {
+			return first || tied >= tieWait
+		}
+		return first && tied >= 2*tieWait
 	case recorded == theirs:
 		return true
 	case recorded == s.Address:
 		tied := s.tiedFor(now)
-		return s.moved && acts && tied >= tieWait || first && tied >= 2*tieWait
+		if s.moved && acts {
+			return tied >= tieWait
+		}
+		return first && tied >= 2*tieWait
 	}
 	return first
 }
@@ -218,8 +231,8 @@ func (c *Core) CloneError(original string) error {
 // node's address from an earlier run.
 func (c *Core) twin() (members.Member, bool) {
 	for _, m := range c.cfg.Cluster.Members() {
-		if m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && m.Status == members.Alive &&
-			!slices.Contains(c.cfg.Ended, m.Boot) && m.GossipAddr().String() != c.cfg.Cluster.Address() {
+		otherAgent := m.ID == string(c.cfg.ID) && m.Boot != c.cfg.Boot && !slices.Contains(c.cfg.Ended, m.Boot)
+		if otherAgent && m.Status == members.Alive && m.GossipAddr().String() != c.cfg.Cluster.Address() {
 			return m, true
 		}
 	}
@@ -248,7 +261,10 @@ func (c *Core) addressToRecord(old string) string {
 		return own
 	}
 	t, twinned := c.twin()
-	if twinned && (t.Standing != members.Unreported || c.standing.moved) || c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
+	if twinned && (t.Standing != members.Unreported || c.standing.moved) {
+		return old
+	}
+	if c.standing.moved && !c.Alone() && !c.cfg.Cluster.EverSynced() {
 		return old
 	}
 	return own

@@ -82,10 +82,11 @@ func (c *Core) NoteSecrets(spec api.Job, now time.Time) {
 	project := spec.Project()
 	for _, f := range spec.Secrets {
 		old := c.index.Secret(f.Secret)
-		if project == "" || old == nil || old.Project == project || strings.Count(f.Secret, "_") < 2 ||
-			slices.ContainsFunc(c.index.JobsWithSecret(f.Secret), func(job string) bool {
-				return c.index.Jobs[job].Spec.Project() != project
-			}) {
+		if project == "" || old == nil || old.Project == project || strings.Count(f.Secret, "_") < 2 {
+			continue
+		}
+		ofOtherProject := func(job string) bool { return c.index.Jobs[job].Spec.Project() != project }
+		if slices.ContainsFunc(c.index.JobsWithSecret(f.Secret), ofOtherProject) {
 			continue
 		}
 		next := *old

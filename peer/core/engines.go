@@ -200,7 +200,9 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 		left := c.writer.Deleted(v) // its engine is to delete nothing
 		if there != "" && !v.Replica {
 			left = spare(*v, now)
-			left.Node, left.NodeName, left.Stamp = there, c.view(now).NameOf(there), c.writer.Next(v.Stamp)
+			left.Node = there
+			left.NodeName = c.view(now).NameOf(there)
+			left.Stamp = c.writer.Next(v.Stamp)
 		}
 		before = append(before, &own)
 		after = append(after, left)
@@ -243,8 +245,9 @@ func (c *Core) goesAlong(done *Comparison, v *record.Volume) bool {
 	switch {
 	case here && there:
 		for _, k := range c.index.SlotsMounting(v.Key.Name) { // a task may have gone from one machine to the other
-			if a := c.index.Slot(k); a != nil && !v.Replica && !a.StartedAt.IsZero() &&
-				(a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
+			a := c.index.Slot(k)
+			hasUsedIt := a != nil && !v.Replica && !a.StartedAt.IsZero()
+			if hasUsedIt && (a.Owner() == c.cfg.ID || slices.Contains(done.With, a.Owner())) {
 				return ours(a.Owner())
 			}
 		}

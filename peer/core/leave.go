@@ -86,8 +86,11 @@ func (c *Core) awaitsVolume(w *world.World, name string, primary *record.Volume,
 	}
 	return waited < awardWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
 		j, a := c.index.Jobs[k.Job], c.index.Slot(k)
-		return a != nil && w.Node(a.Owner()).Engine() != c.engine && w.Wants(j, k.Slot) && w.Condition(j, k) != world.Done &&
-			w.Condition(j, k) != world.Spent
+		if a == nil || w.Node(a.Owner()).Engine() == c.engine || !w.Wants(j, k.Slot) {
+			return false
+		}
+		condition := w.Condition(j, k)
+		return condition != world.Done && condition != world.Spent
 	})
 }
 

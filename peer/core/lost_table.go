@@ -40,7 +40,8 @@ func (c *Core) TableIsBack(now time.Time) bool {
 	}
 	for id, n := range c.nodes(now) {
 		witness := !n.TableLost && n.Record != nil && n.Joined <= before
-		if id != c.cfg.ID && n.Alive && !n.Unsynced && (witness || c.faults.Bug.TrustsAnyTable()) {
+		compared := id != c.cfg.ID && n.Alive && !n.Unsynced
+		if compared && (witness || c.faults.Bug.TrustsAnyTable()) {
 			return true
 		}
 	}

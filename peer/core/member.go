@@ -109,7 +109,9 @@ func (c *Core) enroll(now time.Time) (gossip.Record, bool) {
 		m.Draining = old.Draining
 		m.DrainBy = old.DrainBy
 		m.Cordoned = old.Cordoned
-		m.Given, m.Labels, m.Address = old.Given, c.labels(old.Given), c.addressToRecord(old.Address)
+		m.Given = old.Given
+		m.Labels = c.labels(old.Given)
+		m.Address = c.addressToRecord(old.Address)
 		if m.Same(old) {
 			return gossip.Record{}, false
 		}

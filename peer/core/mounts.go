@@ -120,7 +120,8 @@ func (c *Core) whyNoDisk(j *record.Job) *reason.Reason {
 	for i := range j.Spec.Replicas {
 		for _, v := range j.Spec.NamedVolumes(i) {
 			k, own := j.Slot(i), c.volumes.OwnRecord(v.Source)
-			if dir := v.Directory(); dir != "" && own != nil && !own.Removed && !own.Replica && c.isUnmounted(k, dir) {
+			hadVolume := own != nil && !own.Removed && !own.Replica
+			if dir := v.Directory(); dir != "" && hadVolume && c.isUnmounted(k, dir) {
 				return reason.New(reason.DiskAway, c.mounts.noted[k.Pin().Record()].At[dir], v.Source, c.cfg.Name)
 			}
 		}

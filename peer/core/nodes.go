@@ -117,14 +117,21 @@ func (c *Core) unseen() world.Node {
 // completeGossiped fills in the view of a node that has only its ID and its tags. m is what gossip says of its latest boot.
 func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time) {
 	id := n.ID
-	n.Boot, n.Address, n.Since, n.AbsentSince = m.Boot, m.GossipAddr(), m.Since, m.Since
+	n.Boot = m.Boot
+	n.Address = m.GossipAddr()
+	n.Since = m.Since
+	n.AbsentSince = m.Since
 	n.Alive, n.Left = m.Status == members.Alive, m.Status == members.Left
 	if known := c.contacts[id]; known != nil {
 		n.Contact = *known
 	}
 	if id == c.cfg.ID {
-		n.Alive, n.Left, n.State, n.New, n.ReadsFormat, n.SetsAside = true,
-			false, c.state(), now.Sub(c.actsSince) < NewFor, record.Format, true
+		n.Alive = true
+		n.Left = false
+		n.State = c.state()
+		n.New = now.Sub(c.actsSince) < NewFor
+		n.ReadsFormat = record.Format
+		n.SetsAside = true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)

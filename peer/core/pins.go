@@ -28,7 +28,7 @@ const recordDataPause = 5 * time.Second
 // fails if another node has the data. It lists none if the attempt is no longer this node's.
 func (c *Core) pathsToPin(k record.SlotKey, epoch uint64) ([]string, error) {
 	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
-	if a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch {
+	if !c.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation {
 		return nil, nil
 	}
 	return reconcile.PathsToPin(j, a, c.index.Pins[k.Pin()], c.cfg.ID)

@@ -51,8 +51,11 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
 		j := c.index.Jobs[k.Job]
-		if !valid || j == nil || j.Spec.Image == "" || j.Incarnation() != k.Incarnation || !c.hasDriver(j.Spec.Driver) ||
-			!c.stopsFor(w, j, k, s.StopFirst) {
+		if !valid || j == nil || j.Incarnation() != k.Incarnation {
+			continue
+		}
+		canFetch := j.Spec.Image != "" && c.hasDriver(j.Spec.Driver)
+		if !canFetch || !c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
 		p := c.preparing[k.Job]
@@ -114,8 +117,9 @@ func (f *nodeFlow) fetchFor(j *record.Job) error {
 // stopsFor reports whether a running instance of slot k, here or on another node, would have to stop before a new one starts on this
 // node. Allowed says that the award lets this node stop its own instance first.
 func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed bool) bool {
-	if a := c.index.Slot(k); j.Spec.StopFirst() && a != nil && a.Owner() != c.cfg.ID &&
-		(a.State.Live() || a.State == api.Stopping) && w.Node(a.Owner()).Up() {
+	a := c.index.Slot(k)
+	runsElsewhere := a != nil && a.Owner() != c.cfg.ID && (a.State.Live() || a.State == api.Stopping)
+	if j.Spec.StopFirst() && runsElsewhere && w.Node(a.Owner()).Up() {
 		return true
 	}
 	return (allowed || j.Spec.StopFirst()) && slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {

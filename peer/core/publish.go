@@ -73,9 +73,9 @@ func (c *Core) tagsAreDue(tags map[string]string, now time.Time) bool {
 		return true
 	}
 	const rounding = 1 << 20 // tags have whole MiB
-	wrong := off.CPUs > 0 || off.Memory > rounding || believed.Tasks != truth.Tasks || believed.DiskFree != truth.DiskFree ||
-		believed.DiskSize != truth.DiskSize
-	return wrong && now.Sub(last.at) >= figuresEvery
+	wrongLoad := off.CPUs > 0 || off.Memory > rounding || believed.Tasks != truth.Tasks
+	wrongDisk := believed.DiskFree != truth.DiskFree || believed.DiskSize != truth.DiskSize
+	return (wrongLoad || wrongDisk) && now.Sub(last.at) >= figuresEvery
 }
 
 // allCorrectFigures reports whether all live nodes correct gossiped figures with the table. Release 0.3.0 does not, and is

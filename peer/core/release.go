@@ -64,7 +64,7 @@ func (c *Core) relays(to api.NodeID) (out []api.NodeID) {
 // node's.
 func (c *Core) Release(r action.Release, now time.Time) {
 	a, j := c.index.Slot(r.Key), c.index.Jobs[r.Key.Job]
-	if a != nil && j != nil && a.Owner() == c.cfg.ID && a.Epoch() == r.Epoch && a.State.Live() && j.Stamp.Compare(r.Job) <= 0 {
+	if c.ownsAttempt(a, r.Epoch) && a.State.Live() && j != nil && j.Stamp.Compare(r.Job) <= 0 {
 		c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
 			if !j.Lifecycle().Batch {
 				a.Replaces = a.LastGood()

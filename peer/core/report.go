@@ -46,49 +46,20 @@ func markStarting(a *record.Assignment, s action.Start) {
 // report writes what this node has observed of one of its attempts to the slot's record, and counts a failure against the job.
 func (c *Core) report(r action.Report, now time.Time) {
 	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
+		// These three depend on the record as it was before the report.
 		steady := a.SteadyAt(now)
 		crashed := r.Failed || !r.Ended.IsZero() && !a.RestartPending()
-		inPlace := r.State == api.Running && a.State == api.Starting && a.Restarts > 0 // why it ended before is still of interest
-		if r.Reason != "" || a.State != r.State && !inPlace || a.Paused() {
+		if replacesReason(r, a) {
 			a.SetReason(reason.Stored(r.Reason, r.Kind))
 		}
+
 		a.State = r.State
-		if h := r.Container; h != nil {
-			if h.State == runtime.Running {
-				a.NoteHealth(h, now)
-				a.AdoptEarlier(h)
-				if !h.StartedAt.Equal(a.StartedAt) {
-					delete(c.stopAsked, h.ID) // that was about an earlier run
-				}
-			}
-			a.ReusedContainer = ""
-			if h.Labels.Epoch != a.Ran() {
-				a.ReusedContainer = h.ID
-			}
-			a.Listens, a.AnonymousVolumes = a.ListensOn(h), a.AnonymousVolumesOf(h)
-			a.ContainerID = h.ID
-			a.PID = h.PID
-			a.StartedAt = h.StartedAt
-			a.FinishedAt = h.FinishedAt
-			a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
-			if h.State == runtime.Exited {
-				code := h.ExitCode
-				a.ExitCode = &code
-			}
+		if r.Container != nil {
+			c.noteContainer(a, r.Container, now)
 		}
-		if !r.Ended.IsZero() {
-			a.FinishedAt = r.Ended
-			if r.Container == nil { // it has vanished
-				a.ContainerID, a.PID = "", 0
-			}
-		}
-		if crashed {
-			a.NoteCrash(now)
-		}
-		if r.State.Final() && a.FinishedAt.IsZero() {
-			a.FinishedAt = now
-		}
-		a.Declined, a.Over = a.Declined || r.Declined, a.Over || r.Over
+		noteEnd(a, r, crashed, now)
+		a.Declined = a.Declined || r.Declined
+		a.Over = a.Over || r.Over
 		if r.Proven {
 			a.Replaces = ""
 			a.RequiredPorts = ""
@@ -96,20 +67,82 @@ func (c *Core) report(r action.Report, now time.Time) {
 		}
 		switch {
 		case r.NoPlatform:
-			if j := c.index.Jobs[r.Key.Job]; j != nil {
-				c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
-				if j.Lifecycle().Global && a.Replaces == "" { // the job wants no task here, unless an earlier version had one
-					a.State, a.Declined = api.Stopped, true
-				}
-			}
+			c.noteNoPlatform(a, now)
 		case r.Failed:
 			c.countFailure(a, steady, now)
 		}
 		c.volumes.SettleData(a, now)
 		if r.State == api.Complete {
-			a.RanEpoch, a.Stamp.Major = a.Epoch(), bidding.MaxEpoch
+			a.RanEpoch = a.Epoch()
+			a.Stamp.Major = bidding.MaxEpoch // so that it wins over every attempt that still runs
 		}
 	})
+}
+
+// replacesReason reports whether the reason of r, even if it is empty, replaces that in the record a. A reason lasts as
+// long as its state, except that a task which was restarted in place goes on saying why it had ended.
+func replacesReason(r action.Report, a *record.Assignment) bool {
+	if r.Reason != "" || a.Paused() {
+		return true
+	}
+	restarted := r.State == api.Running && a.State == api.Starting && a.Restarts > 0
+	return r.State != a.State && !restarted
+}
+
+// noteContainer copies into a what the driver says of the attempt's container h.
+func (c *Core) noteContainer(a *record.Assignment, h *runtime.Container, now time.Time) {
+	if h.State == runtime.Running {
+		a.NoteHealth(h, now)
+		a.AdoptEarlier(h)
+		if !h.StartedAt.Equal(a.StartedAt) {
+			delete(c.stopAsked, h.ID) // that was about an earlier run
+		}
+	}
+	a.ReusedContainer = ""
+	if h.Labels.Epoch != a.Ran() {
+		a.ReusedContainer = h.ID
+	}
+	a.Listens = a.ListensOn(h)
+	a.AnonymousVolumes = a.AnonymousVolumesOf(h)
+	a.ContainerID = h.ID
+	a.PID = h.PID
+	a.StartedAt = h.StartedAt
+	a.FinishedAt = h.FinishedAt
+	a.PublishedOn = c.publishedOn(a, h.Labels.Ports)
+	if h.State == runtime.Exited {
+		code := h.ExitCode
+		a.ExitCode = &code
+	}
+}
+
+// noteEnd records in a when its task has ended, if r says that it has, and counts a crash.
+func noteEnd(a *record.Assignment, r action.Report, crashed bool, now time.Time) {
+	if !r.Ended.IsZero() {
+		a.FinishedAt = r.Ended
+		if r.Container == nil { // it has vanished
+			a.ContainerID, a.PID = "", 0
+		}
+	}
+	if crashed {
+		a.NoteCrash(now)
+	}
+	if r.State.Final() && a.FinishedAt.IsZero() {
+		a.FinishedAt = now
+	}
+}
+
+// noteNoPlatform remembers that the image of attempt a does not exist for this node's platform. A global job then wants
+// no task here, so the attempt counts as declined, unless it replaces a task of an earlier version.
+func (c *Core) noteNoPlatform(a *record.Assignment, now time.Time) {
+	j := c.index.Jobs[a.Key.Job]
+	if j == nil {
+		return
+	}
+	c.noteAbsent(j.SpecFor(a).PinnedImage(), now)
+	if j.Lifecycle().Global && a.Replaces == "" {
+		a.State = api.Stopped
+		a.Declined = true
+	}
 }
 
 // countFailure counts the failed attempt a in its record and against this node. Steady says that the task had run for long, so that
@@ -145,7 +178,7 @@ func (c *Core) adopt(ad action.Adopt, now time.Time) {
 // differs. It does nothing if the slot has had another attempt since, or if this one has ended.
 func (c *Core) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change func(*record.Assignment)) {
 	old := c.index.Slot(k)
-	if old == nil || old.Owner() != c.cfg.ID || old.Epoch() != epoch || old.State.Final() {
+	if !c.ownsAttempt(old, epoch) || old.State.Final() {
 		return
 	}
 	a := *old
@@ -202,5 +235,8 @@ func (c *Core) serve(s action.Serve, now time.Time) {
 // isEarlier reports whether epoch is that of an old instance on this node which, by the record a, serves the slot until the new attempt
 // has proved itself. A may be nil.
 func (c *Core) isEarlier(a *record.Assignment, epoch uint64) bool {
-	return a != nil && a.Earlier != nil && a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
+	if a == nil || a.Earlier == nil {
+		return false
+	}
+	return a.Earlier.Node == c.cfg.ID && a.Earlier.Epoch == epoch && a.Epoch() != epoch
 }

@@ -81,7 +81,10 @@ func TestAlertOfCrashes(t *testing.T) {
 					c.AcceptApp()
 					c.Wants("in the next attempt", "task_crashing/app")
 					c.Runs("")
-				} else if restartApp(c, true); crash < 3 {
+					continue
+				}
+				restartApp(c, true)
+				if crash < 3 {
 					c.Wants(fmt.Sprint("after crash ", crash))
 				}
 			}

@@ -155,19 +155,7 @@ func (c *Core) noteStay(k record.SlotKey, m *world.Memory, left bidding.Unplaced
 // also has unserved slots tried again soon if some node still has room: if many wait when resources become free, all but one may have
 // come too late, and something may be left.
 func (c *Core) noteRoom(w *world.World) {
-	better := map[*world.Node]world.OfferChange{}
-	for id, n := range w.Nodes {
-		known := c.contact(id)
-		if !n.Alive {
-			known.Offer = nil
-			continue
-		}
-		next := &world.Offer{Open: n.TakesTasks(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
-		if what := known.Offer.Change(next); what != world.NoBetter {
-			better[n] = what
-		}
-		known.Offer = next
-	}
+	better := c.noteOffers(w)
 	fits := map[string]bool{} // by job, or by slot
 	for k, m := range c.memory {
 		v, j := m.Vacancy, c.index.Jobs[k.Job]
@@ -199,6 +187,24 @@ func (c *Core) noteRoom(w *world.World) {
 			c.memoryOf(k).Vacancy.RetryAt = w.Now
 		}
 	}
+}
+
+// noteOffers remembers what each node offers, and returns the nodes that may take more than at the last tick.
+func (c *Core) noteOffers(w *world.World) map[*world.Node]world.OfferChange {
+	better := map[*world.Node]world.OfferChange{}
+	for id, n := range w.Nodes {
+		known := c.contact(id)
+		if !n.Alive {
+			known.Offer = nil
+			continue
+		}
+		next := &world.Offer{Open: n.TakesTasks(), Free: n.Free, Drivers: n.Drivers, Record: n.Record}
+		if what := known.Offer.Change(next); what != world.NoBetter {
+			better[n] = what
+		}
+		known.Offer = next
+	}
+	return better
 }
 
 // waitsForRoom reports whether some node may take the slot once it has more room. Nodes that were not asked may.

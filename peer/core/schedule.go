@@ -96,8 +96,11 @@ func (c *Core) repeatWrites(now time.Time) {
 		}
 		if !lost.Removed && !run.KeepsRun(&lost.Spec) {
 			next.Stamp.Major++ // it is another job, which must not take over the tasks of the run
-		} else if next.Timer.Waits = lost.Timer.Waits && run.Timer.Waits; run.Awarder != nil {
-			next.Awarder = run.Awarder // it may have awarded tasks of the run
+		} else {
+			next.Timer.Waits = lost.Timer.Waits && run.Timer.Waits
+			if run.Awarder != nil {
+				next.Awarder = run.Awarder // it may have awarded tasks of the run
+			}
 		}
 		next.Rehash(run)
 		c.put(next.Record, now)
@@ -109,12 +112,13 @@ func (c *Core) repeatWrites(now time.Time) {
 func (c *Core) forgetRuns(w *world.World) {
 	var gone []*record.Runs
 	for name, r := range c.index.Runs {
-		j := c.index.Jobs[name]
-		if r.Removed || !c.index.CanRead(name) || j == nil && !c.incarnationsKnown(w) ||
-			j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major) {
+		if r.Removed || !c.index.CanRead(name) {
 			continue
 		}
-		if c.index.AwaitsRuns(name, w.Now) {
+		j := c.index.Jobs[name]
+		jobMayArrive := j == nil && !c.incarnationsKnown(w)
+		jobRemains := j != nil && !j.Removed && j.Incarnation() <= int64(r.Stamp.Major)
+		if jobMayArrive || jobRemains || c.index.AwaitsRuns(name, w.Now) {
 			continue
 		}
 		if w.Duty(name, api.FormatThree).IsFirst() {

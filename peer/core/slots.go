@@ -35,7 +35,8 @@ func (c *Core) memoryOf(k record.SlotKey) *world.Memory {
 func (c *Core) forgetSlots() {
 	gone := func(k record.SlotKey) bool {
 		j := c.index.Jobs[k.Job]
-		return !c.worksOn(k) && c.index.Slot(k) == nil && (j == nil || j.Incarnation() != k.Incarnation || j.Removed)
+		jobGone := j == nil || j.Incarnation() != k.Incarnation || j.Removed
+		return jobGone && !c.worksOn(k) && c.index.Slot(k) == nil
 	}
 	for k := range c.memory {
 		if gone(k) {
@@ -43,6 +44,11 @@ func (c *Core) forgetSlots() {
 		}
 	}
 	maps.DeleteFunc(c.slots, func(k record.SlotKey, _ *slotState) bool { return gone(k) })
+}
+
+// ownsAttempt reports whether a, which may be nil, is the record of this node's attempt with that epoch.
+func (c *Core) ownsAttempt(a *record.Assignment, epoch uint64) bool {
+	return a != nil && a.Owner() == c.cfg.ID && a.Epoch() == epoch
 }
 
 // slotState is what a node remembers of a slot for its own use. Unlike a Memory, it is no part of a World.

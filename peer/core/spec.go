@@ -55,8 +55,11 @@ func (c *Core) reusableContainer(j *record.Job, a *record.Assignment, s action.S
 	if a.ReusedContainer != "" && a.Epoch() == s.Epoch {
 		return a.ReusedContainer
 	}
-	if a.Epoch() != s.Epoch || a.Hash != j.Hash || a.Failures > 0 || a.Since == 0 || j.Lifecycle().Batch ||
-		len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
+	resumes := a.Epoch() == s.Epoch && a.Hash == j.Hash && a.Failures <= 0 && a.Since != 0
+	if !resumes || j.Lifecycle().Batch {
+		return ""
+	}
+	if len(j.Spec.CopiesRead(s.Key.Slot)) > 0 || c.containerIn(s.Key, s.Epoch) != "" {
 		return ""
 	}
 	var last *action.Container
@@ -65,8 +68,11 @@ func (c *Core) reusableContainer(j *record.Job, a *record.Assignment, s action.S
 			last = h
 		}
 	}
-	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() || last.Labels.Epoch < a.Since ||
-		last.Driver != j.Spec.Driver || j.SpecOf(last.Labels.TemplateHash) != &j.Spec {
+	if last == nil || last.State != runtime.Exited || last.StartedAt.IsZero() {
+		return ""
+	}
+	sameSpec := last.Driver == j.Spec.Driver && j.SpecOf(last.Labels.TemplateHash) == &j.Spec
+	if last.Labels.Epoch < a.Since || !sameSpec {
 		return ""
 	}
 	return last.ID
@@ -76,8 +82,9 @@ func (c *Core) reusableContainer(j *record.Job, a *record.Assignment, s action.S
 // starts here.
 func (c *Core) endsAnyFirst(call bidding.Call) bool {
 	return slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool {
-		return endsFirst(call.Job, &h) && h.State != runtime.Exited && h.Labels.Job == call.Job.Name &&
-			h.Labels.Incarnation == call.Incarnation && slices.Contains(call.Slots, h.Labels.Slot)
+		ofJob := h.Labels.Job == call.Job.Name && h.Labels.Incarnation == call.Incarnation
+		inCall := ofJob && slices.Contains(call.Slots, h.Labels.Slot)
+		return inCall && h.State != runtime.Exited && endsFirst(call.Job, &h)
 	})
 }
 

@@ -27,7 +27,10 @@ const (
 func (c *Core) startFlow(s action.Start, body func(*nodeFlow, *runtime.Spec)) *nodeFlow {
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
-	f.start, f.job, f.secrets, f.Timeout = s, c.index.Jobs[s.Key.Job], c.secretFiles(s.Key), limit
+	f.start = s
+	f.job = c.index.Jobs[s.Key.Job]
+	f.secrets = c.secretFiles(s.Key)
+	f.Timeout = limit
 	c.noteStart(f)
 	return f
 }
@@ -218,7 +221,7 @@ func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow
 	switch {
 	case !c.acts():
 		return nil, c.Ready()
-	case a == nil || j == nil || j.Incarnation() != k.Incarnation || a.Owner() != c.cfg.ID || a.Epoch() != epoch || !j.Wants(k.Slot):
+	case !c.ownsAttempt(a, epoch) || j == nil || j.Incarnation() != k.Incarnation || !j.Wants(k.Slot):
 		return refuse("node %s does not run %s any more", c.cfg.Name, id)
 	case a.State != api.Running && j.Lifecycle().AtMostOnce:
 		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)

@@ -47,8 +47,9 @@ func (n Name) hasValid() bool {
 	return c != nil && n.World.Now.Before(c.NotAfter) && !n.Unreadable
 }
 
-// exposure names the latest time at which a member was put out, or is "". That counts only once the cluster has its next secret, or the
-// member could open the new certificates too.
+// exposure identifies the latest removal of a member that may still have the keys of certificates, by the ACME account
+// that the cluster had then. It returns "" if there was none. It also does while that account is still in use: until the
+// cluster's secret has changed, the removed member could read the key of a new certificate too.
 func (n Name) exposure() string {
 	if exposed := n.World.Index.DomainSettings.Exposed; exposed != n.Account {
 		return exposed
@@ -56,7 +57,7 @@ func (n Name) exposure() string {
 	return ""
 }
 
-// Exposed reports whether a member that was put out has the key of the present certificate.
+// Exposed reports whether a removed member has the key of the present certificate.
 func (n Name) Exposed() bool {
 	c := n.Certificate()
 	return c != nil && n.exposure() != "" && c.Exposure != n.exposure()
@@ -83,7 +84,8 @@ func (n Name) Order() record.Order {
 // dueAt returns from when on the name needs another certificate. That is the zero time if it does at once.
 func (n Name) dueAt() time.Time {
 	c := n.Certificate()
-	if c == nil || c.Authority != Authority(n.World) || n.Exposed() || n.Unreadable || n.Order().Asked {
+	unfit := c == nil || c.Authority != Authority(n.World) || n.Exposed() || n.Unreadable
+	if unfit || n.Order().Asked {
 		return time.Time{}
 	}
 	if rested := c.OrderedAt.Add(min(longestRest, c.Lifetime()/3)); rested.After(c.RenewAt) && !c.OrderedAt.After(n.World.Now) {
@@ -96,7 +98,9 @@ func (n Name) dueAt() time.Time {
 func (n Name) NextTry() time.Time {
 	o := n.Order()
 	next := o.Next
-	if o.By != "" && !n.World.Node(o.By).Alive || next.Sub(n.World.Now) > longestPause+record.ClockLimit { // by a clock that was ahead
+	orphaned := o.By != "" && !n.World.Node(o.By).Alive
+	clockWasAhead := next.Sub(n.World.Now) > longestPause+record.ClockLimit
+	if orphaned || clockWasAhead {
 		next = time.Time{}
 	}
 	return slices.MaxFunc([]time.Time{n.dueAt(), next, allowedAt(o, n.World.Now)}, time.Time.Compare)
@@ -147,7 +151,7 @@ func (n Name) stamped(o record.Order, by record.Writer) *record.Order {
 func (n Name) Begin(by record.Writer) *record.Order {
 	o, now := n.Order(), n.World.Now.UTC()
 	o.Recent = append(slices.Clone(o.Recent[max(0, len(o.Recent)-triesPerHour+1):]), now)
-	o.Tries = o.Tries + 1
+	o.Tries++
 	o.By = n.World.Self
 	o.Next = now.Add(TryTime)
 	return n.stamped(o, by)
@@ -181,7 +185,9 @@ func (n Name) Fail(f Failure, by record.Writer) *record.Order {
 	if o.Tries == 0 {
 		return nil
 	}
-	o.By, o.Error, o.Fault = "", reason.Cut(f.Error, maxError), reason.Cut(f.Fault, maxError)
+	o.By = ""
+	o.Error = reason.Cut(f.Error, maxError)
+	o.Fault = reason.Cut(f.Fault, maxError)
 	o.Outages++
 	if !f.Outage {
 		o.Outages = 0
@@ -263,7 +269,9 @@ func (n Name) Issued(c record.Certificate, by record.Writer) *record.Certificate
 	if c.Authority != Authority(n.World) && n.hasValid() {
 		return nil
 	}
-	c.Name, c.Exposure, c.OrderedAt = n.Name, n.exposure(), n.World.Now.UTC()
+	c.Name = n.Name
+	c.Exposure = n.exposure()
+	c.OrderedAt = n.World.Now.UTC()
 	c.RenewAt = c.NotBefore.Add(c.Lifetime() / 3 * 2)
 	c.Stamp = by.First(record.NextIncarnation(max(c.NotBefore.UnixMilli(), 1), n.World.Index.Certificates[n.Name]))
 	return &c

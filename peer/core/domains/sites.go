@@ -96,7 +96,9 @@ func (s *Site) add(j *record.Job, d api.Domain, owner *record.Job) {
 		return
 	}
 	if len(s.Routes) == 0 {
-		s.Source, s.Secret, s.Runs = d.Source(), d.Cert, j.ShouldRun()
+		s.Source = d.Source()
+		s.Secret = d.Cert
+		s.Runs = j.ShouldRun()
 	} else if s.Source != d.Source() || s.Secret != d.Cert {
 		note(reason.New(reason.RouteOtherTLS, j.Spec.Name, s.Routes[0].Job))
 	}

@@ -49,7 +49,10 @@ func (n Name) Status(own Own) api.DomainStatus {
 	}
 	n.describeStaging(&s)
 	if !n.Runs {
-		s.State, s.Order, s.OrderAt, s.Reason = api.DomainIdle, "", nil, reason.New(reason.DomainStopped).String()
+		s.State = api.DomainIdle
+		s.Order = ""
+		s.OrderAt = nil
+		s.Reason = reason.New(reason.DomainStopped).String()
 	}
 	return s
 }

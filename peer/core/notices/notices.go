@@ -26,7 +26,8 @@ var tooMany = api.Alert{
 
 // merge returns what a receiver was told by the senders that have written the records all. The caller owns the result.
 func merge(all []*record.Delivery) (out record.Delivery) {
-	at, told := map[string]int{}, map[string]int{}
+	var ids []string // of the alerts, in the order in which they first appear
+	versions := map[string][]record.Notice{}
 	for i, d := range all {
 		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
 			out.WrittenAt = d.WrittenAt
@@ -37,25 +38,45 @@ func merge(all []*record.Delivery) (out record.Delivery) {
 		out.SentAt = later(out.SentAt, d.SentAt)
 		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
 		for _, n := range d.Notices {
-			if n.Told {
-				told[n.Alert.ID]++
+			id := n.Alert.ID
+			if versions[id] == nil {
+				ids = append(ids, id)
 			}
-			k, known := at[n.Alert.ID]
-			if !known {
-				at[n.Alert.ID], out.Notices = len(out.Notices), append(out.Notices, n)
-				continue
-			}
-			m := &out.Notices[k]
-			m.Unsure = m.Unsure || n.Unsure || m.Open != n.Open // the one that has ended it may have said so
-			m.Open, m.Told = m.Open || n.Open, m.Told || n.Told
-			m.Times, m.SaidAt = max(m.Times, n.Times), later(m.SaidAt, n.SaidAt)
+			versions[id] = append(versions[id], n)
 		}
 	}
-	for i := range out.Notices {
-		n := &out.Notices[i]
-		n.Unsure = n.Unsure || n.Told && told[n.Alert.ID] < len(all)
+	for _, id := range ids {
+		out.Notices = append(out.Notices, mergeNotice(versions[id], len(all)))
 	}
 	return out
+}
+
+// mergeNotice joins the versions of one notice. Senders counts all senders, also those that have no version of it.
+//
+// The result is open if any version is, and told if any is. Where the senders disagree, it is unsure what the receiver
+// has heard last: a sender for which the alert is over may have announced its end.
+func mergeNotice(versions []record.Notice, senders int) record.Notice {
+	merged := versions[0]
+	var open, told int
+	for _, n := range versions {
+		if n.Open {
+			open++
+		}
+		if n.Told {
+			told++
+		}
+		merged.Unsure = merged.Unsure || n.Unsure
+		merged.Times = max(merged.Times, n.Times)
+		merged.SaidAt = later(merged.SaidAt, n.SaidAt)
+	}
+	merged.Open = open > 0
+	merged.Told = told > 0
+	partlyOpen := merged.Open && open < len(versions)
+	partlyTold := merged.Told && told < senders
+	if partlyOpen || partlyTold {
+		merged.Unsure = true
+	}
+	return merged
 }
 
 func later(a, b time.Time) time.Time {

@@ -243,17 +243,23 @@ func (s *Sender) remove(w *world.World, d *record.Delivery) {
 	s.written[d.Key] = &record.Delivery{Key: d.Key, Stamp: s.writer.Next(d.Stamp), Removed: true, WrittenAt: w.Now}
 }
 
-// tidy removes the records of receivers that are gone. The record of a receiver that is not known at all may still be on its way.
+// tidy removes the records of receivers that are gone.
 func (s *Sender) tidy(w *world.World) {
 	for _, d := range s.known(w) {
-		r := w.Index.Receivers[d.Key.Receiver]
-		gone := r == nil && w.Now.Sub(d.WrittenAt).Abs() > s.times.Quiet ||
-			r != nil && (r.Stamp.Major > d.Stamp.Major || r.Stamp.Major == d.Stamp.Major && r.Removed)
-		if gone && !d.Removed {
+		if !d.Removed && s.receiverIsGone(w, d) {
 			s.remove(w, d)
 		}
 	}
 	maps.DeleteFunc(s.calls, func(name string, _ *attempt) bool { return w.Index.Receiver(name) == nil })
+}
+
+// receiverIsGone reports whether the receiver of d was removed, or replaced by another of the same name.
+func (s *Sender) receiverIsGone(w *world.World, d *record.Delivery) bool {
+	r := w.Index.Receivers[d.Key.Receiver]
+	if r == nil { // its record may still be on its way
+		return w.Now.Sub(d.WrittenAt).Abs() > s.times.Quiet
+	}
+	return r.Stamp.Major > d.Stamp.Major || r.Stamp.Major == d.Stamp.Major && r.Removed
 }
 
 // Unstored returns the records that the table lacked at the last call of Step or Done. The caller puts all of them into the table or

@@ -50,7 +50,9 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		case !s.last.Equal(v.looked):
 			s.since = now
 		}
-		s.alert, s.last, listed = a, now, append(listed, s)
+		s.alert = a
+		s.last = now
+		listed = append(listed, s)
 		if v.ripe(s) {
 			s.lasted = s.since
 		}

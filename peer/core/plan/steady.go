@@ -88,14 +88,15 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 
 // isSteady reports whether j, which has no sidecars, is steady, and if so returns the nodes with its tasks.
 func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
-	if kind := j.Lifecycle(); kind.Global || kind.Batch || kind.AtMostOnce || len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != "" {
+	kind := j.Lifecycle()
+	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != ""
+	if kind.Global || kind.Batch || kind.AtMostOnce || mayBeTied {
 		return nil, false
 	}
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
 		a := w.Slots(k)
-		if a == nil || !a.Good() || a.Hash != j.Hash || !ownerStateOf(w.Node(a.Owner())).fit ||
-			w.Condition(j, k) != world.Served || w.WhyMove(j, a) != nil || w.Now.Before(w.MemoryOf(k).Rebalancing.Until) {
+		if !w.IsSettled(j, k) || !ownerStateOf(w.Node(a.Owner())).fit || w.Now.Before(w.MemoryOf(k).Rebalancing.Until) {
 			return nil, false
 		}
 		owners = append(owners, a.Owner())

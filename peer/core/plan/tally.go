@@ -40,17 +40,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			if a != nil && a.State == api.Failed && a.Hash == j.Hash {
 				failed = append(failed, a)
 			}
-			v := w.VacancyOf(k)
-			if v == nil || w.Now.Before(auctionAt(w, j, a, v)) ||
-				w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
-				continue
-			}
-			if higher := r.higher(); len(higher) == 0 || stepsIn(w, v, higher) ||
-				a != nil && a.State.Live() && higherRanksAreNew(w, higher) {
-				t.open = append(t.open, i)
-			} else if w.Now.Sub(v.Since) >= v.Patience+queueTime(len(higher)) && !w.Now.Before(v.AskAt) {
-				t.ask = append(t.ask, i)
-			}
+			tallyUnserved(w, &t, j, k, r)
 		case world.Undecided:
 			if a.State == api.Stopping {
 				t.inMotion++ // it makes room for the next attempt
@@ -67,6 +57,25 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 	return t
 }
 
+// tallyUnserved adds the unserved slot k to the tally t, if it is time to auction it or to ask the higher ranks about it.
+func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r *rank) {
+	a, v := w.Slots(k), w.VacancyOf(k)
+	if v == nil || w.Now.Before(auctionAt(w, j, a, v)) {
+		return
+	}
+	if w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
+		return // no node could start the task
+	}
+	higher := r.higher()
+	lost := a != nil && a.State.Live()
+	switch {
+	case len(higher) == 0, stepsIn(w, v, higher), lost && higherRanksAreNew(w, higher):
+		t.open = append(t.open, k.Slot)
+	case w.Now.Sub(v.Since) >= v.Patience+queueTime(len(higher)) && !w.Now.Before(v.AskAt):
+		t.ask = append(t.ask, k.Slot)
+	}
+}
+
 // tallyServed adds the served slot whose record is a to the tally t.
 func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, r *rank) {
 	pausing := a.RestartPending()
@@ -77,7 +86,9 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 		t.unproven++
 	}
 	asked := w.MemoryOf(a.Key).Release
-	if a.State != api.Running && !pausing && w.WhyDriverLost(j, a) == nil || asked.Epoch == a.Epoch() && w.Now.Before(asked.Until) {
+	starting := a.State != api.Running && !pausing && w.WhyDriverLost(j, a) == nil
+	releasing := asked.Epoch == a.Epoch() && w.Now.Before(asked.Until)
+	if starting || releasing {
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce {
 		return

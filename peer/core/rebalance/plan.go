@@ -287,5 +287,5 @@ func (c *cluster) apply(j *job, m Move) {
 
 // hashOn returns what a task of j on n adds to the hash of a placement.
 func (j *job) hashOn(n *node) uint64 {
-	return world.Mix(world.FNV1a(world.FNVOffset, j.Spec.Name+"\x00"+string(n.ID)))
+	return world.Rendezvous(j.Spec.Name, n.ID)
 }

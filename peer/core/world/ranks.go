@@ -85,7 +85,7 @@ func rankedNodes(job string, format int, nodes map[api.NodeID]*Node) []ranked {
 func Rendezvous(key string, id api.NodeID) uint64 {
 	h := FNV1a(FNVOffset, key)
 	h = FNV1a(h, "\x00")
-	return Mix(FNV1a(h, string(id)))
+	return mix(FNV1a(h, string(id)))
 }
 
 // A RankCache keeps the results of [Ranks] from one tick to the next, for as long as each is asked for in every tick and
@@ -110,7 +110,7 @@ func (c *RankCache) Begin(nodes map[api.NodeID]*Node) {
 	c.now = map[rankKey][]api.NodeID{}
 	for id, n := range nodes {
 		if n.Coordinates() {
-			c.nodes += Mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
+			c.nodes += mix(FNV1a(FNVOffset, string(id)) + uint64(n.ReadsFormat))
 		}
 	}
 	if c.nodes != was {
@@ -146,9 +146,9 @@ func FNV1a(h uint64, s string) uint64 {
 	return h
 }
 
-// Mix spreads each bit of x over all 64, as the last step of MurmurHash3 does. Without it, the FNV hashes of names that
+// mix spreads each bit of x over all 64, as the last step of MurmurHash3 does. Without it, the FNV hashes of names that
 // differ only at the end would be close together.
-func Mix(x uint64) uint64 {
+func mix(x uint64) uint64 {
 	x ^= x >> 33
 	x *= 0xff51afd7ed558ccd
 	x ^= x >> 33

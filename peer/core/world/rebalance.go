@@ -57,10 +57,18 @@ func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 func (w *World) WhyUnsettled(j *record.Job) *reason.Reason {
 	for i := range w.Wanted(j) {
 		k := j.Slot(i)
-		a, condition := w.Slots(k), w.Condition(j, k)
-		if condition != Spent && (condition != Served || !a.Good() || a.Hash != j.Hash || w.WhyMove(j, a) != nil) {
+		if !w.IsSettled(j, k) && w.Condition(j, k) != Spent {
 			return reason.New(reason.StaysUnsettled, k)
 		}
 	}
 	return nil
+}
+
+// IsSettled reports whether slot k of j is served by a good instance of the current version, on a node where it can stay.
+func (w *World) IsSettled(j *record.Job, k record.SlotKey) bool {
+	a := w.Slots(k)
+	if a == nil || !a.Good() || a.Hash != j.Hash {
+		return false
+	}
+	return w.Condition(j, k) == Served && w.WhyMove(j, a) == nil
 }

@@ -183,19 +183,14 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryFor(j, k, name)
 		for _, v := range w.Volumes(name) {
-			if v == primary || v.Shared || v.Unused && !v.Replica || v.Replica && v.SnapshotTime.IsZero() {
+			empty := v.Unused
+			if v.Replica {
+				empty = v.SnapshotTime.IsZero()
+			}
+			if v == primary || v.Shared || empty {
 				continue
 			}
-			until := v.LeftAt
-			if v.Replica {
-				until = v.SnapshotTime
-			}
-			if until.IsZero() { // version 0.2.0 does not record it: assume that the tasks left when the primary was created
-				until = time.UnixMilli(int64(v.Stamp.Major))
-				if primary != nil && primary.Stamp.Major > v.Stamp.Major {
-					until = time.UnixMilli(int64(primary.Stamp.Major))
-				}
-			}
+			until := currentUntil(v, primary)
 			for _, id := range w.NodesWith(v) {
 				add(id, name, "", until, v.Replica)
 			}
@@ -203,6 +198,22 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 	}
 	slices.SortStableFunc(out, func(a, b OldData) int { return b.until.Compare(a.until) })
 	return out
+}
+
+// currentUntil returns until when v had the latest data of its volume, whose primary may be nil.
+func currentUntil(v, primary *record.Volume) time.Time {
+	if v.Replica {
+		return v.SnapshotTime
+	}
+	if !v.LeftAt.IsZero() {
+		return v.LeftAt
+	}
+	// Version 0.2.0 does not record LeftAt. Assume that the tasks left when the primary was created.
+	created := v.Stamp.Major
+	if primary != nil {
+		created = max(created, primary.Stamp.Major)
+	}
+	return time.UnixMilli(int64(created))
 }
 
 // refuseOldData returns this node's refusal to run slot k of j if it has old data of the slot, or nil.

@@ -159,27 +159,42 @@ func (w *World) WhyOldPrimaryWrites(volume string, k record.SlotKey) *reason.Rea
 	if w.Volumes == nil || w.Bug.SkipsOldLease() {
 		return nil
 	}
-	if primary != nil && (primary.Failover != nil && primary.Failover.Agreed > 0 ||
-		a != nil && w.Node(a.Owner()).Engine() == primary.Key.Engine) {
-		return nil
+	if primary != nil {
+		agreed := primary.Failover != nil && primary.Failover.Agreed > 0
+		arrived := a != nil && w.Node(a.Owner()).Engine() == primary.Key.Engine
+		if agreed || arrived {
+			return nil
+		}
 	}
 	for _, v := range w.Volumes(volume) {
-		if v == primary || !v.AwaitsDemotion && v.LeftAt.IsZero() || v.Quorum == nil || len(v.Quorum.Voters) <= 2 {
+		wasPrimary := v != primary && (v.AwaitsDemotion || !v.LeftAt.IsZero())
+		hadLease := v.Quorum != nil && len(v.Quorum.Voters) > 2
+		if !wasPrimary || !hadLease {
 			continue
 		}
-		n := w.Node(w.NodeOfVolume(v))
-		lease := time.Duration(v.Quorum.LeaseTime)
-		on := "another node"
-		recent := w.Now.Before(v.LeftAt.Add(lease))
-		if primary != nil {
-			on = w.NameOf(w.NodeOfVolume(primary))
+		if why := w.whyLeaseLasts(v, primary, a); why != nil {
+			return why
 		}
-		switch {
-		case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (v.AwaitsDemotion || recent):
-			return reason.New(reason.OldPrimaryMayWrite, on, cmp.Or(v.NodeName, w.NameOf(n.ID)), lease)
-		case n.Up() && n.SetsAside && recent && (a == nil || a.Owner() != n.ID): // it clears v.Quorum once its tasks have stopped
-			return reason.New(reason.OldPrimaryStops, on, w.NameOf(n.ID))
-		}
+	}
+	return nil
+}
+
+// whyLeaseLasts says that tasks may still write under the lease of old, a former primary, or returns nil. The present
+// primary and the slot's record a may be nil.
+func (w *World) whyLeaseLasts(old, primary *record.Volume, a *record.Assignment) *reason.Reason {
+	n := w.Node(w.NodeOfVolume(old))
+	lease := time.Duration(old.Quorum.LeaseTime)
+	recent := w.Now.Before(old.LeftAt.Add(lease))
+	ownsSlot := a != nil && a.Owner() == n.ID
+	on := "another node"
+	if primary != nil {
+		on = w.NameOf(w.NodeOfVolume(primary))
+	}
+	switch {
+	case !n.Up() && w.Now.Before(n.AbsentSince.Add(lease)) && (old.AwaitsDemotion || recent):
+		return reason.New(reason.OldPrimaryMayWrite, on, cmp.Or(old.NodeName, w.NameOf(n.ID)), lease)
+	case n.Up() && n.SetsAside && recent && !ownsSlot: // n clears old.Quorum once its tasks have stopped
+		return reason.New(reason.OldPrimaryStops, on, w.NameOf(n.ID))
 	}
 	return nil
 }

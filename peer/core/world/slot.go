@@ -204,8 +204,10 @@ func (w *World) EarlierOf(a *record.Assignment) *record.Earlier {
 // is none, if it does not run, if its node is gone, or if the slot is not wanted.
 func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 	a := w.Slots(k)
-	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) ||
-		w.Node(a.Earlier.Node).PresenceAt(w.Now, time.Duration(j.Spec.FailoverAfter)) == Gone {
+	if a == nil || a.Earlier == nil || a.Earlier.StartedAt.IsZero() || !w.Wants(j, k.Slot) {
+		return nil
+	}
+	if w.Node(a.Earlier.Node).PresenceAt(w.Now, j.FailoverAfter()) == Gone {
 		return nil
 	}
 	return a.Earlier
@@ -219,11 +221,15 @@ func (w *World) Earlier(j *record.Job, k record.SlotKey) *record.Earlier {
 // not consulted, since they may arrive later than the slot's.
 func (w *World) MayReclaim(j *record.Job, mine *record.Assignment) bool {
 	k := mine.Key
-	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) || !w.sharesAllData(j, k) || w.BoundNodes(j, k) != nil {
+	if j.Lifecycle().AtMostOnce || j.Spec.Frozen() || !w.Index.CanRead(k.Job) {
+		return false
+	}
+	if !w.sharesAllData(j, k) || w.BoundNodes(j, k) != nil {
 		return false
 	}
 	then := *w
-	then.Surpluses, then.Slots = nil, func(of record.SlotKey) *record.Assignment {
+	then.Surpluses = nil
+	then.Slots = func(of record.SlotKey) *record.Assignment {
 		if of == k {
 			return mine
 		}

@@ -98,7 +98,9 @@ func DecodeResources(s string) api.Resources {
 	c, m, _ := strings.Cut(s, "/")
 	cpus, err1 := strconv.ParseInt(c, 10, 64)
 	mib, err2 := strconv.ParseInt(m, 10, 64)
-	if err1 != nil || err2 != nil || cpus < 0 || cpus > maxCPUs || mib < 0 || mib > math.MaxInt64>>20 {
+	validCPUs := err1 == nil && 0 <= cpus && cpus <= maxCPUs
+	validMemory := err2 == nil && 0 <= mib && mib <= math.MaxInt64>>20
+	if !validCPUs || !validMemory {
 		return api.Resources{}
 	}
 	return api.Resources{CPUs: api.CPUs(cpus), Memory: api.Bytes(mib << 20)}

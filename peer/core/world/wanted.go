@@ -66,7 +66,8 @@ func (w *World) globalSlots() []int {
 		w.globalNodes = make(map[int]api.NodeID, len(w.Nodes))
 		for id := range w.Nodes {
 			if i := api.NodeIndex(id); i >= 0 {
-				w.globalNodes[i], w.globalOrder = id, append(w.globalOrder, i)
+				w.globalNodes[i] = id
+				w.globalOrder = append(w.globalOrder, i)
 			}
 		}
 		slices.Sort(w.globalOrder)

@@ -35,7 +35,9 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 	f.Core, f.Table, _ = NewCoreOf(t, ids[0], f.Now, &f.Nodes)
 	for _, id := range ids {
 		tags := maps.Clone(f.Tags())
-		tags["synced"], tags["f"], tags["s"] = "yes", "1000/1000", world.StateReady
+		tags["synced"] = "yes"
+		tags["f"] = "1000/1000"
+		tags["s"] = world.StateReady
 		f.Nodes = append(f.Nodes,
 			members.Member{ID: string(id), Boot: "b1", Status: members.Alive, Started: f.Now.UnixMilli(), Since: f.Now, Tags: tags})
 	}
