@@ -79,7 +79,8 @@ func (a *agent) checkAddress(ctx context.Context) error {
 func (a *agent) addressIsFine() bool {
 	at := a.known.at
 	untried := len(a.node.to.seeds) > 0 && a.known.Advertised.Addr != at.Addr
-	return at.Fixed || !at.Temporary && !at.Addr.IsLoopback() && !untried && presence.OwnAddress(at.Addr)
+	guessed := at.Temporary || at.Addr.IsLoopback() || untried
+	return at.Fixed || !guessed && presence.OwnAddress(at.Addr)
 }
 
 // restartNode replaces the node with a new one in the same cluster. A running node
