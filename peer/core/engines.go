@@ -192,7 +192,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 			continue
 		}
 		if v == record.PrimaryOf(c.index.Volumes[v.Key.Name]) {
-			own.Priority++ // it comes first while both records are there
+			own.Outrank(v) // it comes first while both records are there
 		}
 		if here {
 			own.Incarnation = made
@@ -222,7 +222,8 @@ func spare(v record.Volume, now time.Time) *record.Volume {
 		Options: v.Options, Key: v.Key, Stamp: v.Stamp,
 	}
 	if !v.Shared {
-		out.Priority, out.LeftAt = record.GivenUp, now
+		out.Leave(now)
+		out.GiveUp()
 	}
 	return out
 }

@@ -86,7 +86,7 @@ func rollbackNeedsMajority(*core.Core) core.Faults {
 		World: func(w *world.World) {
 			up, all := 0, 0
 			for _, n := range w.Nodes {
-				if n.Member && !n.Left {
+				if n.IsMember() {
 					all++
 					if n.Up() {
 						up++
