@@ -27,6 +27,11 @@ const (
 
 	AlertAgentCrashed  AlertKind = "agent_crashed"   // the agent of a node has crashed or was killed, and was started again
 	AlertNoMemoryLimit AlertKind = "no_memory_limit" // the engine of a node runs tasks without their limits of memory
+
+	AlertNodeNotReady    AlertKind = "node_not_ready"   // the agent of a member runs, and does not become ready
+	AlertJobsUnreadable  AlertKind = "jobs_unreadable"  // a node cannot read jobs that a newer release has written
+	AlertVersionConflict AlertKind = "version_conflict" // a node is kept out, since its release is too old or too new
+	AlertOtherSecret     AlertKind = "other_secret"     // a node is alone, and the others have another secret
 )
 
 // Kinds of alerts about jobs.
@@ -39,6 +44,8 @@ const (
 	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed
 	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run did not take place
 	AlertImageMissing  AlertKind = "image_missing"  // no node and no registry has the image of a job
+
+	AlertConnectionsRefused AlertKind = "connections_refused" // nodes keep refusing connections to a service
 )
 
 // Kinds of alerts about data.

@@ -4,6 +4,8 @@
 // and gossip say. What only one node can see, such as a port that it cannot open, is a [Condition] in that node's report. Reports do
 // not go through the table, since the disk of their node may be full.
 //
+// The alarms of the API and the alarm events come from the same detection as their alerts: see [Alarm].
+//
 // Nothing here does I/O or reads a clock.
 package alerts
 
@@ -66,7 +68,7 @@ func section(kind api.AlertKind) int {
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
-		api.AlertCertificateStaging:
+		api.AlertCertificateStaging, api.AlertConnectionsRefused:
 		return 2
 	}
 	return 0

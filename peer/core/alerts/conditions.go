@@ -70,6 +70,21 @@ type (
 
 	// MixedVersions says that the members have run different versions for too long.
 	MixedVersions struct{}
+
+	// VersionConflict says that a node is kept out, since it has no version of the protocol in common with a member.
+	VersionConflict struct {
+		Node api.NodeID
+		Why  string
+	}
+
+	// UnreadableJobs names, in words, the jobs of a newer release that the node cannot read.
+	UnreadableJobs struct{ Jobs string }
+
+	// OtherSecret says that the node is alone, and that those which it knows have another secret.
+	OtherSecret struct{}
+
+	// RefusedConnections says that connections to a service fail. The reason is not sent, since it may quote a task.
+	RefusedConnections struct{ Service string }
 )
 
 // Facts about data and images.

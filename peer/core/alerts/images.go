@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,11 +19,11 @@ import (
 func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	self := w.Node(w.Self)
 	for id, n := range w.Nodes {
-		if id < w.Self && n.Coordinates() && n.Version == self.Version && hasDriver(n, driver) {
+		if id < w.Self && n.Coordinates() && n.Version == self.Version && n.HasDriver(driver) {
 			return nil
 		}
 	}
-	if !hasDriver(self, driver) {
+	if !self.HasDriver(driver) {
 		return nil
 	}
 	mayPull = map[string]bool{}
@@ -37,8 +36,6 @@ func ImagesToSearch(w *world.World, driver string) (mayPull map[string]bool) {
 	}
 	return mayPull
 }
-
-func hasDriver(n *world.Node, driver string) bool { return slices.Contains(n.Drivers, driver) }
 
 // needsImages reports whether j is going to start tasks, and no running task shows that a node has its images.
 func needsImages(w *world.World, j *record.Job) bool {

@@ -6,26 +6,33 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// For how long an alarm has no alert, since ordinary work raises it too.
+const (
+	startGrace      = 5 * time.Minute  // an agent starts
+	unreadableGrace = 10 * time.Minute // a job is changed during a rolling upgrade
+	secretGrace     = time.Minute      // the members take a new secret one after the other
+)
+
 // aboutNodes returns the alerts about nodes, in any order.
 func aboutNodes(in Input, away absences) []api.Alert {
 	w := in.World
-	out := slices.Concat(away.alerts(w), cutOffAlerts(in), versionsAlert(in))
+	out := slices.Concat(away.alerts(w), cutOffAlerts(in), versionsAlert(in), conflictAlerts(in))
 	for _, n := range w.Nodes {
-		if isMember(n) {
+		if n.IsMember() {
 			report := in.Reports[n.ID]
-			out = append(out, slices.Concat(gossiped(w, n), ofConditions(w, n, report), diskAlerts(w, n, report))...)
+			alarms := NodeAlarms(w, n)
+			out = append(out, slices.Concat(gossiped(w, n, alarms), ofConditions(w, n, report), diskAlerts(w, n, alarms, report))...)
 		}
 	}
 	return append(out, unconfirmed(in, out)...)
 }
-
-func isMember(n *world.Node) bool { return n.Member && !n.Left }
 
 // nodeAlert returns an alert about n without its sentence and command. The parts tell it from others of its kind about n.
 func nodeAlert(w *world.World, n *world.Node, kind api.AlertKind, parts ...string) api.Alert {
@@ -48,21 +55,23 @@ func argument(w *world.World, n *world.Node) string {
 }
 
 // gossiped returns the alerts that follow from what the live node n gossips about itself. Nodes of earlier releases do that too.
-func gossiped(w *world.World, n *world.Node) (out []api.Alert) {
+func gossiped(w *world.World, n *world.Node, alarms []Alarm) (out []api.Alert) {
 	add := func(kind api.AlertKind, code reason.Code, facts ...any) *api.Alert {
 		a := nodeAlert(w, n, kind)
 		a.Message, a.Command = reason.New(code, append([]any{a.Node}, facts...)...).String(), reason.ShowNode+argument(w, n)
 		out = append(out, a)
 		return &out[len(out)-1]
 	}
-	var twins []string
-	for _, m := range w.Clones {
-		if m.ID == string(n.ID) {
-			twins = append(twins, m.GossipAddr().String())
+	for _, alarm := range alarms {
+		kind := alarm.Cause.Names().Alert
+		switch alarm.Cause {
+		case CauseClone:
+			add(kind, reason.KeyShared, twinsOf(w, n))
+		case CauseSnap:
+			add(kind, reason.FromSnap)
+		case CauseTableLost:
+			add(kind, reason.TableGone)
 		}
-	}
-	if len(twins) > 0 {
-		add(api.AlertNodeTwin, reason.KeyShared, reason.List(slices.Compact(twins)))
 	}
 	if !n.Alive {
 		return out
@@ -78,13 +87,20 @@ func gossiped(w *world.World, n *world.Node) (out []api.Alert) {
 			a.Since = n.LostDrivers[lost[0]]
 		}
 	}
-	if n.Snap {
-		add(api.AlertDockerSnap, reason.FromSnap)
-	}
-	if n.TableLost {
-		add(api.AlertTableLost, reason.TableGone)
+	if n.Up() && n.State == world.StateStarting && hasLasted(w, n.Since, startGrace) {
+		add(api.AlertNodeNotReady, reason.StaysUnready).Since = n.Since
 	}
 	return out
+}
+
+// twinsOf returns the addresses of the other agents that have the key of n.
+func twinsOf(w *world.World, n *world.Node) (twins reason.List) {
+	for _, m := range w.Clones {
+		if m.ID == string(n.ID) {
+			twins = append(twins, m.GossipAddr().String())
+		}
+	}
+	return slices.Compact(twins)
 }
 
 // unconfirmed returns the earlier alerts that came from the gossip of a member which says nothing now, since it is away or starts. They
@@ -95,7 +111,7 @@ func unconfirmed(in Input, present []api.Alert) (out []api.Alert) {
 	}
 	for _, n := range in.World.Nodes {
 		silent := !n.Alive || n.State == world.StateStarting
-		if !isMember(n) || !silent {
+		if !n.IsMember() || !silent {
 			continue
 		}
 		for _, a := range in.Before {
@@ -142,6 +158,18 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 		case UnlimitedMemory:
 			message = reason.New(reason.MemoryUnlimited, a.Node, f.Jobs)
 			a.Command = reason.ShowTasksOn + argument(w, n)
+		case UnreadableJobs:
+			if !hasLasted(w, c.Since, unreadableGrace) {
+				continue
+			}
+			message = reason.New(reason.JobsTooNew, a.Node, f.Jobs)
+			a.Command = reason.ShowNodes
+		case OtherSecret:
+			if !hasLasted(w, c.Since, secretGrace) {
+				continue
+			}
+			message = reason.New(reason.SecretDiffers, a.Node)
+			a.Command = reason.ShowNodes
 		case FullTable:
 			message = reason.New(reason.TableRefuses, a.Node)
 			a.Command = reason.ShowJobs

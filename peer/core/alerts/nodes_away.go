@@ -13,7 +13,7 @@ import (
 // isAway reports whether n gets an alert for being away. A node that restarts gets none while the others wait for it. Nor does one that
 // was drained and has no tasks: it is off on purpose.
 func isAway(w *world.World, n *world.Node) bool {
-	return isMember(n) && n.PresenceAt(w.Now, 0) == world.Gone && !drained(n)
+	return n.IsMember() && n.PresenceAt(w.Now, 0) == world.Gone && !drained(n)
 }
 
 func drained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
@@ -25,7 +25,7 @@ func Ready(w *world.World) error {
 		return err
 	}
 	for _, n := range w.Nodes {
-		if isMember(n) && !n.Alive && !n.Restarting && !drained(n) && w.Now.Before(n.UnknownUntil) {
+		if n.IsMember() && !n.Alive && !n.Restarting && !drained(n) && w.Now.Before(n.UnknownUntil) {
 			return world.NotReadyError(w.NodeName, reason.New(reason.MemberUnheard, w.NameOf(n.ID)))
 		}
 	}

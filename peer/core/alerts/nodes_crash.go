@@ -25,7 +25,7 @@ func Crashed(at time.Time, trace string, now time.Time) []Condition {
 func crashes(in Input) (out []Event) {
 	for _, n := range in.World.Nodes {
 		c, since := latestCrash(in.Reports[n.ID])
-		if c.At.IsZero() || !isMember(n) {
+		if c.At.IsZero() || !n.IsMember() {
 			continue
 		}
 		a := nodeAlert(in.World, n, api.AlertAgentCrashed)

@@ -56,8 +56,9 @@ func hasLowDisk(conditions []Condition, dir string) bool {
 }
 
 // diskAlerts returns an alert for each disk of n that is full or nearly so.
-func diskAlerts(w *world.World, n *world.Node, report []Condition) (out []api.Alert) {
-	full := n.Alive && n.Shortage != "" // gossip says that sooner, and also of a node that is not ready
+func diskAlerts(w *world.World, n *world.Node, alarms []Alarm, report []Condition) (out []api.Alert) {
+	// Gossip says sooner than a report that a disk is full, and also of a node that is not ready.
+	full := slices.ContainsFunc(alarms, func(a Alarm) bool { return a.Cause == CauseDisk })
 	if full && !hasLowDisk(report, DataDisk) {
 		report = append(slices.Clone(report), Condition{Fact: LowDisk{Dir: DataDisk}})
 	}

@@ -31,7 +31,7 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		link, known := l.broken[id]
 		known = known && link.boot == n.Boot
 		switch {
-		case id == w.Self || !isMember(n):
+		case id == w.Self || !n.IsMember():
 			continue
 		case !n.Alive && !known, connected(id) && !n.LinkBroken:
 			continue
@@ -103,7 +103,7 @@ func brokenLinks(in Input) map[api.NodeID]map[api.NodeID]time.Time {
 	links := map[api.NodeID]map[api.NodeID]time.Time{}
 	up := func(id api.NodeID) bool {
 		n := in.World.Nodes[id]
-		return n != nil && isMember(n) && n.Up()
+		return n != nil && n.IsMember() && n.Up()
 	}
 	add := func(from, to api.NodeID, since time.Time) {
 		if links[from] == nil {

@@ -33,7 +33,7 @@ func Routes(w *world.World) (out []Condition) {
 	lists := map[string][]string{}
 	for id, n := range w.Nodes {
 		switch {
-		case id == w.Self || !isMember(n) || n.LinkBroken: // a broken link has its own alert
+		case id == w.Self || !n.IsMember() || n.LinkBroken: // a broken link has its own alert
 		case n.Via != "":
 			lists[listRelayed], lists[listRelays] = append(lists[listRelayed], id.Short()), append(lists[listRelays], n.Via.Short())
 		case !n.Undialable && n.Contact.Seen:
@@ -83,7 +83,7 @@ func RelayedBy(w *world.World, reports map[api.NodeID][]Condition) map[api.NodeI
 func presentMembers(w *world.World) map[string]*world.Node {
 	out := map[string]*world.Node{}
 	for id, n := range w.Nodes {
-		if isMember(n) && n.PresenceAt(w.Now, 0) != world.Gone {
+		if n.IsMember() && n.PresenceAt(w.Now, 0) != world.Gone {
 			out[id.Short()] = n
 		}
 	}
@@ -139,7 +139,7 @@ func routesSettled(in Input) bool {
 	recent := func(t time.Time) bool { return w.Now.Sub(t) < routesSettle }
 	changed := func(c Condition) bool { return recent(c.Since) && c.kind() == api.AlertOnlyRelay }
 	for id, n := range w.Nodes {
-		if isMember(n) && (n.PresenceAt(w.Now, 0) == world.Unknown || recent(n.Since) || slices.ContainsFunc(in.Reports[id], changed)) {
+		if n.IsMember() && (n.PresenceAt(w.Now, 0) == world.Unknown || recent(n.Since) || slices.ContainsFunc(in.Reports[id], changed)) {
 			return false
 		}
 	}

@@ -18,7 +18,7 @@ const upgradeTime = 24 * time.Hour
 func versions(w *world.World) map[string][]string {
 	out := map[string][]string{}
 	for _, n := range w.Nodes {
-		if isMember(n) && n.Version != "" {
+		if n.IsMember() && n.Version != "" {
 			out[n.Version] = append(out[n.Version], w.NameOf(n.ID))
 		}
 	}
@@ -71,4 +71,22 @@ func versionsAlert(in Input) []api.Alert {
 	}
 	a.Message = reason.New(reason.VersionsDiffer, strings.Join(parts, "; ")).String()
 	return []api.Alert{a}
+}
+
+// conflictAlerts returns an alert for each node that a live one keeps out because of its version.
+func conflictAlerts(in Input) (out []api.Alert) {
+	seen := map[api.NodeID]bool{}
+	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
+		for c, since := range facts[VersionConflict](in.Reports[id]) {
+			if seen[c.Node] || !in.World.Node(id).Alive {
+				continue
+			}
+			seen[c.Node] = true
+			out = append(out, api.Alert{
+				ID: ID(api.AlertVersionConflict, c.Node.Short()), Kind: api.AlertVersionConflict, About: "cluster", Since: since,
+				Message: reason.New(reason.KeptOut, c.Why).String(), Command: reason.ShowNodes,
+			})
+		}
+	}
+	return out
 }

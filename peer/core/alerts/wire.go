@@ -89,6 +89,22 @@ func (f MissingImage) encode() Encoded {
 	return Encoded{Kind: api.AlertImageMissing, Subject: f.Image}
 }
 
+func (f VersionConflict) encode() Encoded {
+	return Encoded{Kind: api.AlertVersionConflict, Subject: string(f.Node), Detail: f.Why}
+}
+
+func (f UnreadableJobs) encode() Encoded {
+	return Encoded{Kind: api.AlertJobsUnreadable, Detail: f.Jobs}
+}
+
+func (OtherSecret) encode() Encoded {
+	return Encoded{Kind: api.AlertOtherSecret}
+}
+
+func (f RefusedConnections) encode() Encoded {
+	return Encoded{Kind: api.AlertConnectionsRefused, Subject: f.Service}
+}
+
 // wholeMinutes formats d as in "1h2m".
 func wholeMinutes(d time.Duration) string {
 	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
@@ -105,14 +121,18 @@ func (e Encoded) decode() Fact {
 // decoders has the inverse of encode for each kind. A figure that cannot be read is zero, since an alert without it
 // is better than none.
 var decoders = map[api.AlertKind]func(Encoded) Fact{
-	api.AlertTableFull:     func(Encoded) Fact { return FullTable{} },
-	api.AlertJobsSetAside:  func(e Encoded) Fact { return QuarantinedJobs{e.Detail} },
-	api.AlertNoMemoryLimit: func(e Encoded) Fact { return UnlimitedMemory{e.Detail} },
-	api.AlertNodeCutOff:    func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
-	api.AlertVersionsVary:  func(Encoded) Fact { return MixedVersions{} },
-	api.AlertCopyDamaged:   func(e Encoded) Fact { return DamagedReplica{e.Subject} },
-	api.AlertCopyMissing:   func(e Encoded) Fact { return LostVolume{e.Subject} },
-	api.AlertImageMissing:  func(e Encoded) Fact { return MissingImage{e.Subject} },
+	api.AlertTableFull:          func(Encoded) Fact { return FullTable{} },
+	api.AlertJobsSetAside:       func(e Encoded) Fact { return QuarantinedJobs{e.Detail} },
+	api.AlertNoMemoryLimit:      func(e Encoded) Fact { return UnlimitedMemory{e.Detail} },
+	api.AlertNodeCutOff:         func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
+	api.AlertVersionsVary:       func(Encoded) Fact { return MixedVersions{} },
+	api.AlertCopyDamaged:        func(e Encoded) Fact { return DamagedReplica{e.Subject} },
+	api.AlertCopyMissing:        func(e Encoded) Fact { return LostVolume{e.Subject} },
+	api.AlertImageMissing:       func(e Encoded) Fact { return MissingImage{e.Subject} },
+	api.AlertVersionConflict:    func(e Encoded) Fact { return VersionConflict{api.NodeID(e.Subject), e.Detail} },
+	api.AlertJobsUnreadable:     func(e Encoded) Fact { return UnreadableJobs{e.Detail} },
+	api.AlertOtherSecret:        func(Encoded) Fact { return OtherSecret{} },
+	api.AlertConnectionsRefused: func(e Encoded) Fact { return RefusedConnections{e.Subject} },
 	api.AlertClockOff: func(e Encoded) Fact {
 		off, _ := time.ParseDuration(e.Detail)
 		return WrongClock{off}

@@ -15,6 +15,7 @@ import (
 // pinned has each kind of condition as it travels between nodes. Other releases read these lines, so none may change.
 const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/trace","age":60}
 {"kind":"clock_off","detail":"1h2m"}
+{"kind":"connections_refused","subject":"web"}
 {"kind":"copy_damaged","subject":"a"}
 {"kind":"copy_missing","subject":"a"}
 {"kind":"copy_old","subject":"a","detail":"2026-01-01T12:00:00Z"}
@@ -24,13 +25,16 @@ const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/tra
 {"kind":"disk_low","subject":"data","detail":"992/102400/b"}
 {"kind":"image_missing","subject":"db:1"}
 {"kind":"jobs_set_aside","detail":"a, b, c and 1 more"}
+{"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"no_memory_limit","detail":"a, b"}
 {"kind":"node_cut_off","subject":"id","detail":"boot"}
 {"kind":"only_relay","subject":"dialable a2zzzzzz v1zzzzzz"}
 {"kind":"only_relay","subject":"relayed b1zzzzzz"}
 {"kind":"only_relay","subject":"relays v1zzzzzz"}
+{"kind":"other_secret"}
 {"kind":"port_closed","subject":"web/80","detail":"taken"}
 {"kind":"table_full"}
+{"kind":"version_conflict","subject":"id","detail":"too old"}
 {"kind":"versions_vary","age":172800}
 `
 
@@ -54,6 +58,10 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.UnlimitedMemory{Jobs: "a, b"}},
 			{Fact: alerts.BrokenLink{To: "id", Boot: "boot"}},
 			{Fact: alerts.FullTable{}},
+			{Fact: alerts.RefusedConnections{Service: "web"}},
+			{Fact: alerts.UnreadableJobs{Jobs: "a, b"}},
+			{Fact: alerts.OtherSecret{}},
+			{Fact: alerts.VersionConflict{Node: "id", Why: "too old"}},
 		})
 	sent := alerts.NewReport("a", 1, alerts.Continue(nil, found, noon), noon)
 	var got strings.Builder

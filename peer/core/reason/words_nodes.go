@@ -34,6 +34,18 @@ const (
 const MemoryUnlimited Code = "Docker on node %s has no memory cgroup, and ignores the limit of %s: add cgroup_enable=memory to the " +
 	"kernel's command line (on a Raspberry Pi in /boot/firmware/cmdline.txt), and reboot"
 
+// Why a node does not work with the others. The first fact is its name, but for KeptOut, which gets the conflict.
+const (
+	StaysUnready  Code = "the agent of node %s runs, and does not become ready: orch status on that machine says why"
+	JobsTooNew    Code = "node %s cannot read some jobs (%s), and leaves their tasks alone: upgrade orch on that machine"
+	KeptOut       Code = "a node is kept out of the cluster: %s"
+	SecretDiffers Code = "node %s is alone, and the nodes that it knows have another secret: " +
+		"if it has missed a rotation, give it the new token with orch join PEER"
+)
+
+// ServiceRefuses is the alert about refused connections. The facts are the service and the nodes that refuse them.
+const ServiceRefuses Code = "connections to %s keep being refused on %s: the events there say why"
+
 // RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
 const RelayRestarts Code = "reached through %s, which restarts"
 
@@ -69,6 +81,7 @@ const (
 	ShowAsideOn   = "orch recover --node "
 	ShowService   = "orch services "
 	ShowJobs      = "orch jobs"
+	ShowRefusals  = "orch events --filter type=alarm.service"
 	ForgetNode    = "orch node rm "
 	ShowTrace     = "head -n 40 "
 	ShowKernelLog = "journalctl --dmesg --priority err"

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -107,74 +105,6 @@ func MatchesNode(want string, id api.NodeID, name string) bool {
 	const common = 8
 	return MatchesNodeExactly(want, id, name) || len(id) > common && want != "" &&
 		(len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want))
-}
-
-// Alarms returns the problems of n that a user has to solve, each with the steps to take.
-func Alarms(w *world.World, n *world.Node) (out []api.Alarm) {
-	if why := cloneAlarm(w, n); why != nil {
-		out = append(out, api.Alarm{Code: api.AlarmClone, Detail: why.String()})
-	}
-	if why := lossAlarm(w, n); why != nil {
-		out = append(out, api.Alarm{Code: api.AlarmTableLost, Detail: why.String()})
-	}
-	if why := diskAlarm(w, n); why != nil {
-		out = append(out, api.Alarm{Code: api.AlarmDiskFull, Detail: why.String()})
-	}
-	if n.Alive && n.Snap {
-		out = append(out, api.Alarm{Code: api.AlarmSnap, Detail: SnapWarning(w.NameOf(n.ID))})
-	}
-	return out
-}
-
-// cloneAlarm says that other agents run with the identity of n, and how to go on. It returns nil if none does.
-func cloneAlarm(w *world.World, n *world.Node) *reason.Reason {
-	if n.ID == w.Self && w.NotReady.Is(reason.IsClone) {
-		return w.NotReady
-	}
-	var all []string
-	for _, m := range w.Clones {
-		switch {
-		case m.ID != string(n.ID):
-		case m.Standing == members.Rival:
-			all = append(all, reason.New(reason.HasRival, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
-		default:
-			all = append(all, reason.New(reason.HasClone, m.GossipAddr(), w.NameOf(n.ID), reason.New(reason.CloneAway)).String())
-		}
-	}
-	if len(all) == 0 {
-		return nil
-	}
-	return reason.FromText(reason.Join(slices.Compact(all)...))
-}
-
-// lossAlarm says that n has lost its stored table, and how to go on. It returns nil if it has not.
-func lossAlarm(w *world.World, n *world.Node) *reason.Reason {
-	loss := w.Loss
-	switch {
-	case n.ID != w.Self && n.Alive && n.TableLost:
-		return reason.New(reason.OtherTableLost, w.NameOf(n.ID))
-	case n.ID != w.Self || loss == nil:
-		return nil
-	case loss.Damaged != "":
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableDamaged, loss.Damaged), loss.Dir)
-	default:
-		return reason.New(reason.TableLost, w.NodeName, reason.New(reason.TableMissing), loss.Dir)
-	}
-}
-
-// diskAlarm says that the disk of n is full, and what to do. It returns nil if the disk has room.
-func diskAlarm(w *world.World, n *world.Node) *reason.Reason {
-	if !n.Alive || n.Shortage == "" {
-		return nil
-	}
-	how := reason.New(reason.DiskHasBytes, n.DiskFree, n.DiskSize)
-	switch n.Shortage {
-	case world.NoInodes:
-		how = reason.New(reason.DiskNoInodes)
-	case world.Unwritten:
-		how = reason.New(reason.DiskUnwritten)
-	}
-	return reason.New(reason.DiskFull, w.NameOf(n.ID), how)
 }
 
 // SnapWarning says that the named node has Docker from snap, and what to do.

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // maxName bounds the name of a node in an event, in bytes.
@@ -85,7 +87,7 @@ func (n Node) event(t api.EventType, at time.Time, why string) api.Event {
 	return signed(e)
 }
 
-// An Alarm is something that somebody should look into, for as long as it lasts.
+// An Alarm is an [alerts.Alarm] as events show it.
 type Alarm struct {
 	Kind  api.EventType
 	Node  api.NodeID
@@ -93,6 +95,19 @@ type Alarm struct {
 	What  string // what is wrong
 	Over  string // the message once the alarm is over
 	Since time.Time
+}
+
+// withEvents returns those of the alarms that have events, by their keys.
+func withEvents(w *world.World, alarms []alerts.Alarm) map[string]Alarm {
+	out := map[string]Alarm{}
+	for _, a := range alarms {
+		if a.Event != "" {
+			out[a.Key()] = Alarm{
+				Kind: a.Cause.Names().Event, Node: a.Node, Name: w.NameOf(a.Node), What: a.Event, Over: a.Closing(), Since: a.Since,
+			}
+		}
+	}
+	return out
 }
 
 // Alarms returns the events about alarms that began or ended between two ticks. An alarm keeps its key while it lasts.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -19,13 +20,11 @@ import (
 type TrackerConfig struct {
 	Core      *core.Core
 	ID        api.NodeID // of this node
-	Name      string     // of this node
 	Log       *Log       // gets the events
 	Revisions *Revisions // is bumped whenever readers may see something new
 
-	Isolated       func() bool           // reports whether gossip sees none of the other nodes
-	Connected      func(api.NodeID) bool // reports whether this node has a connection to another one
-	TableFullSince func() time.Time      // returns since when the table refuses records, or zero
+	Isolated  func() bool           // reports whether gossip sees none of the other nodes
+	Connected func(api.NodeID) bool // reports whether this node has a connection to another one
 
 	Detected func(time.Duration) // gets the time from the break of the connection to a node until it was taken for dead
 	Repaired func(time.Duration) // gets the time from the death of a node until one of its slots ran elsewhere
@@ -89,10 +88,9 @@ func (t *Tracker) RecordChanged(ch core.Changed) {
 	}
 }
 
-// Tick compares the nodes, alarms and vacant slots of w with those of the last call, and adds the events that follow. Alarms has the
-// present alarms that the tracker cannot find itself, under keys that stay the same while they last. The tracker keeps the map.
-func (t *Tracker) Tick(w *world.World, alarms map[string]Alarm) {
-	t.addNodeEvents(w, alarms)
+// Tick compares the nodes, alarms and vacant slots of w with those of the last call, and adds the events that follow.
+func (t *Tracker) Tick(w *world.World, alarms []alerts.Alarm) {
+	t.addNodeEvents(w, withEvents(w, alarms))
 	t.addUnservedEvents(w)
 }
 
@@ -120,7 +118,6 @@ func (t *Tracker) addNodeEvents(w *world.World, alarms map[string]Alarm) {
 		changed = changed || len(some) > 0 || next.figures != last.figures || next.Version != last.Version
 	}
 	slices.SortStableFunc(out, func(a, b api.Event) int { return a.Time.Compare(b.Time) })
-	t.addAlarms(w, alarms)
 	out = append(out, Alarms(t.alarms, alarms, w.Now)...)
 	t.nodes, t.alarms = states, alarms
 	if changed {
@@ -187,46 +184,6 @@ func tasksToMove(count int) string {
 		return "; 1 task to move"
 	}
 	return fmt.Sprintf("; %d tasks to move", count)
-}
-
-// alarmKinds has the type of the event, and the message for the end, of each alarm of [status.Alarms], by its code.
-var alarmKinds = map[string]Alarm{
-	api.AlarmClone:     {Kind: api.EventAlarmClone, Over: "its clone is not seen any more"},
-	api.AlarmTableLost: {Kind: api.EventAlarmTableLost, Over: "its table does not count as lost any more"},
-	api.AlarmDiskFull:  {Kind: api.EventAlarmDiskFull, Over: "its disk has room again, or the node has gone"},
-	api.AlarmSnap:      {Kind: api.EventAlarmDriver, Over: "its Docker is not from snap any more, or the node has gone"},
-}
-
-// addAlarms adds to out the present alarms about nodes, their drivers, this node's clock and its table.
-func (t *Tracker) addAlarms(w *world.World, out map[string]Alarm) {
-	for id, n := range w.Nodes {
-		for _, a := range status.Alarms(w, n) {
-			e := alarmKinds[a.Code]
-			e.Node, e.Name, e.Since, e.What = id, w.NameOf(id), w.Now, a.Detail
-			out[a.Code+"/"+string(id)] = e
-		}
-		for driver, since := range n.LostDrivers {
-			out["driver/"+string(id)+"/"+driver] = Alarm{
-				Kind: api.EventAlarmDriver, Node: id, Name: t.builder.Name(id), Since: since,
-				What: "driver " + reason.Cut(driver, 64) + " does not work any more; its tasks move after " + world.DriverGrace.String(),
-				Over: "driver " + reason.Cut(driver, 64) + " works again, or its node has gone",
-			}
-		}
-	}
-	if off := t.cfg.Core.ClockOff(); off > record.ClockLimit {
-		out["clock"] = Alarm{
-			Kind: api.EventAlarmClock, Node: t.cfg.ID, Name: t.cfg.Name, Since: w.Now,
-			What: "the clock is " + off.Round(time.Second).String() + " off from the other nodes'; it refuses to create jobs",
-			Over: "the clock agrees with the other nodes' again",
-		}
-	}
-	if since := t.cfg.TableFullSince(); !since.IsZero() {
-		out["table"] = Alarm{
-			Kind: api.EventAlarmTable, Node: t.cfg.ID, Name: t.cfg.Name, Since: since,
-			What: "the table is full, and new records are refused; orch rm removes jobs that are not needed",
-			Over: "the table has room again",
-		}
-	}
 }
 
 // addUnservedEvents adds the events about slots that no node serves, and about lost slots whose node is back.

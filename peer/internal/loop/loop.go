@@ -18,7 +18,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -33,8 +32,8 @@ type Network interface {
 	Join(ctx context.Context, job api.Job, spec *runtime.Spec) error
 	// SetTasks is called with the core locked, after each list of containers.
 	SetTasks(*core.Core)
-	// Alarms returns an alarm for each service to which connections are refused.
-	Alarms(now time.Time) map[string]events.Alarm
+
+	state.Services
 }
 
 // Loop executes what the core decides.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -103,6 +104,22 @@ func (m *Monitor) input() alerts.Input {
 // RelayedBy returns the names of the members for which each node relays, by their latest reports.
 func (m *Monitor) RelayedBy(w *world.World) map[api.NodeID][]string {
 	return alerts.RelayedBy(w, m.reports.all(w.Now))
+}
+
+// OnlyRelayOf returns the names of the members that meet through this node only.
+func (m *Monitor) OnlyRelayOf() reason.List { return alerts.OnlyRelayOf(m.Input()) }
+
+// ClusterAlarms returns the alarms of [api.Cluster], also while this node is not ready, and never nil.
+func (m *Monitor) ClusterAlarms(w *world.World, v api.View) []api.Alarm {
+	var local alerts.Local
+	m.state.Read(func(c *core.Core) { local = m.state.Local(c, m.network) })
+	local.View = v
+	return append([]api.Alarm{}, alerts.ForAPI(alerts.Alarms(w, local))...)
+}
+
+// NodeAlarms returns the alarms of [api.Node].
+func NodeAlarms(w *world.World, n *world.Node) []api.Alarm {
+	return alerts.ForAPI(alerts.NodeAlarms(w, n))
 }
 
 // current returns a copy of the list, which it makes anew unless the last one is younger than keep.

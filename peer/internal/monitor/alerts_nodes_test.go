@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/peertest"
@@ -340,5 +341,39 @@ func TestClusterReportsOnlyChanges(t *testing.T) {
 		c.Holds("the others name the disk", listOnly(rest[1:], "disk_low node n1"))
 		c.Holds("one report is sent each half minute", peertest.Is(got.Load, 4))
 		c.Holds("the earlier release is asked once", peertest.Is(refused.Load, 1))
+	})
+}
+
+func TestClusterAlertOfUnreadableJob(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+		c.Run(time.Minute, peertest.Service("web", 1))
+		table := c.Nodes[0].Agent.State().Table
+		r, _ := table.Get(record.JobKey("web"))
+		write := func(value []byte) {
+			r.Value = value
+			r.Stamp.Minor++
+			testkit.Must(t, table.Put(t.Context(), r))
+		}
+		readable := r.Value
+		write([]byte(`{"format":99}`))
+		c.Pass(9 * time.Minute)
+		c.Holds("an upgrade may be under way", listOnly(c.Nodes))
+		c.Within(2*time.Minute, "all name the job",
+			listOnly(c.Nodes, "jobs_unreadable node n0: node n0 cannot read some jobs (web)", "jobs_unreadable node n1"))
+		write(readable)
+		c.Within(time.Minute, "all is well", listOnly(c.Nodes))
+	})
+}
+
+func TestClusterAlertOfOtherSecret(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+		r := &peertest.Rekeys{Cluster: c}
+		r.Listen()
+		c.Did(c.Nodes[0].Agent.Rotate(t.Context(), api.Rotation{Without: []string{"n2"}}))
+		r.CarryOut(time.Minute)
+		c.Within(4*time.Minute, "the node without the secret says so",
+			listOnly(c.Nodes[2:], "node_away node n0", "node_away node n1", "node_cut_off node n2", "other_secret node n2"))
+		c.Holds("the others only miss it", listOnly(c.Nodes[:2], "node_away node n2"))
+		c.Nodes[2].Stop()
 	})
 }

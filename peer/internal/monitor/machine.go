@@ -10,7 +10,6 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -28,8 +27,9 @@ const dirsEvery = time.Minute
 
 // machine finds the conditions of this node. One goroutine at a time may use it.
 type machine struct {
-	state   *state.State
-	sources []func() []alerts.Condition // of the other parts of the node
+	state    *state.State
+	services state.Services
+	sources  []func() []alerts.Condition // of the other parts of the node
 
 	last   []alerts.Condition // the result of the last look
 	links  alerts.Links
@@ -42,21 +42,15 @@ type machine struct {
 // look returns the conditions that this node has now. Nobody may change the result.
 func (m *machine) look(w *world.World) []alerts.Condition {
 	var data world.Disk
-	var off time.Duration
-	m.state.Read(func(c *core.Core) { data, off = c.Disk(), c.ClockOff() })
+	var local alerts.Local
+	m.state.Read(func(c *core.Core) { data, local = c.Disk(), m.state.Local(c, m.services) })
 	m.noteVersions(w)
-	var found []alerts.Condition
+	found := local.Conditions(w)
 	for _, source := range m.sources {
 		found = append(found, source()...)
 	}
 	found = slices.Concat(found, m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected),
 		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w))
-	if off > record.ClockLimit {
-		found = append(found, alerts.Condition{Fact: alerts.WrongClock{Off: off}})
-	}
-	if since := m.state.Table.FullSince(); !since.IsZero() {
-		found = append(found, alerts.Condition{Fact: alerts.FullTable{}, Since: since})
-	}
 	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
 		found = append(found, alerts.Crashed(c.At, c.Trace, w.Now)...)
 	}

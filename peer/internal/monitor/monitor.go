@@ -68,8 +68,9 @@ func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *ima
 // data on this node.
 func (m *Monitor) Run(ctx context.Context, volumes func() []alerts.Condition) error {
 	own := &machine{
-		state:   m.state,
-		sources: []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.found.Conditions, m.network.Conditions},
+		state:    m.state,
+		services: m.network,
+		sources:  []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.found.Conditions, m.network.Conditions},
 	}
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return m.watch(ctx, own) })

@@ -23,7 +23,6 @@ const (
 	networkWait  = 30 * time.Second      // how long a start waits for the network of the tasks
 	serviceWait  = 50 * time.Millisecond // between two updates of the services in the mesh
 	serviceShare = 20                    // the pause grows by this many times the update's duration
-	refusalAlarm = time.Minute           // for how long a refused connection is an alarm
 )
 
 // While changes keep coming, the services are updated once in servicesPerNode times the number of nodes, within the two bounds. After a

@@ -1,13 +1,7 @@
 package network
 
 import (
-	"strings"
-	"time"
-
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
-	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/internal/events"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 )
@@ -29,22 +23,14 @@ func (n *Network) ServiceStats() map[string]mesh.Stats { return n.mesh.Stats() }
 // RequestStats returns the counts of the requests at domains that this node has served.
 func (n *Network) RequestStats() map[string]httpproxy.Requests { return n.proxy.Stats() }
 
-// Alarms returns an alarm for each service to which this node cannot proxy connections.
-func (n *Network) Alarms(now time.Time) map[string]events.Alarm {
-	alarms := map[string]events.Alarm{}
-	for job, s := range n.mesh.Stats() {
-		why, since := strings.Join(s.ListenErrors, "; "), now
-		if why == "" && s.Refusal != "" && now.Sub(s.RefusedAt) < refusalAlarm {
-			why, since = s.Refusal, s.RefusedAt
-		}
-		if why == "" {
-			continue
-		}
-		alarms["service/"+job] = events.Alarm{
-			Kind: api.EventAlarmService, Node: n.state.ID, Name: n.cfg.Name, Since: since,
-			What: reason.Cut("connections to "+job+" are refused: "+why, 300),
-			Over: "connections to " + job + " have not been refused for " + refusalAlarm.String(),
+// ServiceFaults returns the services for which this node cannot listen, or has refused a connection. It never waits.
+func (n *Network) ServiceFaults() (out []alerts.Service) {
+	for name, s := range n.mesh.Stats() {
+		if len(s.ListenErrors) > 0 || s.Refusal != "" {
+			out = append(out, alerts.Service{
+				Name: name, ListenErrors: s.ListenErrors, Inner: len(s.InnerListenErrors) > 0, Refusal: s.Refusal, RefusedAt: s.RefusedAt,
+			})
 		}
 	}
-	return alarms
+	return out
 }

@@ -1,12 +1,9 @@
 package requests
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,10 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Cluster describes the cluster, see api.Service.
@@ -29,62 +23,14 @@ func (rq *Requests) Cluster(context.Context) (api.Cluster, error) {
 	c := api.Cluster{
 		ID: rq.cfg.Secret.ClusterID(), Nodes: api.NodeCount{Known: v.Known, Alive: v.Alive}, Isolated: v.Isolated, Synced: v.Synced,
 		Profile: string(rq.cfg.Profile), Versions: map[string]int{},
-		Alarms: []api.Alarm{}, Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
+		Alarms: rq.parts.Monitor.ClusterAlarms(w, v), Ready: w.NotReady == nil, Jobs: len(w.CurrentJobs()),
 	}
 	for _, n := range w.Nodes {
 		if n.Alive && n.Version != "" {
 			c.Versions[n.Version]++
 		}
 	}
-	if v.Isolated {
-		c.Alarms = append(c.Alarms, api.Alarm{
-			Code: "isolated", Detail: fmt.Sprintf("node %s knows %d other nodes and sees none of them", rq.cfg.Name, v.Known-1),
-		})
-	}
-	c.Alarms = append(c.Alarms, state.Get(rq.state, func(node *core.Core) []api.Alarm { return rq.alarms(node, w) })...)
-	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
-		c.Alarms = append(c.Alarms, status.Alarms(w, w.Nodes[id])...)
-	}
 	return c, nil
-}
-
-// alarms returns the alarms that only this node can know about itself, such as a wrong clock, a full table or a driver that fails.
-func (rq *Requests) alarms(c *core.Core, w *world.World) []api.Alarm {
-	var out []api.Alarm
-	raise := func(code, format string, args ...any) {
-		out = append(out, api.Alarm{Code: code, Detail: fmt.Sprintf(format, args...)})
-	}
-	if why := w.NotReady; why != nil {
-		raise("not_ready", "node %s is not ready: %s", rq.cfg.Name, why)
-	}
-	if off := c.ClockOff(); off > record.ClockLimit {
-		raise("clock_off", "the clock of node %s is %s off from the other nodes'", rq.cfg.Name, off.Round(time.Second))
-	}
-	for _, a := range rq.state.Membership.VersionConflicts() {
-		raise("versions", "%v", a)
-	}
-	for _, why := range status.UnreadableJobs(w) {
-		raise("unreadable", "node %s %s", rq.cfg.Name, why)
-	}
-	if since := rq.state.Table.FullSince(); !since.IsZero() {
-		raise("table_full",
-			"the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed", rq.cfg.Name)
-	}
-	if rq.state.Membership.Isolated() && rq.state.Membership.SawOtherSecret() {
-		raise("other_secret", "node %s is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
-			rq.cfg.Name)
-	}
-	for name := range rq.state.Drivers {
-		if why := c.DriverFault(name); why != "" {
-			raise("driver", "node %s cannot use its driver %s: %s", rq.cfg.Name, name, why)
-		}
-	}
-	slices.SortFunc(out, func(a, b api.Alarm) int { return cmp.Compare(a.Code+a.Detail, b.Code+b.Detail) })
-	if jobs := int(rq.state.Quarantined.Load()); jobs > 0 {
-		raise("set_aside", "node %s set aside %s that the others did not know: orch recover lists and restores them", rq.cfg.Name,
-			plural(jobs, "job"))
-	}
-	return out
 }
 
 // JoinCluster makes this node a member of the cluster of a token, see api.Service. If that is not

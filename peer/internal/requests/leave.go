@@ -5,14 +5,13 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/alerts"
 )
 
 // Leave begins to leave the cluster. The node gives up its tasks, and Run returns ErrLeft once the
 // last has gone elsewhere. With force it stops them, and does not wait until they run elsewhere. Without force, the only relay of some members is
 // refused.
 func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
-	if names := alerts.OnlyRelayOf(rq.parts.Monitor.Input()); len(names) > 0 && !force {
+	if names := rq.parts.Monitor.OnlyRelayOf(); len(names) > 0 && !force {
 		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be partitioned for good, and run tasks twice",
 			rq.cfg.Name, names).
 			WithHint("first join another machine that they can all dial, or have the machines of all homes but one leave; " +

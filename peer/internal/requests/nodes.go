@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/monitor"
 )
 
 // Nodes lists the nodes, see api.Service.
@@ -31,7 +32,9 @@ func (rq *Requests) Nodes(context.Context) ([]api.Node, error) {
 // showNode returns a node as users see it. Relayed has the members for which each node relays.
 func (rq *Requests) showNode(w *world.World, n *world.Node, relayed map[api.NodeID][]string) api.Node {
 	out := status.Node(w, n)
-	out.Alarms, out.Disk, out.RelayFor = status.Alarms(w, n), status.Disk(n), relayed[n.ID]
+	out.Alarms = monitor.NodeAlarms(w, n)
+	out.Disk = status.Disk(n)
+	out.RelayFor = relayed[n.ID]
 	out.EmptySince = w.EmptySince[n.ID].UTC()
 	if out.Self {
 		out.Reachable = true

@@ -5,14 +5,13 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/events"
 )
 
 // firstStanding tells the core on which address and data directory this agent starts, and returns whether the agent counts as its node,
@@ -72,6 +71,5 @@ func (s *State) TwinError() error {
 
 // AddCloneAlarm adds the event that this node, or its container engine, has turned out to be a clone.
 func (s *State) AddCloneAlarm(what string) {
-	now := time.Now()
-	s.EventLog.Add(now, events.Alarm{Kind: api.EventAlarmClone, Node: s.ID, Name: s.Config.Name, Since: now, What: what}.Event())
+	s.addAlarmEvent(alerts.CauseClone, what)
 }

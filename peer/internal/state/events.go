@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/events"
 )
@@ -17,12 +18,11 @@ import (
 // newTracker returns the tracker of the core. Its functions are first called when the table and gossip are open.
 func (s *State) newTracker() *events.Tracker {
 	return events.NewTracker(events.TrackerConfig{
-		Core: s.core, ID: s.ID, Name: s.Config.Name, Log: s.EventLog, Revisions: s.Revisions,
-		Isolated:       func() bool { return s.Membership.Isolated() },
-		Connected:      func(id api.NodeID) bool { return s.RPC.Connected(id) },
-		TableFullSince: func() time.Time { return s.Table.FullSince() },
-		Detected:       func(took time.Duration) { s.Metrics.Detect.Observe(took.Seconds()) },
-		Repaired:       func(took time.Duration) { s.Metrics.Repair.Observe(took.Seconds()) },
+		Core: s.core, ID: s.ID, Log: s.EventLog, Revisions: s.Revisions,
+		Isolated:  func() bool { return s.Membership.Isolated() },
+		Connected: func(id api.NodeID) bool { return s.RPC.Connected(id) },
+		Detected:  func(took time.Duration) { s.Metrics.Detect.Observe(took.Seconds()) },
+		Repaired:  func(took time.Duration) { s.Metrics.Repair.Observe(took.Seconds()) },
 	})
 }
 
@@ -36,14 +36,11 @@ func (s *State) noteQuarantine(a replica.Quarantine) {
 	if !slices.ContainsFunc(a.Records, func(r gossip.Record) bool { return !record.IsPin(r.Key) }) {
 		return // nobody misses where a removed job had its data
 	}
-	now := time.Now()
 	for _, r := range a.Records {
 		if strings.HasPrefix(r.Key, record.JobPrefix) {
 			s.Quarantined.Add(1)
 		}
 	}
-	s.EventLog.Add(now, events.Alarm{
-		Kind: api.EventAlarmSetAside, Node: s.ID, Name: s.Config.Name, Since: now,
-		What: fmt.Sprintf("%d records that nobody else knows were set aside in %s; orch recover restores them", len(a.Records), a.File),
-	}.Event())
+	s.addAlarmEvent(alerts.CauseQuarantine,
+		fmt.Sprintf("%d records that nobody else knows were set aside in %s; orch recover restores them", len(a.Records), a.File))
 }

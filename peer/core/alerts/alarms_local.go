@@ -1,0 +1,110 @@
+package alerts
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Local is what a node measures of itself, beside what the world has.
+type Local struct {
+	View           api.View
+	ClockOff       time.Duration
+	TableFullSince time.Time // zero while the table has room
+	Conflicts      []members.VersionConflict
+	OtherSecret    bool              // it is alone, and has met nodes with another secret
+	DriverFaults   map[string]string // why each driver cannot be used, or ""
+	Quarantined    int               // jobs
+	Services       []Service
+}
+
+// Conditions returns what this node has to report so that all nodes have alerts for its alarms.
+func (l Local) Conditions(w *world.World) (out []Condition) {
+	for _, a := range l.alarms(w) {
+		if a.fact != nil {
+			out = append(out, Condition{a.fact, a.Since})
+		}
+	}
+	return out
+}
+
+// alarms returns the alarms that only this node can see, in the order of [api.Cluster].
+func (l Local) alarms(w *world.World) (out []Alarm) {
+	name := w.NodeName
+	if l.View.Isolated {
+		detail := fmt.Sprintf("node %s knows %d other nodes and sees none of them", name, l.View.Known-1)
+		out = append(out, Alarm{Cause: CauseIsolated, Detail: detail})
+	}
+	faults := slices.Concat(l.machineAlarms(w), l.membershipAlarms(w), serviceAlarms(w, l.Services))
+	slices.SortFunc(faults, func(a, b Alarm) int { return cmp.Compare(a.Cause.Names().Code+a.Detail, b.Cause.Names().Code+b.Detail) })
+	out = append(out, faults...)
+	if l.Quarantined > 0 {
+		jobs := fmt.Sprintf("%d jobs", l.Quarantined)
+		if l.Quarantined == 1 {
+			jobs = "1 job"
+		}
+		detail := fmt.Sprintf("node %s set aside %s that the others did not know: orch recover lists and restores them", name, jobs)
+		out = append(out, Alarm{Cause: CauseQuarantine, Detail: detail})
+	}
+	for i := range out {
+		out[i].Node = w.Self
+		out[i].Since = cmp.Or(out[i].Since, w.Now)
+	}
+	return out
+}
+
+// machineAlarms returns the alarms about this node's clock, table and drivers.
+func (l Local) machineAlarms(w *world.World) (out []Alarm) {
+	if l.ClockOff > record.ClockLimit {
+		off := l.ClockOff.Round(time.Second)
+		out = append(out, Alarm{
+			Cause: CauseClock, fact: WrongClock{l.ClockOff},
+			Detail: fmt.Sprintf("the clock of node %s is %s off from the other nodes'", w.NodeName, off),
+			Event:  fmt.Sprintf("the clock is %s off from the other nodes'; it refuses to create jobs", off),
+		})
+	}
+	if !l.TableFullSince.IsZero() {
+		out = append(out, Alarm{
+			Cause: CauseTableFull, Since: l.TableFullSince, fact: FullTable{},
+			Detail: "the table of node " + w.NodeName + " is full, and it has refused records: orch rm removes jobs that are not needed",
+			Event:  "the table is full, and new records are refused; orch rm removes jobs that are not needed",
+		})
+	}
+	for driver, why := range l.DriverFaults {
+		if why != "" {
+			detail := fmt.Sprintf("node %s cannot use its driver %s: %s", w.NodeName, driver, why)
+			out = append(out, Alarm{Cause: CauseDriver, Subject: driver, Detail: detail})
+		}
+	}
+	return out
+}
+
+// membershipAlarms returns the alarms about what keeps this node from working with others.
+func (l Local) membershipAlarms(w *world.World) (out []Alarm) {
+	node := "node " + w.NodeName
+	if w.NotReady != nil {
+		out = append(out, Alarm{Cause: CauseNotReady, Detail: node + " is not ready: " + w.NotReady.String()})
+	}
+	for _, c := range l.Conflicts {
+		out = append(out, Alarm{Cause: CauseVersions, Detail: c.String(), fact: VersionConflict{api.NodeID(c.Node.ID), c.String()}})
+	}
+	unreadable := UnreadableJobs{inWords(slices.Collect(maps.Keys(w.Index.Unreadable)))}
+	for _, why := range status.UnreadableJobs(w) {
+		out = append(out, Alarm{Cause: CauseUnreadable, Detail: node + " " + why, fact: unreadable})
+	}
+	if l.OtherSecret {
+		out = append(out, Alarm{
+			Cause: CauseOtherSecret, fact: OtherSecret{},
+			Detail: node + " is alone, and the nodes that it knows have another secret: give it the new one with orch join PEER",
+		})
+	}
+	return out
+}

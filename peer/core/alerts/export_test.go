@@ -1,0 +1,4 @@
+package alerts
+
+// Causes is the number of causes.
+const Causes = causes
