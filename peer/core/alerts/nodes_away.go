@@ -25,7 +25,8 @@ func Ready(w *world.World) error {
 		return err
 	}
 	for _, n := range w.Nodes {
-		if n.IsMember() && !n.Alive && !n.Restarting && !drained(n) && w.Now.Before(n.UnknownUntil) {
+		missed := n.IsMember() && !n.Alive && !n.Restarting && !drained(n)
+		if missed && w.Now.Before(n.UnknownUntil) {
 			return world.NotReadyError(w.NodeName, reason.New(reason.MemberUnheard, w.NameOf(n.ID)))
 		}
 	}

@@ -99,8 +99,8 @@ func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool 
 // isUnseen reports whether the attempt a is tied by its data to a live node whose engine has not answered for long. Other tasks have
 // started elsewhere by then.
 func isUnseen(w *world.World, j *record.Job, a *record.Assignment) bool {
-	return !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil &&
-		!j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
+	engineLost := !a.State.Final() && w.Node(a.Owner()).Up() && w.WhyDriverLost(j, a) != nil
+	return engineLost && !j.Lifecycle().Global && w.BoundNodes(j, a.Key) != nil
 }
 
 // troubleOfRunning is troubleOf for the attempt a, which runs on a live node. It does not serve if it is paused for longer than a
@@ -186,55 +186,55 @@ func waitsInOrder(w *world.World, j *record.Job, k record.SlotKey) bool {
 func ofTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind, since time.Time) api.Alert {
 	w := in.World
 	a := w.Slots(k)
-	var message *reason.Reason
-	command, exact := reason.RunExplain, "" // a format for the name of the job, or else a whole command
-	runs := a != nil && a.State == api.Running && !isGone(w, a)
-	switch {
-	case kind == api.AlertTaskCrashing && (a.Crashes.Ran || !a.StartedAt.IsZero()):
-		message = reason.New(reason.TaskCrashes, k)
-		command = reason.RunLogs
-	case kind == api.AlertTaskCrashing:
-		message = reason.New(reason.TaskNeverStarts, k)
-		command = reason.RunTasks
-	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
-		message = reason.New(reason.TaskUnhealthy, k)
-		exact = fmt.Sprintf(reason.RunInspect, k)
-	case a != nil && isUnseen(w, j, a):
-		message = reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner()))
-		command = reason.RunTasks
-	case runs && a.Paused():
-		message = reason.New(reason.TaskPaused, k, w.NameOf(a.Owner()))
-		exact = fmt.Sprintf(reason.RunRestart, k)
-	case runs && deadPort(j, a) != nil:
-		p := deadPort(j, a)
-		message = reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published)
-		exact = reason.RunServices
-	case runs && deadDomain(j, a) != nil:
-		d := deadDomain(j, a)
-		message = reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path)
-		exact = reason.RunServices
-	case a != nil && a.IsOver(j):
-		message = reason.New(reason.TaskOver, k, k.Job)
-		command = reason.RunLogs
-	case a != nil && !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
-		message = reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k))
-		command = reason.RunTasks
-	default:
-		message = reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
-		if w.Awaited(j, k) != nil {
-			command = reason.RunTasks
-		}
-	}
+	message, command := describeTask(in, j, k, kind)
 	if earlierVersionServes(w, j, k) {
 		message = reason.New(reason.EarlierServes, message)
 	}
-	alert := ofJob(kind, j, since, message, command)
+	alert := ofJob(kind, j, since, message, reason.RunTasks)
 	alert.Task = k.String()
 	if a != nil && !a.State.Final() {
 		alert.Node = w.NameOf(a.Owner())
 	}
-	alert.Command = cmp.Or(exact, alert.Command)
+	alert.Command = command
 	return alert
+}
+
+// describeTask returns the sentence and the command of the alert of that kind about slot k of j.
+func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind) (*reason.Reason, string) {
+	w := in.World
+	a := w.Slots(k)
+	logs := fmt.Sprintf(reason.RunLogs, k.Job)
+	tasks := fmt.Sprintf(reason.RunTasks, k.Job)
+	runs := a != nil && a.State == api.Running && !isGone(w, a)
+	switch {
+	case a == nil:
+	case kind == api.AlertTaskCrashing:
+		if a.Crashes.Ran || !a.StartedAt.IsZero() {
+			return reason.New(reason.TaskCrashes, k), logs
+		}
+		return reason.New(reason.TaskNeverStarts, k), tasks
+	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
+		return reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
+	case isUnseen(w, j, a):
+		return reason.New(reason.TaskUnseen, k, w.NameOf(a.Owner())), tasks
+	case runs && a.Paused():
+		return reason.New(reason.TaskPaused, k, w.NameOf(a.Owner())), fmt.Sprintf(reason.RunRestart, k)
+	case runs && deadPort(j, a) != nil:
+		p := deadPort(j, a)
+		return reason.New(reason.TaskDeaf, k, record.TargetOf(*p), p.Published), reason.RunServices
+	case runs && deadDomain(j, a) != nil:
+		d := deadDomain(j, a)
+		return reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
+	case a.IsOver(j):
+		return reason.New(reason.TaskOver, k, k.Job), logs
+	case !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
+		return reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), tasks
+	}
+	waits := reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
+	if w.Awaited(j, k) != nil {
+		return waits, tasks
+	}
+	return waits, fmt.Sprintf(reason.RunExplain, k.Job)
 }
 
 // isHeld reports whether slot k of j waits for its absent owner, as opposed to being on offer to other nodes.

@@ -103,8 +103,13 @@ func MatchesNodeExactly(want string, id api.NodeID, name string) bool {
 // characters that all ids begin with.
 func MatchesNode(want string, id api.NodeID, name string) bool {
 	const common = 8
-	return MatchesNodeExactly(want, id, name) || len(id) > common && want != "" &&
-		(len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want))
+	if MatchesNodeExactly(want, id, name) {
+		return true
+	}
+	if len(id) <= common || want == "" {
+		return false
+	}
+	return len(want) >= common && strings.HasPrefix(string(id), want) || strings.HasPrefix(string(id[common:]), want)
 }
 
 // SnapWarning says that the named node has Docker from snap, and what to do.

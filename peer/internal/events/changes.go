@@ -86,11 +86,12 @@ func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 	}
 	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: b.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
+	// Nodes remove by themselves the volumes that no task has used, which is no event.
+	matters := after.By != "" || !before.Unused || before.Replica && !after.Unfinished
 	switch {
 	case after.Key.Engine == record.FormerEngine: // the record only stands for data that are awaited
 		return api.Event{}
-	// Nodes remove by themselves the volumes that no task has used, which is no event.
-	case after.Removed && !before.Removed && (after.By != "" || !before.Unused || before.Replica && !after.Unfinished):
+	case after.Removed && !before.Removed && matters:
 		e.Type, e.Message = api.EventVolumeRemoved, on+" removed"
 	case after.Removed:
 		return api.Event{}

@@ -79,18 +79,8 @@ func (l *Log) number(id string) (n uint64, own bool) {
 
 // readJournal passes to each the events on disk that f selects, if f asks for any that are no longer in memory. Then begun is true, and
 // the reader goes on in memory after event number at.
-//
-// Only a reader with a limit, which reads page by page, may go on after an event of an earlier boot. Others have to list again what
-// there is, since this node does not know all that happened while it was away.
 func (l *Log) readJournal(f api.EventFilter, selects func(*api.Event) bool, each func(api.Event) error) (at uint64, begun bool, err error) {
-	_, missed := l.begin(f)
-	_, own := l.number(f.After)
-	switch {
-	case l.journal == nil, f.After == "" && f.Follow && f.Since.IsZero():
-		return 0, false, nil
-	case f.After == "" && l.knewBefore(f.Since):
-		return 0, false, nil
-	case f.After != "" && (!missed || !own && f.Limit <= 0):
+	if !l.needsJournal(f) {
 		return 0, false, nil
 	}
 	at, _ = l.number(f.After)
@@ -117,4 +107,21 @@ func (l *Log) readJournal(f api.EventFilter, selects func(*api.Event) bool, each
 			return at, begun, err
 		}
 	}
+}
+
+// needsJournal reports whether f asks for events that only the journal has.
+//
+// Only a reader with a limit, which reads page by page, may go on after an event of an earlier boot. Others have to list again what
+// there is, since this node does not know all that happened while it was away.
+func (l *Log) needsJournal(f api.EventFilter) bool {
+	if l.journal == nil {
+		return false
+	}
+	if f.After == "" {
+		onlyNew := f.Follow && f.Since.IsZero()
+		return !onlyNew && !l.knewBefore(f.Since)
+	}
+	_, missed := l.begin(f)
+	_, own := l.number(f.After)
+	return missed && (own || f.Limit > 0)
 }

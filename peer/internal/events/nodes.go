@@ -56,8 +56,7 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 	if at.IsZero() || at.After(now) {
 		at = now
 	}
-	if t := typeOf[n.Status]; t != "" &&
-		(joined && n.Status != api.NodeLeft || !joined && (before.Status != n.Status || before.Boot != n.Boot)) {
+	if t := typeOf[n.Status]; t != "" && n.hasNewStatus(before) {
 		out = append(out, n.event(t, at, n.Why))
 	}
 	was := before != nil && before.Isolated
@@ -72,6 +71,14 @@ func (n Node) Changed(before *Node, now time.Time) ([]api.Event, Node) {
 		out = append(out, e)
 	}
 	return out, n
+}
+
+// hasNewStatus reports whether n has joined, restarted or changed its status since before, which may be nil.
+func (n Node) hasNewStatus(before *Node) bool {
+	if before == nil || before.Status == api.NodeLeft {
+		return n.Status != api.NodeLeft
+	}
+	return before.Status != n.Status || before.Boot != n.Boot
 }
 
 func dead(s api.NodeStatus) bool { return s == api.NodeFailed || s == api.NodeRestarting }

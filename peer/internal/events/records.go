@@ -155,18 +155,25 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 		before = nil
 	}
 	var out []api.Event
-	fresh := before == nil || before.Ran() != after.Ran() || before.Owner() != after.Owner()
-	restarts := 0
-	if fresh {
+	if before == nil || before.Ran() != after.Ran() || before.Owner() != after.Owner() {
 		if before != nil && !before.State.Final() && !lost {
 			out = append(out,
 				b.event(api.EventTaskSuperseded, before, at, fmt.Sprintf("by %s on %s", AttemptOf(after), b.Name(after.Owner()))))
 		}
 		out = append(out, b.placed(after, at))
-	} else {
-		restarts = before.Restarts
+		before = nil
 	}
-	if after.Restarts > restarts && !after.State.Final() {
+	return append(out, b.progress(before, after, at)...)
+}
+
+// progress returns the events between two records of one attempt. Before is nil if the attempt is new.
+func (b Builder) progress(before, after *record.Assignment, at time.Time) (out []api.Event) {
+	fresh := before == nil
+	restarted := after.Restarts > 0
+	if !fresh {
+		restarted = after.Restarts > before.Restarts
+	}
+	if restarted && !after.State.Final() {
 		out = append(out, b.event(api.EventTaskExited, after, at,
 			fmt.Sprintf("%s; started again in place (%d)", cmp.Or(after.WhyEnded(), "ended"), after.Restarts)))
 	}
@@ -177,7 +184,7 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 			out = append(out, b.event(api.EventTaskPulling, after, at, after.Reason))
 		}
 	case api.Running:
-		if changed || after.Restarts > restarts || before.ContainerID != after.ContainerID {
+		if changed || restarted || before.ContainerID != after.ContainerID {
 			out = append(out, b.running(after, at))
 		}
 		if after.Migration != "" && !fresh && before.Migration != after.Migration {
@@ -185,7 +192,7 @@ func (b Builder) Slot(before, after *record.Assignment, lost bool, at time.Time)
 			e.UID = UID(e.UID, after.Migration)
 			out = append(out, e)
 		}
-		if fresh || before.Health != after.Health || after.Restarts > restarts {
+		if fresh || before.Health != after.Health || restarted {
 			out = append(out, b.health(after, at)...)
 		}
 	case api.Failed, api.Stopped, api.Complete:
@@ -333,7 +340,8 @@ func (b Builder) Vacant(before VacancyEvent, s VacantSlot, now time.Time) ([]api
 // Returned returns the event that a lost slot is served again by the same attempt, since its node is back, or none if that is not so.
 // The record of the slot is a, or nil.
 func (b Builder) Returned(before VacancyEvent, a *record.Assignment, now time.Time) []api.Event {
-	if !before.Lost() || a == nil || a.Ran() != before.epoch || a.Owner() != before.owner || a.State.Final() {
+	same := a != nil && a.Ran() == before.epoch && a.Owner() == before.owner
+	if !before.Lost() || !same || a.State.Final() {
 		return nil
 	}
 	attempt := *a

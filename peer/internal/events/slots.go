@@ -136,7 +136,8 @@ func (t *Tracker) TimeRepairs(w *world.World, a action.Auction) {
 // repaired ends the timing of a slot's repair when a later attempt runs, or has ended.
 func (t *Tracker) repaired(a *record.Assignment, now time.Time) {
 	s := t.slots[a.Key]
-	if s == nil || s.lost == nil || a.Epoch() <= s.lost.epoch || !a.State.Final() && a.State != api.Running {
+	underWay := !a.State.Final() && a.State != api.Running
+	if s == nil || s.lost == nil || a.Epoch() <= s.lost.epoch || underWay {
 		return
 	}
 	if a.State == api.Running {

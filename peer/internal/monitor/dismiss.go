@@ -76,8 +76,13 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		}
 	}
 	events = slices.DeleteFunc(events, func(e alerts.Event) bool {
-		ofJob := !e.Key.OfVolume() && !e.Key.OfNode()
-		return permit(e) != nil || len(ids) == 0 && !ofJob || len(ids) > 0 && !slices.Contains(ids, e.Alert.ID)
+		if permit(e) != nil {
+			return true
+		}
+		if len(ids) == 0 {
+			return e.Key.OfVolume() || e.Key.OfNode()
+		}
+		return !slices.Contains(ids, e.Alert.ID)
 	})
 	slices.SortFunc(events, func(a, b alerts.Event) int { return cmp.Compare(a.Alert.ID, b.Alert.ID) })
 	return events, nil

@@ -84,7 +84,8 @@ func whomToAsk(w *world.World, f api.StatsFilter) (nodes []*world.Node, req rpc.
 	all := len(f.Names) == 0 && f.Project == ""
 	owners := ownersOf(w, jobs)
 	for id, n := range w.Nodes {
-		if !n.Left && (all || owners[id]) && (only == nil || only.ID == id) {
+		selected := only == nil || only.ID == id
+		if !n.Left && selected && (all || owners[id]) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -94,19 +95,28 @@ func whomToAsk(w *world.World, f api.StatsFilter) (nodes []*world.Node, req rpc.
 // jobsNamed returns the jobs that have these names, or tasks with these names, sorted. It fails if one does not exist.
 func jobsNamed(w *world.World, names []string) (jobs []string, err error) {
 	for _, name := range names {
-		id := api.TaskID{Job: name}
-		if api.ValidJobName(name) {
-			_, err = status.FindJob(w, name, false)
-		} else if id, err = api.ParseTaskID(name); err == nil {
-			_, _, err = status.FindSlot(w, id, name)
-		}
+		job, err := jobNamed(w, name)
 		if err != nil {
 			return nil, err
 		}
-		jobs = append(jobs, id.Job)
+		jobs = append(jobs, job)
 	}
 	slices.Sort(jobs)
 	return slices.Compact(jobs), nil
+}
+
+// jobNamed returns the job that has this name, or a task with this name.
+func jobNamed(w *world.World, name string) (string, error) {
+	if api.ValidJobName(name) {
+		_, err := status.FindJob(w, name, false)
+		return name, err
+	}
+	id, err := api.ParseTaskID(name)
+	if err != nil {
+		return "", err
+	}
+	_, _, err = status.FindSlot(w, id, name)
+	return id.Job, err
 }
 
 // ownersOf returns the nodes that have a task of one of the jobs which has not ended, or an earlier instance of one.

@@ -190,7 +190,8 @@ func (q *Store) show(h quarantinedJob) api.Aside {
 		a.Reason = h.fault.Error()
 		return a
 	}
-	a.Job, a.Life, a.Spec, a.Stopped = h.job.Spec.Name, h.job.Incarnation(), h.job.AsRead(), h.job.Stopped
+	a.Job, a.Life = h.job.Spec.Name, h.job.Incarnation()
+	a.Spec, a.Stopped = h.job.AsRead(), h.job.Stopped
 	there := q.state.View().Job(a.Job)
 	a.Taken = there != nil && !there.Removed
 	if h.file.Peer == "" {
