@@ -165,7 +165,7 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 			message = reason.New(reason.JobsTooNew, a.Node, f.Jobs)
 			a.Command = reason.ShowNodes
 		case OtherSecret:
-			if !hasLasted(w, c.Since, secretGrace) {
+			if n.ID != w.Self || !hasLasted(w, c.Since, secretGrace) { // the others may have put it out on purpose
 				continue
 			}
 			message = reason.New(reason.SecretDiffers, a.Node)
