@@ -23,8 +23,8 @@ type VolumeEngine struct {
 	*handle
 	root string // the root directory of the machine
 
-	// Started, if not nil, is called for each named volume of a container that has started.
-	Started func(api.Volume)
+	// Started, if not nil, is called for each container that has started.
+	Started func(id string, spec runtime.Spec, mounts []Mount)
 
 	TimesOut atomic.Bool  // calls about volumes wait, and then fail
 	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
@@ -180,6 +180,10 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 			return c, fmt.Errorf("this node does not have its volume %s any more", v.Source)
 		}
 	}
+	mounts, err := e.resolve(ctx, spec)
+	if err != nil {
+		return c, err
+	}
 	var until time.Time
 	if spec.Lease != nil {
 		until, err = spec.Lease()
@@ -187,20 +191,47 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 			return c, err
 		}
 	}
-	spec.Access.Volumes = nil // the fake knows only volumes of its own
-	c, err = e.handle.Start(ctx, spec, progress)
+	bare := spec
+	bare.Access.Volumes = nil // the fake knows only volumes of its own
+	c, err = e.handle.Start(ctx, bare, progress)
 	if err != nil {
 		return c, err
 	}
 	e.mu.Lock()
 	e.mounts[c.ID] = named
 	e.mu.Unlock()
-	for _, v := range named {
-		if e.Started != nil {
-			e.Started(v)
-		}
+	if e.Started != nil {
+		e.Started(c.ID, spec, mounts)
 	}
 	return c, e.Lease(ctx, []string{c.ID}, until)
+}
+
+// A Mount is a volume, a view of a replica or a directory that a container has.
+type Mount struct {
+	api.Volume
+	Dir string // where its files really are; a directory of the node may be missing
+}
+
+// resolve returns the mounts of a container that is about to start, and has the views of replicas made.
+func (e *VolumeEngine) resolve(ctx context.Context, spec runtime.Spec) (mounts []Mount, err error) {
+	var views map[string]string
+	if spec.View != nil {
+		views, err = spec.View(ctx)
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, v := range spec.Access.Volumes {
+		switch {
+		case v.Named():
+			mounts = append(mounts, Mount{v, e.DirOf(v.Source)})
+		case v.OfCopy():
+			mounts = append(mounts, Mount{v, views[v.Source]})
+		case v.OfNode():
+			mounts = append(mounts, Mount{v, filepath.Join(e.root, v.Source)})
+		}
+	}
+	return mounts, nil
 }
 
 // Stop stops a container.

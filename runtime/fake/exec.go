@@ -11,7 +11,7 @@ import (
 )
 
 // Exec writes the words of the command to stdout, followed by the client's input if e.Stdin is set. The command "wait" then runs until
-// its container ends.
+// its container ends. The main program of an attended task writes nothing, and takes the RunFor of its container.
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	d.mu.Lock()
 	box := d.containers[id]
@@ -19,6 +19,13 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	d.mu.Unlock()
 	if !runs {
 		return api.ExecEnd{}, fmt.Errorf("exec in %.80q: %w", id, runtime.ErrNotFound)
+	}
+	if e.Main {
+		killed, err := box.wait(ctx, box.behaviour.RunFor)
+		if killed {
+			return api.ExecEnd{ExitCode: 128 + 9}, nil
+		}
+		return api.ExecEnd{ExitCode: box.behaviour.ExitCode}, err
 	}
 	if _, err := fmt.Fprintln(c.Stdout, strings.Join(e.Command, " ")); err != nil {
 		return api.ExecEnd{}, err

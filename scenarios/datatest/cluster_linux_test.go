@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 var disksIn = flag.String("disks", "", "the directory for the disks of the machines; the default is in memory, where syncs cost nothing")
@@ -47,6 +48,7 @@ type cluster struct {
 	t        *testing.T
 	rand     *rand.Rand // for the goroutine of the test
 	nodes    *peertest.Cluster
+	paths    string // has the paths that jobs name; unlike the disks, it is not below /dev, where orch expects no data
 	machines []*machine
 	model    model
 	jumps    []span   // when a clock was wrong
@@ -63,7 +65,9 @@ type machine struct {
 	absences  []span       // when it was not reachable
 	skew      atomic.Int64 // by how many ns its clock is ahead
 	behind    []span       // when its clock was behind
+	cuts      []span       // when one of its links was cut
 	isolated  bool
+	gone      bool // it has left the cluster, or was removed from it
 	diskless  bool // it has booted without the disk for the volume
 	removed   bool // a user has removed the volume from it
 	drained   bool
@@ -79,15 +83,8 @@ func (m *machine) String() string { return m.Name }
 // inCluster calls f when the task runs, has written some files, and has its replicas. The model is checked once more after f.
 func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 	t.Helper()
-	options := peertest.Options{Volumes: true, Seed: int64(s.seed), Dir: disksFor(t), Silent: true, OwnOracle: true}
-	peertest.Test(t, options, func(t *testing.T, nodes *peertest.Cluster) {
-		c := &cluster{setup: s, t: t, nodes: nodes, rand: rand.New(rand.NewPCG(s.seed, 0))}
-		c.model.init()
-		nodes.Net.SetDelay(time.Millisecond, maxDelay) // so that faults can come in the middle of things
-		for range s.machines {
-			c.add().Start()
-		}
-		c.await("all nodes are ready", time.Minute, c.allReady)
+	onMachines(t, s, func(c *cluster) {
+		c.startAll()
 		c.must(c.run(s.copies))
 		c.awaitTask()
 		c.write()
@@ -98,12 +95,40 @@ func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 	})
 }
 
+// onMachines calls f with machines on which no agent runs yet.
+func onMachines(t *testing.T, s setup, f func(c *cluster)) {
+	t.Helper()
+	options := peertest.Options{Volumes: true, Seed: int64(s.seed), Dir: disksFor(t), Silent: true, OwnOracle: true}
+	peertest.Test(t, options, func(t *testing.T, nodes *peertest.Cluster) {
+		c := &cluster{setup: s, t: t, nodes: nodes, rand: rand.New(rand.NewPCG(s.seed, 0))}
+		c.paths = dirIn(t, os.TempDir())
+		c.model.init()
+		nodes.Net.SetDelay(time.Millisecond, maxDelay) // so that faults can come in the middle of things
+		for range s.machines {
+			c.add()
+		}
+		f(c)
+	})
+}
+
+// startAll founds the cluster, and waits until it is ready.
+func (c *cluster) startAll() {
+	c.machines[0].StartFresh()
+	c.nodes.RestartAll()
+	c.await("all nodes are ready", time.Minute, c.allReady)
+}
+
 // disksFor returns a directory below -disks that is removed after the test, or "" without that flag.
 func disksFor(t *testing.T) string {
 	if *disksIn == "" {
 		return ""
 	}
-	dir, err := os.MkdirTemp(*disksIn, "orch-datatest-")
+	return dirIn(t, *disksIn)
+}
+
+// dirIn returns a new directory with a short name, which is removed after the test.
+func dirIn(t *testing.T, parent string) string {
+	dir, err := os.MkdirTemp(parent, "orch-datatest-")
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, os.RemoveAll(dir)) })
 	return dir
@@ -116,9 +141,11 @@ func (c *cluster) add() *machine {
 	c.must(err)
 	m := &machine{Node: c.nodes.AddNamed(name, c.capacity(len(c.machines)), key), c: c}
 	m.Configure = m.configure
-	m.Volumes.Started = func(v api.Volume) {
-		if v.Source == volume {
-			c.started(m, m.Volumes.DirOf(volume), v.ReadOnly)
+	m.Volumes.Started = func(_ string, _ runtime.Spec, mounts []peertest.Mount) {
+		for _, v := range mounts {
+			if v.Source == volume {
+				c.started(m, v.Dir, v.ReadOnly)
+			}
 		}
 	}
 	c.must(os.MkdirAll(m.disk(), 0o755))
@@ -130,7 +157,6 @@ func (c *cluster) add() *machine {
 // configure gives an agent the clock of its machine, and the first machine as its seed while that is up.
 func (m *machine) configure(cfg *peer.Config) {
 	cfg.Now = func() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) }
-	cfg.Fresh = len(m.c.machines) == 1
 	cfg.Seeds = nil
 	if first := m.c.machines[0]; m != first && first.Agent != nil {
 		cfg.Seeds = []string{first.Address()}
@@ -143,9 +169,9 @@ func (c *cluster) capacity(i int) api.Resources {
 	return api.Resources{CPUs: api.CPUs(1000 * size), Memory: api.Bytes(size << 30)}
 }
 
-// mountPoint is where each machine has its second disk, as its agent sees it. It lies in the directory of the test, so that code
+// mountPoint is where each machine has its second disk, as its agent sees it. It lies in a directory of the test, so that code
 // which takes the path literally harms nothing.
-func (c *cluster) mountPoint() string { return filepath.Join(c.nodes.Dir, "srv") }
+func (c *cluster) mountPoint() string { return filepath.Join(c.paths, "srv") }
 
 // disk is where the files of the second disk really are.
 func (m *machine) disk() string { return filepath.Join(m.Root, m.c.mountPoint()) }

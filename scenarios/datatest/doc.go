@@ -24,6 +24,48 @@
 //
 // With ORCH_TEST_LOG=info or debug, it also prints the logs of the agents.
 //
+// # An operator's year
+//
+// TestYear uses all features together, through the real commands, on the same machines. Each container appends to a log in each
+// of its mounts, when it starts and every few seconds. A ledger knows the newest log of each volume and directory, and what a
+// person has asked for or accepted. A failure names its check; the constants of type check say what each demands.
+//
+//	go test ./scenarios/datatest -run TestYear -years 200
+//	go test ./scenarios/datatest -run TestYear -seed 17 -shorten    # prints the steps that matter, as a test
+//	go test ./scenarios/datatest -run TestYear -years 50 -ignore stalled,empty
+//
+// A step is a line of text:
+//
+//	orch stop a            a command, on the first machine in reach; it waits 40s unless it has a --timeout
+//	m2: orch stop a        on that machine, also if it is cut off
+//	m2: orch stop a &      the next step does not wait for it
+//	wait 90s
+//	crash m1               also: kill (only the agent), isolate, and boot, which ends all three
+//	cut m1 m2              one link, until: mend
+//	powercut 20m           all machines are off for so long
+//	save m1                takes a snapshot, for: setback m1
+//	prune m1 va            deletes a volume or a copy behind the back of orch
+//	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
+//	rename shop prod       moves that directory on m1
+//
+// $SRV is a directory that each machine has. In orch volume, $SRV/shop/data is the volume that stands for that directory. The
+// image "bad" fails to start, the command "sleep N" ends after N seconds, and the volume "local" is for global jobs.
+//
+// A case is a script. All checks run after each step, and again when all faults have ended after the last:
+//
+//	inYear(t, setup{machines: 3}, func(y *year) {
+//		y.play(`
+//			orch volume create va --node m1
+//			orch run --name a -v va:/va --copies 1 --copy-every 10s --failover-after 1m app:1
+//			wait 20s`)
+//		to := y.copiesOf("va")[0]
+//		y.do("orch move a.0 %s", to).want(0, "copies its data")
+//		y.wantOn("a", to)
+//	})
+//
+// The year does not judge data of which both sides of a partition may have their own. Damaged files, missing disks and wrong
+// clocks are drawn only by TestSeeds.
+//
 // # Files
 //
 //   - cluster: the machines and their agents
@@ -33,4 +75,7 @@
 //   - model: what the task has written, and what a user or a fault has allowed to go
 //   - check: what has to be true
 //   - seeds, cases: the tests
+//   - year, year_draw, year_steps: TestYear, what it draws, and how steps are played
+//   - year_ledger, year_consent: what tasks have written, and what a person has asked for or accepted
+//   - year_check, year_copies, year_exit: what has to be true of data, of copies, and after a command
 package datatest

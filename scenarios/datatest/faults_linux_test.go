@@ -218,14 +218,17 @@ func (m *machine) prune() bool {
 }
 
 // parts lists the directory of the volume and, after it, what orch keeps beside that.
-func (m *machine) parts() []string {
-	dir := m.Volumes.DirOf(volume)
+func (m *machine) parts() []string { return m.partsOf(volume) }
+
+// partsOf is parts for any volume.
+func (m *machine) partsOf(name string) []string {
+	dir := m.Volumes.DirOf(name)
 	if _, err := os.Stat(dir); err != nil {
 		return nil
 	}
 	pattern := "orch-*"
-	if m.c.onDisk {
-		pattern = "." + volume + ".orch-*"
+	if strings.HasPrefix(dir, m.disk()) {
+		pattern = "." + filepath.Base(dir) + ".orch-*"
 	}
 	beside, err := filepath.Glob(filepath.Join(filepath.Dir(dir), pattern))
 	m.c.must(err)

@@ -1,0 +1,163 @@
+package datatest
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A consent allows one start on other data than the newest.
+type consent struct {
+	at    time.Time
+	empty bool // also on none
+}
+
+// noteIntent notes what a command that is about to run gives up, unless it is refused.
+func (y *year) noteIntent(c *call) {
+	switch {
+	case c.verb == "move":
+		for _, d := range y.groupOf(c) {
+			home := d.home
+			c.effects = append(c.effects, func() { y.noteMove(c, d, home) })
+		}
+	case c.verb == "volume rm":
+		y.intendRemoval(c, c.operand(0), y.named(c.value("--node")))
+	case c.verb == "rm" && c.has("--volumes"):
+		for _, d := range y.dataOfJobs(c.jobsIn(c.before)...) {
+			if d.volume != "" {
+				y.intendRemoval(c, d.volume, nil)
+			}
+		}
+	}
+}
+
+// groupOf returns the data of the task that c moves, and of the tasks that have to move with it.
+func (y *year) groupOf(c *call) []*data {
+	group := y.dataOfJobs(c.jobsIn(c.before)...)
+	for range c.before.jobs {
+		for _, j := range c.before.jobs {
+			own := y.dataOfJobs(j)
+			if more := where(own, func(d *data) bool { return !slices.Contains(group, d) }); len(more) < len(own) {
+				group = append(group, more...)
+			}
+		}
+	}
+	return group
+}
+
+// noteMove notes what a person has accepted for d, which lay on home, by a move. These are the recipes of volumes.md. A move
+// between healthy machines accepts nothing.
+func (y *year) noteMove(c *call, d *data, home *machine) {
+	plain := c.before.home(d.volume) == "" && filepath.IsAbs(d.key)
+	for _, j := range c.jobsIn(c.before) {
+		plain = plain || slices.Contains(j.Data(), d.key)
+	}
+	asItIs := regexp.MustCompile(`has a volume [^:]*` + regexp.QuoteMeta(d.volume) + `[^:]* already`)
+	byHand := d.wanted == 0 && asItIs.MatchString(c.out.String())
+	switch {
+	case home == nil:
+	case c.on.isolated || slices.ContainsFunc(c.on.cuts, func(s span) bool { return s.to.After(c.began) }):
+		d.forked = true
+	case c.has("--without-data"), plain, byHand, d.harmed:
+		d.consents = append(d.consents, consent{c.began, true})
+	case home.outOfReachSince(c.began):
+		d.consents = append(d.consents, consent{c.began, len(c.before.copies(d.volume)) == 0})
+	}
+}
+
+// outOfReachSince is troubledSince without the time for news.
+func (m *machine) outOfReachSince(at time.Time) bool { return m.troubled(at.Add(news), time.Now()) }
+
+// intendRemoval prepares for the removal of a volume from a machine, or from all if that is nil.
+func (y *year) intendRemoval(c *call, name string, from *machine) {
+	var logs []string
+	for _, m := range y.those(func(m *machine) bool { return from == nil || m == from }) {
+		logs = append(logs, y.logsIn(m.partsOf(name)...)...)
+	}
+	c.effects = append(c.effects, func() {
+		if c.verb == "rm" && c.says("volume "+name+" stays") {
+			return
+		}
+		for _, d := range y.data { // a volume that was set aside has the logs of another
+			maps.DeleteFunc(d.owed, func(log string, _ bool) bool { return covers(logs, log) })
+		}
+		d := y.dataNamed(name)
+		d.lower(d.wanted)
+		if from == nil || from == d.home || from.Name == c.before.home(name) {
+			*d = data{key: d.key, volume: d.volume, owed: map[string]bool{}, forked: c.overlapped || !y.calmSince(c.began)}
+		}
+	})
+}
+
+var copiesKey = regexp.MustCompile(`x-orch-copies: (\d+)`)
+
+// noteResult notes what a command that has ended has asked for.
+func (y *year) noteResult(c *call) {
+	if c.refused() {
+		return
+	}
+	for _, effect := range c.effects {
+		effect()
+	}
+	numbers := c.values("--copies")
+	switch c.verb {
+	case "deploy":
+		file, _ := os.ReadFile(c.composeFile()) // without it, nothing was deployed
+		for _, match := range copiesKey.FindAllSubmatch(file, -1) {
+			numbers = append(numbers, string(match[1]))
+		}
+	case "node rm":
+		m := y.named(c.operand(0))
+		m.gone = m.gone || c.code == 0 && m.Agent == nil
+	case "volume create":
+		if d := y.dataNamed(c.operand(0)); d.home != nil && (d.harmed || d.home.gone) {
+			d.consents = append(d.consents, consent{c.began, true})
+		} else if !y.calmSince(c.began) && c.before.home(d.key) == "" {
+			d.forked = true
+		}
+	}
+	for _, number := range numbers {
+		n, err := strconv.Atoi(number)
+		y.must(err)
+		jobs := slices.Concat(c.jobsIn(c.before), c.jobsIn(y.viewOf(c.on)), c.jobsIn(y.viewOf(y.asked())))
+		for _, d := range y.dataOfJobs(jobs...) {
+			d.lower(n)
+		}
+	}
+}
+
+// noteSetBack notes that a machine has the disks of its snapshot. Its tasks run with what is there.
+func (y *year) noteSetBack(m *machine) {
+	for _, d := range y.data {
+		y.noteHarm(d)
+		if slices.Contains(d.homes, m) {
+			d.consents = append(d.consents, consent{time.Now(), true})
+		}
+	}
+}
+
+// noteHarm notes that a fault has destroyed d on some machine. What is left of each log is still owed.
+func (y *year) noteHarm(d *data) {
+	d.harmed = true
+	d.lower(d.wanted)
+	left := y.keptLogs()
+	for _, o := range y.data {
+		for log := range maps.Clone(o.owed) {
+			delete(o.owed, log)
+			for !covers(left, log) {
+				log = log[:strings.LastIndex(log, "w")]
+			}
+			o.owed[log] = true
+		}
+	}
+}
+
+// accepted returns the consents that were given between two times.
+func (d *data) accepted(from, to time.Time) []consent {
+	return where(d.consents, func(c consent) bool { return !c.at.Before(from) && !c.at.After(to) })
+}

@@ -1,0 +1,157 @@
+package datatest
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// wish is the copies that were asked for of a volume. It outlasts the jobs that have asked.
+type wish struct {
+	wanted  int
+	every   time.Duration // the longest that was asked for
+	lowered time.Time     // when a person or a fault last had a reason to end a copy
+	observed
+}
+
+// observed is what has been true of copies at each look.
+type observed struct {
+	silent  time.Time            // since when too few are current, without an alert
+	stalled time.Time            // since when one is old, without a fault
+	held    map[string]time.Time // since when each machine has had one
+}
+
+// lower notes that a person is content with n copies.
+func (w *wish) lower(n int) {
+	w.wanted = min(w.wanted, n)
+	w.lowered = time.Now()
+	w.observed = observed{}
+}
+
+// lag is how far a current copy may be behind.
+func (w *wish) lag() time.Duration { return cmp.Or(w.every, time.Minute) + 10*time.Second }
+
+// patience is longer than an alert about a copy may take.
+func (w *wish) patience() time.Duration { return 2*w.lag() + time.Minute }
+
+// inSuspense reports whether a check of the copies fails if all stays as it is.
+func (d *data) inSuspense() bool {
+	silent := !d.silent.IsZero() && !checkCopies.ignored()
+	stalled := !d.stalled.IsZero() && !checkStalled.ignored()
+	return d.judged() && (silent || stalled)
+}
+
+// noteWishes notes the copies for which jobs ask, once all nodes know of them.
+func (y *year) noteWishes(v view) {
+	for _, j := range v.jobs {
+		for _, d := range y.dataOfJobs(j) {
+			d.every = max(d.every, time.Duration(j.CopyEvery))
+			if d.judged() && y.calmSince(time.Now()) && time.Since(d.lowered) > time.Second {
+				d.wanted = max(d.wanted, j.Copies)
+			}
+		}
+	}
+}
+
+// lasts keeps in since from when on something has been so, and returns for how long.
+func lasts(since *time.Time, so bool) time.Duration {
+	if !so {
+		*since = time.Time{}
+		return 0
+	}
+	if since.IsZero() {
+		*since = time.Now()
+	}
+	return time.Since(*since)
+}
+
+// upToDate returns the copies of d whose disks have all writes of that age. One that is away counts: its machine has an alert.
+func (y *year) upToDate(d *data, v view, age time.Duration) []api.VolumeCopy {
+	due := y.asOf(d.newest, time.Now().Add(-age))
+	return where(v.entries(d.volume), func(e api.VolumeCopy) bool {
+		m := y.named(e.NodeName)
+		return e.Copy && m != nil && (m.outOfReachSince(time.Now()) || covers(y.logsIn(m.partsOf(d.volume)...), due))
+	})
+}
+
+// checkCurrent checks the age of the copies of d, whose home is up.
+func (y *year) checkCurrent(d *data, v view) {
+	current := y.upToDate(d, v, d.lag())
+	few := len(current) < d.wanted
+	if lasts(&d.silent, few && !y.alerted(d, v)) > d.patience() {
+		y.report(checkCopies, "%s has %d current copies, want %d or an alert", d.key, len(current), d.wanted)
+	}
+	faultless := y.calmSince(time.Now()) && !slices.ContainsFunc(y.allData(), func(o *data) bool { return o.harmed || o.forked })
+	if lasts(&d.stalled, few && faultless && len(current) < len(v.copies(d.volume))) > d.patience()+news {
+		y.report(checkStalled, "a copy of %s is not updated, although all machines are well", d.key)
+	}
+	for _, e := range current {
+		if strings.Contains(e.Reason, "one more than") && len(y.upToDate(d, v, d.patience())) == 1 {
+			y.report(checkAdvised, "the only current copy of %s is listed with %q", d.key, e.Reason)
+		}
+	}
+}
+
+// alerted reports whether an alert is about the copies of d, or no node can tell.
+func (y *year) alerted(d *data, v view) bool {
+	all, known := y.alerts()
+	return !known || slices.ContainsFunc(all, func(a api.Alert) bool {
+		return strings.HasPrefix(string(a.Kind), "copy_") && (a.Volume == d.volume || v.job(a.Job).Mounts(d.volume))
+	})
+}
+
+// checkHistories checks that the copies of d that were seen last are still there.
+func (y *year) checkHistories(d *data, v view) {
+	held := d.held
+	d.held = map[string]time.Time{}
+	if d.harmed || !y.calmSince(time.Now()) {
+		return
+	}
+	for name := range held {
+		if m := y.named(name); !m.gone && len(m.partsOf(d.volume)) == 0 {
+			y.report(checkHistory, "the copy of %s on %s is deleted, and nobody has asked for that", d.key, m)
+		}
+	}
+	copies := where(v.entries(d.volume), func(e api.VolumeCopy) bool { return e.Copy })
+	if len(copies) > d.wanted || time.Since(d.lowered) < 5*time.Second { // one may be about to go
+		return
+	}
+	for _, e := range v.copies(d.volume) {
+		d.held[e.NodeName] = cmp.Or(held[e.NodeName], time.Now())
+	}
+}
+
+// checkMoments restores the first, the middle and the last moment of each copy.
+func (y *year) checkMoments() {
+	for _, d := range where(y.allData(), func(d *data) bool { return d.judged() && !d.harmed && len(d.held) > 0 }) {
+		all, err := y.service().Volume(y.t.Context(), d.volume)
+		y.must(err)
+		for _, e := range where(all, func(e api.VolumeCopy) bool { return len(e.Past) > 0 }) {
+			for _, i := range slices.Compact([]int{0, len(e.Past) / 2, len(e.Past) - 1}) {
+				log := y.checkRestore(d, y.named(e.NodeName), e.Past[i])
+				if held := d.held[e.NodeName]; i == 0 && held.After(d.since) && y.states[log].since.After(held) {
+					y.report(checkHistory, "the history of %s on %s begins at %v, want %v", d.key, e.NodeName, e.Past[0], held)
+				}
+			}
+		}
+	}
+}
+
+// checkRestore checks a moment of the copy on m, and returns its log.
+func (y *year) checkRestore(d *data, m *machine, at time.Time) string {
+	y.restores++
+	name := fmt.Sprint(restored, y.restores)
+	_, err := m.Agent.CreateVolume(y.t.Context(), api.VolumeCreation{Name: name, Node: m.Name, From: d.volume, At: &at})
+	y.pass(0)
+	has := y.filesOn(m, name)
+	log := has[logFile]
+	ofThen := strings.HasPrefix(log, y.asOf(d.newest, at.Add(-time.Second))) && y.states[log].since.Before(at.Add(time.Second))
+	if err != nil || !y.wasWritten(has) || at.After(d.since) && !ofThen {
+		y.report(checkMoment, "the moment %s of %s on %s has %s: %v", at.Format(stamp), d.key, m, lastWrite(log), err)
+	}
+	return log
+}

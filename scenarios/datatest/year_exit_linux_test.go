@@ -1,0 +1,193 @@
+package datatest
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// checkExit checks what the exit code of a command means. Another command at the same time may have replaced its write.
+func (y *year) checkExit(c *call) {
+	exempt := c.has("-d") || c.says("so far: if these are lost")
+	switch {
+	case c.overlapped:
+	case c.refused():
+		y.demand(checkRefusal, c, y.changed)
+	case c.code != 0 || exempt:
+	case c.verb == "node drain" || c.verb == "leave":
+		y.demand(checkEmpty, c, y.leftBehind)
+	default:
+		y.demand(checkDone, c, y.undone)
+	}
+}
+
+// demand reports what wrong says about a command, unless that ends soon: a task may be in the middle of an earlier move.
+func (y *year) demand(name check, c *call, wrong func(*call, view) string) {
+	var why string
+	right := y.within(news, func() bool {
+		y.noteLeft()
+		asked := c.on
+		if asked.gone {
+			asked = y.asked()
+		}
+		if asked == nil || asked.Agent == nil {
+			return true
+		}
+		v := y.viewOf(asked)
+		y.noteHomes(v)
+		why = wrong(c, v)
+		return why == ""
+	})
+	if !right {
+		y.report(name, "%s has ended with %d, but %s", c.line, c.code, why)
+	}
+}
+
+// changed says what a refused command has changed, or "".
+func (y *year) changed(c *call, v view) string {
+	if !y.calmSince(c.began) { // earlier writes may arrive
+		return ""
+	}
+	for _, j := range slices.Concat(c.before.jobs, v.jobs) {
+		was, is := c.before.job(j.Name), v.job(j.Name)
+		if is.RolledBack == nil && !j.Attended && !reflect.DeepEqual(was.Spec(), is.Spec()) {
+			return "the job " + j.Name + " has changed"
+		}
+	}
+	for _, e := range c.before.volumes {
+		if e.Used && y.dataNamed(e.Name).judged() && v.home(e.Name) == "" {
+			return "the volume " + e.Name + " is given up"
+		}
+	}
+	return ""
+}
+
+// leftBehind says what a job still needs on a machine that was emptied, or "".
+func (y *year) leftBehind(c *call, v view) string {
+	m := cmp.Or(y.named(c.operand(0)), c.on)
+	if c.has("--force") {
+		return ""
+	}
+	for _, j := range v.jobs {
+		for _, d := range y.dataOfJobs(j) {
+			listed := c.before.home(d.volume) == m.Name && cmp.Or(v.home(d.volume), m.Name) == m.Name
+			if d.judged() && !d.harmed && d.home == m && listed {
+				return fmt.Sprintf("%s (%s) needs %s on %s", j.Name, j.Status.State, d.key, m)
+			}
+		}
+	}
+	return ""
+}
+
+// undone says what a command has asked for and is not so, or "".
+func (y *year) undone(c *call, v view) string {
+	switch c.verb {
+	case "run", "update", "rollback", "scale", "restart", "deploy":
+		if c.has("--name") && len(c.jobsIn(v)) == 0 && !c.has("--like") && !c.has("--rm") {
+			return "there is no such job"
+		}
+		for _, j := range c.jobsIn(v) {
+			if why := cmp.Or(notStored(c, j), y.notRunning(c, j)); why != "" {
+				return why
+			}
+		}
+	case "stop", "rm":
+		return y.notEnded(c, v)
+	case "move":
+		return y.notMoved(c, v)
+	case "volume create", "volume restore":
+		if len(v.entries(cmp.Or(c.value("--as"), c.operand(0)))) == 0 {
+			return "the volume is not listed"
+		}
+	case "volume rm":
+		if !c.has("--node") && v.home(c.operand(0)) != "" {
+			return "the volume is still listed"
+		}
+	}
+	return ""
+}
+
+// notStored says which flag of a command a job does not have, or "".
+func notStored(c *call, j api.Job) string {
+	for flag, got := range map[string]string{"--image": j.Image, "--copies": fmt.Sprint(j.Copies), "--schedule": j.Schedule} {
+		if c.has(flag) && c.value(flag) != got {
+			return fmt.Sprintf("%s has %s %s", j.Name, flag, got)
+		}
+	}
+	if c.has("-v") && !c.has("--like") && len(c.values("-v")) != len(j.Volumes) {
+		return fmt.Sprintf("%s mounts %v", j.Name, j.Volumes)
+	}
+	if c.verb == "scale" && !c.has(fmt.Sprint(j.Name, "=", j.Replicas)) {
+		return fmt.Sprintf("%s has %d tasks", j.Name, j.Replicas)
+	}
+	return ""
+}
+
+// notRunning says how the containers of a service differ from its specification, or "".
+func (y *year) notRunning(c *call, j api.Job) string {
+	if !serves(j) || !y.calmSince(c.began) {
+		return ""
+	}
+	if c.verb == "deploy" && !c.has("--prune") && c.before.job(j.Name).ETag == j.ETag { // the file may not have it
+		return ""
+	}
+	got := 0
+	for _, m := range y.machines {
+		here := where(y.containers, func(o *container) bool { return o.on == m && o.isOf(j) && o.runs() })
+		if c.verb == "run" && len(here) > 0 && excludes(j, m) {
+			return fmt.Sprintf("%s runs on %s, against its constraints", j.Name, m)
+		}
+		got += len(here)
+	}
+	if got < j.Replicas && !c.says("nothing") && !c.says("unchanged") {
+		return fmt.Sprintf("%d of %d tasks of %s run that version", got, j.Replicas, j.Name)
+	}
+	return ""
+}
+
+// isOf reports whether c has the image and the mounts that j has now.
+func (c *container) isOf(j api.Job) bool {
+	same := func(has, wanted api.Volume) bool { return has.Source == wanted.For(c.spec.Labels.Slot).Source }
+	return c.spec.Labels.Job == j.Name && c.spec.Image == j.Image && slices.EqualFunc(c.spec.Access.Volumes, j.Volumes, same)
+}
+
+// notEnded says what is left of jobs that were stopped or removed, or "".
+func (y *year) notEnded(c *call, v view) string {
+	if c.verb == "rm" && len(c.jobsIn(v)) > 0 {
+		return "the job is still listed"
+	}
+	for _, j := range c.jobsIn(c.before) {
+		on := y.those(func(m *machine) bool { return !m.troubledSince(c.began) && len(m.running(j.Name)) > 0 })
+		if len(on) > 0 && !c.on.troubledSince(c.began) {
+			return fmt.Sprintf("%s runs on %v", j.Name, on)
+		}
+	}
+	return ""
+}
+
+// notMoved says what has not arrived where a task was moved, or "".
+func (y *year) notMoved(c *call, v view) string {
+	to, j := y.named(c.operand(1)), first(c.jobsIn(v))
+	if to == nil || j.Replicas != 1 || !y.calmSince(c.began) {
+		return ""
+	}
+	started := slices.ContainsFunc(y.containers, func(o *container) bool {
+		return o.on == to && o.spec.Labels.Job == j.Name && (o.runs() || o.began.After(c.began))
+	})
+	if started {
+		return ""
+	}
+	if serves(j) {
+		return fmt.Sprintf("%s does not run on %s", j.Name, to)
+	}
+	for _, d := range y.dataOfJobs(j) {
+		if d.judged() && d.home != to && len(d.accepted(d.since, time.Now())) == 0 {
+			return fmt.Sprintf("the newest data of %s are on %s", d.key, d.home)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,453 @@
+package datatest
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/commands"
+)
+
+// play does the steps in the lines of a script.
+func (y *year) play(script string) {
+	for line := range strings.Lines(script) {
+		if step := strings.TrimSpace(line); step != "" {
+			y.do("%s", step)
+		}
+	}
+}
+
+// do does a step and runs the checks. It returns the call if the step is a command. A step that is not possible does nothing, so
+// that any part of a script is a script.
+func (y *year) do(format string, args ...any) (c *call) {
+	step := fmt.Sprintf(format, args...)
+	y.played = append(y.played, step)
+	y.tell("> %s", step)
+	verb, tail, _ := strings.Cut(step, " ")
+	switch {
+	case verb == "orch":
+		c = y.command(y.asked(), step)
+	case strings.HasSuffix(verb, ":"):
+		c = y.command(y.named(strings.TrimSuffix(verb, ":")), tail)
+	default:
+		y.happen(verb, tail)
+	}
+	if strings.HasSuffix(step, "&") {
+		y.wait(100 * time.Millisecond)
+		return c
+	}
+	y.wait(2 * time.Second)
+	y.checkKept()
+	return c
+}
+
+// happen does a step that is no command.
+func (y *year) happen(verb, args string) {
+	subject, object, _ := strings.Cut(args, " ")
+	switch verb {
+	case "wait":
+		y.wait(y.duration(subject))
+	case "powercut":
+		y.powerCut(y.duration(subject))
+	case "mend":
+		y.mendLinks()
+	case "compose":
+		dir := filepath.Join(y.mountPoint(), subject)
+		y.must(os.MkdirAll(dir, 0o755))
+		y.must(os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(object), 0o600))
+	case "rename":
+		y.rename(filepath.Join(y.mountPoint(), subject), filepath.Join(y.mountPoint(), object))
+	default:
+		if m := y.named(subject); !m.gone {
+			y.befall(m, verb, object)
+		}
+	}
+}
+
+// befall has something happen to a machine.
+func (y *year) befall(m *machine, verb, object string) {
+	switch verb {
+	case "crash":
+		m.crash()
+	case "kill":
+		m.kill()
+	case "isolate":
+		m.isolate()
+	case "boot":
+		y.revive(m)
+	case "cut":
+		y.nodes.Net.Cut(m.Name, object)
+		for _, end := range []*machine{m, y.named(object)} {
+			end.cuts = append(end.cuts, span{time.Now(), never})
+		}
+	case "save":
+		m.save()
+	case "setback":
+		if m.saved != nil {
+			m.setBack(false)
+			y.noteSetBack(m)
+			y.revive(m)
+		}
+	case "prune":
+		parts := m.partsOf(object)
+		if len(parts) == 0 || m.Volumes.Prune(object) != nil {
+			return
+		}
+		for _, dir := range parts {
+			y.must(os.RemoveAll(dir))
+		}
+		y.noteHarm(y.dataNamed(object))
+	default:
+		y.t.Fatalf("there is no step %q", verb)
+	}
+}
+
+func (y *year) duration(text string) time.Duration {
+	d, err := time.ParseDuration(text)
+	y.must(err)
+	return d
+}
+
+// revive brings a machine back if it is away, and gives the others some time to see it.
+func (y *year) revive(m *machine) {
+	if m.reachable() || m.gone {
+		return
+	}
+	m.boot()
+	y.until(time.Minute, y.allReady)
+	m.absences[len(m.absences)-1].to = time.Now()
+}
+
+// mendLinks ends all cuts of single links.
+func (y *year) mendLinks() {
+	for _, m := range y.those((*machine).reachable) {
+		m.link(true)
+	}
+	y.until(time.Minute, y.allReady)
+	for _, m := range y.machines {
+		for i, cut := range m.cuts {
+			if cut.to.Equal(never) {
+				m.cuts[i].to = time.Now()
+			}
+		}
+	}
+}
+
+// rename moves the directory of a project on m1. Its data are the same under the new path.
+func (y *year) rename(from, to string) {
+	if os.Rename(from, to) != nil {
+		return
+	}
+	root := y.machines[0].Root
+	if err := os.Rename(root+from, root+to); !errors.Is(err, os.ErrNotExist) {
+		y.must(err)
+	}
+	if d := y.data[from+"/data"]; d != nil {
+		y.data[to+"/data"] = d
+		d.lower(0)
+		y.noteHarm(d)
+	}
+}
+
+// finish ends all faults and commands, and waits until each check has come to a result.
+func (y *year) finish() {
+	y.tell("all faults end")
+	for _, m := range y.machines {
+		y.revive(m)
+	}
+	y.mendLinks()
+	y.until(commandLimit, func() bool { return len(y.calls) == 0 })
+	y.wait(news + copyEvery)
+	y.until(5*time.Minute, func() bool { return !slices.ContainsFunc(y.allData(), (*data).inSuspense) })
+	y.checkKept()
+	y.checkMoments()
+}
+
+// wait lets time pass, and watches the cluster meanwhile.
+func (y *year) wait(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		y.pass(min(time.Second, time.Until(end)))
+		y.noteLeft()
+		y.reap()
+		y.checkStarts()
+		if time.Since(y.watched) >= 5*time.Second {
+			y.watch()
+		}
+	}
+}
+
+// until waits until ok is true, and reports whether that was before the limit.
+func (y *year) until(limit time.Duration, ok func() bool) bool {
+	for end := time.Now().Add(limit); !ok(); y.wait(time.Second) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// noteLeft notes the machines whose agents have ended by themselves.
+func (y *year) noteLeft() {
+	for _, m := range y.those(func(m *machine) bool { return m.Agent != nil && m.Agent.Dead() }) {
+		m.goAway()
+		m.gone = true
+	}
+	y.nodes.ReapEnded()
+}
+
+// asked returns the first machine in reach that is ready, or nil.
+func (y *year) asked() *machine {
+	return first(y.those(func(m *machine) bool { return m.reachable() && m.Agent.Ready(y.t.Context()) == nil }))
+}
+
+// A view is what a node lists. It is empty if the node does not answer.
+type view struct {
+	jobs    []api.Job
+	volumes []api.VolumeCopy
+}
+
+func (y *year) viewOf(m *machine) view {
+	if m == nil || m.Agent == nil {
+		return view{}
+	}
+	agent := m.Agent
+	jobs, jobsErr := agent.Jobs(y.t.Context())
+	volumes, err := agent.Volumes(y.t.Context())
+	y.pass(0)
+	if jobsErr != nil || err != nil {
+		return view{}
+	}
+	return view{jobs, volumes}
+}
+
+// job returns the job of that name, or the zero Job.
+func (v view) job(name string) api.Job {
+	return first(where(v.jobs, func(j api.Job) bool { return j.Name == name }))
+}
+
+// entries returns all that is listed of a volume.
+func (v view) entries(name string) []api.VolumeCopy {
+	return where(v.volumes, func(e api.VolumeCopy) bool { return e.Name == name })
+}
+
+// home returns the name of the machine whose volume tasks use, or "".
+func (v view) home(name string) string {
+	return first(where(v.entries(name), func(e api.VolumeCopy) bool { return e.Used && !e.Copy })).NodeName
+}
+
+// copies returns the whole copies of a volume.
+func (v view) copies(name string) []api.VolumeCopy {
+	return where(v.entries(name), func(e api.VolumeCopy) bool { return e.Copy && e.Shows != nil })
+}
+
+// where returns those of all for which ok is true.
+func where[T any](all []T, ok func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(one T) bool { return !ok(one) })
+}
+
+// A call is one run of a command.
+type call struct {
+	y          *year
+	on         *machine
+	line       string
+	args       []string
+	verb       string // such as "run" or "node drain"
+	began      time.Time
+	before     view
+	overlapped bool     // another command ran at the same time
+	effects    []func() // what the ledger has to note unless the command is refused
+
+	done chan struct{} // closed when code and out are final
+	code int
+	out  transcript
+}
+
+// commandLimit is when the operator presses Ctrl-C.
+const commandLimit = 5 * time.Minute
+
+var (
+	commandNames = commands.Names()
+	waiting      = []string{"run", "deploy", "update", "rollback", "scale", "stop", "restart", "move", "rm", "leave", "node drain"}
+)
+
+// verbOf returns the name of the command with these arguments.
+func verbOf(args []string) string {
+	if two := strings.Join(args[:min(2, len(args))], " "); slices.Contains(commandNames, two) {
+		return two
+	}
+	return args[0]
+}
+
+func (y *year) newCall(m *machine, line string) *call {
+	r := csv.NewReader(strings.NewReader(strings.ReplaceAll(line, "$SRV", y.mountPoint())))
+	r.Comma = ' '
+	words, err := r.Read()
+	y.must(err)
+	c := &call{y: y, on: m, line: line, args: words[1:], verb: verbOf(words[1:]), began: time.Now(), done: make(chan struct{})}
+	for i, word := range c.args {
+		if d := y.data[word]; d != nil && c.args[0] == "volume" {
+			c.args[i] = cmp.Or(d.volume, word)
+		}
+	}
+	return c
+}
+
+// command runs a command line on a machine, and waits for it unless it ends with &.
+func (y *year) command(m *machine, line string) *call {
+	line, background := strings.CutSuffix(line, " &")
+	c := y.newCall(m, line)
+	if m == nil || m.Agent == nil {
+		c.code = 7
+		return c
+	}
+	y.watch()
+	c.before = y.viewOf(m)
+	for _, other := range y.calls {
+		other.overlapped, c.overlapped = true, true
+	}
+	y.calls = append(y.calls, c)
+	y.noteIntent(c)
+	y.launch(c)
+	if !background {
+		y.until(2*commandLimit, func() bool { return !slices.Contains(y.calls, c) })
+	}
+	return c
+}
+
+// launch starts a command.
+func (y *year) launch(c *call) {
+	agent := c.on.Agent
+	if y.dialers[agent] == nil {
+		y.dialers[agent] = agent.ServeLocalAPI()
+	}
+	run := commands.Call{
+		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.began.String()), Stdout: &c.out, Stderr: &c.out, Dial: y.dialers[agent],
+		Environ: []string{"DOCKER_HOST=unix://" + filepath.Join(y.nodes.Dir, "no-docker")},
+	}
+	if slices.Contains(waiting, c.verb) && !c.has("--timeout") {
+		run.Args = slices.Insert(run.Args, len(strings.Fields(c.verb)), "--timeout=40s")
+	}
+	go func() {
+		defer close(c.done)
+		ctx, cancel := context.WithTimeout(y.t.Context(), commandLimit)
+		defer cancel()
+		c.code = commands.Run(ctx, run)
+		y.tell("exit %d: %s\n%s", c.code, c.line, &c.out)
+	}()
+}
+
+// reap judges the commands that have ended.
+func (y *year) reap() {
+	for _, c := range slices.Clone(y.calls) {
+		select {
+		case <-c.done:
+			y.calls = where(y.calls, func(o *call) bool { return o != c })
+			y.last = c
+			y.noteResult(c)
+			y.checkStarts()
+			y.checkExit(c)
+		default:
+		}
+	}
+}
+
+func (c *call) has(flag string) bool { return slices.Contains(c.args, flag) }
+
+func (c *call) says(words string) bool { return strings.Contains(c.out.String(), words) }
+
+// values returns the word after each use of a flag.
+func (c *call) values(flag string) (all []string) {
+	for i, word := range c.args[1:] {
+		if c.args[i] == flag {
+			all = append(all, word)
+		}
+	}
+	return all
+}
+
+func (c *call) value(flag string) string { return first(c.values(flag)) }
+
+// operand returns word i after the verb, without counting flags, or "". Flags with values have to follow the operands.
+func (c *call) operand(i int) string {
+	words := where(c.args[len(strings.Fields(c.verb)):], func(w string) bool { return !strings.HasPrefix(w, "-") })
+	return first(words[min(i, len(words)):])
+}
+
+// refused reports whether the command claims to have changed nothing.
+func (c *call) refused() bool { return c.code >= 2 && c.code <= 4 || c.has("--dry-run") }
+
+// composeFile returns the path of the file of a deploy.
+func (c *call) composeFile() string {
+	return first(where(c.args, func(w string) bool { return strings.HasSuffix(w, ".yaml") }))
+}
+
+// jobsIn returns the jobs that the command names.
+func (c *call) jobsIn(v view) []api.Job {
+	name, _, _ := strings.Cut(strings.ReplaceAll(c.operand(0), "=", "."), ".")
+	project := c.value("-p")
+	switch c.verb {
+	case "run":
+		name, project = c.value("--name"), ""
+	case "update":
+		project = ""
+	case "deploy":
+		project = cmp.Or(project, filepath.Base(filepath.Dir(c.composeFile())))
+	}
+	return where(v.jobs, func(j api.Job) bool { return j.Name == name || project != "" && j.Project() == project })
+}
+
+// want ends the year unless the command has ended with that code, and has printed all these texts.
+func (c *call) want(code int, texts ...string) {
+	if c.code != code || len(where(texts, c.says)) < len(texts) {
+		c.y.report(checkScript, "%s: got exit code %d and %q, want %d and %q", c.line, c.code, &c.out, code, texts)
+	}
+}
+
+// expect ends the year unless ok becomes true within the time of a failover.
+func (y *year) expect(what string, ok func() bool) {
+	if !y.until(4*time.Minute, ok) {
+		y.report(checkScript, "it does not come true that %s", what)
+	}
+}
+
+// wantOn waits until a job runs on m.
+func (y *year) wantOn(job string, m *machine) {
+	y.expect(job+" runs on "+m.Name, func() bool { return len(m.running(job)) > 0 })
+}
+
+// wantAlert waits for an alert of that kind with these words.
+func (y *year) wantAlert(kind api.AlertKind, words string) {
+	y.expect(fmt.Sprintf("an alert %s says %q", kind, words), func() bool {
+		all, _ := y.alerts()
+		return slices.ContainsFunc(all, func(a api.Alert) bool { return a.Kind == kind && strings.Contains(a.Message, words) })
+	})
+}
+
+// alerts returns what orch status lists, and whether a node could tell.
+func (y *year) alerts() ([]api.Alert, bool) {
+	m := y.asked()
+	if m == nil {
+		return nil, false
+	}
+	all, err := m.Agent.Alerts(y.t.Context())
+	return all, err == nil
+}
+
+// homeOf returns the machine that is listed as the home of a volume, or nil.
+func (y *year) homeOf(name string) *machine { return y.named(y.viewOf(y.asked()).home(name)) }
+
+// copiesOf returns the machines that are listed with a whole copy of a volume.
+func (y *year) copiesOf(name string) (on []*machine) {
+	for _, e := range y.viewOf(y.asked()).copies(name) {
+		on = append(on, y.named(e.NodeName))
+	}
+	return on
+}
