@@ -141,19 +141,23 @@ func (y *year) noteSetBack(m *machine) {
 	}
 }
 
-// noteHarm notes that a fault has destroyed d on some machine. What is left of each log is still owed.
+// noteHarm notes that a fault has destroyed d on some machine. What its home and its whole copies have is still owed.
 func (y *year) noteHarm(d *data) {
 	d.harmed = true
 	d.lower(d.wanted)
-	left := y.keptLogs()
-	for _, o := range y.data {
-		for log := range maps.Clone(o.owed) {
-			delete(o.owed, log)
-			for !covers(left, log) {
-				log = log[:strings.LastIndex(log, "w")]
-			}
-			o.owed[log] = true
+	var left []string
+	for _, e := range y.viewOf(y.asked()).entries(d.volume) {
+		if m := y.named(e.NodeName); m != nil && (e.Used || e.Shows != nil) {
+			left = append(left, y.logsIn(m.partsOf(d.volume)...)...)
 		}
+	}
+	was := d.owed
+	d.owed = map[string]bool{}
+	for log := range was {
+		for !covers(left, log) {
+			log = log[:strings.LastIndex(log, "w")]
+		}
+		d.owed[log] = true
 	}
 }
 

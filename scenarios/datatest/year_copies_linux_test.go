@@ -150,7 +150,8 @@ func (y *year) checkRestore(d *data, m *machine, at time.Time) string {
 	has := y.filesOn(m, name)
 	log := has[logFile]
 	ofThen := strings.HasPrefix(log, y.asOf(d.newest, at.Add(-time.Second))) && y.states[log].since.Before(at.Add(time.Second))
-	if err != nil || !y.wasWritten(has) || at.After(d.since) && !ofThen {
+	dated := at.After(d.since) && y.calmSince(at) // else it may be of a home that was given up
+	if err != nil || !y.wasWritten(has) || dated && !ofThen {
 		y.report(checkMoment, "the moment %s of %s on %s has %s: %v", at.Format(stamp), d.key, m, lastWrite(log), err)
 	}
 	return log

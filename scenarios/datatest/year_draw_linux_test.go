@@ -48,8 +48,8 @@ var draws = []struct {
 	{always, 8, dice.service},
 	{always, 10, dice.update},
 	{always, 10, dice.move},
-	{always, 3, func(d dice) string { return "orch rollback " + d.anyJob() + d.of("", " 1") }},
-	{always, 4, func(d dice) string { return "orch " + d.of("stop ", "restart ") + d.anyJob() }},
+	{always, 6, dice.rollback},
+	{always, 4, func(d dice) string { return "orch " + d.of("stop ", "stop ", "restart ") + d.anyJob() }},
 	{always, 3, func(d dice) string { return "orch rm " + d.anyJob() + d.rarely(" --volumes") }},
 	{always, 1, func(d dice) string { return "orch scale " + d.ownJob() + d.of("=0", "=1", "=2") }},
 	{always, 6, func(d dice) string { return d.of(d.advice...) }},
@@ -57,7 +57,7 @@ var draws = []struct {
 	{ofProjects, 14, dice.deploy},
 	{ofProjects, 2, func(d dice) string { return "orch " + d.of("rm", "rm", "stop", "restart") + " -p shop" }},
 	{ofProjects, 3, dice.rename},
-	{ofNodes, 4, func(d dice) string { return "orch node drain " + d.victim() + d.rarely(" -d") }},
+	{ofNodes, 7, func(d dice) string { return "orch node drain " + d.victim() + d.rarely(" -d") }},
 	{ofNodes, 5, func(d dice) string { return "orch node " + d.of("resume ", "resume ", "cordon ") + d.of(d.up...) }},
 	{ofNodes, 1, func(d dice) string { return d.spared() + ": orch leave" }},
 	{ofNodes, 1, func(d dice) string { return "orch node rm " + d.of(d.down...) }},
@@ -185,6 +185,9 @@ func (d dice) jobWith(ok func(api.Job) bool) string {
 	var names []string
 	for _, j := range where(d.jobs, ok) {
 		names = append(names, j.Name)
+		if j.Status != nil && j.Status.State == api.JobUpdating { // an operator turns to what is not finished
+			names = append(names, j.Name, j.Name, j.Name)
+		}
 	}
 	return d.of(names...)
 }
@@ -264,10 +267,20 @@ func (d dice) update() string {
 		d.of(d.constraint(), " "+d.of(settings...))) + d.rarely(" -d")
 }
 
+func (d dice) rollback() string {
+	return "orch rollback " + d.jobWith(func(j api.Job) bool { return j.Generation > 1 }) + d.of("", " 1")
+}
+
 func (d dice) move() string {
 	name := d.jobWith(func(j api.Job) bool { return j.Writes() && !j.Attended })
-	return "orch move " + name + ".0" + d.of(" "+d.victim(), " "+d.of(d.up...), " "+d.of(d.up...), d.rarely(" m1")) +
-		d.rarely(d.of(" -d", " --without-data"))
+	targets := slices.Clone(d.up)
+	for _, e := range d.volumes { // most can go wrong where a machine has something of the job
+		if slices.Contains(e.Jobs, name) && slices.Contains(d.up, e.NodeName) {
+			targets = append(targets, e.NodeName)
+		}
+	}
+	to := " " + d.of(targets...)
+	return "orch move " + name + ".0" + d.of(to, to, to, to, "") + d.rarely(d.of(" -d", " --without-data"))
 }
 
 func (d dice) sideJob() string {
@@ -284,7 +297,7 @@ func (d dice) sideJob() string {
 }
 
 func (d dice) oneOff() string {
-	return d.of(d.up...) + ": orch run --like " + d.anyJob() + d.of("", " -- sleep 3", " -- sleep 3", " -- sleep 170 &")
+	return d.of(d.up...) + ": orch run --like " + d.anyJob() + d.of(d.of("", " -- sleep 3"), " -- sleep 3", " -- sleep 170 &")
 }
 
 // deploy draws a Compose file and deploys it, always on m1: the same path on another machine is another directory.
@@ -347,7 +360,7 @@ func leftOut(lists map[string]string, name string) bool {
 
 func TestEachFeatureIsDrawn(t *testing.T) {
 	d := dice{Rand: rand.New(rand.NewPCG(1, 1)), up: []string{"m1", "m2", "m3"}, down: []string{"m4"}}
-	d.jobs = []api.Job{{Name: "a", Volumes: []api.Volume{api.NamedVolume("va", "")}}}
+	d.jobs = []api.Job{{Name: "a", Generation: 2, Volumes: []api.Volume{api.NamedVolume("va", "")}}}
 	d.volumes = []api.VolumeCopy{{Name: "va", Copy: true, Shows: &never}}
 	verbs, words := map[string]bool{}, map[string]bool{}
 	for range 20000 {

@@ -109,9 +109,10 @@ func (y *year) calmSince(at time.Time) bool {
 	return !slices.ContainsFunc(y.machines, func(m *machine) bool { return !m.gone && m.troubledSince(at) })
 }
 
-// binds reports whether a mount ties a task to its data.
+// binds reports whether a mount ties a task to its data. A directory that it only reads does not.
 func binds(v api.Volume, scratch []string) bool {
-	return (v.Named() || v.OfNode()) && !v.Anywhere() && v.Source != "local" && !slices.Contains(scratch, v.Target)
+	onNode := v.Named() && !v.Anywhere() || v.OfNode() && !v.ReadOnly
+	return onNode && v.Source != "local" && !slices.Contains(scratch, v.Target)
 }
 
 // dataOf returns the data of a mount.
@@ -227,7 +228,7 @@ func (y *year) noteMount(c *container, v peertest.Mount, found string) {
 	for _, o := range y.writersOf(d) {
 		sameProgram := o.spec.Image == c.spec.Image && len(o.spec.Command)+len(c.spec.Command) == 0
 		switch {
-		case v.ReadOnly:
+		case v.ReadOnly, o.on != d.home: // a writer on an earlier home was judged when the data left it
 		case o.on != c.on:
 			beside = o
 		case sameProgram && c.spec.Options.Attended:

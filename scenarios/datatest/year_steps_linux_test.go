@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -381,8 +382,14 @@ func (c *call) operand(i int) string {
 	return first(words[min(i, len(words)):])
 }
 
+// plainRefusal matches the refusals that have no exit code of their own.
+var plainRefusal = regexp.MustCompile(`error: cannot \w+ \S+: (volume \S+ is used by|a task on \S+ still has|node \S+ is failed)`)
+
 // refused reports whether the command claims to have changed nothing.
-func (c *call) refused() bool { return c.code >= 2 && c.code <= 4 || c.has("--dry-run") }
+func (c *call) refused() bool {
+	plain := c.code == 1 && plainRefusal.MatchString(c.out.String())
+	return c.code >= 2 && c.code <= 4 || plain || c.has("--dry-run")
+}
 
 // composeFile returns the path of the file of a deploy.
 func (c *call) composeFile() string {
