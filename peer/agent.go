@@ -4,7 +4,9 @@ import (
 	"context"
 	"net/netip"
 	"sync"
+	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/exitae337/orchestergo/gossip"
@@ -24,16 +26,34 @@ func (p *Peer) BeFound(ctx context.Context) error {
 	})
 }
 
-// DropAddress closes the connections that use an address which the machine has lost. Nothing arrives on them any more, and the
-// kernel takes minutes to notice. The node then dials the others from its present address, and can say goodbye to them.
-func (p *Peer) DropAddress(lost netip.Addr) {
-	var closing sync.WaitGroup
-	for _, c := range p.state.RPC.Host.Network().Conns() {
+// redialWait is how long a node whose address has changed waits for new connections.
+const redialWait = time.Second
+
+// DropAddress replaces the connections that use an address which the machine has lost. Nothing arrives on them any
+// more, and the kernel takes minutes to notice. The new ones carry the node's goodbye, without which the others may
+// replace its tasks while it restarts.
+func (p *Peer) DropAddress(ctx context.Context, lost netip.Addr) {
+	links := p.state.RPC.Host.Network()
+	var work sync.WaitGroup
+	cut := map[peer.ID]bool{}
+	for _, c := range links.Conns() {
 		if ip, err := manet.ToIP(c.LocalMultiaddr()); err == nil && ip.Equal(lost.AsSlice()) {
-			closing.Go(func() { _ = c.Close() }) // it is broken anyway
+			cut[c.RemotePeer()] = true
+			work.Go(func() { _ = c.Close() }) // it is broken anyway
 		}
 	}
-	closing.Wait()
+	work.Wait()
+
+	ctx, cancel := context.WithTimeout(ctx, redialWait)
+	defer cancel()
+	for id := range cut {
+		work.Go(func() {
+			if _, err := links.DialPeer(ctx, id); err != nil {
+				p.state.Log.WithError(err).Debug("a node is not reached from the new address")
+			}
+		})
+	}
+	work.Wait()
 }
 
 // Images returns the images that the cluster's jobs need, see [world.World.Images].

@@ -67,7 +67,7 @@ func (a *agent) checkAddress(ctx context.Context) error {
 	case a.known.next:
 		a.Log.WithFields(logrus.Fields{"from": a.known.at.Addr, "to": now.Addr, "why": now.Note}).
 			Warn("the address of this machine has changed: the node starts again at the new one, and its tasks go on")
-		a.node.DropAddress(a.known.at.Addr)
+		a.node.DropAddress(ctx, a.known.at.Addr)
 		return a.restartNode(ctx)
 	}
 	a.known.next = now.Addr
