@@ -11,8 +11,9 @@ import (
 // longest pattern wins.
 var (
 	// No I/O.
-	types     = newLayer("types", "api", "runtime")
-	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/tree", "gossip/wire", "runtime/timing")
+	pauses    = newLayer("pauses", "runtime/timing")
+	types     = newLayer("types", "api", "runtime").on(pauses)
+	protocols = newLayer("protocols", "gossip", "gossip/members", "gossip/tree", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding").on(types, protocols)
 	core      = newLayer("core", "peer/core/...", "peer/internal/rights").on(auction)
 
@@ -22,7 +23,7 @@ var (
 	streams  = newLayer("streams", "api/attach", "api/forward").on(types)
 	httpAPI  = newLayer("HTTP", "api/...").on(streams, utilities)
 	links    = newLayer("links", "gossip/...").on(protocols, utilities)
-	drivers  = newLayer("drivers", "runtime/...").on(types, protocols, utilities)
+	drivers  = newLayer("drivers", "runtime/...").on(types, utilities)
 	transfer = newLayer("volume transfer", "peer/volume/...").on(types, links)
 
 	// A node.

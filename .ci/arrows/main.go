@@ -120,7 +120,7 @@ func check(p pkg) (faults []string) {
 			faults = append(faults, fmt.Sprintf("%s must not import %s: it is not below the layer %q", self, to, own.name))
 		case own == core && slices.Contains(impure, path):
 			faults = append(faults, fmt.Sprintf("%s must not import %s: it only decides", self, path))
-		case self == "api" && !ours && !allowedInAPI(path):
+		case self == "api" && !allowedInAPI(path):
 			faults = append(faults, fmt.Sprintf("api must not import %s: it has only types, and parsers for them", path))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 var (
 	alerter   = optional.Interface[api.Alerter]{Missing: "this server has no alerts"}
-	alertList = optional.Interface[alertLister]{Missing: alerter.Missing}
+	alertList = optional.Interface[alertLister](alerter)
 )
 
 // An alertLister is a Service that lists alerts, whether or not it can dismiss them.

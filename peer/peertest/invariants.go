@@ -41,11 +41,11 @@ func (c *Cluster) watch() {
 		if a == nil || a.over() {
 			continue
 		}
-		if d := a.State().Table.Digest(); d == c.digests[n] {
+		d := a.State().Table.Digest()
+		if d == c.digests[n] {
 			continue
-		} else {
-			c.digests[n] = d
 		}
+		c.digests[n] = d
 		now, old := a.stamps(), c.stamps[n]
 		c.stamps[n] = now
 		for key, was := range old {

@@ -92,7 +92,7 @@ func Shop(t *testing.T, content string) {
 // ObedientCluster returns a fake cluster in which the tasks of each job run at once, except those of the job named failing.
 func ObedientCluster(failing string) *Fake {
 	f := &Fake{Disks: 3, NodeList: ExampleCluster().NodeList}
-	f.OnPut = func(job api.Job, o api.WriteOptions) api.Written {
+	f.OnPut = func(job api.Job, _ api.WriteOptions) api.Written {
 		f.Mu.Lock()
 		defer f.Mu.Unlock()
 		i, err := f.Find(job.Name)

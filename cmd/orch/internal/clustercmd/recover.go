@@ -69,9 +69,7 @@ that nobody restores is deleted after 30 days, or when its node leaves the clust
 
 // completions returns the names that orch recover takes: those of the quarantined jobs and of their files, sorted.
 func (r *recoverCommand) completions(ctx context.Context, c cli.Client) (names []string) {
-	quiet := *r.env
-	quiet.Stderr = io.Discard
-	l, _ := readQuarantined(ctx, &quiet, c, "") // a shell cannot show errors
+	l, _ := readQuarantined(ctx, io.Discard, c, "") // a shell cannot show errors
 	for _, item := range l.Items {
 		if item.Value.Spec != nil {
 			names = append(names, item.Value.Job, item.Value.File)
@@ -99,7 +97,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 		return err
 	}
 	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) error {
-		all, err := readQuarantined(ctx, r.env, c, r.node)
+		all, err := readQuarantined(ctx, r.env.Stderr, c, r.node)
 		if err != nil && len(all.Items) == 0 {
 			return err
 		}
@@ -109,7 +107,7 @@ func (r *recoverCommand) list(cmd *cobra.Command) error {
 
 // readQuarantined returns the jobs that are quarantined ("set aside") on all nodes or, if the argument only is not "", on that node.
 // If some nodes do not answer, it returns the jobs of the others together with the error.
-func readQuarantined(ctx context.Context, env *cli.Env, c cli.Client, only string) (output.List[api.Aside], error) {
+func readQuarantined(ctx context.Context, warnings io.Writer, c cli.Client, only string) (output.List[api.Aside], error) {
 	var all output.List[api.Aside]
 	nodes, err := c.Nodes(ctx)
 	if only != "" {
@@ -123,7 +121,7 @@ func readQuarantined(ctx context.Context, env *cli.Env, c cli.Client, only strin
 	var errs cli.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
-			fmt.Fprintf(env.Stderr, "warning: %s is %s: what it may have set aside is not known\n", output.Clean(n.Name), n.Status)
+			fmt.Fprintf(warnings, "warning: %s is %s: what it may have set aside is not known\n", output.Clean(n.Name), n.Status)
 			continue
 		}
 		one, err := cli.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)
@@ -144,7 +142,7 @@ func (r *recoverCommand) restore(cmd *cobra.Command, names []string) error {
 	}
 	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
 		limited, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
-		all, err := readQuarantined(limited, r.env, c, r.node)
+		all, err := readQuarantined(limited, r.env.Stderr, c, r.node)
 		cancel()
 		if err != nil && len(all.Items) == 0 {
 			return err
