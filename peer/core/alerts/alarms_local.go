@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -51,7 +52,7 @@ func (l Local) alarms(w *world.World) (out []Alarm) {
 		if l.Quarantined == 1 {
 			jobs = "1 job"
 		}
-		detail := fmt.Sprintf("node %s set aside %s that the others did not know: orch recover lists and restores them", name, jobs)
+		detail := reason.New(reason.QuarantineAlarm, name, jobs).String()
 		out = append(out, Alarm{Cause: CauseQuarantine, Detail: detail})
 	}
 	for i := range out {
@@ -74,8 +75,8 @@ func (l Local) machineAlarms(w *world.World) (out []Alarm) {
 	if !l.TableFullSince.IsZero() {
 		out = append(out, Alarm{
 			Cause: CauseTableFull, Since: l.TableFullSince, fact: FullTable{},
-			Detail: "the table of node " + w.NodeName + " is full, and it has refused records: orch rm removes jobs that are not needed",
-			Event:  "the table is full, and new records are refused; orch rm removes jobs that are not needed",
+			Detail: reason.New(reason.TableFullAlarm, w.NodeName).String(),
+			Event:  reason.New(reason.TableFullEvent).String(),
 		})
 	}
 	for driver, why := range l.DriverFaults {

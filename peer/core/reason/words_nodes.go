@@ -90,3 +90,10 @@ const (
 
 // ReceiverFails is the alert about a receiver of notifications. The facts are its name and its host.
 const ReceiverFails Code = "no call of receiver %s, at %s, gets through"
+
+// Alarms of a node that name a command.
+const (
+	QuarantineAlarm Code = "node %s set aside %s that the others did not know: orch recover lists and restores them"
+	TableFullAlarm  Code = "the table of node %s is full, and it has refused records: orch rm removes jobs that are not needed"
+	TableFullEvent  Code = "the table is full, and new records are refused; orch rm removes jobs that are not needed"
+)
