@@ -1,6 +1,10 @@
 package bidding
 
-import "time"
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
 
 // Bounds of [Backoff].
 const (
@@ -16,9 +20,6 @@ func Backoff(n int, u float64) time.Duration {
 	if n <= 0 {
 		return 0
 	}
-	d := BackoffMax
-	if n < 10 { // from there on it is BackoffMax
-		d = min(d, BackoffMin<<(n-1))
-	}
+	d := timing.Backoff{Min: BackoffMin, Max: BackoffMax}.At(n - 1)
 	return time.Duration(float64(d) * (0.5 + max(0, min(1, u))/2))
 }

@@ -44,7 +44,7 @@ func BenchmarkAlertsOfJobs(b *testing.B) {
 }
 
 // BenchmarkAlerts5000 reports which part of a core alerts take on a node, at 200 nodes and 5,000 jobs. With a table of that size, package
-// alerting looks at its machine every five seconds, and makes the list at most as often, however many ask. In the second case, 1,000 jobs
+// monitor looks at its machine every five seconds, and makes the list at most as often, however many ask. In the second case, 1,000 jobs
 // fit nowhere, 20 nodes are dead, and the disks of all are nearly full.
 func BenchmarkAlerts5000(b *testing.B) {
 	const every = 5 * time.Second

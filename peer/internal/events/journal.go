@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime/disk"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // Limits of the events on disk.
@@ -98,10 +99,7 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 			err := j.write(some)
 			j.report(err)
 			if disk.IsFull(err) && !ending {
-				select {
-				case <-ctx.Done():
-				case <-time.After(retryFull):
-				}
+				timing.Sleep(ctx, retryFull)
 				continue
 			}
 		}

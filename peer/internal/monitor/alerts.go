@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 const (
@@ -45,10 +46,8 @@ func (m *Monitor) watch(ctx context.Context, own *machine) error {
 			pause = lookEvery
 			_, _ = m.current(listEvery) // who asks gets the error too
 		}
-		select {
-		case <-ctx.Done():
+		if !timing.Sleep(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

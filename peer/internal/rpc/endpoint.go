@@ -29,7 +29,7 @@ type Endpoint struct {
 	Host      host.Host
 	cfg       Config
 	server    *p2p.Server
-	bulk      *bulkStreams // nil until UseTunnel
+	bulk      *bulkStreams // nil on a node without a tunnel, see UseTunnel
 	userCalls userLimits
 	handlers  sync.Map // name of an operation → handler
 	peers     sync.Map // api.NodeID → peer.ID, see PeerID

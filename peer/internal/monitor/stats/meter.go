@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // The use of CPUs is the mean between two measurements, which are at least minWindow and at most maxWindow apart.
@@ -61,9 +62,7 @@ func (m *Meter) read(ctx context.Context, rated bool) (Sample, error) {
 			if m.last.rated || !rated || len(m.last.Tasks) == 0 {
 				return m.last, nil
 			}
-			select {
-			case <-time.After(wait):
-			case <-ctx.Done():
+			if !timing.Sleep(ctx, wait) {
 				return Sample{}, ctx.Err()
 			}
 		}
