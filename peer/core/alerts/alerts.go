@@ -64,6 +64,8 @@ func List(in Input) []api.Alert {
 // section returns the place of a kind in the list: first nodes, then data, then jobs.
 func section(kind api.AlertKind) int {
 	switch kind {
+	case api.AlertOtherSecret: // the cause of all others that such a node has
+		return -1
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,

@@ -169,7 +169,7 @@ func ofConditions(w *world.World, n *world.Node, conditions []Condition) (out []
 				continue
 			}
 			message = reason.New(reason.SecretDiffers, a.Node)
-			a.Command = reason.ShowNodes
+			a.Command = reason.ShowJoining
 		case FullTable:
 			message = reason.New(reason.TableRefuses, a.Node)
 			a.Command = reason.ShowJobs

@@ -40,11 +40,13 @@ const (
 	JobsTooNew    Code = "node %s cannot read some jobs (%s), and leaves their tasks alone: upgrade orch on that machine"
 	KeptOut       Code = "a node is kept out of the cluster: %s"
 	SecretDiffers Code = "node %s is alone, and the nodes that it knows have another secret: " +
-		"if it has missed a rotation, give it the new token with orch join PEER"
+		"if it has missed a rotation, take the token that orch token prints on another node, " +
+		"and give it to orch join PEER on this one"
 )
 
 // ServiceRefuses is the alert about refused connections. The facts are the service and the nodes that refuse them.
-const ServiceRefuses Code = "connections to %s keep being refused on %s: the events there say why"
+const ServiceRefuses Code = "connections to %s keep being refused on %s: only that node's events say why, " +
+	"so run orch events on that machine"
 
 // RelayRestarts is why a member is away and does not count as dead. The fact is the name of its relay.
 const RelayRestarts Code = "reached through %s, which restarts"
@@ -81,6 +83,7 @@ const (
 	ShowAsideOn   = "orch recover --node "
 	ShowService   = "orch services "
 	ShowJobs      = "orch jobs"
+	ShowJoining   = "orch join --help"
 	ShowRefusals  = "orch events --filter type=alarm.service"
 	ForgetNode    = "orch node rm "
 	ShowTrace     = "head -n 40 "

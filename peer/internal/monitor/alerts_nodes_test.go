@@ -372,7 +372,7 @@ func TestClusterAlertOfOtherSecret(t *testing.T) {
 		c.Did(c.Nodes[0].Agent.Rotate(t.Context(), api.Rotation{Without: []string{"n2"}}))
 		r.CarryOut(time.Minute)
 		c.Within(4*time.Minute, "the node without the secret says so",
-			listOnly(c.Nodes[2:], "node_away node n0", "node_away node n1", "node_cut_off node n2", "other_secret node n2"))
+			listOnly(c.Nodes[2:], "other_secret node n2", "node_away node n0", "node_away node n1", "node_cut_off node n2"))
 		c.Holds("the others only miss it", listOnly(c.Nodes[:2], "node_away node n2"))
 		c.Nodes[2].Stop()
 	})

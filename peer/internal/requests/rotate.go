@@ -56,6 +56,9 @@ func (rq *Requests) Rotate(ctx context.Context, r api.Rotation) (api.Rotated, er
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), state.WriteWait)
 		defer cancel()
 		_ = rq.sendSecret(ctx, rpc.ForgetSecret, out.Stay, next) // those that do not hear it forget it later
+		if api.CodeOf(err) == api.NodeUnreachable {
+			err = api.Errorf(api.NodeUnreachable, "%v", err).WithHint("try again when orch nodes shows that node as ready or as failed")
+		}
 		return out, err
 	}
 	rq.log.WithFields(logrus.Fields{"without": out.Out, "revoked": r.Revoke}).

@@ -100,6 +100,9 @@ func createArgs(t api.Token, now time.Time) []string {
 	if len(t.Allow) > 0 {
 		args = append(args, "--allow", strings.Join(t.Allow, ","))
 	}
+	if len(t.Domains) > 0 {
+		args = append(args, "--domain", "'"+strings.Join(t.Domains, ",")+"'") // a shell would expand a *
+	}
 	if t.ExpiresAt != nil {
 		args = append(args, "--expires", output.Span(max(t.ExpiresAt.Sub(now), time.Minute)))
 	}

@@ -123,6 +123,8 @@ func (l leftover) remark(listed []api.VolumeCopy, ends bool) string {
 	switch {
 	case l.Kind != "volume" || i < 0:
 		return ""
+	case strings.HasPrefix(listed[i].Reason, "set aside:"): // the API has no field for that
+		return " (data that were set aside)"
 	case !listed[i].Used:
 		return " (not the one that tasks last used)"
 	case ends:

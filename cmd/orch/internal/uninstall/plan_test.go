@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // cluster returns the machines of members with these states, which are named a, b and so on.
@@ -68,7 +69,8 @@ func TestEndingOf(t *testing.T) {
 }
 
 func TestRemark(t *testing.T) {
-	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"}}
+	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"},
+		{Name: "late", Used: true, Reason: reason.New(reason.SetAside, "late writes").String()}}
 	for _, tt := range []struct {
 		kind, name string
 		ends       bool
@@ -77,6 +79,7 @@ func TestRemark(t *testing.T) {
 		{"volume", "db", true, " (the one that tasks last used)"},
 		{"volume", "db", false, ""},
 		{"volume", "moved", true, " (not the one that tasks last used)"},
+		{"volume", "late", true, " (data that were set aside)"},
 		{"volume", "unknown", true, ""},
 		{"copy", "moved", true, ""},
 	} {
