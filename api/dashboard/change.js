@@ -24,6 +24,18 @@ async function get(path) {
   return answer.json();
 }
 
+/**
+ * Returns an earlier version of a job with at least the copies that it has now, since a lower number would delete some.
+ * A version that cannot have copies deletes none, and stays as it is.
+ * @param {string} path @param {any} was @param {any} job
+ */
+async function keepCopies(path, was, job) {
+  if ((was.copies || 0) >= (job.copies || 0)) return was;
+  const kept = { ...was, copies: job.copies, copy_every: job.copy_every, max_pause: job.max_pause, failover_after: job.failover_after };
+  const answer = await send('PUT', path + '?dry_run=true', kept, { 'Orch-Digest': 'keep' });
+  return !answer.ok && (await answer.text()).includes('"#/copies"') ? was : kept;
+}
+
 /** @type {Record<string, (of: DOMStringMap) => Change | Promise<Change>>} */
 const changes = {
   async scale(of) {
@@ -49,9 +61,10 @@ const changes = {
     const path = 'v1/jobs/' + of.job, job = await get(path);
     const old = (await get(path + '/history')).find((/** @type {any} */ g) => g.state === 'replaced');
     if (!old) throw new Error('This node knows no earlier version.');
-    const was = await get(path + '?generation=' + old.generation);
+    const was = await keepCopies(path, await get(path + '?generation=' + old.generation), job);
     return {
       title: `Roll ${of.job} back to version ${old.generation}`, button: 'Roll back',
+      about: job.copies ? 'Its volumes keep their copies. A lower --copies of orch update ends them.' : undefined,
       command: () => `orch rollback ${of.job} ${old.generation}`,
       plan: () => send('PUT', path + '?dry_run=true', was, { 'Orch-Digest': 'keep' }),
       act: () => send('PUT', path, was, { 'If-Match': `"${job.etag}"`, 'Orch-Digest': 'keep' }),

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // A consent allows one start on other data than the newest.
@@ -88,6 +90,9 @@ func (y *year) intendRemoval(c *call, name string, from *machine) {
 		}
 		d := y.dataNamed(name)
 		d.lower(d.wanted)
+		if from != nil { // only a job that asks brings a removed copy back, see noteWishes
+			d.lower(len(where(c.before.entries(name), func(e api.VolumeCopy) bool { return e.Copy && e.NodeName != from.Name })))
+		}
 		if from == nil || from == d.home || from.Name == c.before.home(name) {
 			*d = data{key: d.key, volume: d.volume, owed: map[string]bool{}, forked: c.overlapped || !y.calmSince(c.began)}
 		}

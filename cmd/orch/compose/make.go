@@ -49,6 +49,7 @@ type Service struct {
 	Finds    []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform string             // of the machines that can run it, as the file has it; "" means all
 
+	NamesCopies bool     // the file gives a number of copies, be it 0, for the service or one of its volumes
 	Constraints []string // those of its job that the file has below deploy.placement
 	Watches     []string // the mounts that make it a monitoring service, such as /proc or the socket of the engine
 

@@ -146,12 +146,16 @@ func (p part) mountMigratable(v *api.Volume) bool {
 	return true
 }
 
-// replicaCount parses value, that of the key x-orch-copies below the path at. It returns 0 for nil, and refuses what is not a
-// number.
-func (p part) replicaCount(at []string, value any) int {
+// askForCopies raises the copies of the job to value, that of the key x-orch-copies below the path at, or nil. It refuses
+// what is not a number.
+func (p part) askForCopies(at []string, value any) {
+	if value == nil {
+		return
+	}
 	n, err := strconv.Atoi(fmt.Sprint(value))
-	if value != nil && err != nil {
+	if err != nil {
 		p.refuse(slices.Concat(at, []string{copiesKey}), "%.40q is not a number of copies", fmt.Sprint(value))
 	}
-	return n
+	p.job.Copies = max(p.job.Copies, n)
+	p.made.NamesCopies = true
 }

@@ -55,7 +55,7 @@ func (p part) mounts() {
 		}
 		p.job.Volumes = append(p.job.Volumes, v)
 	}
-	p.job.Copies = max(p.job.Copies, p.replicaCount(p.at(), p.Extensions[copiesKey]))
+	p.askForCopies(p.at(), p.Extensions[copiesKey])
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
 	p.warnOfOwnFiles()
@@ -107,7 +107,7 @@ func (p part) completeNamedVolume(v *api.Volume) {
 	v.Options = c.DriverOpts
 	v.External = bool(c.External)
 	v.Data, _ = c.Extensions["x-orch-data"].(string)
-	p.job.Copies = max(p.job.Copies, p.replicaCount([]string{"volumes", key}, c.Extensions[copiesKey]))
+	p.askForCopies([]string{"volumes", key}, c.Extensions[copiesKey])
 	device := c.DriverOpts["device"]
 	switch {
 	case !strings.Contains(c.DriverOpts["o"], "bind"):

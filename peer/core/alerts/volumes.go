@@ -16,43 +16,39 @@ import (
 // task, so the node of each replica also reports an [OldReplica] or a [DamagedReplica].
 
 const (
-	copyGrace = time.Minute      // a replica may miss one update, and be this much later; and a first one may take this long to be placed
+	copyGrace = time.Minute      // a first replica may take this long to be placed
 	awayGrace = 10 * time.Minute // a replica counts while its node is away for less than this, after which the primary replaces it
 )
 
-// A demand is what the jobs that mount a volume ask of its replicas.
+// A demand is which replicas a volume is to have, with what alerts say about its jobs.
 type demand struct {
-	job   *record.Job        // the job that asks for the most; among equals, the first by name
-	every time.Duration      // the shortest interval between snapshots
-	since time.Time          // when the job was last changed
+	record.ReplicaDemand
+	job   *record.Job        // the job that asks for them, or else the first that mounts the volume, or nil
 	fault *record.Assignment // a live attempt in which the primary has noted what is wrong, or nil
 }
 
-// demands returns the demand for each volume of which a job wants replicas, by name. Those of stopped jobs are kept current too.
+// demands returns the demand of each volume that is to have replicas, by name.
 func demands(w *world.World) map[string]demand {
 	out := map[string]demand{}
-	for _, j := range w.Index.Jobs {
-		if j.Spec.Copies == 0 || j.Removed {
+	for _, name := range w.Index.ReplicatedVolumes() {
+		wanted, _ := w.DemandOf(name)
+		if wanted.Count == 0 {
 			continue
 		}
-		for i := range j.Spec.Replicas {
-			a := w.Slots(j.Slot(i))
-			for _, name := range j.Spec.BindingVolumes(i) {
-				d := out[name]
-				if d.job == nil || cmp.Or(j.Spec.Copies-d.job.Spec.Copies, record.CompareJobs(d.job, j)) > 0 {
-					d.job, d.since = j, j.UpdatedAt
-				}
-				d.every = min(cmp.Or(d.every, time.Duration(j.Spec.CopyEvery)), time.Duration(j.Spec.CopyEvery))
-				faulty := a != nil && a.State.Live() && a.ReplicationError != ""
-				if faulty && (d.fault == nil || a.Key.Compare(d.fault.Key) < 0) {
-					d.fault = a
-				}
-				out[name] = d
+		d := demand{ReplicaDemand: wanted, job: w.Index.Jobs[wanted.Job]}
+		for _, k := range w.Index.SlotsMounting(name) {
+			d.job = cmp.Or(d.job, w.Index.Jobs[k.Job])
+			if a := w.Slots(k); a != nil && a.State.Live() && a.ReplicationError != "" {
+				d.fault = cmp.Or(d.fault, a)
 			}
 		}
+		out[name] = d
 	}
 	return out
 }
+
+// asker returns who asks for the replicas, as the subject of a sentence about the volume.
+func (d demand) asker() string { return cmp.Or(d.Job, "it") }
 
 // A Replica is what a node has found in one of its replicas.
 type Replica struct {
@@ -73,15 +69,12 @@ func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condi
 		if r.Damaged {
 			out = append(out, Condition{Fact: DamagedReplica{name}})
 		}
-		if d, ok := wanted[name]; ok && r.Unchanged > d.patience() {
+		if d, ok := wanted[name]; ok && r.Unchanged > d.Patience() {
 			out = append(out, Condition{Fact: OldReplica{name, r.SnapshotTime}})
 		}
 	}
 	return out
 }
-
-// patience returns for how long a replica may go without an update.
-func (d demand) patience() time.Duration { return 2*d.every + copyGrace }
 
 // aboutCopies returns the alerts about the replicas of all volumes.
 func aboutCopies(in Input) (out []api.Alert) {
@@ -107,7 +100,7 @@ func aboutCopies(in Input) (out []api.Alert) {
 			continue
 		}
 		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
-		if d.job != nil && primary != nil && !primary.Unused && w.IsReachable(primary) {
+		if d.Count > 0 && primary != nil && !primary.Unused && w.IsReachable(primary) {
 			first := len(out) // too few copies must not hide that the others are old, so each kind has its alert
 			for _, a := range []*api.Alert{fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
 				if a != nil && !slices.ContainsFunc(out[first:], func(b api.Alert) bool { return b.Kind == a.Kind }) {
@@ -135,6 +128,7 @@ func reported[F volumeFact](in Input, v *record.Volume) (F, time.Time, bool) {
 // ofVolume returns an alert about the named volume, for which d may be the zero value.
 func ofVolume(kind api.AlertKind, name string, d demand, since time.Time, message *reason.Reason) api.Alert {
 	a := api.Alert{ID: ID(kind, name), Kind: kind, About: "volume " + name, Volume: name, Since: since, Message: message.String()}
+	a.Command = reason.RunAllVolumes
 	if d.job != nil {
 		a.Job, a.Project = d.job.Spec.Name, d.job.Spec.Project()
 		a.Command = fmt.Sprintf(reason.RunVolumes, d.job.Spec.Name)
@@ -169,15 +163,15 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 // them, unless that has said that it cannot.
 func fewCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
 	name, since := primary.Key.Name, primarySince(w, primary)
-	if !d.job.Lifecycle().Scheduled { // each run is a change of the job
-		since = latest(since, d.since)
+	if d.job != nil && !d.job.Lifecycle().Scheduled { // each run is a change of the job
+		since = latest(since, d.job.UpdatedAt)
 	}
 	has := len(usableReplicas(w, name))
-	wants := d.job.Spec.Copies
+	wants := d.Count
 	if has >= wants || d.fault == nil && !hasLasted(w, since, copyGrace) {
 		return nil
 	}
-	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.job.Spec.Name))
+	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.asker()))
 	return &a
 }
 
@@ -191,7 +185,7 @@ func faultyCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
 		kind = api.AlertCopyMissing
 	}
 	why := reason.New(reason.TaskIs, d.fault.Key, d.fault.ReplicationError)
-	a := ofVolume(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.job.Spec.Name, why))
+	a := ofVolume(kind, name, d, time.Time{}, reason.New(reason.CopiesFault, name, d.asker(), why))
 	return &a
 }
 
@@ -218,9 +212,12 @@ func oldCopies(in Input, primary *record.Volume, d demand) *api.Alert {
 		if replica.Snapshot.IsZero() {
 			a = ofVolume(api.AlertCopyMissing, name, d, since, reason.New(reason.CopyNotWhole, name, node))
 		}
+		if !primary.Demand.OutlastsJobs() {
+			a.Message = reason.Join(a.Message, reason.New(reason.UpgradeHome, w.NameOf(w.NodeOfVolume(primary))).String())
+		}
 		a.Node, first = node, &a
 	}
-	if current >= d.job.Spec.Copies {
+	if current >= d.Count {
 		return nil
 	}
 	return first

@@ -37,7 +37,7 @@ func (x *Index) HasReplica(volume, engine string) bool {
 	return v != nil && !v.Removed && v.Replica
 }
 
-// ReplicatedVolumes lists the names of the volumes that have replicas, or for which some job wants replicas, sorted.
+// ReplicatedVolumes lists the names of the volumes that have replicas, or are to have some, sorted.
 func (x *Index) ReplicatedVolumes() []string {
 	names := map[string]bool{}
 	for _, j := range x.Jobs {
@@ -51,7 +51,7 @@ func (x *Index) ReplicatedVolumes() []string {
 		}
 	}
 	for name, records := range x.Volumes {
-		if slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Replica }) {
+		if slices.ContainsFunc(records, func(v *record.Volume) bool { return v.Replica || v.Demand != nil && v.Demand.Count > 0 }) {
 			names[name] = true
 		}
 	}

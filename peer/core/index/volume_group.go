@@ -50,8 +50,11 @@ func (x *Index) HasReplicas(g record.VolumeGroup, engine string) bool {
 }
 
 // LeadingSlot returns the slot of a volume group that advice to users should name: the first whose job has no schedule, if there
-// is one, since a scheduled job has no task between its runs.
+// is one, since a scheduled job has no task between its runs. For a group without slots it returns a placeholder.
 func (x *Index) LeadingSlot(g record.VolumeGroup) record.SlotKey {
+	if len(g.Slots) == 0 {
+		return record.SlotKey{Job: "JOB"}
+	}
 	i := slices.IndexFunc(g.Slots, func(k record.SlotKey) bool { j := x.Jobs[k.Job]; return j != nil && !j.Lifecycle().Scheduled })
 	return g.Slots[max(i, 0)]
 }

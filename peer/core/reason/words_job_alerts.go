@@ -58,6 +58,7 @@ const (
 	GoneForGood   Code = "volume %s is gone from node %s, as after docker volume prune or without its disk, and has no copies"
 	CopiesFault   Code = "volume %s is not copied as %s asks: %s"
 	CopyStale     Code = "the copy of volume %s on %s has not been updated since %s"
+	UpgradeHome   Code = "if %s runs an earlier release, upgrade it: that stops copies when their jobs change"
 	CopyNotWhole  Code = "the copy of volume %s on %s is not whole"
 	CopyHasDamage Code = "the copy of volume %s on %s has files that are missing or differ from their checksums"
 	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: a task can mount it to look; " +
@@ -71,6 +72,7 @@ const (
 	RunTasks      = "orch ps --all --no-trunc %s"
 	RunInspect    = "orch inspect %s"
 	RunHistory    = "orch history %s -o wide"
+	RunAllVolumes = "orch volume ls --no-trunc"
 	RunVolumes    = "orch volume ls --no-trunc -f job=%s"
 	RunOnNode     = "orch volume ls --no-trunc -f node=%s"
 	RunRestart    = "orch restart %s"

@@ -30,7 +30,6 @@ const (
 		"and no container uses it (docker ps --filter volume=%s)"
 	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
 		"orch volume rm %[2]s --node %[1]s makes way for a copy"
-	GroupSplit      Code = "its copies are not kept up to date, since jobs that share a volume are copied together: %s, and %s"
 	ReplicaNodeAway Code = "that node has been away since %s"
 )
 

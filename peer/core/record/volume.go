@@ -90,7 +90,7 @@ type Volume struct {
 	// Failover says how this volume was promoted from a replica. It is nil if it was not.
 	Failover *Failover `json:"came,omitempty"`
 
-	// Demand says which job asks for the most replicas. Only a primary with replicas records it, and the next two fields.
+	// Demand says which replicas the volume is to have. Only a primary with replicas records it, and the next two fields.
 	Demand *ReplicaDemand `json:"asked,omitempty"`
 	Mounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no replica has
 	Lost   bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
@@ -131,17 +131,6 @@ var VolumeKind = declare(Kind[VolumeKey, *Volume]{
 })
 
 func (v *Volume) stamp() *gossip.Stamp { return &v.Stamp }
-
-// ReplicaDemand says which job asked for the most replicas of a volume, and for how many, when the primary last checked.
-//
-// A replica has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the
-// number in this very job. Replicas stay if the job is removed and another one asks for fewer, or if there are too many because a
-// node is back whose replica was replaced. Users are told of both.
-type ReplicaDemand struct {
-	Job         string `json:"job"`
-	Incarnation int64  `json:"life"`
-	Count       int    `json:"count"`
-}
 
 // Failover says of a primary volume that it was promoted from a replica, and whose place it took. Users are told that, since
 // writes may have been lost.

@@ -104,7 +104,11 @@ func (v *Volume) Promote(priority int) {
 func (v *Volume) Outrank(other *Volume) { v.Priority = other.Priority + 1 }
 
 // Succeed gives v, which replaces the record old of the same engine, the priority of old, unless that was given up.
-func (v *Volume) Succeed(old *Volume) { v.Priority = max(old.Priority, 0) }
+// The demand for replicas passes on too.
+func (v *Volume) Succeed(old *Volume) {
+	v.Priority = max(old.Priority, 0)
+	v.Demand = old.Demand
+}
 
 // Leave records that the tasks were moved away from v at that time, and clears what only a primary records of its data.
 func (v *Volume) Leave(at time.Time) {

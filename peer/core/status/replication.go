@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -71,50 +72,52 @@ func whyPrimaryLost(w *world.World, j *record.Job, k record.SlotKey) *reason.Rea
 	return nil
 }
 
-// whyGroupSplit says that the volumes in the volume group of slot k have their primaries on different engines, so that no
-// node replicates them. It returns nil if they are on one.
-func whyGroupSplit(w *world.World, k record.SlotKey) *reason.Reason {
-	var first *record.Volume
-	for _, name := range w.GroupOf(k).Volumes {
-		primary := w.PrimaryOf(name)
-		first = cmp.Or(first, primary)
-		if primary != nil && primary.Key.Engine != first.Key.Engine {
-			return reason.New(reason.GroupSplit, w.DescribeVolume(first), w.DescribeVolume(primary))
-		}
-	}
-	return nil
+// hasReplicas reports whether a volume of slot k of j has a replica.
+func hasReplicas(w *world.World, j *record.Job, k record.SlotKey) bool {
+	return slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
+		return slices.ContainsFunc(w.Volumes(name), (*record.Volume).IsReplica)
+	})
 }
 
-// whySpare says that the replica v, on the node named on, can be removed: the jobs ask for fewer replicas than there are,
-// and v is among the youngest. It returns nil otherwise, and while anything is wrong with the primary or the replication,
+// whySpare says that the replica v, which a list of volumes has as shown, can be removed: enough others have a longer
+// history, and data as new. It returns nil otherwise, and while anything is wrong with the primary or the replication,
 // since v may then have data that no other machine has.
-func whySpare(w *world.World, v *record.Volume, on string) *reason.Reason {
-	slots := w.Index.SlotsMounting(v.Key.Name)
-	if !v.IsReplica() || len(slots) == 0 || w.LacksPrimary(v.Key.Name) {
+func whySpare(w *world.World, v *record.Volume, shown api.VolumeCopy, list []api.VolumeCopy) *reason.Reason {
+	if !v.IsReplica() || w.LacksPrimary(v.Key.Name) {
 		return nil
 	}
 	if primary := w.PrimaryOf(v.Key.Name); primary == nil || primary.Lost || !w.IsReachable(primary) {
 		return nil
 	}
-	wanted, older := 0, 0
-	for _, k := range w.GroupOf(slots[0]).Slots {
+	g := w.CopyGroupOf(v.Key.Name)
+	for _, k := range g.Slots {
 		if a := w.Slots(k); a != nil && a.ReplicationError != "" {
 			return nil
 		}
-		wanted = max(wanted, w.Index.Jobs[k.Job].Spec.Copies)
 	}
-	for _, o := range w.Index.Volumes[v.Key.Name] {
-		if o.IsReplica() && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
-			older++
-		}
-	}
-	switch {
+	switch wanted := w.WantedReplicas(g.Volumes...); {
 	case wanted == 0:
-		return reason.New(reason.ReplicaUnwanted, v.Key.Name, on)
-	case older >= wanted:
-		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, on)
+		return reason.New(reason.ReplicaUnwanted, v.Key.Name, shown.NodeName)
+	case countBetter(w, v, shown.Shows, list) >= wanted:
+		return reason.New(reason.ReplicaSurplus, wanted, v.Key.Name, shown.NodeName)
 	}
 	return nil
+}
+
+// countBetter counts the intact replicas in a list of volumes that are in reach, were made before v, and are not behind
+// its snapshot time, which may be nil.
+func countBetter(w *world.World, v *record.Volume, snapshot *time.Time, list []api.VolumeCopy) (count int) {
+	for _, shown := range list {
+		o := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if shown.Name != v.Key.Name || !o.IsReplica() || o.Damaged {
+			continue
+		}
+		asNew := snapshot == nil || shown.Shows != nil && !shown.Shows.Before(*snapshot)
+		if asNew && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
+			count++
+		}
+	}
+	return count
 }
 
 // whyUpgrade advises to upgrade a node of version 0.3.0 that has the primary or a replica of the data of slot k, since
@@ -136,7 +139,7 @@ func faultOf(w *world.World, v *record.Volume) string {
 	if v.Fault == "" || !w.Node(w.NodeOfVolume(v)).Up() || !v.AwaitsDemotion && v != w.PrimaryOf(v.Key.Name) {
 		return ""
 	}
-	if !slices.ContainsFunc(w.Index.JobsMounting(v.Key.Name), func(job string) bool { return w.Index.Jobs[job].Spec.Copies > 0 }) {
+	if w.WantedReplicas(v.Key.Name) == 0 {
 		return ""
 	}
 	return v.Fault

@@ -130,8 +130,8 @@ func addWarnings(w *world.World, t *api.Task, j *record.Job, a *record.Assignmen
 	if t.State == api.Running {
 		t.Reason = reason.Join(t.Reason, whyDataOlder(w, j, a.Key).String())
 	}
-	if t.State.Live() && j.Spec.Copies > 0 {
-		t.NotCopied = reason.Join(cmp.Or(whyGroupSplit(w, a.Key).String(), a.ReplicationError), whyFaulty(w, j, a.Key).String())
+	if t.State.Live() && (j.Spec.Copies > 0 || hasReplicas(w, j, a.Key)) {
+		t.NotCopied = reason.Join(a.ReplicationError, whyFaulty(w, j, a.Key).String())
 		t.Reason = reason.Join(t.Reason, t.NotCopied, whyUpgrade(w, a.Key).String())
 	}
 	if !t.State.Live() {

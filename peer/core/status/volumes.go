@@ -141,7 +141,7 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {
 			continue
 		}
-		shown.Reason = reason.Join(shown.Reason, whySpare(w, v, shown.NodeName).String())
+		shown.Reason = reason.Join(shown.Reason, whySpare(w, v, *shown, all).String())
 		if n := w.Node(shown.Node); n.Up() && !n.SetsAside && (shown.Used || shown.Copy) {
 			shown.Reason = reason.Join(shown.Reason, reason.New(reason.UpgradeNode, shown.NodeName).String())
 		}

@@ -29,10 +29,7 @@ func (m *Manager) dueDemotions(w *world.World) (out []action.Action) {
 	}
 	slices.Sort(due)
 	for _, name := range due {
-		g := record.VolumeGroup{Volumes: []string{name}}
-		if slots := m.index.SlotsMounting(name); len(slots) > 0 && w.HasData(name) && !m.index.IsSplit(slots[0]) {
-			g = w.GroupOf(slots[0])
-		}
+		g := w.CopyGroupOf(name)
 		names := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return !slices.Contains(due, name) })
 		if names[0] == name && !slices.ContainsFunc(names, m.usesVolume) && m.missingDiskOf(g) == "" {
 			out = append(out, action.Demote{Volumes: names})
@@ -77,7 +74,7 @@ func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
 	})
 }
 
-// demote turns old primaries on this node into replicas where they lie, and records that. If no job asks for replicas, the volumes stay
+// demote turns old primaries on this node into replicas where they lie, and records that. If they are to have none, the volumes stay
 // as they are, and only cease to await demotion.
 func (f *volumeFlow) demote(a action.Demote) error {
 	m, w := f.m, f.m.host.World(f.Now)
@@ -86,7 +83,7 @@ func (f *volumeFlow) demote(a action.Demote) error {
 	}
 	own := m.index.Volume(record.VolumeKey{Name: a.Volumes[0], Engine: m.engine})
 	e := &effect.DemoteVolumes{Volumes: a.Volumes, Left: own.LeftAt, Sent: own.SnapshotTime}
-	if slots := m.index.SlotsMounting(a.Volumes[0]); len(slots) > 0 && m.policyOf(w.GroupOf(slots[0])).count > 0 {
+	if policyOf(w, w.CopyGroupOf(a.Volumes[0])).count > 0 {
 		if err := f.Do(e); err != nil {
 			return err
 		}

@@ -27,7 +27,10 @@
 //
 // # Replication
 //
-// A job can ask for replicas. The primary chooses their nodes, sends them a snapshot at intervals, and replaces those whose nodes stay
+// A job can ask for replicas, and from then on the volume has them, with or without jobs: see [world.World.DemandOf] and demand.go.
+// [world.World.CopyGroupOf] says which volumes share a snapshot.
+//
+// The primary chooses the replicas' nodes, sends them a snapshot at intervals, and replaces those whose nodes stay
 // away. The table says which engines have replicas. How old these are is written there only once the primary is away. See
 // replicate.go and replicate_flow.go.
 //

@@ -52,14 +52,12 @@ func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
 		if seen[name] {
 			continue
 		}
-		for _, k := range m.index.SlotsMounting(name)[:min(1, len(m.index.SlotsMounting(name)))] {
-			g := w.GroupOf(k)
-			for _, name := range g.Volumes {
-				seen[name] = true
-			}
-			if m.canPromote(w, g) && !w.Now.Before(m.candidacies[name].retryAt) {
-				out = append(out, action.Promote{VolumeGroup: g})
-			}
+		g := w.CopyGroupOf(name)
+		for _, name := range g.Volumes {
+			seen[name] = true
+		}
+		if m.canPromote(w, g) && !w.Now.Before(m.candidacies[name].retryAt) {
+			out = append(out, action.Promote{VolumeGroup: g})
 		}
 	}
 	return out
@@ -74,16 +72,16 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 }
 
 // canPromote reports whether this node may try a failover of a volume group: it has replicas of all volumes, their primaries are gone,
-// nothing is mounted below them, and the jobs want replicas and at least one of the tasks.
+// nothing is mounted below them, they are to have replicas, and a task is to run on them.
 func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
 	unfit := func(name string) bool {
-		return !primaryIsGone(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine)
+		return !primaryIsGone(w, record.PrimaryOf(m.index.Volumes[name])) || !m.index.HasReplica(name, m.engine) || !w.HasData(name)
 	}
 	if len(g.Volumes) == 0 || slices.ContainsFunc(g.Volumes, unfit) {
 		return false
 	}
-	return m.policyOf(g).count > 0 && len(mountsOf(w, g)) == 0 &&
-		slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
+	return policyOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 &&
+		slices.ContainsFunc(w.FailoverSlots(g), func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
 }
 
 // promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
@@ -296,7 +294,7 @@ func (m *Manager) dueSnapshotTimes(w *world.World) (out []action.Action) {
 			delete(m.timeRecorded, name)
 			continue
 		}
-		if g := w.GroupOf(slots[0]); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
+		if g := w.CopyGroupOf(name); m.index.HasReplicas(g, m.engine) && g.Volumes[0] == name && !m.timeRecorded[name] {
 			m.timeRecorded[name] = true
 			out = append(out, action.RecordSnapshotTime{VolumeGroup: g})
 		}

@@ -14,10 +14,11 @@ import (
 )
 
 // UpdateQuorums writes the next quorum of each volume whose primary is this node: it forms, confirms, changes or dissolves the quorum,
-// one step at each call. It is called at each tick.
+// one step at each call. It also records their demands. It is called at each tick.
 func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
+	m.keepDemands(w, replicated)
 	names := slices.Clone(replicated)
 	for _, primary := range m.withQuorum() {
 		names = append(names, primary.Key.Name)
@@ -66,11 +67,12 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 	}
 }
 
-// mayFailOver reports whether a replica of a volume may be promoted without a user. It may not if no job of its group asks for replicas,
-// since these get stale, or if something is mounted below the volume, since no replica has those data.
+// mayFailOver reports whether a replica of a volume may be promoted without a user. It may not if its group is to have no replicas,
+// since these get stale, if no task could use them, or if something is mounted below the volume, since no replica has those data.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
-	slots := m.index.SlotsMounting(primary.Key.Name)
-	return len(primary.Mounts) == 0 && (len(slots) == 0 || m.policyOf(w.GroupOf(slots[0])).count > 0)
+	g := w.CopyGroupOf(primary.Key.Name)
+	usable := len(g.Slots) == 0 || len(w.FailoverSlots(g)) > 0
+	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0
 }
 
 // nextQuorum returns the quorum that a volume with its primary here should have now: the same pointer if nothing changes, or nil for

@@ -23,7 +23,7 @@ const (
 	staleGrace         = time.Minute      // a replica may miss one update, and be this much later, before users are told
 )
 
-// A policy is what the jobs of a volume group ask of its replication: the number of replicas, the interval between snapshots, and the
+// A policy is what the volumes of a group demand of its replication: the number of replicas, the interval between snapshots, and the
 // longest time for which tasks may be paused to take one.
 type policy struct {
 	count           int
@@ -47,22 +47,6 @@ type replication struct {
 	newer         map[string]bool      // the replica has data that this node never sent
 }
 
-// policyOf returns the strictest replication policy among the jobs of a volume group. Its count is 0 if none wants replicas.
-func (m *Manager) policyOf(g record.VolumeGroup) (all policy) {
-	for _, k := range g.Slots {
-		spec := m.index.Jobs[k.Job].Spec
-		if spec.Copies == 0 {
-			continue
-		}
-		every, pause := time.Duration(spec.CopyEvery), time.Duration(spec.MaxPause)
-		if all.count == 0 {
-			all.every, all.maxPause = every, pause
-		}
-		all = policy{max(all.count, spec.Copies), min(all.every, every), min(all.maxPause, pause)}
-	}
-	return all
-}
-
 // checkReplicas returns the due replications of this node's primaries, and the snapshot times that its replicas have to record. It checks
 // only once in replicaCheckPause.
 func (m *Manager) checkReplicas(w *world.World) []action.Action {
@@ -80,11 +64,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		if kept[name] || !m.isSource(w, name) {
 			continue
 		}
-		slots := m.index.SlotsMounting(name)
-		if len(slots) == 0 {
-			continue // without a job, the replicas stay as they are until somebody removes the volume
-		}
-		g := w.GroupOf(slots[0])
+		g := w.CopyGroupOf(name)
 		for _, name := range g.Volumes {
 			kept[name] = true
 		}
@@ -93,7 +73,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 			continue
 		}
 		t := m.ensureReplication(g, w.Now)
-		if next := m.policyOf(g); next != t.policy || !w.Now.Before(t.due) {
+		if next := policyOf(w, g); next != t.policy || !w.Now.Before(t.due) {
 			t.VolumeGroup, t.policy = g, next
 			out = append(out, action.Replicate{VolumeGroup: g})
 		}
@@ -204,7 +184,7 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 	if !n.IsMember() || n.State == world.StateLeaving || longAway {
 		return false
 	}
-	return !slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
+	return !slices.ContainsFunc(w.FailoverSlots(g), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil
 	})

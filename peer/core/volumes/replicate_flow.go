@@ -46,7 +46,7 @@ func (m *Manager) replicationFlow(a action.Replicate) *flow.Flow {
 // returns what is wrong with the replicas, or nil.
 func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 	m := f.m
-	stays := m.whyGroupStays(t.VolumeGroup, f.Now)
+	stays := m.whyNotCopyable(t.VolumeGroup, f.Now)
 	if stays == nil { // before any replica is dropped: it may have the only data that are left
 		found, err := f.inspectPrimary(t.VolumeGroup)
 		if engines, _ := m.replicaEngines(m.host.World(f.Now), t); err != nil && len(engines) > 0 {
@@ -79,6 +79,21 @@ func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 		}
 	}
 	return m.whyNotReplicated(m.host.World(f.Now), t, lacks)
+}
+
+// whyNotCopyable returns why this node can take no snapshot of a volume group, or nil.
+func (m *Manager) whyNotCopyable(g record.VolumeGroup, now time.Time) *reason.Reason {
+	w := m.host.World(now)
+	if !w.CanCopy(g.Volumes[0]) {
+		return reason.New(reason.MigratesOnlyLocal)
+	}
+	for _, k := range g.Slots {
+		s := m.index.Slot(k)
+		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
+			return reason.New(reason.EngineShared, w.NameOf(s.Owner()), k)
+		}
+	}
+	return nil
 }
 
 // storeReplicas stores records of replicas, but fails unless this node is still the group's primary and has its lease. Another node may
@@ -144,11 +159,18 @@ func (f *volumeFlow) addReplicas(t *replication) *reason.Reason {
 // group's tasks.
 func (f *volumeFlow) nodeForReplica(t *replication, have []string) (to api.NodeID, why *reason.Reason) {
 	for _, room := range []bool{true, false} {
-		lot, why := f.m.replicaLot(t, have, room, f.Now)
-		if why != nil {
+		w := f.m.host.World(f.Now)
+		nodes, why := f.m.replicaCandidates(w, t, have)
+		if len(nodes) == 0 {
 			return "", why
 		}
-		ask := &effect.DryAuction{Lot: lot}
+		if len(w.FailoverSlots(t.VolumeGroup)) == 0 { // there is no task to bid for
+			if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).TakesTasks() }); i >= 0 {
+				return nodes[i], nil
+			}
+			return "", why
+		}
+		ask := &effect.DryAuction{Lot: f.m.replicaLot(w, t, nodes, have, room)}
 		if err := f.Do(ask); err != nil {
 			return "", reason.FromText(err.Error())
 		}
@@ -171,47 +193,44 @@ func refusalOf(r bidding.Result) string {
 	return refused
 }
 
-// replicaLot returns a dry auction, which awards nothing, that asks which node could hold a replica of a volume group. Have lists the
-// engines that have one. Without room, the tasks' resources and ports do not count. If there is no node to ask, why says so.
-func (m *Manager) replicaLot(t *replication, have []string, room bool, now time.Time) (lot bidding.Lot, why *reason.Reason) {
-	w := m.host.World(now)
-	engines := append([]string{m.engine}, have...)
-	j, slot := m.index.CombinedJob(t.Slots)
+// replicaLot returns a dry auction, which awards nothing, that asks which of the nodes could run the tasks of a volume group. Have
+// lists the engines that have a replica. Without room, the tasks' resources and ports do not count.
+func (m *Manager) replicaLot(w *world.World, t *replication, nodes []api.NodeID, have []string, room bool) bidding.Lot {
+	j, slot := m.index.CombinedJob(w.FailoverSlots(t.VolumeGroup))
 	if !room {
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
-	why = reason.New(reason.NoTarget)
-	lot, some := m.host.DryLot(j, slot, "to copy its data", now, func(n *world.Node) bool {
-		if n.Engine() == "" || !n.Up() || slices.Contains(engines, n.Engine()) {
-			return false
-		}
-		if !n.CanMigrate() {
-			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
-			return false
-		}
-		if !m.canHoldReplica(w, t.VolumeGroup, n) {
-			return false
-		}
-		if now.Before(t.refusedUntil[n.Engine()]) {
-			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
-			return false
-		}
-		return !slices.ContainsFunc(t.Volumes, func(name string) bool {
-			v := m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()})
-			blocks, obstacle := blocksReplica(v, w.NameOf(n.ID))
-			why = cmp.Or(obstacle, why)
-			return blocks
-		})
-	})
-	if !some {
-		return lot, why
-	}
-	for _, engine := range engines {
+	lot, _ := m.host.DryLot(j, slot, "to copy its data", w.Now, func(n *world.Node) bool { return slices.Contains(nodes, n.ID) })
+	for _, engine := range append([]string{m.engine}, have...) {
 		if n := w.NodeOfEngine(engine); n != nil && n.ZoneOf(j) != "" {
 			lot.Call.Zones[n.ZoneOf(j)]++
 		}
 	}
-	return lot, nil
+	return lot
+}
+
+// replicaCandidates lists the nodes that could get a replica of a volume group, oldest first, and says why there are no more. Have
+// lists the engines that have one.
+func (m *Manager) replicaCandidates(w *world.World, t *replication, have []string) (nodes []api.NodeID, why *reason.Reason) {
+	why = reason.New(reason.NoTarget)
+	for _, n := range byAge(w) {
+		blocked := func(name string) bool {
+			blocks, obstacle := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}), w.NameOf(n.ID))
+			why = cmp.Or(obstacle, why)
+			return blocks
+		}
+		switch {
+		case n.Engine() == "", !n.Up(), n.Engine() == m.engine, slices.Contains(have, n.Engine()):
+		case !n.CanMigrate():
+			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
+		case !m.canHoldReplica(w, t.VolumeGroup, n):
+		case w.Now.Before(t.refusedUntil[n.Engine()]):
+			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
+		case !slices.ContainsFunc(t.Volumes, blocked):
+			nodes = append(nodes, n.ID)
+		}
+	}
+	return nodes, why
 }
 
 // blocksReplica reports whether v, which may be nil, keeps the named node from getting a replica of that volume: v is
@@ -247,7 +266,7 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 	if len(e.To) == 0 {
 		return nil
 	}
-	for _, k := range t.Slots {
+	for _, k := range w.FailoverSlots(t.VolumeGroup) {
 		if !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
@@ -294,74 +313,6 @@ func (m *Manager) correctedReplicas(engine string, made map[string]int64, curren
 		}
 	}
 	return recs
-}
-
-// demandOf returns the job of a volume group that asks for the most replicas, with that number, or nil if none asks for any.
-func (m *Manager) demandOf(g record.VolumeGroup) (most *record.ReplicaDemand) {
-	for _, k := range g.Slots {
-		if j := m.index.Jobs[k.Job]; j != nil && j.Spec.Copies > 0 && (most == nil || j.Spec.Copies > most.Count) {
-			most = &record.ReplicaDemand{Job: k.Job, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
-		}
-	}
-	return most
-}
-
-// demandLowered reports whether a user has changed the job that asked for a group's replicas so that it asks for fewer. The removal or
-// rollback of that job does not count.
-func (m *Manager) demandLowered(t *replication) bool {
-	return slices.ContainsFunc(t.Volumes, func(name string) bool {
-		primary := record.PrimaryOf(m.index.Volumes[name])
-		if primary == nil || primary.Demand == nil || primary.Demand.Count <= t.count {
-			return false
-		}
-		j := m.index.Jobs[primary.Demand.Job]
-		sameJob := j != nil && !j.Removed && j.Incarnation() == primary.Demand.Incarnation
-		return sameJob && j.Rollback == nil && j.Spec.Copies < primary.Demand.Count
-	})
-}
-
-// dropReplicas removes the surplus replicas of a volume group after a user has asked for fewer, once those that stay are up to date and
-// intact. It then records which job asks for how many now.
-func (f *volumeFlow) dropReplicas(t *replication) error {
-	m := f.m
-	if m.demandLowered(t) || m.bug.DropsReplicas() {
-		engines, usable := m.replicaEngines(m.host.World(f.Now), t)
-		if t.count > 0 && len(engines) > t.count { // some replicas go, and some stay
-			if usable < t.count || t.snapshotTimes[engines[t.count-1]].IsZero() || len(m.newerReplicas(t.VolumeGroup, f.Now)) > 0 {
-				return nil
-			}
-			if !f.intact(t, engines[:t.count]) {
-				return nil // the next update repairs them
-			}
-		}
-		var recs []*record.Volume
-		for _, engine := range engines[min(t.count, len(engines)):] {
-			followed := !t.snapshotTimes[engine].IsZero()
-			recs = append(recs, m.forgetReplicas(t, engine, func(v *record.Volume) *record.Volume {
-				if v.Diverged && !followed { // an old primary sets its diverged data aside only at its first update
-					return m.writer.Withdraw(v)
-				}
-				return m.writer.Remove(v)
-			})...)
-		}
-		if _, err := f.storeReplicas(t, recs); err != nil {
-			return err
-		}
-	}
-	// If the policy has changed meanwhile, the next round acts on it.
-	if asked := m.demandOf(t.VolumeGroup); m.policyOf(t.VolumeGroup).count == t.count {
-		m.updatePrimaries(t.VolumeGroup, f.Now, func(v *record.Volume) { v.Demand = asked })
-	}
-	return nil
-}
-
-// intact reports whether the replicas of a volume group on the engines match their checksums.
-func (f *volumeFlow) intact(t *replication, engines []string) bool {
-	e := effect.VerifyReplicas{Volumes: t.Volumes}
-	for _, engine := range engines {
-		e.On = append(e.On, f.m.host.World(f.Now).NodeOfEngine(engine).ID)
-	}
-	return f.Do(e) == nil
 }
 
 // updatePrimaries applies change to the primary record of each volume of a group, and writes those that differ. It does nothing unless

@@ -15,7 +15,7 @@ import (
 type Replicas struct {
 	Volumes []string     // the names of the group's volumes that have data
 	Nodes   []api.NodeID // the nodes with a replica of at least one of the volumes, sorted
-	Primary api.NodeID   // the node with the primary; "" if there is none, or it is away
+	Primary api.NodeID   // the node with the first primary that has replicas; "" if there is none, or one is away
 }
 
 // ReplicasOf returns which nodes have replicas of the volume group of slot k, or nil if none has.
@@ -24,15 +24,20 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 		return nil
 	}
 	out := &Replicas{Volumes: w.GroupOf(k).Volumes}
+	away := false
 	for _, name := range out.Volumes {
 		for _, v := range w.Volumes(name) {
 			if v.Replica {
 				out.Nodes = append(out.Nodes, w.NodeOfVolume(v))
 			}
 		}
-		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && w.IsReachable(primary) {
-			out.Primary = w.NodeOfVolume(primary)
+		if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) && len(w.replicaEngines(name)) > 0 {
+			out.Primary = cmp.Or(out.Primary, w.NodeOfVolume(primary))
+			away = away || !w.IsReachable(primary)
 		}
+	}
+	if away {
+		out.Primary = ""
 	}
 	if len(out.Nodes) == 0 {
 		return nil
@@ -46,10 +51,10 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 // that in the records of the slots that mount the volume.
 func (w *World) ReplicationError(name string) string {
 	x, primary := w.Index, w.PrimaryOf(name)
+	if w.WantedReplicas(name) == 0 {
+		return ""
+	}
 	for _, job := range x.JobsMounting(name) {
-		if x.Jobs[job].Spec.Copies == 0 {
-			continue
-		}
 		for k, a := range x.Slots[job] {
 			if a.ReplicationError != "" && primary != nil && slices.Contains(w.NodesWith(primary), a.Owner()) &&
 				slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {

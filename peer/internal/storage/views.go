@@ -63,8 +63,25 @@ func (m *Manager) view(spec runtime.Spec) (view func(context.Context) (map[strin
 		if err := m.state.View().CheckReplicas(k); err != nil {
 			return nil, err
 		}
+		if err := m.checkCurrent(ctx, names); err != nil {
+			return nil, err
+		}
 		return m.replicator.View(ctx, name, names)
 	}, func() { note(time.Now()) }
+}
+
+// checkCurrent fails if this node's replica of one of the volumes is old, so that no backup succeeds with stale data.
+func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
+	for _, name := range volumes {
+		at, err := m.replicator.SnapshotTime(ctx, []string{name})
+		if err != nil {
+			return err
+		}
+		if why := m.state.View().WhyTooOld(name, at); why != nil && !at.IsZero() {
+			return why.Err()
+		}
+	}
+	return nil
 }
 
 // watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.

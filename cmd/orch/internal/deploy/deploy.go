@@ -223,6 +223,7 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // too late for a project that runs already
 		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
+	d.keepCopies(ctx, c)
 	steps := []func(context.Context, cli.Client) error{
 		d.checkPlatforms,
 		d.findNetworkOwners,
@@ -271,6 +272,20 @@ func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 		}
 	}
 	return nil
+}
+
+// keepCopies lets each service for which the files name no number of copies keep those that it has, and says so.
+func (d *command) keepCopies(ctx context.Context, c cli.Client) {
+	for i := range d.plan.Services {
+		s := &d.plan.Services[i]
+		switch old := d.jobs[s.Job.Name]; {
+		case s.NamesCopies || old.Copies == 0:
+		case jobspec.KeepCopies(&s.Job, old):
+			d.say("%s keeps the copies of its data: x-orch-copies: 0 ends them", s.Name)
+		default:
+			jobview.NoteKeptCopies(ctx, d.env, c, old)
+		}
+	}
 }
 
 // orphans returns the sorted names of the project's stored jobs whose services the Compose files do not have any more.

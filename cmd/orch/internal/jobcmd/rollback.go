@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -17,7 +20,7 @@ func NewRollbackCommand(env *cli.Env) *cobra.Command {
 	which, template := "", ""
 	ch := &jobChange{env: env, verb: "roll back"}
 	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
-		w, err := rollBack(ctx, c, name, which)
+		w, err := rollBack(ctx, env, c, name, which)
 		template = w.Job.Template
 		return w, err
 	}
@@ -51,8 +54,8 @@ other, so orch rollback once more undoes it. Tasks that still run that version s
 }
 
 // rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
-// ETag, or "" for the generation before the current one.
-func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Written, error) {
+// ETag, or "" for the generation before the current one. It ends no copies of volumes.
+func rollBack(ctx context.Context, env *cli.Env, c cli.Client, name, which string) (api.Written, error) {
 	now, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
@@ -77,5 +80,16 @@ func rollBack(ctx context.Context, c cli.Client, name, which string) (api.Writte
 	if err != nil {
 		return api.Written{}, err
 	}
-	return c.Put(ctx, old.Spec(), api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+	job := old.Spec()
+	kept := jobspec.KeepCopies(&job, now)
+	w, err := c.Put(ctx, job, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+	switch {
+	case err != nil:
+	case kept:
+		fmt.Fprintf(env.Stderr, "%s keeps --copies %d. orch update %[1]s --copies %[3]d deletes copies with their history\n",
+			name, now.Copies, old.Copies)
+	case job.Copies < now.Copies:
+		jobview.NoteKeptCopies(ctx, env, c, now)
+	}
+	return w, err
 }

@@ -184,13 +184,19 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: stale.Current.ETag, KeepDigest: !u.changed("image")})
 	}
 	u.template = w.Job.Template
-	if err == nil && u.changed("image") && w.Refused != "" {
+	if err != nil {
+		return w, err
+	}
+	if u.changed("copies") && max(old.Copies, job.Copies) == 0 { // the API sees no lower number
+		jobview.NoteKeptCopies(ctx, u.env, c, job)
+	}
+	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
 			return w, errors.New(w.Refused)
 		}
 		fmt.Fprintf(u.env.Stderr, "warning: %s\n", output.Clean(w.Refused))
 	}
-	return w, err
+	return w, nil
 }
 
 // unchanged returns the message for an update that has changed nothing, with the reason if --image was given.

@@ -1,0 +1,54 @@
+package volumes_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+)
+
+func TestDemandOutlastsItsJob(t *testing.T) {
+	for bug, want := range map[planted.Bug]bool{planted.None: true, planted.ForgetsDemand: false} {
+		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c.Plant(core.Faults{Bug: bug})
+		c.Pass(time.Minute)
+		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
+		testkit.Must(t, err)
+		c.Take(*r)
+		c.SetAway("n2")
+		c.Pass(12 * time.Minute)
+		if got := replicaNodes(c) != "n2"; got != want {
+			t.Errorf("with the bug %d, a lost copy is replaced: got %t, want %t", bug, got, want)
+		}
+	}
+}
+
+func TestDemandOfAnEarlierRelease(t *testing.T) {
+	c := nodetest.NewPrimary(t, 1, "3", nil)
+	c.Pass(time.Minute)
+	editJob(c, func(j *api.Job) { j.Copies = 0 })
+	life := c.Job("db").Incarnation()
+	for stored, want := range map[string]int{
+		`null`: 1,
+		fmt.Sprintf(`{"job":"db","life":%d,"count":2}`, life-1): 2,
+		fmt.Sprintf(`{"job":"db","life":%d,"count":2}`, life):   0,
+	} {
+		v := *c.Volumes().OwnRecord("data")
+		v.Demand = nil
+		v.Stamp.Minor++
+		testkit.Must(t, json.Unmarshal([]byte(stored), &v.Demand))
+		r, err := v.Record(c.Now)
+		testkit.Must(t, err)
+		c.Take(r)
+		if got := c.World(c.Now).WantedReplicas("data"); got != want {
+			t.Errorf("%s: got %d replicas, want %d", stored, got, want)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// CopyGroupOf returns the volumes that are replicated and fail over together with the named one, and their slots. It is
+// the part of their volume group of which one engine can take a snapshot, so nothing else that a job mounts stops it. It
+// has no slots if no job mounts the volume.
+func (w *World) CopyGroupOf(name string) record.VolumeGroup {
+	slots := w.Index.SlotsMounting(name)
+	if len(slots) == 0 {
+		return record.VolumeGroup{Volumes: w.idleGroupOf(name)}
+	}
+	g := w.GroupOf(slots[0])
+	if !slices.Contains(g.Volumes, name) {
+		return record.VolumeGroup{Slots: slots, Volumes: []string{name}}
+	}
+	own := w.sourceOf(name)
+	g.Volumes = slices.DeleteFunc(g.Volumes, func(other string) bool { return w.sourceOf(other) != own })
+	names := slices.Concat(g.Volumes, g.Unmade)
+	g.Slots = slices.DeleteFunc(g.Slots, func(k record.SlotKey) bool {
+		mounts := w.Index.Jobs[k.Job].Spec.BindingVolumes(k.Slot)
+		return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(v string) bool { return slices.Contains(names, v) })
+	})
+	return g
+}
+
+// A source is what volumes need to have in common to be in one snapshot.
+type source struct {
+	engine   string // of the primary
+	copyable bool
+	mounted  bool
+	split    bool // all its slots also mount volumes of other engines
+}
+
+func (w *World) sourceOf(name string) source {
+	s := source{copyable: w.CanCopy(name)}
+	if primary := w.PrimaryOf(name); primary != nil && !w.LacksPrimary(name) {
+		s.engine = primary.Key.Engine
+	}
+	if slots := w.Index.SlotsMounting(name); len(slots) > 0 {
+		s.mounted, s.split = true, w.Index.IsSplit(slots[0])
+	}
+	return s
+}
+
+// idleGroupOf lists the named volume, which no job mounts, and those that were last used with it, sorted. Their replicas
+// go on showing one moment, so that a job can start on them.
+func (w *World) idleGroupOf(name string) []string {
+	names, group := []string{name}, w.keptDemand(name).Group
+	if group == "" {
+		return names
+	}
+	for other := range w.Index.Volumes {
+		together := other != name && w.keptDemand(other).Group == group && w.sourceOf(other) == w.sourceOf(name)
+		if together && slices.Equal(w.replicaEngines(other), w.replicaEngines(name)) {
+			names = append(names, other)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// CanCopy reports whether the driver and the options of the named volume let orch read its files.
+func (w *World) CanCopy(name string) bool {
+	primary := w.PrimaryOf(name)
+	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
+}
+
+// FailoverSlots lists the slots of g that could go on with its replicas. Only they count when a node is chosen.
+func (w *World) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
+	return slices.DeleteFunc(slices.Clone(g.Slots), func(k record.SlotKey) bool {
+		return !startsOnReplicas(w.Index.Jobs[k.Job])
+	})
+}
+
+// startsOnReplicas reports whether tasks of j, which may be nil, may start again, and replicas can have all their data.
+func startsOnReplicas(j *record.Job) bool {
+	if j == nil || j.Lifecycle().AtMostOnce || len(j.Spec.Data()) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(j.Spec.NamedVolumes(0), func(v api.Volume) bool {
+		return !v.CanCopy() && slices.Contains(j.Spec.BindingVolumes(0), v.Source)
+	})
+}

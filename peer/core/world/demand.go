@@ -1,0 +1,132 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// DemandOf returns which replicas the named volume is to have. They belong to the volume: once a job has asked for them,
+// they stay whichever jobs mount it, or none. The number falls only if a user names a lower one, or removes a replica for
+// which no job asks.
+//
+// Lowered reports that a user has reduced the number in a job, and the primary has yet to act on that. Nothing else lets
+// it delete replicas, each of which has a history that no other machine has.
+func (w *World) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
+	kept := w.keptDemand(name)
+	d = w.askedDemand(name)
+	lowered = d.Count < kept.Count && slices.ContainsFunc(kept.AllAsks(), func(a record.Ask) bool {
+		return lowers(w.Index.Jobs[a.Job], a, name)
+	})
+	namedAnew := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
+		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
+		return w.Index.Jobs[a.Job].Rollback == nil && !slices.ContainsFunc(kept.AllAsks(), same)
+	})
+	if kept.Count > d.Count && !lowered && !namedAnew && !w.Bug.ForgetsDemand() {
+		d.Ask = record.Ask{Count: max(d.Count, w.notRemoved(name, kept.Count))}
+	}
+	d.Every = cmp.Or(d.Every, kept.Every, replicaDefaults.CopyEvery)
+	d.MaxPause = cmp.Or(d.MaxPause, kept.MaxPause, replicaDefaults.MaxPause)
+	d.Group = kept.Group
+	return d, lowered
+}
+
+// replicaDefaults has the times of a job that names only a number of replicas.
+var replicaDefaults = api.Job{Copies: 1}.Spec()
+
+// WantedReplicas returns how many replicas the volumes are to have, which are replicated together.
+func (w *World) WantedReplicas(volumes ...string) (count int) {
+	for _, name := range volumes {
+		d, _ := w.DemandOf(name)
+		count = max(count, d.Count)
+	}
+	return count
+}
+
+// askedDemand returns the strictest of what the jobs that mount the named volume ask for now.
+func (w *World) askedDemand(name string) (d record.ReplicaDemand) {
+	var asking []*record.Job
+	for job, j := range w.Index.Jobs {
+		if j.Spec.Copies > 0 && !j.Removed && j.Spec.Mounts(name) && !w.Index.IsScratch(name, []string{job}) {
+			asking = append(asking, j)
+		}
+	}
+	slices.SortFunc(asking, record.CompareJobs)
+	for _, j := range asking {
+		ask := record.Ask{Job: j.Spec.Name, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
+		if ask.Count > d.Count {
+			d.Ask = ask
+		}
+		d.Asks = append(d.Asks, ask)
+		d.Every = min(cmp.Or(d.Every, j.Spec.CopyEvery), j.Spec.CopyEvery)
+		d.MaxPause = min(cmp.Or(d.MaxPause, j.Spec.MaxPause), j.Spec.MaxPause)
+	}
+	return d
+}
+
+// keptDemand returns the demand that the primary of the named volume has recorded. Earlier releases clear that when no
+// job asks, so without one the volume keeps the replicas that it has.
+func (w *World) keptDemand(name string) record.ReplicaDemand {
+	if primary := w.PrimaryOf(name); primary != nil && primary.Demand != nil {
+		return *primary.Demand
+	}
+	return record.ReplicaDemand{Ask: record.Ask{Count: len(w.replicaEngines(name))}}
+}
+
+// lowers reports whether a user has changed j, which may be nil, so that it asks for fewer replicas of a volume than it
+// did. It does not count if j was removed or rolled back, has let go of the volume, or cannot ask any more.
+func lowers(j *record.Job, did record.Ask, volume string) bool {
+	if j == nil || j.Removed || j.Rollback != nil || j.Spec.Copies >= did.Count {
+		return false
+	}
+	changedBatch := j.Lifecycle().Batch && j.Previous != nil && j.Previous.Copies == did.Count // has a new incarnation
+	sameJob := j.Incarnation() == did.Incarnation || changedBatch
+	return sameJob && j.Spec.Mounts(volume) && len(j.Spec.BindingVolumes(0)) > 0 && startsOnReplicas(j)
+}
+
+// notRemoved returns how many of count replicas of the named volume are left, if a user has removed any.
+func (w *World) notRemoved(name string, count int) int {
+	left := 0
+	for _, v := range w.Index.Volumes[name] {
+		if v.IsReplica() || v.AwaitsDemotion {
+			left++
+		}
+	}
+	if left >= count {
+		return count
+	}
+	for k, v := range w.Index.VolumeRecords {
+		if k.Name == name && v.Removed && v.Replica && !v.Unfinished {
+			return left
+		}
+	}
+	return count
+}
+
+// replicaEngines lists the engines with a replica of the named volume, sorted.
+func (w *World) replicaEngines(name string) (engines []string) {
+	for _, v := range w.Index.Volumes[name] {
+		if v.IsReplica() {
+			engines = append(engines, v.Key.Engine)
+		}
+	}
+	slices.Sort(engines)
+	return engines
+}
+
+// WhyTooOld says that no task may read this node's replica of the named volume, which has that snapshot time, or returns
+// nil. While the primary is away or has lost the volume, there are no newer data to be had.
+func (w *World) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
+	primary := w.PrimaryOf(name)
+	if primary == nil || primary.Lost || w.LacksPrimary(name) || !w.IsReachable(primary) {
+		return nil
+	}
+	if d, _ := w.DemandOf(name); w.Now.Sub(snapshot) <= d.Patience() {
+		return nil
+	}
+	return reason.New(reason.CopyStale, name, w.NameOf(w.Self), snapshot.UTC().Format(time.RFC3339))
+}
