@@ -3,7 +3,11 @@ package planted
 // The bugs in the rules for replicas and failover.
 const (
 	ForgetsDemand Bug = iota + 100
+	YieldsToOldPrimary
 )
 
 // ForgetsDemand reports whether the node replicates a volume only while a job asks for that.
 func (b Bug) ForgetsDemand() bool { return b == ForgetsDemand }
+
+// YieldsToOldPrimary reports whether the node's records of a failover can lose to what the old primary writes meanwhile.
+func (b Bug) YieldsToOldPrimary() bool { return b == YieldsToOldPrimary }

@@ -36,6 +36,13 @@ func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
 	return w.Next(old)
 }
 
+// Overruling returns s raised above all that a node can write to the same incarnation without knowing of it, however
+// many versions that makes, and even if it removes the record.
+func Overruling(s gossip.Stamp) gossip.Stamp {
+	s.Major++
+	return s
+}
+
 // WriterID returns the id of the node that wrote the record with stamp s.
 func WriterID(s gossip.Stamp) api.NodeID {
 	id, _, _ := strings.Cut(strings.TrimPrefix(s.Writer, AutoWriter), ".") // a writer is ID.BOOT

@@ -111,7 +111,7 @@ type Volume struct {
 	Options map[string]string `json:"options,omitempty"`
 
 	Key     VolumeKey    `json:"-"`
-	Stamp   gossip.Stamp `json:"-"` // Major is when the volume was made on this engine, in Unix ms
+	Stamp   gossip.Stamp `json:"-"` // Major is when the volume was made on this engine, in Unix ms; a failover adds one
 	Removed bool         `json:"-"`
 	By      string       `json:"-"` // the name of the token with which a user wrote this version, see [Sign]
 }

@@ -65,6 +65,9 @@
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
 // failover.go.
 //
+// The old primary may go on writing records until it learns of that. Those of a failover, also of one by a user, win over
+// them: see [record.Overruling].
+//
 // # Demotion
 //
 // When tasks have gone on with a replica, the old primary becomes a replica where it lies. It may have diverged: it has writes from

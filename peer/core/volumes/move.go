@@ -243,6 +243,9 @@ func (m *Manager) movedToReplica(
 		if v.Key == primary.Key {
 			v.BeginDemotion(time.Time{})
 		}
+		if !m.bug.YieldsToOldPrimary() { // which may be cut off, and still write both records
+			v.Stamp = record.Overruling(v.Stamp)
+		}
 	}
 	return next
 }

@@ -1,0 +1,33 @@
+package datatest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+func TestFailoverOutranksTheOldHome(t *testing.T) {
+	for name, late := range map[string]string{
+		"more copies":      "HOME: orch update a --copies 2 -d",
+		"run anew":         "HOME: orch rm a -d &\nHOME: orch run --name a -v va:/va --copies 1 " + soon + " -d a:1",
+		"its copy removed": "HOME: orch volume rm va --node COPY",
+	} {
+		t.Run(name, func(t *testing.T) {
+			inYear(t, setup{machines: 3}, func(y *year) {
+				home := slices.MaxFunc(y.machines, func(a, b *machine) int { // its stamps win a tie
+					return strings.Compare(string(a.ID), string(b.ID))
+				})
+				to := y.runCopied(home)
+				y.do("isolate %s", home)
+				y.play(strings.NewReplacer("HOME", home.Name, "COPY", to.Name).Replace(late))
+				y.wantOn("a", to)
+				y.do("boot %s", home)
+				y.expect("the old home is a copy", func() bool { return slices.Contains(y.copiesOf("va"), home) })
+				y.expect("its late writes are set aside", func() bool { return len(y.events(api.EventVolumeSetAside)) > 0 })
+				y.do("orch move a.0 %s", home).want(0, "copies its data")
+			})
+		})
+	}
+}
