@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -41,9 +42,13 @@ func (h volumeHost) AbandonsTasks(now time.Time) bool {
 	return h.c.drainExpired(now) || h.c.departure.forced
 }
 
-func (h volumeHost) Free() api.Resources {
-	ledger, _ := h.c.Ledger()
-	return ledger.Free()
+func (h volumeHost) Refusal(j *record.Job, slot int, now time.Time) *api.Refusal {
+	call := bidding.Call{Wire: wire.MaxVersion, Job: h.c.withAddresses(j.Spec), Incarnation: j.Incarnation(), Slots: []int{slot}}
+	b := h.c.bidder(h.c.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
+	b.NotAccepting = h.c.whyClosed(true) // these three do not hold for a node with the data
+	b.Excluded = nil
+	b.MaxPerNode = 0
+	return bidding.MakeBid(call, b).Refusal
 }
 
 func (h volumeHost) Put(encode func(time.Time) (gossip.Record, error), now time.Time) {

@@ -93,13 +93,14 @@ const (
 
 // What becomes of a task whose node is lost, if other nodes have replicas of its volumes.
 const (
-	FailsOver     Code = "after %s, the node with the newest copy starts it, if most machines agree"
-	LostTooSoon   Code = "it was lost while its data changed hands, so no node takes over by itself"
-	Unfenced      Code = "first make sure that %s is off: if it is only cut off, the task still runs there"
-	TooFewMembers Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
-	FailedOver    Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
-	LaterThere    Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"
-	LaterKept     Code = "started from a copy of %s; the other data that %s had, with later writes if there were any, are in the volume %s"
+	FailsOver      Code = "after %s, the node with the newest copy starts it, if most machines agree"
+	ReplicaRefuses Code = "%s has a copy, and takes over only when it can run the task: %s"
+	LostTooSoon    Code = "it was lost while its data changed hands, so no node takes over by itself"
+	Unfenced       Code = "first make sure that %s is off: if it is only cut off, the task still runs there"
+	TooFewMembers  Code = "%d of %d machines are there, and %d have to agree before a node starts it with a copy by itself"
+	FailedOver     Code = "%s had the newest copy of its data, and %d of %d machines agreed that %s was gone"
+	LaterThere     Code = "started from a copy of %s; %s may have up to %s of later writes, and more if it was only cut off"
+	LaterKept      Code = "started from a copy of %s; the other data that %s had, with later writes if there were any, are in the volume %s"
 )
 
 // Why a node does not promote its replicas yet, although the primary is away.

@@ -73,6 +73,8 @@ type Volume struct {
 	SnapshotTime time.Time `json:"shows,omitzero"`
 	// Damaged says that files of a replica were missing or differed from their checksums when SnapshotTime was recorded.
 	Damaged bool `json:"damaged,omitempty"`
+	// Refusal says why the node of a replica could run none of its tasks when a failover was due.
+	Refusal string `json:"refusal,omitempty"`
 
 	// MigrateTo is the node to which a user moves the volume's tasks. This volume stays the primary until its data are there too.
 	MigrateTo api.NodeID `json:"to,omitempty"`

@@ -88,6 +88,7 @@ func (v *Volume) Promote(priority int) {
 	v.Shared = false
 	v.Unused = false
 	v.Damaged = false
+	v.Refusal = ""
 	v.Diverged = false
 	v.Lost = false
 	v.SnapshotTime, v.LeftAt = time.Time{}, time.Time{}

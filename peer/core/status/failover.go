@@ -13,3 +13,17 @@ func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
 	}
 	return WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
 }
+
+// whyAllRefuse says that no node with a usable replica of the named volume can run its tasks, or returns nil.
+func whyAllRefuse(w *world.World, name string) (why *reason.Reason) {
+	for _, v := range w.Volumes(name) {
+		if !v.IsReplica() || v.Damaged || !w.IsReachable(v) {
+			continue
+		}
+		if v.Refusal == "" {
+			return nil
+		}
+		why = reason.New(reason.ReplicaRefuses, w.NameOf(w.NodeOfVolume(v)), v.Refusal)
+	}
+	return why
+}

@@ -65,7 +65,9 @@
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
 // failover.go.
 //
-// The old primary may go on writing records until it learns of that. Those of a failover, also of one by a user, win over
+// A node that would bid for none of the tasks promotes nothing, see failover_fit.go.
+//
+// The old primary may go on writing records while it is cut off. Those of a failover, also of one by a user, win over
 // them: see [record.Overruling].
 //
 // # Demotion

@@ -80,8 +80,7 @@ func (m *Manager) canPromote(w *world.World, g record.VolumeGroup) bool {
 	if len(g.Volumes) == 0 || slices.ContainsFunc(g.Volumes, unfit) {
 		return false
 	}
-	return policyOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 &&
-		slices.ContainsFunc(w.FailoverSlots(g), func(k record.SlotKey) bool { return m.index.Jobs[k.Job].Wants(k.Slot) })
+	return policyOf(w, g).count > 0 && len(mountsOf(w, g)) == 0 && len(wantedSlots(w, g)) > 0
 }
 
 // promotionFlow returns the flow of one try to promote this node's replicas of a volume group.
@@ -98,7 +97,10 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 			}
 		}
 		note(whileRunning)
-		err := f.checkNewest(a, &t)
+		err := m.checkFit(a.Volumes, f.Now)
+		if err == nil {
+			err = f.checkNewest(a, &t)
+		}
 		t.best = err == nil
 		if t.best {
 			note(whileRunning)
@@ -190,17 +192,6 @@ func (f *volumeFlow) checkNewest(a action.Promote, t *candidacy) error {
 func (m *Manager) Promoting(volumes []string, now time.Time) bool {
 	t := m.candidacies[volumes[0]]
 	return t.best && now.Sub(t.triedAt) < PromoteLimit && now.Before(t.retryAt.Add(betterReplicaWait/3))
-}
-
-// HasRoom reports whether this node takes new tasks, and has the resources for all that use the volumes, which form one volume group.
-func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
-	w := m.host.World(now)
-	slots := m.index.SlotsMounting(volumes[0])
-	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
-		return false
-	}
-	j, _ := m.index.CombinedJob(w.GroupOf(slots[0]).Slots)
-	return j.Spec.Resources.Fits(m.host.Free())
 }
 
 // requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few do, or if they

@@ -25,8 +25,8 @@ type Host interface {
 	World(now time.Time) *world.World
 	// Listing returns the node's last list of its containers.
 	Listing() action.Listing
-	// Free returns the resources of the node that no task has.
-	Free() api.Resources
+	// Refusal returns why the node would not bid for a slot of j even if it had the data, or nil. Constraints count.
+	Refusal(j *record.Job, slot int, now time.Time) *api.Refusal
 	// DiskFull reports whether the disk with the node's data directory counts as full.
 	DiskFull() bool
 	// MissingDisk returns the mount point below which a slot had its data if nothing is mounted there now, or "".

@@ -307,7 +307,8 @@ func (m *Manager) correctedReplicas(engine string, made map[string]int64, curren
 		next := *v
 		next.Incarnation = cmp.Or(made[name], v.Incarnation)
 		next.Damaged = v.Damaged && !current
-		if next.Incarnation != v.Incarnation || next.Damaged != v.Damaged {
+		next.Refusal = ""
+		if next.Incarnation != v.Incarnation || next.Damaged != v.Damaged || v.Refusal != "" {
 			next.Stamp = m.writer.Next(v.Stamp)
 			recs = append(recs, &next)
 		}

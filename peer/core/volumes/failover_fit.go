@@ -1,0 +1,66 @@
+package volumes
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// wantedSlots lists the slots of a volume group that are to run after a failover.
+func wantedSlots(w *world.World, g record.VolumeGroup) []record.SlotKey {
+	return slices.DeleteFunc(w.FailoverSlots(g), func(k record.SlotKey) bool { return !w.Index.Jobs[k.Job].Wants(k.Slot) })
+}
+
+// refusals lists this node's reasons not to bid for the slots, one for each that it would refuse.
+func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string) {
+	for _, k := range slots {
+		if r := m.host.Refusal(m.index.Jobs[k.Job], k.Slot, now); r != nil {
+			all = append(all, r.Reason)
+		}
+	}
+	return all
+}
+
+// HasRoom reports whether this node takes new tasks, and would bid for all that use the volumes, which form one volume group.
+func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
+	w := m.host.World(now)
+	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
+	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
+		return false
+	}
+	j, slot := m.index.CombinedJob(slots)
+	return m.bug.PromotesUnfit() || len(m.refusals(slots, now)) == 0 && m.host.Refusal(j, slot, now) == nil
+}
+
+// checkFit fails if this node would bid for none of the tasks that use the volumes, so that a failover would give up the
+// last writes in vain. It notes the reason in the records of its replicas, for users.
+func (m *Manager) checkFit(volumes []string, now time.Time) error {
+	w := m.host.World(now)
+	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
+	var why string
+	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && !m.bug.PromotesUnfit() {
+		why = reason.Cut(all[0], maxStatusText)
+	}
+	if w.SeesHalf() { // else it is this node that is away, and the primary may be writing these records
+		m.noteRefusal(volumes, why, now)
+	}
+	if why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// noteRefusal sets or clears the Refusal of this node's replicas. The first text stays, since its figures keep changing.
+func (m *Manager) noteRefusal(volumes []string, why string, now time.Time) {
+	for _, name := range volumes {
+		if own := m.OwnRecord(name); own.IsReplica() && (own.Refusal == "") != (why == "") {
+			next := *own
+			next.Refusal, next.Stamp = why, m.writer.Next(own.Stamp)
+			m.host.Put(next.Record, now)
+		}
+	}
+}
