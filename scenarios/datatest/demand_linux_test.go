@@ -35,6 +35,7 @@ func TestCopiesBelongToTheVolume(t *testing.T) {
 	for name, script := range map[string]string{
 		"no job":          "orch rm a",
 		"one-off command": "orch run --like a -- sleep 290 &",
+		"stuck move":      "orch node cordon m2\norch node cordon m3\norch node drain m1 -d",
 		"not mounted":     "orch update a -v vb:/vb\norch update a --copies 0\norch update a -v va:/va",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -68,7 +68,7 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 		for _, name := range g.Volumes {
 			kept[name] = true
 		}
-		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.migrations[name] != nil })
+		migrating := slices.ContainsFunc(g.Volumes, func(name string) bool { return m.isMigrating(name, w.Now) })
 		if !m.holds(w, g.Volumes) || len(m.replicating(g.Volumes)) > 0 || migrating {
 			continue
 		}
@@ -80,6 +80,13 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	}
 	maps.DeleteFunc(m.replications, func(name string, t *replication) bool { return !kept[name] && t.flow == nil })
 	return out
+}
+
+// isMigrating reports whether a try to migrate the named volume is due or under way. Between tries replication goes on,
+// since a migration may fail for good.
+func (m *Manager) isMigrating(name string, now time.Time) bool {
+	t := m.migrations[name]
+	return t != nil && (t.flow != nil || !now.Before(t.retryAt))
 }
 
 // isSource reports whether this node manages the primary of the named volume, and that has the tasks' current data.
@@ -258,7 +265,7 @@ func (m *Manager) whyNotReplicated(w *world.World, t *replication, lacks *reason
 // ReplicateNow makes the replication of a volume due at the next tick, since the node on has found its replica damaged. Kept is false if
 // this node does not replicate the volume now. Busy says that an update is under way, and fault why the last one did not reach that node.
 func (m *Manager) ReplicateNow(volume string, on api.NodeID, now time.Time) (kept, busy bool, fault string) {
-	if m.migrations[volume] != nil { // a migration repairs the target's replica, and the new primary the others
+	if m.isMigrating(volume, now) { // a migration repairs the target's replica, and the new primary the others
 		return false, false, ""
 	}
 	for _, t := range m.replications {
