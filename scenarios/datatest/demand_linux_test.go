@@ -36,6 +36,7 @@ func TestCopiesBelongToTheVolume(t *testing.T) {
 		"no job":          "orch rm a",
 		"one-off command": "orch run --like a -- sleep 290 &",
 		"stuck move":      "orch node cordon m2\norch node cordon m3\norch node drain m1 -d",
+		"bound neighbour": "orch run --name b -v va:/va -v vb:/vb --constraint node.hostname==m1 b:1",
 		"not mounted":     "orch update a -v vb:/vb\norch update a --copies 0\norch update a -v va:/va",
 	} {
 		t.Run(name, func(t *testing.T) {

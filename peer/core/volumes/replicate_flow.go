@@ -126,31 +126,53 @@ func (m *Manager) forgetReplicas(t *replication, engine string, without func(*re
 // of them, or nil.
 func (f *volumeFlow) addReplicas(t *replication) *reason.Reason {
 	m := f.m
+	if why := f.assignReplicas(t, m.replicasToComplete(m.host.World(f.Now), t)...); why != nil {
+		return why
+	}
 	for range t.count {
-		w := m.host.World(f.Now)
-		engines, usable := m.replicaEngines(w, t)
-		var on []*world.Node
-		for _, engine := range engines[:min(usable, t.count)] { // the group may have gained a volume
-			on = append(on, w.NodeOfEngine(engine))
+		engines, usable := m.replicaEngines(m.host.World(f.Now), t)
+		if usable >= t.count {
+			break
 		}
-		if usable < t.count {
-			to, why := f.nodeForReplica(t, engines[:usable])
-			if why != nil {
-				return why
+		to, why := f.nodeForReplica(t, engines[:usable])
+		if why != nil {
+			return why
+		}
+		if why := f.assignReplicas(t, m.host.World(f.Now).Node(to)); why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// replicasToComplete lists the nodes that have replicas of a volume group, and are to get those of any volume that it has gained:
+// a node takes no update until it has all. Nodes that could not run the tasks are among them while there are too few others.
+func (m *Manager) replicasToComplete(w *world.World, t *replication) (on []*world.Node) {
+	engines, usable := m.replicaEngines(w, t)
+	for i, engine := range engines[:min(len(engines), t.count)] {
+		blocked := slices.ContainsFunc(t.Volumes, func(name string) bool {
+			blocks, _ := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), "")
+			return blocks
+		})
+		if n := w.NodeOfEngine(engine); i < usable || n != nil && n.InService() && !blocked {
+			on = append(on, n)
+		}
+	}
+	return on
+}
+
+// assignReplicas stores that the nodes have a replica of each volume of a group. It returns why it could not, or nil.
+func (f *volumeFlow) assignReplicas(t *replication, on ...*world.Node) *reason.Reason {
+	var recs []*record.Volume
+	for _, n := range on {
+		for _, name := range t.Volumes {
+			if v, news := f.m.replicaRecord(name, n, f.Now); news {
+				recs = append(recs, v)
 			}
-			on = append(on, m.host.World(f.Now).Node(to))
 		}
-		var recs []*record.Volume
-		for _, n := range on {
-			for _, name := range t.Volumes {
-				if v, news := m.replicaRecord(name, n, f.Now); news {
-					recs = append(recs, v)
-				}
-			}
-		}
-		if _, err := f.storeReplicas(t, recs); err != nil {
-			return reason.FromText(err.Error())
-		}
+	}
+	if _, err := f.storeReplicas(t, recs); err != nil {
+		return reason.FromText(err.Error())
 	}
 	return nil
 }
