@@ -142,6 +142,9 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	w.Volumes = nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
 	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})
+	if record.IsExclusive(j.Spec) || j.Lifecycle().AtMostOnce {
+		lot.Call.Incarnation-- // bidders refuse a slot of such a job that a node has had, so ask for one that none has
+	}
 	lot.Dry = true
 	lot.Slots = []bidding.LotSlot{{Slot: slot, Epoch: bidding.MaxEpoch, Reason: lot.Reason}}
 	return lot, true

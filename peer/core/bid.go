@@ -76,7 +76,7 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 	b.RecentFailures, b.Excluded = c.excluded(j.Name, hash, w.Now)
 	if only {
 		b.Excluded = nil
-		b.Misfit = nil
+		b.Misfit = refuseMisplacedData(w, c.index.Jobs[j.Name], slots)
 		b.MaxPerNode = 0
 	}
 	if b.Misfit == nil {
@@ -107,6 +107,18 @@ func (c *Core) bidder(w *world.World, j api.Job, incarnation int64, hash string,
 		c.faults.Bidder(&b)
 	}
 	return b
+}
+
+// refuseMisplacedData returns the refusal of slots of the new job j if this node has their data and does not meet its
+// constraints, or nil.
+func refuseMisplacedData(w *world.World, j *record.Job, slots []int) *api.Refusal {
+	for _, i := range slots {
+		k := j.Slot(i)
+		if why := w.WhyDataMisplaced(j, k); why != nil && slices.Contains(w.DataHolders(j, k).Nodes, w.Self) {
+			return &api.Refusal{Code: bidding.CodeConstraint, Retry: bidding.RetryNever, Reason: why.String()}
+		}
+	}
+	return nil
 }
 
 // usingGPUs counts the tasks of this node that use its GPUs.

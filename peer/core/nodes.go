@@ -132,6 +132,7 @@ func (c *Core) completeGossiped(n *world.Node, m *members.Member, now time.Time)
 		n.New = now.Sub(c.actsSince) < NewFor
 		n.ReadsFormat = record.Format
 		n.SetsAside = true
+		n.MovesByVolume = true
 		ledger, tasks := c.Ledger()
 		n.Free, n.Tasks = ledger.Free(), tasks
 		n.NoteDrivers(now)

@@ -87,9 +87,6 @@ func (s *Sim) migrateTo(at *host, st Step) {
 		return
 	}
 	send := volumes.MigrationOf(a.core.World(a.now()), a.core.Job(st.Job).Slot(0), s.hosts[st.N].id)
-	if send == nil {
-		return
-	}
 	recs, err := a.core.Volumes().Migrate(send, a.now())
 	if err != nil {
 		return

@@ -263,7 +263,7 @@ func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason
 func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	w := in.World
 	a, h := w.Slots(k), w.AbsentHolders(j, k)
-	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(in, j, k)); why != nil {
+	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
 		return why
 	}
 	switch {

@@ -49,7 +49,7 @@ const (
 	AwaitsNetworkOwner Code = api.AwaitsNetwork + "%s"
 	NetworkOwnerApart  Code = "%s, but %s: orch move %s %s starts it there, with what that has"
 
-	DataApart     Code = "%s: orch move %s NODE starts it on one node, with what that has"
+	DataApart     Code = "%s: orch move %s NODE brings its volumes together"
 	DataGone      Code = "%s, and has been away since %s; %s"
 	DataLeft      Code = "%s, and has left the cluster; %s"
 	StartsWithout Code = "orch move %s starts it on another node, without the data"

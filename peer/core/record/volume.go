@@ -81,6 +81,8 @@ type Volume struct {
 	// AcceptDamaged says that the user was told that the replica on MigrateTo is damaged, and wants it if there is no other
 	// source.
 	AcceptDamaged bool `json:"to_damaged,omitempty"`
+	// MigrationError says why this primary keeps failing to migrate, for jobs that have no task on its node.
+	MigrationError string `json:"to_error,omitempty"`
 
 	// Quorum says who votes on a failover of this primary. It is nil if there is no automatic failover.
 	Quorum *Quorum `json:"guard,omitempty"`

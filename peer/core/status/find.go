@@ -28,7 +28,7 @@ func FindSlot(w *world.World, id api.TaskID, typed string) (j *record.Job, k rec
 	case j == nil:
 		err = api.Errorf(api.TaskNotFound, "no task %s: no job is named %s", typed, id.Job)
 	case w.Wants(j, id.Index) || w.Slots(j.Slot(id.Index)) != nil,
-		id.Index < j.Spec.Replicas && !j.Lifecycle().Global && w.BoundNodes(j, j.Slot(id.Index)) != nil: // it may be moved before it runs
+		id.Index < max(1, j.Spec.Replicas) && !j.Lifecycle().Global && w.BoundNodes(j, j.Slot(id.Index)) != nil: // it may be moved before it runs
 		k = j.Slot(id.Index)
 	case j.Lifecycle().Global:
 		err = api.Errorf(api.TaskNotFound, "job %s has no task %s: it has one on each node that may run it", id.Job, id.Slot()).

@@ -14,6 +14,15 @@ import (
 
 // Task returns slot k of j as users see it. The slot may be one of an earlier run of the job.
 func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
+	t := showSlot(w, j, k)
+	if k.Incarnation == j.Incarnation() {
+		showMigration(w, &t, j, k)
+	}
+	return t
+}
+
+// showSlot is [Task] without what only the records of volumes say of a migration.
+func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := api.Task{
 		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: j.Hash,
 		Driver: j.Spec.Driver, Image: j.Spec.Image, Digest: j.Spec.Digest, Resources: j.Spec.Resources, Ports: slices.Clone(j.Spec.Ports),

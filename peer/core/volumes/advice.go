@@ -29,16 +29,17 @@ func OutdatedOn(w *world.World, k record.SlotKey, node api.NodeID) (names []stri
 	return names
 }
 
-// VolumesLeftBehind returns a text for users that says which volumes of slot k stay on their primary, although that is up, if the
-// task moves to a node without its data. It returns "" if there are none.
-func VolumesLeftBehind(w *world.World, k record.SlotKey, node api.NodeID) string {
+// VolumesLeftBehind returns a text for users that says which volumes and directories the migration s leaves on
+// nodes that are up. It returns "" if there are none.
+func VolumesLeftBehind(w *world.World, s *Migration) string {
+	k, node := s.Slot, s.To
 	j := w.Index.Jobs[k.Job]
 	if j == nil || node == "" {
 		return ""
 	}
 	var all []string
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) && primary.Key.Engine != w.Node(node).Engine() {
+	for _, name := range s.Behind {
+		if primary := w.PrimaryOf(name); primary != nil && w.IsReachable(primary) {
 			all = append(all, reason.New(reason.StaysBehind, name, w.NameOf(w.NodeOfVolume(primary))).String())
 		}
 	}

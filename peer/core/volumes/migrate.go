@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -101,11 +100,8 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 		if !m.manages(w, primary) || primary.MigrateTo == "" {
 			continue
 		}
-		for _, k := range m.index.SlotsMounting(name) {
-			if g := w.GroupOf(k); len(g.Volumes) > 0 {
-				out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
-				break
-			}
+		if g := w.GroupAt(primary); len(g.Volumes) > 0 {
+			out = append(out, action.Migrate{VolumeGroup: g, To: primary.MigrateTo})
 		}
 	}
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
@@ -125,79 +121,16 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	return out
 }
 
-// A Migration is a user's request to move a slot to another node together with the data in its volumes.
-type Migration struct {
-	From    api.NodeID // the primary of the volumes
-	To      api.NodeID // the target; "" cancels a pending migration, and the volumes stay
-	Volumes []string   // the slot's own volumes that migrate
-	All     []string   // all volumes of the slot's volume group
-	Damaged bool       // the user accepts a damaged replica if there is no other source
-}
-
-// MigrationOf returns the migration by which the volumes of slot k follow it to the node to, or nil if they cannot migrate there and the
-// user has to see to the data.
-func MigrationOf(w *world.World, k record.SlotKey, to api.NodeID) *Migration {
-	j := w.Index.Jobs[k.Job]
-	s := &Migration{To: to, All: w.GroupOf(k).Volumes}
-	if j == nil || j.Incarnation() != k.Incarnation || !w.Node(to).CanMigrate() || w.WhyNotMigratable(j, k) != nil {
-		return nil
-	}
-	if from := movesFrom(w, j, k); from != "" && w.Node(from).Engine() == w.Node(to).Engine() {
-		s.To = ""
-	}
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		primary := w.PrimaryOf(name)
-		if primary != nil && s.To == "" {
-			s.Volumes = append(s.Volumes, name)
-			continue
-		}
-		if primary == nil || primary.Unused && len(j.Spec.BindingVolumes(k.Slot)) == 1 || !w.HasData(name) {
-			continue // it must not keep the data of the others from moving
-		}
-		if primary.Key.Engine == w.Node(to).Engine() || s.From != "" && s.From != w.NodeOfVolume(primary) {
-			return nil
-		}
-		s.From = w.NodeOfVolume(primary)
-		s.Volumes = append(s.Volumes, name)
-	}
-	if s.To != "" && (s.From == "" || !w.Node(s.From).CanMigrate()) {
-		return nil
-	}
-	return s
-}
-
-// Migrate returns the records that ask the primary of the volumes to begin the migration s, or to cancel it if s.To is "". The caller
-// writes them to the table.
-func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) {
-	var out []*record.Volume
-	for _, name := range s.Volumes {
-		primary := record.PrimaryOf(m.index.Volumes[name])
-		if primary == nil {
-			return nil, world.VolumeNotFound(name)
-		}
-		next := *primary
-		next.MigrateTo = s.To
-		next.AcceptDamaged = s.Damaged
-		next.Stamp = m.writer.Next(primary.Stamp)
-		out = append(out, &next)
-	}
-	return record.EncodeVolumes(out, now)
-}
-
-// movesFrom returns the primary of a volume of slot k for which a user has requested a migration, or "" if none is pending.
-func movesFrom(w *world.World, j *record.Job, k record.SlotKey) api.NodeID {
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if primary := w.PrimaryOf(name); primary != nil && primary.MigrateTo != "" {
-			return w.NodeOfVolume(primary)
-		}
-	}
-	return ""
-}
-
 // targetLot returns a dry auction, which awards nothing, that asks which node would take all slots of the migrating group. If there is no
 // node to ask, why says so.
 func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, why *reason.Reason) {
 	j, slot := m.index.CombinedJob(a.Slots)
+	w := m.host.World(now)
+	for _, k := range a.Slots {
+		if pin := w.Pin(m.index.Jobs[k.Job], k); pin != nil && pin.Node == a.To {
+			j.Spec.Constraints = nil // its directories leave it no other node
+		}
+	}
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
 		wanted := a.To == "" || a.To == n.ID
 		return wanted && n.CanMigrate() && n.Engine() != m.engine && !m.migrations[a.Volumes[0]].excluded[n.ID]
@@ -206,7 +139,7 @@ func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, w
 	case some:
 		return lot, nil
 	case a.To != "":
-		return lot, reason.New(reason.TargetAway, m.host.World(now).NameOf(a.To))
+		return lot, reason.New(reason.TargetAway, w.NameOf(a.To))
 	}
 	return lot, reason.New(reason.NoTarget)
 }

@@ -44,6 +44,7 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 }
 
 // noteMigration writes the progress of a migration, and why it has failed, to the records of the group's slots. "" and nil clear them.
+// For slots without an attempt here, it writes the failure to the records of the volumes.
 func (m *Manager) noteMigration(g record.VolumeGroup, progress string, failure *reason.Reason, now time.Time) {
 	for _, k := range g.Slots {
 		if s := m.index.Slot(k); s != nil {
@@ -53,13 +54,31 @@ func (m *Manager) noteMigration(g record.VolumeGroup, progress string, failure *
 			})
 		}
 	}
+	w := m.host.World(now)
+	if failure == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool { return !w.IsActiveOn(k, m.engine) }) {
+		m.updatePrimaries(g, now, func(v *record.Volume) { v.MigrationError = reason.Cut(failure.String(), maxStatusText) })
+	}
+}
+
+// checkMigration returns an error if the table shows an obstacle to the migration a.
+func (m *Manager) checkMigration(a action.Migrate, now time.Time) error {
+	w := m.host.World(now)
+	if why := w.WhyGroupStays(a.VolumeGroup, a.To); why != nil {
+		return why.Err()
+	}
+	for _, k := range a.Slots {
+		if w.IsActiveOn(k, m.engine) && w.Slots(k).Owner() != m.self {
+			return reason.New(reason.EngineShared, w.NameOf(w.Slots(k).Owner()), k).Err()
+		}
+	}
+	return nil
 }
 
 // migrate sends the volumes to the target while their tasks run, stops the tasks, sends the last changes, and makes the target the
 // primary. If this node's data are lost or behind, it falls back to a replica.
 func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	m := f.m
-	if err := m.whyGroupStays(a.VolumeGroup, f.Now); err != nil {
+	if err := m.checkMigration(a, f.Now); err != nil {
 		return err
 	}
 	found, err := f.inspectPrimary(a.VolumeGroup)
@@ -142,21 +161,6 @@ func (m *Manager) migratedVolume(w *world.World, primary *record.Volume, to api.
 	return recs
 }
 
-// whyGroupStays returns why a volume group cannot be sent to another node, or nil if it can.
-func (m *Manager) whyGroupStays(g record.VolumeGroup, now time.Time) error {
-	w := m.host.World(now)
-	for _, k := range g.Slots {
-		j, s := m.index.Jobs[k.Job], m.index.Slot(k)
-		if why := w.WhyNotMigratable(j, k); why != nil {
-			return reason.New(reason.MigratesWith, k, why).Err()
-		}
-		if s != nil && s.Owner() != m.self && !s.State.Final() && w.Node(s.Owner()).Engine() == m.engine {
-			return reason.New(reason.EngineShared, w.NameOf(s.Owner()), k).Err()
-		}
-	}
-	return nil
-}
-
 // findTarget holds a dry auction, and returns a node that would take all tasks of the migrating group.
 func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
 	lot, why := f.m.targetLot(a, f.Now)
@@ -194,7 +198,10 @@ func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, giv
 	if err := f.lockSlots(a.Slots); err != nil {
 		return err
 	}
-	err := f.stopAll(a.Slots)
+	err := m.checkMigration(a, f.Now) // a task that runs at most once may have begun
+	if err == nil {
+		err = f.stopAll(a.Slots)
+	}
 	if err == nil {
 		err = give()
 	}

@@ -32,6 +32,9 @@ type Promoted struct {
 	// Group says that the node has all volumes of the slot's group, as after they were copied by hand, so that all its tasks move.
 	Group bool
 
+	// Keep has the volumes whose records stay as they are, since they migrate or are on the node already.
+	Keep []string
+
 	// Written, unless it is nil, gets the priority that MoveToReplica gives each new primary. A caller that repeats the write passes
 	// the same map, so that this does not count as a second move, which would let the task start with an empty volume.
 	Written map[string]int
@@ -48,7 +51,7 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 	if refused := notMovable(w, j, k); refused != nil && len(old) == 0 {
 		return nil, refused
 	}
-	abandonsLiveData := to.ID == "" && h != nil && w.AnyUp(h)
+	abandonsLiveData := to.ID == "" && h != nil && (w.AnyUp(h) || hasLiveData(w, j, k))
 	switch {
 	case j.Lifecycle().Global:
 		return nil, api.Errorf(api.NotMovable, "%s is a global job: each node has its own task, and none moves", k.Job).
@@ -74,6 +77,14 @@ func (m *Manager) MoveToReplica(k record.SlotKey, to api.Node, promoted Promoted
 		out = append(out, r)
 	}
 	return out, err
+}
+
+// hasLiveData reports whether a node that is up has some of the data of slot k of j.
+func hasLiveData(w *world.World, j *record.Job, k record.SlotKey) bool {
+	up, _ := ByReach(w, k)
+	pin := w.Pin(j, k)
+	return pin != nil && w.Node(pin.Node).Up() ||
+		slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool { return slices.Contains(up, name) })
 }
 
 // movedPin returns the pin of slot k after a move to the node to, or nil if the pin does not change.
@@ -108,10 +119,10 @@ func (m *Manager) moveVolumes(
 	w *world.World, j *record.Job, k record.SlotKey, to api.Node, promoted Promoted, now time.Time,
 ) ([]gossip.Record, error) {
 	var next []*record.Volume
-	names := j.Spec.BindingVolumes(k.Slot)
+	names := Without(j.Spec.BindingVolumes(k.Slot), promoted.Keep)
 	engine := w.Node(to.ID).Engine()
 	if g := w.GroupOf(k); len(promoted.SnapshotTimes) > 0 || promoted.Group { // replicas are of one snapshot, so the whole group moves
-		names = slices.Concat(g.Volumes, g.Unmade)
+		names = append(names, Without(slices.Concat(g.Volumes, g.Unmade), slices.Concat(names, promoted.Keep))...)
 	} else if err := wouldSplit(w, k, g, names, to); err != nil {
 		return nil, err
 	}
@@ -182,6 +193,7 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		// The Quorum stays, for an old primary that gets this record first.
 		left.Stamp = m.writer.Next(v.Stamp)
 		left.MigrateTo = ""
+		left.MigrationError = ""
 		left.AcceptDamaged = false
 		left.Failover = nil
 		if v == primary {
@@ -206,8 +218,11 @@ func (m *Manager) movedVolume(w *world.World, name string, primary *record.Volum
 		chosen.MarkPresent()
 		chosen.Driver = "local"
 	}
+	if primary != nil {
+		chosen.Demand = primary.Demand
+	}
 	if made != notMigrated && primary != nil {
-		chosen.Options, chosen.Demand = primary.Options, primary.Demand
+		chosen.Options = primary.Options
 		chosen.Filling = primary.Filling
 	}
 	return append(next, chosen)

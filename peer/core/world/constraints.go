@@ -2,6 +2,8 @@ package world
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -10,8 +12,8 @@ import (
 )
 
 // A job can say which nodes may run its tasks: see [api.Job.Constraints], SpreadOver and MaxPerNode. Other nodes are not
-// asked to bid, or refuse. A task that runs where it may not is moved, as from a node that drains. None of this holds for
-// slots with data: the nodes that have the data take them whatever the job says, since no others can.
+// asked to bid, or refuse. A task that runs where it may not is moved, as from a node that drains. A job that has run
+// stays with its data whatever it says, since no other node can take it. A new one waits, see [World.WhyDataMisplaced].
 
 // WhyMisfit says which constraint of j the node n does not meet, or returns nil. Without the member record of n it returns nil
 // too, which leaves the check to n.
@@ -20,6 +22,54 @@ func (w *World) WhyMisfit(j *record.Job, n *Node) *reason.Reason {
 		return reason.FromText(j.Spec.Misfit(t))
 	}
 	return nil
+}
+
+// WhyDataMisplaced says that slot k of the new job j waits, since its constraints exclude the nodes with its data. It
+// returns nil if the slot may start there.
+func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.Reason) {
+	if j == nil || j.Spec.Anywhere() || j.Lifecycle().Global || w.Index == nil {
+		return nil
+	}
+	h := w.DataHolders(j, k)
+	if h == nil || h.Fenced || w.wasPlaced(j) || w.namesFormerNode(j) {
+		return nil
+	}
+	for _, id := range h.Nodes {
+		misfit := w.WhyMisfit(j, w.Node(id))
+		if misfit == nil || !w.Node(id).Up() {
+			return nil
+		}
+		why = reason.New(reason.DataMisplaced, h.Why, w.NameOf(id), misfit, k)
+	}
+	return why
+}
+
+// wasPlaced reports whether a node has accepted a task of j, in this run or an earlier one.
+func (w *World) wasPlaced(j *record.Job) bool {
+	for k, a := range w.Index.Slots[j.Spec.Name] {
+		if k.Incarnation == j.Incarnation() && a.Accepted() {
+			return true
+		}
+	}
+	r := w.Index.Runs[j.Spec.Name]
+	if r == nil || r.Removed || !j.Lifecycle().Batch {
+		return false
+	}
+	for _, run := range r.Runs {
+		if len(run.Tasks) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// namesFormerNode reports whether j is a Compose service that was deployed on a node which is no member any more, as
+// in a restored cluster. Such a job is not new, although the table has no task of it.
+func (w *World) namesFormerNode(j *record.Job) bool {
+	return j.Spec.Project() != "" && slices.ContainsFunc(j.Spec.Constraints, func(c string) bool {
+		id, ok := strings.CutPrefix(c, "node.id==")
+		return ok && !w.Node(api.NodeID(id)).IsMember()
+	})
 }
 
 // traits returns the properties of the node that constraints test. They are known only if this node has its member record.

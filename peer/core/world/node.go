@@ -48,15 +48,18 @@ type Node struct {
 	Commit      string         // the first digits of the commit of its program; "" if it does not tell
 	ReadsFormat int            // the newest format of job records that the node reads
 	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
-	Zone        string
-	Drivers     []string // the drivers that work on the node
-	Fault       string   // the drivers that do not work and why, as "driver: why; driver: why"
-	Allow       []string // what the node's operator allows tasks beyond the default
-	Capacity    api.Resources
-	Free        api.Resources
-	Tasks       int  // how many tasks the node has
-	TableLost   bool // the node's table was damaged or lost, and is not restored yet
-	Snap        bool // the node's container engine was installed from snap
+	// MovesByVolume says that the node migrates its volumes wherever the other data of their jobs are, and when it
+	// drains also those of jobs that do not run.
+	MovesByVolume bool
+	Zone          string
+	Drivers       []string // the drivers that work on the node
+	Fault         string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Allow         []string // what the node's operator allows tasks beyond the default
+	Capacity      api.Resources
+	Free          api.Resources
+	Tasks         int  // how many tasks the node has
+	TableLost     bool // the node's table was damaged or lost, and is not restored yet
+	Snap          bool // the node's container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
 	Shortage           Shortage  // what that disk lacks, if it is full

@@ -24,7 +24,7 @@ const (
 	TagTasks     = "t" // the number of tasks
 	TagZone      = "z"
 	TagReads     = "r"  // the newest format of a job's record that the node reads
-	TagKeeps     = "k"  // set if the node keeps diverged data rather than overwrite it; version 0.3.0 does not
+	TagKeeps     = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume
 	TagTableLost = "l"  // "1" while the node's table is lost
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
@@ -49,6 +49,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.Snap = tags[TagSnap] != ""
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
+	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 

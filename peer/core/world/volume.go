@@ -165,30 +165,6 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 // CanMigrate reports whether the node is up and can send and receive volumes. Nodes of version 0.2.0 cannot.
 func (n *Node) CanMigrate() bool { return n.Up() && n.Engine() != "" && n.CanRead(api.FormatThree) }
 
-// WhyNotMigratable says why the volumes of slot k of j cannot migrate to another node, or returns nil if the table shows no
-// obstacle.
-func (w *World) WhyNotMigratable(j *record.Job, k record.SlotKey) *reason.Reason {
-	if j.Lifecycle().AtMostOnce {
-		return reason.New(reason.MigratesNoAtMostOnce)
-	}
-	if w.Pin(j, k) != nil {
-		return reason.New(reason.MigratesNoDirectories)
-	}
-	for _, v := range j.Spec.NamedVolumes(k.Slot) {
-		primary := w.PrimaryOf(v.Source)
-		if primary == nil {
-			continue
-		}
-		if !(api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}).CanCopy() || !v.CanCopy() {
-			return reason.New(reason.MigratesOnlyLocal)
-		}
-		if with := w.NodesWith(primary); !slices.ContainsFunc(with, func(id api.NodeID) bool { return w.Node(id).CanMigrate() }) {
-			return reason.New(reason.ReleaseCannotMigrate, w.NameOf(with[0]))
-		}
-	}
-	return nil
-}
-
 // MigratesTo returns the node to which a user has asked slot k of j to migrate with its volumes, or "".
 func (w *World) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {

@@ -107,12 +107,12 @@ func (m *Manager) verifyReplica(ctx context.Context, c api.VolumeCopy, tell func
 
 // notVerified returns a note for the user if a migration to a node with a replica will not verify that replica first, since one of the
 // two nodes runs an earlier release. Otherwise it returns "".
-func (m *Manager) notVerified(ctx context.Context, s *volumes.Migration) string {
+func (m *Manager) notVerified(ctx context.Context, s volumes.Source, to api.NodeID) string {
 	all, _ := status.Volumes(m.state.View(), s.Volumes[0]) // without the volume, there is no replica either
-	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(s.To).Engine() }) {
+	if !slices.ContainsFunc(all, func(c api.VolumeCopy) bool { return c.Copy && c.Engine == m.state.View().Node(to).Engine() }) {
 		return ""
 	}
-	for _, id := range []api.NodeID{s.To, s.From} {
+	for _, id := range []api.NodeID{to, s.From} {
 		if _, err := rpc.Verify.Call(ctx, m.state.RPC, id, rpc.VerifyRequest{}); rpc.IsUnknown(err) {
 			return fmt.Sprintf("the copy is not verified first, since %s runs an earlier release: upgrade orch on %[1]s", m.state.View().NameOf(id))
 		}

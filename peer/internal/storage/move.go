@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -44,7 +43,7 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 		return api.Task{}, err
 	}
 	if mv.follows {
-		t.Home = to.ID
+		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
 	} else {
 		t, err = lookup.Task(ctx, m.state, id)
 	}
@@ -61,6 +60,7 @@ type move struct {
 	slot        record.SlotKey
 	to          api.Node // the zero Node is any
 	withoutData bool
+	keep        []string // the volumes whose records [move.record] leaves as they are
 
 	follows bool   // the task gets there when its data have
 	note    string // what the person should know about them
@@ -86,6 +86,9 @@ func (mv *move) run(ctx context.Context) error {
 			return mv.record(ctx, mv.to, volumes.Promoted{})
 		}
 	}
+	if up, away := volumes.ByReach(w, mv.slot); len(up) > 0 && len(away) > 0 && !mv.withoutData {
+		return mv.fromBoth(ctx, w, up, away)
+	}
 	switch {
 	case w.AwaitsDisk(mv.slot, mv.to.ID), replicas == nil && mv.withoutData, replicas != nil && replicas.Primary != "" && mv.to.ID == "":
 		return mv.record(ctx, mv.to, volumes.Promoted{})
@@ -97,22 +100,25 @@ func (mv *move) run(ctx context.Context) error {
 	return mv.withData(ctx, w, replicas)
 }
 
-// withData moves the task by a migration of its volumes, unless they need none or a user has to bring them. Replicas
-// is nil if the volumes have none.
-func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Replicas) error {
-	s, err := mv.migrateTask(ctx, mv.slot, mv.to, replicas != nil)
-	mv.follows, mv.note = s.sent, s.note
-	switch {
-	case err != nil || s.sent:
-		return err
-	case replicas == nil || s.byHand:
-		mv.note = cmp.Or(mv.note, volumes.VolumesLeftBehind(w, mv.slot, mv.to.ID))
-		return mv.record(ctx, mv.to, volumes.Promoted{Group: s.byHand})
-	case volumes.OnEngineOf(w, mv.to.ID, replicas.Primary):
-		return mv.stay(ctx, replicas)
+// fromBoth moves a task of which some volumes have a primary that is up, and some have not. The latter go on with
+// their replicas, if they have any.
+func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string) error {
+	if mv.to.ID == "" {
+		return api.Errorf(api.NotMovable, "%s, and is up: name the node that %s is to move to",
+			w.DescribeVolume(w.PrimaryOf(up[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
-	return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
-		WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", mv.slot)
+	nodes := volumes.ReplicaNodes(w, away)
+	if len(nodes) == 0 {
+		return mv.withData(ctx, w, nil)
+	}
+	if err := volumes.MigrationOf(w, mv.slot, mv.to.ID).Check(w); err != nil {
+		return err
+	}
+	mv.keep = up
+	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: away, Nodes: nodes}); err != nil {
+		return err
+	}
+	return mv.withData(ctx, mv.state.View(), nil)
 }
 
 // primaryHasLost reports whether the primary of the volumes says that it has lost one of them.
@@ -124,6 +130,7 @@ func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bo
 // record writes the records that tie the task to the node on, and have it use the volumes that are there.
 func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
 	taken.Written = map[string]int{}
+	taken.Keep = mv.keep
 	_, err := mv.state.WriteRecords(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().MoveToReplica(mv.slot, on, taken, now)
 	})

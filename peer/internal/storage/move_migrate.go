@@ -10,91 +10,138 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-// migration is the result of asking the primary of a task's volumes to migrate them.
-type migration struct {
-	sent   bool   // the migration was begun, or called off; the task follows its volumes by itself
-	byHand bool   // the target has all volumes of the group already, as after a person has copied them
-	note   string // what the user should know about the data
+// withData moves the task volume by volume: what the target lacks is sent, if a node can send it. Unless replicas is
+// nil, a move to the node that has all data decides for these and against the replicas.
+func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Replicas) error {
+	if mv.to.ID == "" {
+		return mv.record(ctx, mv.to, volumes.Promoted{})
+	}
+	s := volumes.MigrationOf(w, mv.slot, mv.to.ID)
+	lacks := false
+	for _, src := range s.Sources {
+		sends, err := mv.askSource(ctx, w, s, src)
+		if err != nil {
+			return err
+		}
+		lacks = lacks || sends
+	}
+	if len(volumes.ReplicaNodes(w, s.Behind)) > 0 {
+		return api.Errorf(api.NotMovable, "the data of %s cannot be copied to %s", mv.slot, mv.to.Name).
+			WithHint("orch explain %s says why; with --without-data, the task starts there with empty volumes", mv.slot)
+	}
+	mv.note = reason.Join(mv.note, volumes.VolumesLeftBehind(w, s))
+	switch {
+	case lacks || s.Cancels:
+		return mv.migrate(ctx, w, s)
+	case len(s.Sources) > 0: // a person has copied the volumes
+		mv.keep = slices.Concat(s.There, volumes.Without(w.GroupOf(mv.slot).Volumes, slices.Concat(s.Sent(), s.Behind)))
+		return mv.record(ctx, mv.to, volumes.Promoted{Group: true})
+	case replicas != nil && !s.LeavesData(w) && volumes.OnEngineOf(w, mv.to.ID, replicas.Primary):
+		return mv.stay(ctx, replicas)
+	}
+	mv.keep = mv.present(ctx, w, s.There)
+	return mv.record(ctx, mv.to, volumes.Promoted{})
 }
 
-// migrateTask has the node of a task migrate its volumes to another one, where the task goes on then. Nothing is sent if a person has to
-// see to the data, as with nodes of earlier releases. Replicated says that the volumes have replicas, with which the task can go on if
-// the primary has lost them.
-func (m *Manager) migrateTask(ctx context.Context, k record.SlotKey, to api.Node, replicated bool) (out migration, err error) {
-	w := m.state.View()
-	s := volumes.MigrationOf(w, k, to.ID)
-	if s == nil {
-		return out, nil
+// present returns those of the target's primaries that it really has, and that await no data from a backup. A move
+// must not record that these may be empty, or the next one would leave them behind.
+func (mv *move) present(ctx context.Context, w *world.World, names []string) []string {
+	if len(names) == 0 {
+		return nil
 	}
-	out.note = "stays on " + to.Name
-	if s.To != "" {
-		if _, silent := w.Node(s.From).LostDrivers["docker"]; silent { // nothing can stop the task there, or read its volumes
-			from := w.NameOf(s.From)
-			return out, api.Errorf(api.NotMovable, "Docker on %s does not answer, and the task may still write to its data there", from).
-				WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
-		}
-		var lost, mounts []string
-		there, err := m.volumesOnTarget(ctx, w, k, s)
-		missing := slices.DeleteFunc(slices.Clone(s.All), func(name string) bool { return slices.Contains(there, name) })
-		if err == nil && len(missing) > 0 {
-			lost, mounts, err = m.checkVolumes(ctx, s.From, rpc.CheckVolumesRequest{Volumes: s.All, Send: true})
-		}
-		switch {
-		case api.CodeOf(err) == api.NotMovable:
-			return out, rpc.AsError(err).
-				WithHint("stop the job, copy the data by hand into a volume of that name on %s, and then move the task: it uses what it finds there",
-					to.Name)
-		case err != nil:
-			return out, err
-		case len(lost) > 0 && !replicated:
-			return migration{}, nil
-		case len(lost) > 0 && !w.Node(s.From).SetsAside:
-			return out, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", w.NameOf(s.From), lost[0]).
-				WithHint("upgrade %s: then the task goes on with a copy", w.NameOf(s.From))
-		case len(lost) > 0:
-			// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
-			s.Damaged, err = m.checkReplica(ctx, k, lost, to.ID)
-			if err != nil {
-				return out, err
-			}
-			out.note = "goes on with a copy of its data, since " + w.NameOf(s.From) + " has lost its volume " + strings.Join(lost, ", ")
-		case volumes.WarnedOfDamage(w, k, to.ID):
-			s.Damaged, out.note = true, "goes on with the copy on "+to.Name
-		case replicated && w.AwaitsDisk(k, s.From):
-			out.note = "goes on with a copy of its data, since their disk is not mounted on " + w.NameOf(s.From)
-		case len(there) > 0:
-			out.note = describeExisting(to.Name, there, missing)
-		default:
-			out.note = reason.Join("copies its data to "+to.Name, volumes.MountsLeftOut(w, mounts, s.From), m.notVerified(ctx, s))
-		}
-		if s.Damaged {
-			out.note = reason.Join(out.note, replicaIsDamaged)
-		}
-		out.byHand = len(missing) == 0
-		if out.byHand {
-			return out, nil
+	lost, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: names, Send: true})
+	if err != nil {
+		return nil // a node that cannot read its volumes sends none anyway
+	}
+	return slices.DeleteFunc(volumes.Without(names, lost), func(name string) bool {
+		primary := w.PrimaryOf(name)
+		return primary == nil || primary.TakenEmpty || primary.WasLeft()
+	})
+}
+
+// migrate ties the data that nobody sends to the target, and asks the sources of s for the others. The task follows
+// by itself once all are there.
+func (mv *move) migrate(ctx context.Context, w *world.World, s *volumes.Migration) error {
+	if err := s.Check(w); err != nil {
+		return err
+	}
+	if s.LeavesData(w) {
+		mv.keep = volumes.Without(w.Job(mv.slot.Job).Spec.BindingVolumes(mv.slot.Slot), s.Behind)
+		if err := mv.record(ctx, mv.to, volumes.Promoted{}); err != nil {
+			return err
 		}
 	}
-	_, err = m.state.WriteRecords(ctx, "the volumes of "+k.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	if len(s.Sources) == 0 {
+		mv.note = "stays on " + mv.to.Name
+	}
+	if s.Damaged {
+		mv.note = reason.Join(mv.note, replicaIsDamaged)
+	}
+	mv.follows = true
+	_, err := mv.state.WriteRecords(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().Migrate(s, now)
 	})
-	out.sent = err == nil
-	return out, err
+	return err
 }
 
-// volumesOnTarget lists the volumes of the migration s of slot k that its target has already, except outdated ones
-// that the migration sets aside.
-func (m *Manager) volumesOnTarget(ctx context.Context, w *world.World, k record.SlotKey, s *volumes.Migration) ([]string, error) {
-	there, _, err := m.checkVolumes(ctx, s.To, rpc.CheckVolumesRequest{Volumes: s.All})
-	if outdated := volumes.OutdatedOn(w, k, s.To); w.Node(s.From).SetsAside {
-		there = slices.DeleteFunc(there, func(name string) bool { return slices.Contains(outdated, name) })
+// askSource asks a source of s and the target what they have, and notes that in s and for the user. It reports
+// whether the source has anything to send.
+func (mv *move) askSource(ctx context.Context, w *world.World, s *volumes.Migration, src volumes.Source) (sends bool, err error) {
+	from, to := w.NameOf(src.From), mv.to.Name
+	if _, silent := w.Node(src.From).LostDrivers["docker"]; silent { // nothing can stop the task there, or read its volumes
+		return false, api.Errorf(api.NotMovable, "Docker on %s does not answer, and the task may still write to its data there", from).
+			WithHint("run systemctl restart docker on %s, which loses nothing. If that fails, switch %s off, and see orch status", from, from)
+	}
+	var lost, mounts []string
+	there, err := mv.volumesOnTarget(ctx, w, src)
+	missing := volumes.Without(src.Volumes, there)
+	if err == nil && len(missing) > 0 {
+		lost, mounts, err = mv.checkVolumes(ctx, src.From, rpc.CheckVolumesRequest{Volumes: src.Volumes, Send: true})
+	}
+	replicated := len(volumes.ReplicaNodes(w, src.Volumes)) > 0
+	var note string
+	switch {
+	case api.CodeOf(err) == api.NotMovable:
+		return false, rpc.AsError(err).
+			WithHint("stop the job, copy the data by hand into a volume of that name on %s, and then move the task: it uses what it finds there", to)
+	case err != nil:
+		return false, err
+	case len(lost) > 0 && !replicated:
+		s.LeaveBehind(lost)
+		missing = volumes.Without(missing, lost)
+	case len(lost) > 0 && !w.Node(src.From).SetsAside:
+		return false, api.Errorf(api.NotMovable, "%s has lost its volume %s, and runs an earlier release", from, lost[0]).
+			WithHint("upgrade %s: then the task goes on with a copy", from)
+	case len(lost) > 0:
+		// Without a replica to go on with, the primary would try for ever, and nobody would hear of it.
+		s.Damaged, err = mv.checkReplica(ctx, mv.slot, lost, s.To)
+		note = "goes on with a copy of its data, since " + from + " has lost its volume " + strings.Join(lost, ", ")
+	case volumes.WarnedOfDamage(w, mv.slot, s.To):
+		s.Damaged, note = true, "goes on with the copy on "+to
+	case replicated && w.AwaitsDisk(mv.slot, src.From):
+		note = "goes on with a copy of its data, since their disk is not mounted on " + from
+	case len(there) > 0:
+		note = describeExisting(to, there, missing)
+	default:
+		note = reason.Join("copies its data to "+to, volumes.MountsLeftOut(w, mounts, src.From), mv.notVerified(ctx, src, s.To))
+	}
+	if note != mv.note {
+		mv.note = reason.Join(mv.note, note)
+	}
+	return len(missing) > 0, err
+}
+
+// volumesOnTarget lists the volumes of src that the target has already, except outdated ones that a migration sets aside.
+func (mv *move) volumesOnTarget(ctx context.Context, w *world.World, src volumes.Source) ([]string, error) {
+	there, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: src.Volumes})
+	if w.Node(src.From).SetsAside {
+		there = volumes.Without(there, volumes.OutdatedOn(w, mv.slot, mv.to.ID))
 	}
 	return there, err
 }

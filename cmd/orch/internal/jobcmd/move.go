@@ -35,6 +35,9 @@ and it starts on NODE. Other tasks that mount the volumes move too. If something
 task goes on where it is, and orch tries again. If it keeps failing, the command ends with the
 reason and exit code 5. To give up, move the task to the node where it is.
 
+Each volume that NODE lacks is sent, from whichever node has it. For a task that does not run,
+the command waits until the volumes are there.
+
 A copy on NODE (orch run --copies) is verified and repaired first, and only differences are
 sent. File systems that are mounted below a volume stay behind: the command names them at once.
 
@@ -86,10 +89,12 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 				if t.Moves != "" {
 					fmt.Fprintf(env.Stderr, "%s: %s\n", t.ID, output.Clean(t.Moves))
 				}
-				if t.Desired != "stopped" && !detach {
+				if !detach {
 					if err := cli.NewWaiter(env, c, timeout).UntilMoved(ctx, t); err != nil {
 						return err
 					}
+				}
+				if t.Desired != "stopped" && !detach {
 					warnOfNewVolumes(ctx, env, c, t, before)
 				}
 				_, err = fmt.Fprintln(env.Stdout, t.ID)

@@ -49,7 +49,22 @@ func (w *Waiter) UntilRestarted(ctx context.Context, restarted api.Task) error {
 	return nil
 }
 
-// UntilMoved waits until a task runs on its new node. Moved is the task from the response to the move request. If the move keeps
+// hasArrived reports whether the move of t is over. Moved is the task from the response to the move request.
+func hasArrived(t, moved api.Task) bool {
+	ended := t.Desired == "complete" && t.State.Final() && moved.State.Final() && t.Attempt == moved.Attempt
+	if t.Desired == "stopped" || t.Over && moved.Over || ended {
+		return moved.Home == "" || t.Home == moved.Home
+	}
+	if t.Home == "" && (reasonCode(t) == api.ReasonCopiesData || t.Stays != "") {
+		return false // its volumes still lie apart, and what runs is an earlier version
+	}
+	started := t.State == api.Running || t.State == api.Complete
+	there := moved.Home == "" || t.Node == moved.Home
+	return started && there && t.Unknown == ""
+}
+
+// UntilMoved waits until a task runs on its new node or, if it is not to run, until its volumes are there.
+// Moved is the task from the response to the move request. If the move keeps
 // failing or times out, it prints why and returns exit code 5 as an error.
 func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	var last api.Task
@@ -69,9 +84,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		for _, line := range append(migrationLines([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
 			w.log("%s", line)
 		}
-		started := t.State == api.Running || t.State == api.Complete
-		arrived := moved.Home == "" || t.Node == moved.Home
-		if started && arrived && t.Unknown == "" {
+		if hasArrived(t, moved) {
 			quiet, stuck = silence{}, stuckMove{}
 			return true, err
 		}

@@ -1,0 +1,42 @@
+package volumes_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+)
+
+func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
+	for bug, want := range map[planted.Bug][]string{planted.None: {"data"}, planted.MovesAllOrNothing: nil} {
+		c := nodetest.NewPrimary(t, 0, "3", func(j *api.Job) {
+			j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
+		})
+		c.Plant(core.Faults{Bug: bug})
+		k := c.Job("db").Slot(0)
+		logs := record.Volume{
+			Node: nodetest.ID("n2"), Priority: 1, Key: record.VolumeKey{Name: "logs", Engine: "engineofn2"},
+			Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"},
+		}
+		r, err := logs.Record(c.Now)
+		testkit.Must(t, err)
+		c.Take(r)
+		w := c.World(c.Now)
+		if got := volumes.MigrationOf(w, k, nodetest.ID("n2")).Sent(); !slices.Equal(got, want) {
+			t.Errorf("bug %d: got %q sent, want %q", bug, got, want)
+		}
+		err = volumes.MigrationOf(w, k, nodetest.ID("n3")).Check(w)
+		if want := "n2 runs an earlier release"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
