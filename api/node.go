@@ -61,6 +61,9 @@ type Node struct {
 	Reachable  bool              `json:"reachable"`       // the node that answers has a connection to it
 	Restarting Duration          `json:"restarting_left"` // how much longer the others wait for it to restart
 	Reason     string            `json:"reason"`          // why it has failed, is not ready or cannot use a driver
+	// Stays says, of a node that drains or leaves, why it cannot give away the data of jobs that have no task on it. It is missing while
+	// some of these data are still on their way.
+	Stays []string `json:"stays,omitempty"`
 	// EmptySince is since when the node has taken tasks and had none, other than those of global and batch jobs. The node that answers
 	// looks once a minute, and forgets it when it restarts.
 	EmptySince time.Time `json:"empty_since,omitzero"`

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -18,18 +17,15 @@ import (
 // removalTries is how often a node that leaves writes its removal, if others change its record at the same time.
 const removalTries = 5
 
-// How long a node that leaves waits for volumes that migrate to it, from when it began to leave.
-const (
-	senderWait = 5 * time.Second // for a migration from a node that has not yet heard that this one leaves
-	awardWait  = time.Minute     // for the award of the task; the task then moves on with its volumes
-)
+// senderWait is how long a node that leaves waits for a migration from a node that has not yet heard of that.
+const senderWait = 5 * time.Second
 
 // departure is how far a node is with leaving its cluster.
 type departure struct {
 	leaving       bool
 	forced        bool      // the node does not wait for its tasks to move
 	leftAt        time.Time // the time of the first tick since the node began to leave
-	awaitsVolumes bool      // the node stays for volumes that other nodes are migrating to it
+	awaitsVolumes bool      // the node stays for data that jobs need on it, or that are migrating to it
 }
 
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run elsewhere. Once
@@ -47,7 +43,7 @@ func (c *Core) HasLeft() bool {
 	if !c.departure.leaving || c.departure.forced {
 		return c.departure.leaving
 	}
-	if _, tasks := c.Ledger(); tasks > 0 || c.departure.awaitsVolumes {
+	if _, tasks := c.Ledger(); tasks > 0 || c.departure.awaitsVolumes || c.departure.leftAt.IsZero() {
 		return false
 	}
 	for _, m := range c.slots {
@@ -58,8 +54,8 @@ func (c *Core) HasLeft() bool {
 	return !slices.ContainsFunc(c.listing.Containers, func(h action.Container) bool { return h.State != runtime.Exited })
 }
 
-// noteLeaving notes whether a node that leaves has to stay for a volume that is migrating to it. The volume's task is not here yet, so
-// nothing else would hold the node, and the data would leave the cluster with it.
+// noteLeaving notes whether a node that leaves has to stay for data that a job needs, or that are migrating to it.
+// They would leave the cluster with it.
 func (c *Core) noteLeaving(w *world.World) {
 	if !c.departure.leaving {
 		c.departure.leftAt, c.departure.awaitsVolumes = time.Time{}, false
@@ -68,30 +64,23 @@ func (c *Core) noteLeaving(w *world.World) {
 	if c.departure.leftAt.IsZero() {
 		c.departure.leftAt = w.Now
 	}
-	c.departure.awaitsVolumes = false
-	for name, records := range c.index.Volumes {
-		if primary := record.PrimaryOf(records); primary != nil && c.engine != "" && !c.faults.Bug.LeavesEarly() {
-			c.departure.awaitsVolumes = c.departure.awaitsVolumes || c.awaitsVolume(w, name, primary, w.Now.Sub(c.departure.leftAt))
-		}
-	}
+	expects := w.Now.Sub(c.departure.leftAt) < senderWait && c.expectsVolume(w)
+	c.departure.awaitsVolumes = (expects || !w.NeededOn(c.cfg.ID).IsEmpty()) && !c.faults.Bug.LeavesEarly()
 }
 
-// awaitsVolume reports whether this node, which has been leaving for the time waited, should stay for a volume: it may be migrating here,
-// or has arrived and its task has not yet.
-func (c *Core) awaitsVolume(w *world.World, name string, primary *record.Volume, waited time.Duration) bool {
-	if primary.Key.Engine != c.engine {
-		return waited < senderWait && (primary.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), func(id api.NodeID) bool {
-			return w.Node(id).Moving()
-		}))
-	}
-	return waited < awardWait && slices.ContainsFunc(c.index.SlotsMounting(name), func(k record.SlotKey) bool {
-		j, a := c.index.Jobs[k.Job], c.index.Slot(k)
-		if a == nil || w.Node(a.Owner()).Engine() == c.engine || !w.Wants(j, k.Slot) {
-			return false
+// expectsVolume reports whether a volume may be migrating to this node.
+func (c *Core) expectsVolume(w *world.World) bool {
+	moving := func(id api.NodeID) bool { return w.Node(id).Moving() }
+	for name := range c.index.Volumes {
+		primary := w.PrimaryOf(name)
+		if primary == nil || c.engine == "" || primary.Key.Engine == c.engine {
+			continue
 		}
-		condition := w.Condition(j, k)
-		return condition != world.Done && condition != world.Spent
-	})
+		if primary.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), moving) {
+			return true
+		}
+	}
+	return false
 }
 
 // Depart returns the flow with the last steps of leaving. A step that fails is logged, and the next one follows: the node ends in any

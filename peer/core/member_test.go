@@ -19,7 +19,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	c, table, _ := nodetest.NewCore(t, now, &others)
 	now = now.Add(time.Minute)
 	nodetest.Tick(c, now)
-	if n := c.World(now).Nodes[coretest.Somebody]; n == nil || status.OfNode(n) != api.NodeFailed {
+	if n := c.World(now).Nodes[coretest.Somebody]; n == nil || status.OfNode(c.World(now), n) != api.NodeFailed {
 		t.Fatalf("the dead node is %+v, want failed", n)
 	}
 	r, err := c.Removal(coretest.Somebody, now)
@@ -28,7 +28,7 @@ func TestRemoveANodeWithoutARecord(t *testing.T) {
 	}
 	c.Apply(now, table.Load(now, *r).Changed, nil)
 	if n := c.World(now).Nodes[coretest.Somebody]; n != nil && !n.Left {
-		t.Errorf("after its removal the node is %s, want left", status.OfNode(n))
+		t.Errorf("after its removal the node is %s, want left", status.OfNode(c.World(now), n))
 	}
 	for _, id := range []api.NodeID{coretest.Somebody, "nobody"} {
 		if r, err := c.Removal(id, now); err != nil || r != nil {

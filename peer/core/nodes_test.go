@@ -109,8 +109,8 @@ func TestGoodbyesAreBounded(t *testing.T) {
 	}
 	c.NoteGoodbye("b", "b2", time.Hour, now)
 	others[1].Status = members.Failed
-	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(n) != api.NodeRestarting {
-		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(n))
+	if n := c.World(now.Add(time.Minute)).Node("b"); status.OfNode(c.World(now), n) != api.NodeRestarting {
+		t.Errorf("a real node that said goodbye is %s, want restarting", status.OfNode(c.World(now), n))
 	}
 }
 

@@ -39,7 +39,7 @@ func (h volumeHost) EndWork(k record.SlotKey) { h.c.endWork(k) }
 func (h volumeHost) NoteStopAsked(container string, now time.Time) { h.c.noteStopAsked(container, now) }
 
 func (h volumeHost) AbandonsTasks(now time.Time) bool {
-	return h.c.drainExpired(now) || h.c.departure.forced
+	return h.c.departure.forced || h.c.drainExpired(now) && !h.c.departure.leaving
 }
 
 func (h volumeHost) Refusal(j *record.Job, slot int, now time.Time) *api.Refusal {

@@ -1,6 +1,9 @@
 package status
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -34,4 +37,51 @@ func HomeAfterMove(w *world.World, t api.Task, to api.NodeID) api.NodeID {
 		return to
 	}
 	return w.NodesWith(&record.Volume{Node: to, Key: record.VolumeKey{Engine: w.Node(to).Engine()}})[0]
+}
+
+// toGiveAway returns the data for which the drain or the leave of n waits. A drain waits for none after its deadline.
+func toGiveAway(w *world.World, n *world.Node) world.Needed {
+	expired := n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy)
+	if !n.Alive || !n.Moving() || expired && n.State != world.StateLeaving {
+		return world.Needed{}
+	}
+	return w.NeededOn(n.ID)
+}
+
+// whyNotEmpty returns [api.Node.Stays] for n. Tasks say themselves why they stay.
+func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
+	needed := toGiveAway(w, n)
+	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
+	for _, v := range needed.Volumes {
+		slots := w.SlotsNeeding(v)
+		if slices.ContainsFunc(slots, active) {
+			continue
+		}
+		why := whyVolumeStays(w, n, v, slots[0])
+		if why == nil {
+			return nil
+		}
+		all = append(all, reason.New(reason.VolumeStays, v.Key.Name, slots[0].Job, why).String())
+	}
+	for _, k := range slices.DeleteFunc(needed.Pinned, active) {
+		j := w.Index.Jobs[k.Job]
+		stays := reason.New(reason.DirectoryStays, reason.List(w.Pin(j, k).Holds(&j.Spec)), k.Job)
+		all = append(all, reason.New(reason.CopyByHand, stays, k).String())
+	}
+	return all
+}
+
+// whyVolumeStays says why the primary v, which slot k needs, does not leave n. It returns nil if v is on its way.
+func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.SlotKey) *reason.Reason {
+	g, j := w.GroupAt(v), w.Index.Jobs[k.Job]
+	starts := w.Wants(j, k.Slot) && w.Condition(j, k) == world.Unserved
+	switch {
+	case w.WhyNotSendable(v) != nil:
+		return reason.New(reason.CopyByHand, w.WhyNotSendable(v), k)
+	case len(g.Volumes) == 0 && !starts:
+		return reason.New(reason.NotUsedYet, k.Job)
+	case !n.MovesByVolume && v.MigrateTo == "" && !starts:
+		return reason.New(reason.UpgradeToMove, w.NameOf(n.ID))
+	}
+	return cmp.Or(w.WhyGroupStays(g, v.MigrateTo), reason.FromText(v.MigrationError))
 }

@@ -16,12 +16,13 @@ import (
 func Node(w *world.World, n *world.Node) api.Node {
 	out := api.Node{
 		ID: n.ID, ShortID: n.ID.Short(), Name: n.Name, Self: n.ID == w.Self,
-		Address: n.GossipAddress(), Version: n.Version, Commit: n.Commit, Status: OfNode(n),
+		Address: n.GossipAddress(), Version: n.Version, Commit: n.Commit, Status: OfNode(w, n),
 		Labels: map[string]string{}, Drivers: append([]string{}, n.Drivers...), Allow: append([]string{}, n.Allow...),
 		Capacity: n.Capacity, Free: n.Free, Tasks: n.Tasks,
 		SeenAt: w.Now.UTC(), Reason: cmp.Or(n.Reason, driverFault(n)), Cordoned: n.Cordoned(),
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
+	out.Stays = whyNotEmpty(w, n)
 	out.Undialable = n.Undialable
 	if n.Via != "" {
 		out.Via = w.NameOf(n.Via)
@@ -44,11 +45,11 @@ func Node(w *world.World, n *world.Node) api.Node {
 }
 
 // OfNode returns the status of n that users see, such as ready, draining or failed.
-func OfNode(n *world.Node) api.NodeStatus {
+func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0:
+	case n.Alive && n.Moving() && n.Tasks == 0 && toGiveAway(w, n).IsEmpty():
 		return api.NodeDrained
 	case n.Alive && n.Moving():
 		return api.NodeDraining

@@ -90,7 +90,7 @@ func (m *Manager) cancelMigrations(volumes []string) (some bool) {
 }
 
 // wantedMigrations lists the volume groups that have to leave this node: first those that a user moves, then, if the node drains or
-// leaves, all others that can migrate.
+// leaves, all others that a job needs.
 func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	if m.engine == "" {
 		return nil
@@ -107,18 +107,30 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
-	for _, k := range m.index.OwnSlots() {
-		j, a := m.index.Jobs[k.Job], m.index.Slot(k)
-		h := w.DataHolders(j, k)
-		dataHere := h != nil && len(j.Spec.BindingVolumes(k.Slot)) > 0 && slices.Contains(w.EligibleHolders(h), m.self)
-		if !dataHere || !w.Wants(j, k.Slot) || !a.State.Live() || w.WhyNotMigratable(j, k) != nil {
-			continue
-		}
-		if g := w.GroupOf(k); len(g.Volumes) > 0 {
-			out = append(out, action.Migrate{VolumeGroup: g, To: ""})
+	for _, primary := range w.NeededOn(m.self).Volumes {
+		if g := w.GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && mayTry(w, g) {
+			out = append(out, action.Migrate{VolumeGroup: g})
 		}
 	}
 	return out
+}
+
+// senderOf returns which of the nodes on the engine of a primary sends its group g: the one that has to stop its tasks.
+func senderOf(w *world.World, g record.VolumeGroup, primary *record.Volume) api.NodeID {
+	for _, k := range g.Slots {
+		if w.IsActiveOn(k, primary.Key.Engine) && w.Node(w.Slots(k).Owner()).Up() {
+			return w.Slots(k).Owner()
+		}
+	}
+	return w.NodeOfVolume(primary)
+}
+
+// mayTry reports whether a node that drains tries to send g: nothing keeps the group, or nothing keeps one of its
+// tasks, whose record then gets the reason.
+func mayTry(w *world.World, g record.VolumeGroup) bool {
+	return w.WhyGroupStays(g, "") == nil || slices.ContainsFunc(g.Slots, func(k record.SlotKey) bool {
+		return w.IsActiveOn(k, w.Engine) && w.WhyNotMigratable(w.Index.Jobs[k.Job], k) == nil
+	})
 }
 
 // targetLot returns a dry auction, which awards nothing, that asks which node would take all slots of the migrating group. If there is no

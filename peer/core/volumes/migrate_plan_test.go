@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -37,6 +38,17 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 		err = volumes.MigrationOf(w, k, nodetest.ID("n3")).Check(w)
 		if want := "n2 runs an earlier release"; !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
+	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ForgetsIdleVolumes: 0} {
+		c := nodetest.NewPrimary(t, 0, "3", nil)
+		c.Plant(core.Faults{Bug: bug})
+		c.ReportByStart(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
+		if got := len(c.World(c.Now).NeededOn(nodetest.ID("n1")).Volumes); got != want {
+			t.Errorf("bug %d: got %d needed volumes, want %d", bug, got, want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// UntilDrained waits until a node has no tasks left, and prints which tasks cannot
+// UntilDrained waits until a node has no tasks and no needed data left, and prints which tasks cannot
 // move and why. It also ends when the node no longer drains. Without force, tasks
 // that stay with their data end the wait with exit code 5.
 func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) error {
@@ -27,6 +27,7 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 		if err != nil {
 			return false, err
 		}
+		node.Stays = n.Stays
 		status, draining = n.Status, draining || n.Status == api.NodeDraining
 		ended = drainEnded(status, draining)
 		if ended {
@@ -55,8 +56,14 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	case err == nil && quiet.why != "":
 		w.sayLeft(ctx, node, left, quiet.why+". It goes on draining when the engine answers")
 		return exit.Status(exit.Waiting)
+	case err == nil && len(left) == 0:
+		w.sayLeft(ctx, node, left, "it goes on draining. --force leaves the data there")
+		return exit.Status(exit.Waiting)
 	case err == nil:
 		w.say("%s keeps %s with the data, and takes nothing else; --force stops what is left", node.Name, taskIDs(left))
+		for _, line := range node.Stays {
+			w.say("  %s", line)
+		}
 		return exit.Status(exit.Waiting)
 	case !errors.Is(err, ErrTimeout):
 		return err
@@ -138,7 +145,7 @@ func (w *Waiter) sayLeft(ctx context.Context, node api.Node, left []api.Task, ne
 		still = "still has " + taskIDs(left)
 	}
 	w.say("%s %s; %s", node.Name, still, next)
-	for _, line := range whyTheyStay(left, map[string]bool{}) {
+	for _, line := range append(whyTheyStay(left, map[string]bool{}), node.Stays...) {
 		w.say("  %s", line)
 	}
 }
@@ -149,9 +156,10 @@ func (w *Waiter) tasksOn(ctx context.Context, node api.Node) ([]api.Task, error)
 	return slices.DeleteFunc(tasks, func(t api.Task) bool { return !t.MayRun() }), err
 }
 
-// allStay reports whether tasks are left on a node, and all of them are pinned to it by their data.
+// allStay reports whether tasks or needed data are left on a node, and none of them can move.
 func allStay(left []api.Task, node api.Node) bool {
-	return len(left) > 0 && !slices.ContainsFunc(left, func(t api.Task) bool { return t.Home != node.ID || t.Stays == "" })
+	return len(left)+len(node.Stays) > 0 &&
+		!slices.ContainsFunc(left, func(t api.Task) bool { return t.Home != node.ID || t.Stays == "" })
 }
 
 // migrationLines returns a line for each task whose volumes are being migrated to another node. It leaves out the lines in said, and

@@ -194,7 +194,7 @@ func (c *command) leave(ctx context.Context, m *machine.Machine, flag string) er
 	out, err := m.Run(ctx, m.Shell()+fmt.Sprintf(`"$orch" leave --timeout %s %s 2>&1`, c.timeout, flag), nil)
 	if err != nil {
 		return m.Fail(fmt.Errorf("it has not left its cluster, so orch stays there: %w%s", err, machine.Indent(string(out))),
-			"run orch uninstall again when its tasks can move. "+
+			"run orch uninstall again when its tasks and volumes can move. "+
 				"There, orch leave --force stops them, and orch node resume self calls the leave off")
 	}
 	return nil
