@@ -38,6 +38,8 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	if err != nil {
 		return job, fmt.Errorf("cannot run a task like those of %s: %w", name, err)
 	}
+	like := job
+	like.Volumes = slices.Clone(job.Volumes)
 	usual := api.NewJob()
 	job.Name = jobspec.DefaultName(api.Job{Image: job.Name + "-run"}, randomLetters(4))
 	// The service itself keeps its ports and names.
@@ -57,16 +59,77 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	if len(words) > 0 {
 		job.Command = words
 	}
-	mounts := job.Volumes
-	if err := r.spec.Change(&job); err != nil || !cmd.Flags().Changed("volume") && !cmd.Flags().Changed("mount") {
+	if err := r.spec.Change(&job); err != nil {
 		return job, err
 	}
-	for _, v := range mounts { // -v and --mount add to them, as with docker compose run
+	for _, v := range like.Volumes { // -v and --mount add to them, as with docker compose run
 		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
 			job.Volumes = append(job.Volumes, v)
 		}
 	}
+	ownProgram := len(words) > 0 || cmd.Flags().Changed("entrypoint")
+	if data := writtenByBoth(like, job); data != "" && !ownProgram && mayRun(like) {
+		return job, &exit.UsageError{
+			Text: fmt.Sprintf("without a command, the program of %s would run a second time on %s", name, data),
+			Hint: fmt.Sprintf("name a command: orch run --like %s -- COMMAND", name),
+		}
+	}
+	if !cmd.Flags().Changed("constraint") && sharesData(like, job) {
+		r.followData(cmd, like, &job)
+	}
 	return job, nil
+}
+
+// mayRun reports whether the program of j may be running: j is a service that is not stopped, or a batch job in a run.
+func mayRun(j api.Job) bool {
+	switch {
+	case j.Status == nil:
+		return true
+	case j.Type == api.BatchJob:
+		return j.Status.Running > 0
+	}
+	return j.Status.State != api.JobStopped
+}
+
+// writtenByBoth returns a volume or directory that the first tasks of both jobs write to and that is no scratch, or "".
+func writtenByBoth(a, b api.Job) string {
+	for _, v := range a.NamedVolumes(0) {
+		writes := func(o api.Volume) bool { return o.Source == v.Source && !o.ReadOnly }
+		if !v.ReadOnly && !slices.Contains(a.Scratch, v.Target) && slices.ContainsFunc(b.NamedVolumes(0), writes) {
+			return "volume " + v.Source
+		}
+	}
+	return firstCommon(a.Data(), b.Data())
+}
+
+// sharesData reports whether the same volume or directory binds the first tasks of both jobs.
+func sharesData(a, b api.Job) bool {
+	return firstCommon(a.BindingVolumes(0), b.BindingVolumes(0)) != "" || firstCommon(a.Data(), b.Data()) != ""
+}
+
+// firstCommon returns the first of a that is in b, or "".
+func firstCommon(a, b []string) string {
+	if i := slices.IndexFunc(a, func(s string) bool { return slices.Contains(b, s) }); i >= 0 {
+		return a[i]
+	}
+	return ""
+}
+
+// followData has job run where the data of the first task of like are, whatever the constraints of like say. Volumes
+// take it there by themselves, but directories bind only the job that has written them.
+func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) {
+	var t api.Task
+	err := cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
+		t, err = c.Task(ctx, api.TaskID{Job: like.Name}.Slot())
+		return err
+	})
+	if err != nil || t.Home == "" { // a job that has never run has no task
+		return
+	}
+	job.Constraints = nil
+	if len(job.Data()) > 0 {
+		job.Constraints = []string{"node.id==" + string(t.Home)}
+	}
 }
 
 // attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
