@@ -86,6 +86,11 @@ func (mv *move) run(ctx context.Context) error {
 			return mv.record(ctx, mv.to, volumes.Promoted{})
 		}
 	}
+	return mv.fromPrimaries(ctx, w, replicas)
+}
+
+// fromPrimaries moves the task by which primaries of its volumes are up. Replicas is nil if the volumes have none.
+func (mv *move) fromPrimaries(ctx context.Context, w *world.World, replicas *world.Replicas) error {
 	if up, away := volumes.ByReach(w, mv.slot); len(up) > 0 && len(away) > 0 && !mv.withoutData {
 		return mv.fromBoth(ctx, w, up, away)
 	}
