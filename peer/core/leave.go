@@ -65,7 +65,7 @@ func (c *Core) noteLeaving(w *world.World) {
 		c.departure.leftAt = w.Now
 	}
 	expects := w.Now.Sub(c.departure.leftAt) < senderWait && c.expectsVolume(w)
-	c.departure.awaitsVolumes = (expects || !w.NeededOn(c.cfg.ID).IsEmpty()) && !c.faults.Bug.LeavesEarly()
+	c.departure.awaitsVolumes = (expects || len(w.NeededOn(c.cfg.ID)) > 0) && !c.faults.Bug.LeavesEarly()
 }
 
 // expectsVolume reports whether a volume may be migrating to this node.

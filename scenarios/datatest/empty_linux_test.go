@@ -29,11 +29,20 @@ func TestEmptyingNamesTheDataThatStay(t *testing.T) {
 	inYear(t, setup{machines: 3}, func(y *year) {
 		y.play(`
 			orch run --name a -v va:/va --constraint node.hostname==m2 a:1
-			orch run --name b -v $SRV/files:/files --constraint node.hostname==m2 b:1
-			orch stop a b`)
-		y.do("orch node drain m2").want(5, "volume va, which a needs", "constraint", "files, which b needs")
+			orch stop a`)
+		y.do("orch node drain m2").want(5, "volume va, which a needs", "constraint")
 		y.do("orch node drain m2 --force --timeout 1s").want(0)
 		y.do("m2: orch leave").want(5, "volume va, which a needs")
 		y.do("m2: orch leave --force").want(0)
+	})
+}
+
+// Scripts drain nodes on which a job has once written to a directory, and orch cannot move that.
+func TestDirectoriesOfIdleJobsHoldNoNode(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			orch run --name b -v $SRV/files:/files --constraint node.hostname==m2 b:1
+			orch stop b`)
+		y.do("orch node drain m2").want(0)
 	})
 }

@@ -10,8 +10,7 @@ const (
 
 // Why a node that drains or leaves keeps data of a job that has no task on it.
 const (
-	VolumeStays    Code = "volume %s, which %s needs, stays: %s"
-	NotUsedYet     Code = "no task has started with it there, so orch does not know whether it has data; orch restart %s starts one"
-	CopyByHand     Code = "%s. Copy these data to another node, and then: orch move %s NODE"
-	DirectoryStays Code = "%s, which %s needs, stays: orch copies no directories"
+	VolumeStays Code = "volume %s, which %s needs, stays: %s"
+	NotUsedYet  Code = "no task has started with it there, so orch does not know whether it has data; orch restart %s starts one"
+	CopyByHand  Code = "%s. Copy these data to another node, and then: orch move %s NODE"
 )

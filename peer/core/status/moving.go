@@ -39,20 +39,19 @@ func HomeAfterMove(w *world.World, t api.Task, to api.NodeID) api.NodeID {
 	return w.NodesWith(&record.Volume{Node: to, Key: record.VolumeKey{Engine: w.Node(to).Engine()}})[0]
 }
 
-// toGiveAway returns the data for which the drain or the leave of n waits. A drain waits for none after its deadline.
-func toGiveAway(w *world.World, n *world.Node) world.Needed {
+// toGiveAway returns the volumes for which the drain or the leave of n waits. A drain waits for none after its deadline.
+func toGiveAway(w *world.World, n *world.Node) []*record.Volume {
 	expired := n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy)
 	if !n.Alive || !n.Moving() || expired && n.State != world.StateLeaving {
-		return world.Needed{}
+		return nil
 	}
 	return w.NeededOn(n.ID)
 }
 
 // whyNotEmpty returns [api.Node.Stays] for n. Tasks say themselves why they stay.
 func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
-	needed := toGiveAway(w, n)
 	active := func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }
-	for _, v := range needed.Volumes {
+	for _, v := range toGiveAway(w, n) {
 		slots := w.SlotsNeeding(v)
 		if slices.ContainsFunc(slots, active) {
 			continue
@@ -62,11 +61,6 @@ func whyNotEmpty(w *world.World, n *world.Node) (all []string) {
 			return nil
 		}
 		all = append(all, reason.New(reason.VolumeStays, v.Key.Name, slots[0].Job, why).String())
-	}
-	for _, k := range slices.DeleteFunc(needed.Pinned, active) {
-		j := w.Index.Jobs[k.Job]
-		stays := reason.New(reason.DirectoryStays, reason.List(w.Pin(j, k).Holds(&j.Spec)), k.Job)
-		all = append(all, reason.New(reason.CopyByHand, stays, k).String())
 	}
 	return all
 }

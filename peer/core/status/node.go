@@ -49,7 +49,7 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0 && toGiveAway(w, n).IsEmpty():
+	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n)) == 0:
 		return api.NodeDrained
 	case n.Alive && n.Moving():
 		return api.NodeDraining

@@ -107,7 +107,7 @@ func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
 	if !w.Node(m.self).Moving() || m.host.AbandonsTasks(w.Now) {
 		return out
 	}
-	for _, primary := range w.NeededOn(m.self).Volumes {
+	for _, primary := range w.NeededOn(m.self) {
 		if g := w.GroupAt(primary); len(g.Volumes) > 0 && senderOf(w, g, primary) == m.self && mayTry(w, g) {
 			out = append(out, action.Migrate{VolumeGroup: g})
 		}

@@ -47,7 +47,7 @@ func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
 		c := nodetest.NewPrimary(t, 0, "3", nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.ReportByStart(action.Report{Key: c.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
-		if got := len(c.World(c.Now).NeededOn(nodetest.ID("n1")).Volumes); got != want {
+		if got := len(c.World(c.Now).NeededOn(nodetest.ID("n1"))); got != want {
 			t.Errorf("bug %d: got %d needed volumes, want %d", bug, got, want)
 		}
 	}

@@ -27,7 +27,7 @@ and exits. It keeps the node's key.
 
 Tasks take their named volumes along. Those that write to directories of the machine stay
 with their data: leave names them, says how to move them, and ends with exit code 5. The same
-goes for the data of jobs that do not run. Volumes that no job mounts stay on the machine.
+goes for the volumes of jobs that do not run. Volumes that no job mounts stay on the machine.
 
 The only relay between machines behind NAT leaves only with --force.
 

@@ -25,7 +25,7 @@ the draining. With --force such tasks are stopped, and wait for room.
 
 Named volumes go along: they are copied first, and the task stands still for the last
 changes. A task that writes to a directory of its node stays with its data: drain names it
-and ends with exit code 5. The same goes for the data of jobs that are stopped, scheduled or
+and ends with exit code 5. The same goes for the volumes of jobs that are stopped, scheduled or
 complete. --force leaves the data that have not moved.
 
 Nodes are named by their names, their short ids or any unique beginning of their ids;
