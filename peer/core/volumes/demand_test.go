@@ -3,6 +3,7 @@ package volumes_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 func TestDemandOutlastsItsJob(t *testing.T) {
@@ -49,6 +51,31 @@ func TestDemandOfAnEarlierRelease(t *testing.T) {
 		c.Take(r)
 		if got := c.World(c.Now).WantedReplicas("data"); got != want {
 			t.Errorf("%s: got %d replicas, want %d", stored, got, want)
+		}
+	}
+}
+
+func TestNoLeaseForCopiesThatNeverTakeOver(t *testing.T) {
+	for tag, want := range map[string]bool{"1": false, "2": true} { // 0.4.0, and later releases
+		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c.Pass(time.Minute)
+		for i := range c.Others {
+			c.Others[i].Tags = maps.Clone(c.Others[i].Tags)
+			c.Others[i].Tags[world.TagKeeps] = tag
+		}
+		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
+		testkit.Must(t, err)
+		c.Take(*r)
+		v := *c.Volumes().OwnRecord("data")
+		v.Quorum = nil
+		v.Stamp.Minor++
+		withoutQuorum, err := v.Record(c.Now)
+		testkit.Must(t, err)
+		c.Take(withoutQuorum)
+
+		c.Volumes().UpdateQuorums(c.World(c.Now))
+		if got := c.Volumes().OwnRecord("data").Quorum != nil; got != want {
+			t.Errorf("with the tag %s, the volume has a quorum: got %t, want %t", tag, got, want)
 		}
 	}
 }

@@ -72,7 +72,21 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
 	g := w.CopyGroupOf(primary.Key.Name)
 	usable := len(g.Slots) == 0 || len(w.FailoverSlots(g)) > 0
-	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0
+	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0 && !awaitsUpgrade(w, g)
+}
+
+// awaitsUpgrade reports whether all replicas of a group for which no job asks are on nodes of earlier releases. These
+// promote no such replica, so a lease would only stop the tasks of a primary that is cut off.
+func awaitsUpgrade(w *world.World, g record.VolumeGroup) bool {
+	asks := func(k record.SlotKey) bool { return w.Index.Jobs[k.Job].Spec.Copies > 0 }
+	if slices.ContainsFunc(g.Slots, asks) {
+		return false
+	}
+	nodes := ReplicaNodes(w, g.Volumes)
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(id api.NodeID) bool {
+		n := w.Node(id)
+		return n.MovesByVolume || n.Version == "" // the release of a node that was not seen is unknown
+	})
 }
 
 // nextQuorum returns the quorum that a volume with its primary here should have now: the same pointer if nothing changes, or nil for
