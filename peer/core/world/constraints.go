@@ -31,7 +31,10 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 		return nil
 	}
 	h := w.DataHolders(j, k)
-	if h == nil || h.Fenced || w.wasPlaced(j) || w.namesFormerNode(j) {
+	if h == nil || h.Fenced {
+		return nil
+	}
+	if w.wasPlaced(j) || w.namesFormerNode(j) || w.wasPointedAtData(j, k) {
 		return nil
 	}
 	for _, id := range h.Nodes {
@@ -42,6 +45,17 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 		why = reason.New(reason.DataMisplaced, h.Why, w.NameOf(id), misfit, k)
 	}
 	return why
+}
+
+// wasPointedAtData reports whether a user may have said where the data of slot k of j are, as after a restore. The
+// constraints of such a job may name machines that are gone.
+func (w *World) wasPointedAtData(j *record.Job, k record.SlotKey) bool {
+	if w.Pin(j, k) != nil { // a pin does not say whether a user or an earlier task has made it
+		return true
+	}
+	return slices.ContainsFunc(j.Spec.BindingVolumes(k.Slot), func(name string) bool {
+		return w.Index.VolumeRecords[record.VolumeKey{Name: name, Engine: record.FormerEngine}] != nil
+	})
 }
 
 // wasPlaced reports whether a node has accepted a task of j, in this run or an earlier one.
