@@ -57,6 +57,11 @@ func TestCopiesOutlastTheirJobUntilTheyAreRemoved(t *testing.T) {
 			orch run --name a -v va:/va a:1
 			wait 90s`)
 		y.do("orch run --name backup --type batch --restart no -v va@copy:/in:ro backup:1 sleep 5").want(0)
+		for _, m := range y.machines[1:] {
+			if m != to { // it would get a second copy, if the new home looks before m1 is back
+				y.do("orch node cordon %s", m).want(0)
+			}
+		}
 		y.do("crash m1")
 		y.wantOn("a", to)
 		y.do("boot m1")
