@@ -261,6 +261,7 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 	m2.must("rm -r /var/lib/orch")
 	m2.agent(ctx, old)
 	m2.mustJoin(ctx, m1, "192.0.2.1")
+	m1.prints(ctx, "orch nodes --filter status=ready", 1, "192.0.2.2:7071")
 	m1.must("orch node cordon m1 && " + fmt.Sprintf(dbLine, "") + " && orch node resume m1")
 	m1.must("orch run --name files --pull never -v files:/data --constraint node.hostname==m1 tiny:1 sleep")
 	backup.cloneOf(ctx, m2)
