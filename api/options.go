@@ -6,13 +6,15 @@ import (
 	"time"
 )
 
-// The formats in which jobs are stored. Version 0.1.0 knows only FormatOne, 0.2.0 also FormatTwo, 0.3.0 also FormatThree, and
-// 0.4.0 also FormatFour. A node leaves a job of a format that it does not know alone: it neither places nor runs its tasks.
+// The formats in which jobs are stored. Version 0.1.0 knows only FormatOne, 0.2.0 also FormatTwo, 0.3.0 also FormatThree,
+// 0.4.0 also FormatFour, and 0.5.0 also FormatFive. A node leaves a job of a format that it does not know alone: it neither places
+// nor runs its tasks.
 const (
 	FormatOne   = 1
 	FormatTwo   = 2
 	FormatThree = 3
 	FormatFour  = 4
+	FormatFive  = 5
 )
 
 // optionTable returns one row for each field of [Job], with all that this package knows about the field; see [option].
