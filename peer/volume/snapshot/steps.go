@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
 )
@@ -15,6 +16,9 @@ import (
 
 // maxStepBytes is the limit for the name and data of one step together.
 const maxStepBytes = 1 << 20
+
+// stepBuffers has buffers for one step. Clearing a new one would take longer than reading a small delta.
+var stepBuffers = sync.Pool{New: func() any { return new([maxStepBytes]byte) }}
 
 // writeStep appends a step to a delta file, with only the fields that a replica needs.
 func writeStep(out *bufio.Writer, s dirsync.Step) error {
@@ -67,8 +71,10 @@ func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 
 // eachStep calls do with each step that it reads from in, up to the end. name is the name of the file, for errors.
 func eachStep(name string, in *bufio.Reader, do func(dirsync.Step) error) error {
-	for buf := make([]byte, maxStepBytes); ; {
-		step, err := readStep(in, buf)
+	buf := stepBuffers.Get().(*[maxStepBytes]byte)
+	defer stepBuffers.Put(buf)
+	for {
+		step, err := readStep(in, buf[:])
 		if errors.Is(err, io.EOF) {
 			return nil
 		}

@@ -156,9 +156,12 @@ func (r *reader) open(f *inode) (*sharedFile, error) {
 
 // work is the loop of one reader. It returns when jobs is closed.
 func (r *reader) work(jobs <-chan chunkJob) {
-	buf := make([]byte, ioSize)
+	var buf []byte         // made when needed, since most readers get no job if little has changed
 	var owed time.Duration // how long to sleep when throttled, so that programs get the disk half of the time
 	for j := range jobs {
+		if buf == nil {
+			buf = make([]byte, ioSize)
+		}
 		began := time.Now()
 		read, err := r.readChunk(j, buf)
 		j.file.release()
