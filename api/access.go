@@ -71,6 +71,8 @@ type Access struct {
 	// ByName says that Job.GPUs names a CDI device that is no GPU, which needs [AllowDevices]. It is left out of JSON, since
 	// [Job.TemplateHash] covers Job.GPUs itself.
 	ByName bool `json:"-"`
+	// PrivilegedHook says that a hook runs with all capabilities, which needs [AllowPrivileged] although the container has no more.
+	PrivilegedHook bool `json:"-"`
 }
 
 // Access returns what the tasks of j can use of their node.
@@ -78,7 +80,7 @@ func (j Job) Access() Access {
 	s := j.Spec()
 	return Access{
 		Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd,
-		ByName: s.GPUs.namesOtherDevices(),
+		ByName: s.GPUs.namesOtherDevices(), PrivilegedHook: s.hasPrivilegedHook(),
 	}
 }
 
@@ -112,7 +114,7 @@ func (a Access) Needs(sockets ...string) []string {
 	if len(a.HostNamespaces) > 0 {
 		needs = append(needs, AllowHostNamespaces)
 	}
-	if a.Privileged {
+	if a.Privileged || a.PrivilegedHook {
 		needs = append(needs, AllowPrivileged)
 	}
 	if slices.ContainsFunc(a.Volumes, func(v Volume) bool { return slices.Contains(networkTypes, v.Options["type"]) }) {

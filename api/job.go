@@ -84,6 +84,13 @@ type Job struct {
 
 	Healthcheck Healthcheck `json:"healthcheck,omitzero"`
 
+	// PostStart are commands that run in each task, one after the other, whenever it has started. The task counts as running only after
+	// them. It fails if one of them does, or if together they take longer than StartTimeout.
+	PostStart []Hook `json:"post_start,omitempty"`
+	// PreStop are commands that run in a task, one after the other, before it is asked to end. It is asked all the same if one of them
+	// fails, or if together they take longer than StopTimeout.
+	PreStop []Hook `json:"pre_stop,omitempty"`
+
 	// Digest is what the registry had under the name Image when the job was written, such as
 	// "sha256:…". All tasks run that, also after a new image was pushed under the same name. If it is
 	// empty in a write, the node that takes the write asks the registry.

@@ -172,6 +172,16 @@ func optionTable() []option {
 
 		// What the node does for a task.
 		{
+			field: "post_start", format: FormatFive, drivers: perDriver, effect: replacesTasks,
+			check:     func(j Job, bad *fieldErrors) { j.validateHooks(bad, "post_start", j.PostStart) },
+			normalize: func(j *Job) { j.PostStart = appendSpecs(nil, j.PostStart, Hook.spec) },
+		},
+		{
+			field: "pre_stop", format: FormatFive, drivers: perDriver, effect: replacesTasks,
+			check:     func(j Job, bad *fieldErrors) { j.validateHooks(bad, "pre_stop", j.PreStop) },
+			normalize: func(j *Job) { j.PreStop = appendSpecs(nil, j.PreStop, Hook.spec) },
+		},
+		{
 			field: "healthcheck", format: FormatTwo, drivers: perDriver, effect: replacesTasks, check: Job.validateHealthcheck,
 			normalize: func(j *Job) { j.Healthcheck = j.Healthcheck.spec() },
 			values: []laterValue{{ // version 0.2.0 would not find the port after a host name

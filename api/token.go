@@ -159,6 +159,8 @@ func (t Token) Show(j Job) Job {
 		return j
 	}
 	j.Env = hideValues(j.Env)
+	j.PostStart = appendSpecs(nil, j.PostStart, Hook.hidden)
+	j.PreStop = appendSpecs(nil, j.PreStop, Hook.hidden)
 	j.Volumes = ShowVolumes(j.Volumes)
 	return j
 }

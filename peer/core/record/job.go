@@ -262,6 +262,7 @@ func (j *Job) Record(now time.Time) (gossip.Record, error) {
 	if j.Removed { // its variables may be secret, and nobody needs them any more
 		gone := *j
 		gone.Spec.Env, gone.Previous = map[string]string{}, nil
+		gone.Spec.PostStart, gone.Spec.PreStop = nil, nil // they have variables too
 		j = &gone
 	}
 	r, err := Encode(JobKey(j.Spec.Name), j, j.Stamp, j.Removed, now)

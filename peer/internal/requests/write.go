@@ -53,6 +53,8 @@ func (rq *Requests) Remove(ctx context.Context, name string, o api.WriteOptions)
 	w, err := rq.state.WriteJob(ctx, change.Remove(name, o))
 	if err == nil && was != nil && was.Incarnation() == w.Job.CreatedAt.UnixMilli() {
 		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
+		spec := was.Spec.Spec()
+		w.Job.PostStart, w.Job.PreStop = spec.PostStart, spec.PreStop
 	}
 	return w, err
 }

@@ -26,6 +26,9 @@ var checked = map[string]func(*api.Job){
 	"ports.published": func(j *api.Job) { j.Ports = []api.Port{{Published: 7070, Target: 80}} },
 	"ports.mode":      func(j *api.Job) { j.Ports = []api.Port{{Published: 443, Target: 80, Mode: api.PortIngress}} },
 
+	"post_start.privileged": func(j *api.Job) { j.PostStart = []api.Hook{{Privileged: true}} },
+	"pre_stop.privileged":   func(j *api.Job) { j.PreStop = []api.Hook{{Privileged: true}} },
+
 	"domains.name": func(j *api.Job) { j.Domains = []api.Domain{{Name: "ledger.example.org"}} },
 	"domains.cert": func(j *api.Job) { j.Domains = []api.Domain{{Name: "shop.example.org", Cert: "ledger_key"}} },
 
@@ -43,6 +46,8 @@ var harmless = map[string]string{
 	"it acts inside the container": `image digest pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
 		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit
 		new_privileges attended logging.driver logging.options
+		post_start.command post_start.env post_start.user post_start.working_dir
+		pre_stop.command pre_stop.env pre_stop.user pre_stop.working_dir
 		healthcheck.test healthcheck.http healthcheck.tcp healthcheck.interval healthcheck.timeout
 		healthcheck.retries healthcheck.start_period
 		healthcheck.disable secrets.path secrets.uid secrets.gid secrets.mode secrets.writable volumes.target`,
