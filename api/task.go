@@ -38,6 +38,8 @@ type Moving struct {
 	Node string `json:"node"` // id, short id or name; empty for any node that takes the task
 	// WithoutData starts the task with what the node has, or with empty volumes, although another node has a copy of its data.
 	WithoutData bool `json:"without_data,omitempty"`
+	// DryRun changes nothing: Task.Moves says what would become of the data. Release 0.4.0 and earlier ones refuse the field.
+	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // NotRestarted begins the Reason of a task that still runs because something that it needs to

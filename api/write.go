@@ -76,7 +76,34 @@ func matches(list, etag string) bool {
 type Plan struct {
 	Action string     `json:"action"` // "create", "update", "unchanged", or "replace" for a batch job, which is removed and created again
 	Slots  []PlanSlot `json:"slots"`  // by index; with "replace", the tasks of the old job come first
+	// Data says what would become of volumes, directories and copies. It is missing in the answers of 0.4.0 and earlier releases.
+	Data []PlanData `json:"data,omitzero"`
 }
+
+// PlanData says what a write would do to one volume or directory.
+type PlanData struct {
+	Effect DataEffect `json:"effect"`
+	Source string     `json:"source"`         // the name of the volume, or the path of the directory
+	Task   string     `json:"task,omitempty"` // empty if the effect is on copies
+	Detail string     `json:"detail"`         // a sentence for people
+	Hint   string     `json:"hint,omitempty"` // how to get another effect
+}
+
+// DataEffect is a kind of [PlanData]. A write is carried out whatever its effects are, so it is for the client to refuse it.
+type DataEffect string
+
+// The effects of a write on data. Later releases may add more.
+const (
+	DataKept    DataEffect = "kept"     // the task finds the newest data
+	DataNew     DataEffect = "new"      // the cluster knows no data: the task starts with what its node has, or with none
+	DataLeft    DataEffect = "left"     // the task does not mount the data any more, and they stay where they are
+	DataAwaited DataEffect = "awaited"  // the task waits for its data
+	DataOther   DataEffect = "other"    // the task may start on other data than the newest, although it names no others
+	DataBarred  DataEffect = "barred"   // the task could run only where its data are not, and no node would start it
+	CopiesAsked DataEffect = "copied"   // the volume has copies, or gets them, for which a job asks
+	CopiesKept  DataEffect = "retained" // the volume keeps more copies than any job asks for
+	CopiesEnded DataEffect = "deleted"  // copies are deleted with their history
+)
 
 // PlanSlot says what would happen to one task.
 type PlanSlot struct {
