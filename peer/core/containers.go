@@ -67,7 +67,7 @@ func (c *Core) noteStopAsked(id string, now time.Time) {
 func (f *nodeFlow) stop(s action.Stop) {
 	log := f.core.log.WithField("task", s.Container.Labels.Task())
 	log.WithField("why", s.Why.String()).Info("stopping")
-	err := f.Do(effect.End{Container: s.Container, Grace: s.Grace})
+	err := f.core.endContainer(f.Flow, s.Container, s.Grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		log.WithError(err).Warn("stop failed, trying again")
 	}

@@ -100,6 +100,7 @@ type Core struct {
 	slotsStale bool             // slots may have left the table since the last tick, see forgetSlots
 	loss       *world.TableLoss // nil unless the table was damaged or lost
 	flows      []*nodeFlow      // the flows under way, oldest first
+	hookRuns   []*hookRun       // the flows that wait for hooks
 	volumes    *volumes.Manager
 
 	// This node as a member.

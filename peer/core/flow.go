@@ -54,6 +54,7 @@ func (c *Core) StopFlows() {
 		f.Stop()
 	}
 	c.flows = nil
+	c.hookRuns = nil
 }
 
 // Flow returns the flow that executes an action, or nil if the action needs none.
@@ -120,6 +121,7 @@ func (c *Core) noteStart(f *nodeFlow) {
 // watchFlows is called at each tick. It reports slow starts to the other nodes, and cancels starts that are no longer wanted and flows
 // that are past their deadline.
 func (c *Core) watchFlows(l *reconcile.State) {
+	c.watchHooks(l.Now)
 	for _, f := range c.flows {
 		if f.job != nil && !c.faults.Bug.ForgetsStarts() {
 			c.watchStart(f, l)

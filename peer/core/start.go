@@ -53,11 +53,13 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	f.OnProgress = func(state api.TaskState, detail string) {
 		c.report(action.Report{Key: s.Key, Epoch: s.Epoch, State: state, Reason: detail}, f.Now)
 	}
-	if s.Restarts > 0 || job.Lifecycle().AtMostOnce {
+	hooks, _ := c.hooksOf(spec.Labels)
+	if s.Restarts > 0 || job.Lifecycle().AtMostOnce || len(hooks) > 0 {
 		f.slowAt = time.Time{}
 		c.noteStarting(s, f.Now) // how often it was started must not be forgotten
 	}
-	if job.Lifecycle().AtMostOnce && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
+	mustRemember := job.Lifecycle().AtMostOnce || len(hooks) > 0 // the next agent has to know that the start had begun
+	if mustRemember && f.Do(effect.Sync{Key: s.Key.Record()}) != nil {
 		return
 	}
 	run := &effect.Run{Driver: job.Spec.Driver, Job: job.Spec.Name}
@@ -69,6 +71,9 @@ func (f *nodeFlow) launch(spec *runtime.Spec) {
 	f.Deadline = time.Time{}
 	f.slowAt = time.Time{}
 	f.OnProgress = nil
+	if err == nil && len(hooks) > 0 {
+		err = f.postStart(action.Container{Driver: run.Driver, Container: run.Container}, hooks)
+	}
 	f.report(&run.Container, err)
 }
 
@@ -122,7 +127,7 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	}
 	spec.Pull = PullAfterFetch(spec.Pull)
 	c.noteStopAsked(old.ID, f.Now)
-	err := f.Do(effect.End{Container: old, Grace: time.Duration(old.Labels.StopTimeout)})
+	err := c.endContainer(f.Flow, old, time.Duration(old.Labels.StopTimeout))
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")

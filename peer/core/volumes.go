@@ -36,7 +36,10 @@ func (h volumeHost) BeginWork(k record.SlotKey) { h.c.beginWork(k) }
 
 func (h volumeHost) EndWork(k record.SlotKey) { h.c.endWork(k) }
 
-func (h volumeHost) NoteStopAsked(container string, now time.Time) { h.c.noteStopAsked(container, now) }
+func (h volumeHost) Stop(f *flow.Flow, container action.Container) error {
+	h.c.noteStopAsked(container.ID, f.Now)
+	return h.c.endContainer(f, container, time.Duration(container.Labels.StopTimeout))
+}
 
 func (h volumeHost) AbandonsTasks(now time.Time) bool {
 	return h.c.departure.forced || h.c.drainExpired(now) && !h.c.departure.leaving

@@ -146,8 +146,8 @@ func (s *State) completedBeforeStop(k record.SlotKey, a *record.Assignment, c *a
 // paused container serves its slot, since a user paused it on purpose. One that has turned unhealthy is stopped once the
 // record says so.
 func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
-	if c.State == runtime.Created {
-		return []action.Action{action.Stop{Container: *c, Why: reason.New(reason.HalfStarted)}}
+	if stop := s.stopHalfStarted(a, c); stop != nil {
+		return stop
 	}
 	r := action.Report{Key: k, Epoch: a.Epoch(), State: api.Running, Container: &c.Container}
 	if c.Reason == runtime.Paused {

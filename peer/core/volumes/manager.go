@@ -53,8 +53,8 @@ type Host interface {
 	BeginWork(k record.SlotKey)
 	// EndWork undoes one BeginWork.
 	EndWork(k record.SlotKey)
-	// NoteStopAsked notes that a container is being stopped on purpose, so that its exit is no failure.
-	NoteStopAsked(container string, now time.Time)
+	// Stop stops a container in the flow f, after its pre_stop hooks. Its exit is no failure.
+	Stop(f *flow.Flow, container action.Container) error
 }
 
 // Config is the configuration of a [Manager].

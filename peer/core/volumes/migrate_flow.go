@@ -242,8 +242,7 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 		if h.State == runtime.Exited || !slices.Contains(slots, h.Key()) {
 			continue
 		}
-		f.m.host.NoteStopAsked(h.ID, f.Now)
-		err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)})
+		err := f.m.host.Stop(f.Flow, h)
 		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("%s does not stop: %w", h.Labels.Task(), err)
 		}

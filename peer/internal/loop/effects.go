@@ -68,6 +68,8 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.unseal(e)
 	case *effect.Run:
 		return w.run(ctx, e)
+	case effect.RunHooks:
+		return w.runHooks(ctx, e)
 	case effect.End:
 		return w.end(ctx, e)
 	case effect.EndAll:

@@ -1,0 +1,115 @@
+package core
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// The hooks of a task are steps of the flows that start and stop it. Its slot is busy meanwhile, so the reconciler could not stop the task
+// when its lease ends. Hence no hook begins without a lease, and each tick cancels those that have lost theirs.
+
+// A hookRun is a flow that waits for the hooks of a task.
+type hookRun struct {
+	flow      *flow.Flow
+	key       record.SlotKey
+	cancelled bool // the lease of the task has ended
+}
+
+// runHooks executes e in the flow f. The error is [runtime.ErrNoLease] if the task must not write any more.
+func (c *Core) runHooks(f *flow.Flow, e effect.RunHooks) error {
+	run := &hookRun{flow: f, key: e.Container.Key()}
+	if !c.mayRunHooks(run.key, f.Now) {
+		return runtime.ErrNoLease
+	}
+	c.hookRuns = append(c.hookRuns, run)
+	err := f.Do(e)
+	c.hookRuns = slices.DeleteFunc(c.hookRuns, func(other *hookRun) bool { return other == run })
+	if run.cancelled {
+		return runtime.ErrNoLease
+	}
+	return err
+}
+
+// mayRunHooks reports whether this node holds the leases that the task of slot k needs.
+func (c *Core) mayRunHooks(k record.SlotKey, now time.Time) bool {
+	return c.volumes.MayWrite(c.view(now), k, true) || c.faults.Bug.HooksOutlastLease()
+}
+
+// watchHooks cancels the flows that run hooks in a task whose lease ends. The next tick stops that task.
+func (c *Core) watchHooks(now time.Time) {
+	for _, run := range c.hookRuns {
+		if !c.mayRunHooks(run.key, now) {
+			run.cancelled = true
+			run.flow.Cancel()
+		}
+	}
+}
+
+// hooksOf returns the hooks of the version of its job that a container with these labels was made from. It returns none if this node
+// does not know that version any more.
+func (c *Core) hooksOf(l runtime.Labels) (postStart, preStop []api.Hook) {
+	if j := c.index.Jobs[l.Job]; j != nil && !j.Removed && j.Incarnation() == l.Incarnation {
+		if spec := j.SpecOf(l.TemplateHash); spec != nil {
+			return spec.PostStart, spec.PreStop
+		}
+	}
+	for _, v := range slices.Backward(c.index.Versions.Of[l.Job]) {
+		if spec := v.SpecOf(l.TemplateHash); spec != nil && v.Incarnation() == l.Incarnation {
+			return spec.PostStart, spec.PreStop
+		}
+	}
+	return nil, nil
+}
+
+// postStart runs hooks in the container h, which f has just started. If one fails, it stops the container before it returns the error,
+// since the next attempt would take a container that runs for a good one.
+func (f *nodeFlow) postStart(h action.Container, hooks []api.Hook) error {
+	c := f.core
+	if f.start.Restarts == 0 { // else the record says why the task had ended
+		r := action.Report{Key: f.start.Key, Epoch: f.start.Epoch, State: api.Starting}
+		if a := c.index.Slot(r.Key); a != nil && a.State.Live() {
+			c.report(r.Because(reason.New(reason.RunsPostStart)), f.Now)
+		}
+	}
+	_ = f.Do(effect.List{}) // only containers that are listed reach services, and keep their leases
+	failure := c.runHooks(f.Flow, effect.RunHooks{Container: h, Hooks: hooks, Within: f.Timeout})
+	if failure == nil || f.unwanted || errors.Is(failure, runtime.ErrNoLease) {
+		return failure
+	}
+	_ = f.Do(effect.List{})
+	hasExited := func(o action.Container) bool { return o.ID == h.ID && o.State == runtime.Exited }
+	if slices.ContainsFunc(c.listing.Containers, hasExited) {
+		return runtime.ErrBusy // the program has ended by itself, and the next tick says how
+	}
+	log := c.log.WithField("task", h.Labels.Task())
+	log.WithError(failure).Warn("post_start failed")
+	c.noteStopAsked(h.ID, f.Now)
+	err := f.Do(effect.End{Container: h, Grace: time.Duration(h.Labels.StopTimeout)})
+	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		log.WithError(err).Warn("stop failed, trying again")
+		return runtime.ErrBusy
+	}
+	return errors.New(reason.New(reason.PostStartFailed, failure).String())
+}
+
+// endContainer runs the pre_stop hooks of the container h in the flow f, and then stops it. The hooks have the time grace, and then the
+// program has it. A hook that fails is only logged: updates, drains and moves rely on the end of the task.
+func (c *Core) endContainer(f *flow.Flow, h action.Container, grace time.Duration) error {
+	_, hooks := c.hooksOf(h.Labels)
+	canRun := h.State == runtime.Running && h.Reason != runtime.Paused
+	if len(hooks) > 0 && canRun && grace > 0 {
+		if err := c.runHooks(f, effect.RunHooks{Container: h, Hooks: hooks, Within: grace}); err != nil {
+			c.log.WithField("task", h.Labels.Task()).WithError(err).Warn("pre_stop failed, stopping all the same")
+		}
+	}
+	return f.Do(effect.End{Container: h, Grace: grace})
+}
