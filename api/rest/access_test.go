@@ -25,7 +25,7 @@ var whoMay = map[access]string{
 		getStats listMetricsTargets getMetricsOfCluster getMetricsOfNode listServices getService
 		listDomains getDomainSettings listVolumes getVolume listSecrets getSecret listMissingImages
 		listNodes getNode listUsage listContainersOfNode listComposeOfNode getDigestOfNode listNodesSeenByNode
-		listAsideOfNode planRebalance listAlerts getCluster getEvents`,
+		listAsideOfNode planRebalance listAlerts getCluster getEvents listReleases`,
 
 	{read: true, own: true, privileged: true}: `getTaskLogs getJobLogs getLogs`,
 
@@ -33,6 +33,7 @@ var whoMay = map[access]string{
 	{own: true, privileged: true, other: true}: `createJob putJob dismissAlerts pushImage loadImage`,
 
 	{own: true, privileged: true}: `
+		lockProject beginRelease endRelease
 		removeJob scaleJob stopJob restartJob restartTask removeVolume verifyVolume setSecret removeSecret`,
 
 	{own: true}: `moveTask execInTask attachTask forwardPort`,
@@ -54,6 +55,9 @@ func TestWhoMayUseEachRoute(t *testing.T) {
 	may := func(rt rest.Route, token, name string) bool {
 		if strings.HasPrefix(rt.Path, "/v1/volumes") || strings.HasPrefix(rt.Path, "/v1/secrets") {
 			name = strings.ReplaceAll(name, "-", "_")
+		}
+		if strings.HasPrefix(rt.Path, "/v1/projects") {
+			name, _, _ = strings.Cut(name, "-")
 		}
 		path := strings.NewReplacer("{name}", name, "{id}", name+".0").Replace(pathOf(rt))
 		status, answer := askWith(t, srv.URL, rt.Method, path+"?unknown&name="+name, "", api.TokenPrefix+token)

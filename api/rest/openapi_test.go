@@ -75,6 +75,8 @@ var examples = map[string]any{
 	},
 	"DomainSettings": api.DomainSettings{Authority: api.DefaultAuthority},
 	"Waited":         rest.WaitedFor(exampleJob()),
+	"ProjectRelease": oneRelease(),
+	"ProjectLock":    api.ProjectLock{Granted: true, By: "ci", Since: noon},
 	"Stats":          oneStats(),
 	"MetricsTarget":  exampleTarget(),
 }

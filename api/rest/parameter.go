@@ -36,7 +36,7 @@ var (
 	limitParam = parameter{name: "limit", schema: schema{Type: "integer", Minimum: new(1)},
 		about: "how many to return at most; all if it is missing; for events: the next page begins after the last one, with after=ID"}
 	nameParam = parameter{name: "name", schema: schema{Type: "string"},
-		about: "the name of a job, a service, a volume, a secret, a token, a receiver or a domain; for logs and stats: the names of jobs and tasks, separated by commas"}
+		about: "the name of a job, a project, a service, a volume, a secret, a token, a receiver or a domain; for logs and stats: the names of jobs and tasks, separated by commas"}
 	nodeParam = parameter{name: "node", schema: schema{Type: "string"},
 		about: "the id, short id or name of a node"}
 	projectParam = parameter{name: "project", schema: schema{Type: "string"},

@@ -172,6 +172,10 @@ func hidden(who api.Token, answer any) any {
 	case api.Explanation:
 		v.Job = who.Show(v.Job)
 		return v
+	case api.ProjectRelease:
+		return showRelease(who, v)
+	case []api.ProjectRelease:
+		return each(v, func(r api.ProjectRelease) api.ProjectRelease { return showRelease(who, r) })
 	case []api.Aside:
 		return each(v, func(a api.Aside) api.Aside {
 			a.Spec = showOrNil(who, a.Spec)

@@ -56,6 +56,12 @@ type Index struct {
 	Runs map[string]*record.Runs
 	// Dismissals has the records that end alerts about past events, also removed ones.
 	Dismissals map[record.DismissalKey]*record.Dismissal
+	// ProjectReleases has the releases of projects, also removed ones.
+	ProjectReleases map[record.ProjectKey]*record.ProjectRelease
+	// ReleasedJobs has the specifications that the releases of projects name, also removed ones.
+	ReleasedJobs map[record.ProjectKey]*record.ReleasedJob
+	// ProjectLocks has the locks of deploys by project, also removed ones.
+	ProjectLocks map[string]*record.ProjectLock
 	// Members has the nodes of the cluster, also removed ones.
 	Members map[api.NodeID]*record.Member
 	// Forgotten has the former members whose tombstones have left the table too.
@@ -92,6 +98,10 @@ var stores = byPrefix(
 	inMap(record.OrderKind, func(x *Index) *map[string]*record.Order { return &x.Orders }),
 	inMap(record.RunsKind, func(x *Index) *map[string]*record.Runs { return &x.Runs }),
 	inMap(record.DismissalKind, func(x *Index) *map[record.DismissalKey]*record.Dismissal { return &x.Dismissals }),
+	inMap(record.ProjectReleaseKind, func(x *Index) *map[record.ProjectKey]*record.ProjectRelease { return &x.ProjectReleases }),
+	inMap(record.ReleasedJobKind, func(x *Index) *map[record.ProjectKey]*record.ReleasedJob { return &x.ReleasedJobs }),
+	inMap(record.ProjectLockKind, func(x *Index) *map[string]*record.ProjectLock { return &x.ProjectLocks }).
+		applying((*Index).applyProjectLock),
 )
 
 // UnreadableJob is a job whose latest record cannot be read, because it is malformed or a later release wrote it. This node

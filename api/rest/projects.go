@@ -1,0 +1,126 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
+)
+
+var deployer = optional.Interface[api.Deployer]{Missing: "this server keeps no releases of projects"}
+
+var (
+	numberParam = parameter{name: "number", schema: schema{Type: "integer", Minimum: new(1)},
+		about: "only the release of this number, with the specifications of its jobs"}
+	checkParam = parameter{name: "check", schema: schema{Type: "boolean"},
+		about: "ask nodes and registries whether they still have the images"}
+
+	deployErrors = []api.Code{api.NotReady, api.NotSupported, api.Stale, api.TableFull}
+)
+
+// Routes about the deploys of projects.
+var (
+	listReleases = jsonRoute((*Server).listReleases, route{
+		id: "listReleases", method: "GET", path: "/v1/projects/{name}/releases",
+		rights: allRoles,
+		query:  []parameter{numberParam, checkParam},
+		fails:  []api.Code{api.NotReady, api.NotSupported},
+		about:  "list the releases of a project, newest first",
+	})
+	lockProject = bodyRoute(deploying(api.Deployer.LockProject), route{
+		id: "lockProject", method: "POST", path: "/v1/projects/{name}/lock",
+		rights:  rights{read: no, deploy: ownProject},
+		example: `{"action":"take","by":"ann@laptop","deploy":"K7QW2M4X"}`,
+		fails:   deployErrors,
+		about:   "take, renew or give up the lock that lets one deploy of a project run at a time; it lasts for 25s",
+	})
+	beginRelease = bodyRoute(deploying(api.Deployer.BeginRelease), route{
+		id: "beginRelease", method: "POST", path: "/v1/projects/{name}/releases",
+		rights:  rights{read: no, deploy: ownProject},
+		example: `{"deploy":"K7QW2M4X","services":[{"image":"shop:1.8","job":"shop-web","name":"web"}]}`,
+		fails:   deployErrors,
+		about:   "begin a release, which gets the versions of its jobs as they are put; needs the lock",
+	})
+	endRelease = bodyRoute(deploying(api.Deployer.EndRelease), route{
+		id: "endRelease", method: "POST", path: "/v1/projects/{name}/releases/end",
+		rights:  rights{read: no, deploy: ownProject},
+		example: `{"deploy":"K7QW2M4X","outcome":"succeeded"}`,
+		fails:   deployErrors,
+		about:   "end the release that a deploy has begun",
+	})
+)
+
+func init() { register(195, listReleases, lockProject, beginRelease, endRelease) }
+
+// ownProject allows a request about a project of the token.
+func ownProject(_ *Server, r *http.Request, who api.Token) error {
+	if slices.Contains(who.Projects, pathName(r)) {
+		return nil
+	}
+	return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q", who.Name, strings.Join(who.Projects, ", "), pathName(r))
+}
+
+// deploying turns a method of api.Deployer into a function of any service.
+func deploying[In, Out any](
+	method func(api.Deployer, context.Context, string, In) (Out, error),
+) func(api.Service, context.Context, string, In) (Out, error) {
+	return func(s api.Service, ctx context.Context, project string, in In) (out Out, err error) {
+		d, err := deployer.Of(s)
+		if err != nil {
+			return out, err
+		}
+		return method(d, ctx, project, in)
+	}
+}
+
+func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.ProjectRelease, err error) {
+	var q api.ReleaseQuery
+	q.Check, err = boolParameter(r.URL.Query(), "check")
+	if err != nil {
+		return nil, err
+	}
+	if text := r.URL.Query().Get("number"); text != "" {
+		q.Number, err = strconv.Atoi(text)
+		if err != nil || q.Number < 1 {
+			return nil, api.Errorf(api.BadQuery, "number: %.40q is not the number of a release", text)
+		}
+	}
+	return deploying(api.Deployer.ProjectReleases)(s.cfg.Service, r.Context(), pathName(r), q)
+}
+
+// showRelease returns r as the holder of a token may see it.
+func showRelease(who api.Token, r api.ProjectRelease) api.ProjectRelease {
+	r.Services = each(r.Services, func(s api.ReleasedService) api.ReleasedService {
+		s.Spec = showOrNil(who, s.Spec)
+		return s
+	})
+	return r
+}
+
+// ProjectReleases implements api.Deployer.
+func (c *Client) ProjectReleases(ctx context.Context, project string, q api.ReleaseQuery) ([]api.ProjectRelease, error) {
+	number := ""
+	if q.Number != 0 {
+		number = strconv.Itoa(q.Number)
+	}
+	return listReleases.call(ctx, c, request{name: project, query: parameters("number", number, "check", trueOrEmpty(q.Check))})
+}
+
+// LockProject implements api.Deployer.
+func (c *Client) LockProject(ctx context.Context, project string, r api.LockRequest) (api.ProjectLock, error) {
+	return lockProject.call(ctx, c, request{name: project, body: r})
+}
+
+// BeginRelease implements api.Deployer.
+func (c *Client) BeginRelease(ctx context.Context, project string, b api.ReleaseBegin) (api.ProjectRelease, error) {
+	return beginRelease.call(ctx, c, request{name: project, body: b})
+}
+
+// EndRelease implements api.Deployer.
+func (c *Client) EndRelease(ctx context.Context, project string, e api.ReleaseEnd) ([]api.ProjectRelease, error) {
+	return endRelease.call(ctx, c, request{name: project, body: e})
+}

@@ -1,0 +1,156 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// The prefixes of the records about deploys of projects. Nodes of 0.4.0 pass them on.
+const (
+	ProjectReleasePrefix = "r/"
+	ReleasedJobPrefix    = "rj/"
+	ProjectLockPrefix    = "rl/"
+)
+
+// ProjectKey names a record among those of its kind.
+type ProjectKey struct{ Project, ID string }
+
+func parseProjectKey(key string) (ProjectKey, error) {
+	project, id, _ := strings.Cut(key[len(PrefixOf(key)):], "/")
+	if !api.ValidProjectName(project) || id == "" {
+		return ProjectKey{}, fmt.Errorf("%.80q names nothing of a project", key)
+	}
+	return ProjectKey{project, id}, nil
+}
+
+func (k ProjectKey) under(prefix string) string { return prefix + k.Project + "/" + k.ID }
+
+// ProjectRelease is the record of one release of a project. Its key is not its number, so that the releases of both sides of a
+// partition are kept. It is never changed in place.
+type ProjectRelease struct {
+	Number   int               `json:"number"`
+	Deploy   string            `json:"deploy,omitempty"`  // the deploy that has made it; "" if the jobs were found like this
+	Outcome  api.DeployOutcome `json:"outcome,omitempty"` // "" if its command has not ended it
+	Began    time.Time         `json:"began"`
+	Deployer string            `json:"deployer,omitempty"`
+	Commit   string            `json:"commit,omitempty"`
+	BackTo   int               `json:"back_to,omitempty"`
+	Services []ReleasedService `json:"services"`
+
+	Key     ProjectKey   `json:"-"`
+	Stamp   gossip.Stamp `json:"-"`
+	Removed bool         `json:"-"`
+}
+
+// ReleasedService is a service in a [ProjectRelease].
+type ReleasedService struct {
+	api.DeployedService
+	SpecID  string   `json:"spec,omitempty"`    // the ID of its [ReleasedJob]; "" until the deploy has written the job
+	ETag    string   `json:"etag,omitempty"`    // of that version of the job
+	Carried bool     `json:"carried,omitempty"` // the deploy leaves the job as it is
+	Added   bool     `json:"added,omitempty"`
+	Changed []string `json:"changed,omitempty"`
+}
+
+// ProjectReleaseKind declares the records r/PROJECT/ID.
+var ProjectReleaseKind = declare(Kind[ProjectKey, *ProjectRelease]{
+	Traits:  Traits{Prefix: ProjectReleasePrefix},
+	Key:     parseProjectKey,
+	Decode:  decodeProjectRelease,
+	Restore: func(r *ProjectRelease, fresh gossip.Stamp) { r.Stamp = fresh },
+})
+
+func (r *ProjectRelease) stamp() *gossip.Stamp { return &r.Stamp }
+
+// Record encodes the release for the table.
+func (r *ProjectRelease) Record(now time.Time) (gossip.Record, error) {
+	return Encode(r.Key.under(ProjectReleasePrefix), r, r.Stamp, r.Removed, now)
+}
+
+func decodeProjectRelease(rec gossip.Record) (*ProjectRelease, error) {
+	r, key, err := decode[ProjectRelease](rec, parseProjectKey)
+	if err == nil {
+		r.Key, r.Stamp, r.Removed = key, rec.Stamp, rec.Removed
+	}
+	return r, err
+}
+
+// ReleasedJob is the record of a job's specification, which all releases share that have the job like this. Those of a whole
+// project would not fit into one record.
+type ReleasedJob struct {
+	Spec   api.Job `json:"spec,omitzero"`    // zero in a tombstone, since variables may be secret
+	Format int     `json:"format,omitempty"` // of Spec, see [Format]
+
+	Key     ProjectKey   `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // Major is when it was first written, in Unix ms
+	Removed bool         `json:"-"`
+}
+
+// ReleasedJobKind declares the records rj/PROJECT/ID.
+var ReleasedJobKind = declare(Kind[ProjectKey, *ReleasedJob]{
+	Traits: Traits{Prefix: ReleasedJobPrefix},
+	Key:    parseProjectKey,
+	Decode: decodeReleasedJob,
+})
+
+func (j *ReleasedJob) stamp() *gossip.Stamp { return &j.Stamp }
+
+// Record encodes the specification for the table.
+func (j *ReleasedJob) Record(now time.Time) (gossip.Record, error) {
+	return Encode(j.Key.under(ReleasedJobPrefix), j, j.Stamp, j.Removed, now)
+}
+
+func decodeReleasedJob(r gossip.Record) (*ReleasedJob, error) {
+	j, key, err := decode[ReleasedJob](r, parseProjectKey)
+	if err != nil {
+		return nil, err
+	}
+	if j.Format > Format {
+		return nil, fmt.Errorf("decode %s: it is of format %d, and this version of orch reads %d", r.Key, j.Format, Format)
+	}
+	j.Key, j.Stamp, j.Removed = key, r.Stamp, r.Removed
+	return j, nil
+}
+
+// ProjectLock is the record of the deploy that has the lock of a project. Its tombstone names the deploy that had it last.
+type ProjectLock struct {
+	Deploy   string    `json:"deploy"`
+	Deployer string    `json:"deployer,omitempty"`
+	Since    time.Time `json:"since"`
+
+	Project string       `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // each deploy begins an incarnation, and each renewal is a version
+	Removed bool         `json:"-"`
+	SeenAt  time.Time    `json:"-"` // when this node got this version; the lock lasts from then, so that no clocks have to agree
+}
+
+// ProjectLockKind declares the records rl/PROJECT.
+var ProjectLockKind = declare(Kind[string, *ProjectLock]{
+	Traits: Traits{Prefix: ProjectLockPrefix, Transient: true},
+	Key:    nameIn[string],
+	Decode: decodeProjectLock,
+})
+
+func (l *ProjectLock) stamp() *gossip.Stamp { return &l.Stamp }
+
+// Record encodes the lock for the table.
+func (l *ProjectLock) Record(now time.Time) (gossip.Record, error) {
+	return Encode(ProjectLockPrefix+l.Project, l, l.Stamp, l.Removed, now)
+}
+
+// Held reports whether the deploy still has the lock l, which may be nil.
+func (l *ProjectLock) Held(now time.Time) bool {
+	return l != nil && !l.Removed && now.Sub(l.SeenAt).Abs() < api.ProjectLockTime
+}
+
+func decodeProjectLock(r gossip.Record) (*ProjectLock, error) {
+	l, project, err := decode[ProjectLock](r, nameIn[string])
+	if err == nil {
+		l.Project, l.Stamp, l.Removed = project, r.Stamp, r.Removed
+	}
+	return l, err
+}
