@@ -40,6 +40,7 @@ const (
 	AlertTaskUnhealthy AlertKind = "task_unhealthy" // a task fails its health check
 	AlertTaskCrashing  AlertKind = "task_crashing"  // a task ends again and again
 	AlertUpdateStuck   AlertKind = "update_stuck"   // an update neither goes on nor back
+	AlertCanaryWaiting AlertKind = "canary_waiting" // canaries were neither promoted nor rolled back
 	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and went back
 	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed
 	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run did not take place

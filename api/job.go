@@ -104,6 +104,9 @@ type Job struct {
 	// tasks, unless the run before still goes on.
 	Schedule string `json:"schedule,omitempty"`
 	TimeZone string `json:"time_zone,omitempty"` // of the schedule, such as "Europe/Berlin"; UTC if it is empty
+	// TimeLimit is how long a task of a batch job may run after each start; 0 is no limit. Then it is stopped, has failed, and is not
+	// tried again in this run.
+	TimeLimit Duration `json:"time_limit,omitempty"`
 	// Copies is how many other nodes have copies of the named volumes, for the case that the node of a task is lost. The
 	// tasks do not write to them.
 	Copies    int      `json:"copies,omitempty"`
@@ -178,7 +181,7 @@ type Status struct {
 	Pending int      `json:"pending"` // tasks that wait for a node, are starting, or were lost with their node
 	Failed  int      `json:"failed"`
 	Reason  string   `json:"reason,omitempty"` // why some tasks do not run
-	Over    bool     `json:"over,omitempty"`   // of a service: no task runs, and none starts before the job is changed or restarted
+	Over    bool     `json:"over,omitempty"`   // a service has ended, or a batch job has passed its time limit: no task starts by itself
 
 	NextRun    *time.Time `json:"next_run,omitempty"`    // of a job with a schedule that is not stopped
 	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was left out, since the present one still went on
@@ -271,7 +274,7 @@ type taskCounts struct {
 // countTasks counts the tasks of j as [Job.StatusOf] describes.
 func (j Job) countTasks(tasks iter.Seq[Task]) taskCounts {
 	var c taskCounts
-	c.Over = j.Type != BatchJob
+	c.Over = true
 	for t := range tasks {
 		c.Wanted++
 		c.Over = c.Over && t.endedForGood()
@@ -292,7 +295,7 @@ func (j Job) countTasks(tasks iter.Seq[Task]) taskCounts {
 			c.Pending++
 		}
 	}
-	c.Over = c.Over && c.Wanted > 0
+	c.Over = c.Over && c.Wanted > 0 && (j.Type != BatchJob || c.Failed > 0)
 	return c
 }
 
@@ -330,6 +333,9 @@ type UpdateConfig struct {
 	// MaxFailureRatio is the share of the tasks that may fail before the failure action applies; 0 by default.
 	MaxFailureRatio float64 `json:"max_failure_ratio,omitempty"`
 	Paused          bool    `json:"paused,omitempty"` // replace no tasks until further notice
+	// Canary is how many tasks get this version. The others keep the version before it until a write sets the field to 0, which
+	// promotes this one. The cluster stores 0 if no task would be left with an earlier version, as for a new job.
+	Canary int `json:"canary,omitempty"`
 }
 
 // DefaultMonitor is the usual UpdateConfig.Monitor.
@@ -366,13 +372,14 @@ func (j Job) MayFail(tasks int) int {
 func (u UpdateConfig) or(o UpdateConfig) UpdateConfig {
 	return UpdateConfig{
 		cmp.Or(u.Monitor, o.Monitor), cmp.Or(u.Order, o.Order), cmp.Or(u.FailureAction, o.FailureAction),
-		cmp.Or(u.MaxFailureRatio, o.MaxFailureRatio), u.Paused || o.Paused,
+		cmp.Or(u.MaxFailureRatio, o.MaxFailureRatio), u.Paused || o.Paused, cmp.Or(u.Canary, o.Canary),
 	}
 }
 
 func (j Job) validateUpdate(bad *fieldErrors) {
 	u := j.Update
 	checkRange(bad, "update/monitor", j.Monitor(), 0, day)
+	checkRange(bad, "update/canary", u.Canary, 0, MaxReplicas)
 	checkChoice(bad, "update/order", cmp.Or(u.Order, StartFirst), StartFirst, StopFirst)
 	checkChoice(bad, "update/failure_action", cmp.Or(u.FailureAction, FailureRollback), FailureRollback, FailurePause, FailureContinue)
 	if !(u.MaxFailureRatio >= 0 && u.MaxFailureRatio <= 1) {
@@ -390,6 +397,23 @@ func (j Job) validateSchedule(bad *fieldErrors) {
 		bad.add("type", "only a batch job has a schedule: its tasks run to their end")
 	case j.Attended:
 		bad.add("schedule", "a program in your terminal has no schedule")
+	}
+}
+
+func (j Job) validateTimeLimit(bad *fieldErrors) {
+	switch {
+	case j.TimeLimit == 0:
+	case j.Type != BatchJob:
+		bad.add("time_limit", "only a batch job has a time limit: a service is kept running")
+	default:
+		checkRange(bad, "time_limit", time.Duration(j.TimeLimit), time.Second, 365*day)
+	}
+}
+
+// keepTimeLimit gives j the time limit of old, if j has none and is a batch job.
+func keepTimeLimit(j *Job, old Job) {
+	if j.Type == BatchJob {
+		j.TimeLimit = cmp.Or(j.TimeLimit, old.TimeLimit)
 	}
 }
 

@@ -197,6 +197,7 @@ func optionTable() []option {
 		// When tasks start, stop and are replaced.
 		{field: "schedule", format: FormatThree, check: Job.validateSchedule, keep: keepSchedule},
 		{field: "time_zone"}, // the row of schedule checks and keeps it
+		{field: "time_limit", format: FormatFive, check: Job.validateTimeLimit, keep: keepTimeLimit},
 		{
 			field: "restart", essential: true, check: Job.validateRestart,
 			values: []laterValue{{format: FormatThree, in: Job.mayStayEnded}}, // version 0.2.0 would restart the tasks for ever
@@ -222,6 +223,10 @@ func optionTable() []option {
 		{
 			field: "update", format: FormatTwo, essential: true, check: Job.validateUpdate,
 			keep: func(j *Job, old Job) { j.Update = j.Update.or(old.Update) },
+			values: []laterValue{{ // version 0.4.0 would replace all tasks
+				format: FormatFive, in: func(j Job) bool { return j.Update.Canary > 0 },
+				keep: func(j *Job, old Job) { j.Update.Canary = old.Update.Canary },
+			}},
 		},
 		{
 			field: "max_parallel", essential: true,

@@ -21,6 +21,22 @@ type StatsFilter struct {
 type Stats struct {
 	Tasks   []TaskStats    `json:"tasks"`   // by job, index and epoch; during an update a task can have two entries
 	Missing []MissingStats `json:"missing"` // by the name of the node
+	// Canaries has an entry for each selected job that has canaries and a domain, by name.
+	Canaries []CanaryStats `json:"canaries,omitempty"`
+}
+
+// CanaryStats compares the canaries of a job with its other tasks, by the requests at its domains. Each node counts from the time at
+// which it first saw a canary ready, or from the start of its agent.
+type CanaryStats struct {
+	Job    string       `json:"job"`
+	Canary RequestCount `json:"canary"`
+	Stable RequestCount `json:"stable"` // the tasks with the earlier version
+}
+
+// RequestCount counts the HTTP requests that some tasks were sent.
+type RequestCount struct {
+	Total  uint64 `json:"total"`
+	Failed uint64 `json:"failed"` // those with a status from 500 on, or without an answer
 }
 
 // TaskStats is what one container or process of a task uses, with the numbers of docker stats. Totals count from its latest start.

@@ -117,13 +117,18 @@ type Task struct {
 	Moves   string `json:"moves,omitempty"` // in the answer to a request to move it: what becomes of its data
 	// NotCopied says why the volumes of the task have fewer copies on other nodes than its job wants, or older ones.
 	NotCopied string `json:"not_copied,omitempty"`
-	// Over says that the task of a service has ended, and starts again only when its job is changed or restarted.
+	// Over says that the task of a service has ended, or that of a batch job has passed its time limit. It starts again only when its job
+	// is changed or restarted.
 	Over bool `json:"over,omitempty"`
 	// ReasonCode says for programs what the reason begins with, if that is not_restarted, not_yet_replaced, copies_data, awaits_network
 	// or awaits_answer.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode says for programs why the state is not known: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`
+	// Canary says that the task has a version of its job that is not promoted yet.
+	Canary bool `json:"canary,omitempty"`
+	// Held says that the task keeps the earlier version of its job until the canaries are promoted.
+	Held bool `json:"held,omitempty"`
 }
 
 // Copy is an earlier attempt at a task that still runs.

@@ -125,6 +125,7 @@ type Generation struct {
 	ID         string `json:"id"` // the id of the job; if the job was removed and created again, it has changed
 	// State is "current", "replaced", "failed" if the job went back from this version by itself, or "void" if another write was
 	// made at the same time and this one has no effect.
+	// A replaced version that only canaries had is "canary".
 	State      string    `json:"state"`
 	Writer     NodeID    `json:"writer"` // the node that took the request; empty if that is no longer known
 	WriterName string    `json:"writer_name"`

@@ -17,6 +17,7 @@ const (
 	KindAwaitsDisk    Kind = "awaits_disk"
 	KindAwaitsQuorum  Kind = "awaits_quorum"
 	KindPaused        Kind = "paused"
+	KindTimeLimit     Kind = "time_limit"
 	KindRestarted     Kind = "restarted"
 	KindAwaitsNetwork      = Kind(api.ReasonAwaitsNetwork)
 	KindNotRestarted       = Kind(api.ReasonNotRestarted)
@@ -61,6 +62,8 @@ func (r *Reason) Kind() Kind {
 		return KindAwaitsQuorum
 	case Paused:
 		return KindPaused
+	case PastTimeLimit:
+		return KindTimeLimit
 	case Restarted:
 		return KindRestarted
 	case FirstPlacement:

@@ -119,7 +119,7 @@ type Assignment struct {
 	ReplicationKind reason.Kind `json:"not_copied_code,omitempty"`
 
 	// Over means that the program of a service has ended, and does not start again before the job's template changes. If it has
-	// ended well, the state is Stopped. Batch jobs never set it.
+	// ended well, the state is Stopped. A batch task sets it only when it has passed its time limit.
 	Over bool `json:"over,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`
@@ -269,8 +269,8 @@ func (a *Assignment) RunsWell(spec *api.Job, now time.Time) bool {
 	return a.Good() && now.Sub(a.StartedAt) >= spec.Monitor()
 }
 
-// IsOver reports whether the task of a service has ended, and is not to start again while j keeps its template.
-func (a *Assignment) IsOver(j *Job) bool { return a.Over && a.Hash == j.Hash }
+// IsOver reports whether the task has ended, and is not to start again while j keeps its template.
+func (a *Assignment) IsOver(j *Job) bool { return a.Over && a.IsCurrent(j) }
 
 // RestartPending reports whether the task has ended and its owner will start it again after
 // a pause. The owner still serves the slot.
@@ -319,7 +319,7 @@ func (a *Assignment) CurrentReason() *reason.Reason {
 // EarlierStillRuns reports whether the slot's old instance still runs, and has the template that j wants now. That is so when a
 // job was rolled back after a failed update. The assignment may be nil.
 func (a *Assignment) EarlierStillRuns(j *Job) bool {
-	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.Hash && !a.Earlier.StartedAt.IsZero()
+	return a != nil && a.Earlier != nil && a.Earlier.Hash == j.HashFor(a.Key.Slot) && !a.Earlier.StartedAt.IsZero()
 }
 
 // AdoptEarlier clears a.Earlier if container c, in which the attempt runs, is that old instance itself. A healthy attempt

@@ -36,6 +36,8 @@ type Job struct {
 	// Previous is the specification before this one, or the last one that worked, with its generation and ETag. A rollback
 	// returns to it.
 	Previous *api.Job `json:"previous,omitempty"`
+	// CanarySlots are the slots of a global job that have its canaries, see [Job.Holds].
+	CanarySlots []int `json:"canary_slots,omitempty"`
 	// Keys has the idempotency keys of the last requests that changed the job, oldest first. Entries that name a token come
 	// before them, see [SignatureOf] and [ConfinementPrefix].
 	Keys []UsedKey `json:"keys,omitempty"`
@@ -79,7 +81,7 @@ func (j *Job) stamp() *gossip.Stamp { return &j.Stamp }
 // that do not see each other could not agree on who starts a task. The awarder is the node that created the job, for as long as
 // that is a member, and then the node that has been a member for the longest.
 //
-// Before the awarder sends an award, it stores a note of it on as many disks as make a write safe: the record of the slot, in the
+// Before the awarder sends an award, it stores a note of it on several disks: the record of the slot, in the
 // name of the node that is to get it, in the state [Awarded]. That node responds with the next version of the record, accepted or
 // declined. Only a slot whose last award was declined is awarded again. If the node is lost before its response is known, the
 // task may have run, and a user decides what to do.
@@ -136,9 +138,10 @@ func (j *Job) NetworkSlot(i int) SlotKey {
 }
 
 // MayRollBack reports whether j returns to its previous version by itself if tasks of the current one fail. A rollback is never
-// rolled back.
+// rolled back, and no job returns to a version that was not promoted.
 func (j *Job) MayRollBack() bool {
-	return j.Rollback == nil && j.Previous != nil && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
+	hasTarget := j.Previous != nil && j.Previous.Update.Canary == 0
+	return j.Rollback == nil && hasTarget && !j.Lifecycle().Scheduled && j.Spec.Update.FailureAction != api.FailurePause
 }
 
 // SpecOf returns the specification of the tasks with that template hash: the current one or the one before it, even if `orch
@@ -146,6 +149,9 @@ func (j *Job) MayRollBack() bool {
 func (j *Job) SpecOf(hash string) *api.Job {
 	if hash == j.Hash {
 		return &j.Spec
+	}
+	if j.HasCanaries() && hash == j.Previous.Template {
+		return j.Previous
 	}
 	for _, spec := range []*api.Job{&j.Spec, j.Previous} {
 		for back := range min(j.RestartSeq, 1) + 1 {
