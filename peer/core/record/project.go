@@ -58,7 +58,7 @@ type ReleasedService struct {
 
 // ProjectReleaseKind declares the records r/PROJECT/ID.
 var ProjectReleaseKind = declare(Kind[ProjectKey, *ProjectRelease]{
-	Traits:  Traits{Prefix: ProjectReleasePrefix},
+	Traits:  Traits{Prefix: ProjectReleasePrefix, Created: incarnationOf},
 	Key:     parseProjectKey,
 	Decode:  decodeProjectRelease,
 	Restore: func(r *ProjectRelease, fresh gossip.Stamp) { r.Stamp = fresh },
@@ -92,9 +92,10 @@ type ReleasedJob struct {
 
 // ReleasedJobKind declares the records rj/PROJECT/ID.
 var ReleasedJobKind = declare(Kind[ProjectKey, *ReleasedJob]{
-	Traits: Traits{Prefix: ReleasedJobPrefix},
-	Key:    parseProjectKey,
-	Decode: decodeReleasedJob,
+	Traits:  Traits{Prefix: ReleasedJobPrefix, Created: incarnationOf},
+	Key:     parseProjectKey,
+	Decode:  decodeReleasedJob,
+	Restore: func(j *ReleasedJob, fresh gossip.Stamp) { j.Stamp = fresh },
 })
 
 func (j *ReleasedJob) stamp() *gossip.Stamp { return &j.Stamp }
