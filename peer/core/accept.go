@@ -47,7 +47,7 @@ func (c *Core) Accept(
 		if c.faults.Standing != nil {
 			c.faults.Standing(&st)
 		}
-		j := c.index.Jobs[k.Job]
+		j := c.jobFor(k)
 		v := bidding.Consider(aw, s, st, c.bidder(w, st.Job, k.Incarnation, hashOf(j), []int{s.Slot}))
 		refusals[i] = v.Refusal
 		if v.Refusal != nil && st.LabelEpoch < s.Epoch {
@@ -126,7 +126,7 @@ func replaces(j *record.Job, old *record.Assignment, ports string) string {
 
 // slotView returns what this node knows of slot k, for the decision about its award. Award is the job record that came with the award.
 func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) bidding.SlotView {
-	j := c.index.Jobs[k.Job]
+	j := c.jobFor(k)
 	st := bidding.SlotView{Incarnation: k.Incarnation}
 	if j != nil {
 		st.Job = c.withAddresses(j.Spec)
@@ -163,7 +163,7 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 
 // viewContainers adds to st what the containers of slot k on this node show.
 func (c *Core) viewContainers(st *bidding.SlotView, k record.SlotKey) {
-	j, a := c.index.Jobs[k.Job], c.index.Slot(k)
+	j, a := c.jobFor(k), c.index.Slot(k)
 	for _, h := range c.listing.Containers {
 		if h.Key() != k {
 			continue
@@ -177,6 +177,14 @@ func (c *Core) viewContainers(st *bidding.SlotView, k record.SlotKey) {
 			st.CanKeep = st.CanKeep || h.State == runtime.Running && h.Labels.TemplateHash == hashOf(j)
 		}
 	}
+}
+
+// jobFor returns the job of slot k in the version that the slot should run, or nil.
+func (c *Core) jobFor(k record.SlotKey) *record.Job {
+	if c.faults.Bug.SpreadsCanaries() {
+		return c.index.Jobs[k.Job]
+	}
+	return c.index.Jobs[k.Job].ForSlot(k.Slot)
 }
 
 func hashOf(j *record.Job) string {

@@ -29,6 +29,9 @@ func (c *Core) BeginAuction(a action.Auction, now time.Time) (bidding.Lot, bool)
 	if len(c.auctions) >= maxAuctions || j == nil || !ok || j.Stamp.Compare(job.Stamp) != 0 {
 		return bidding.Lot{}, false
 	}
+	if j.HasCanaries() {
+		j = j.ForSlot(a.Slots[0]) // all slots of an auction want the same version
+	}
 	w := c.view(now)
 	lot := c.emptyLot(w, j, a)
 	lot.JobRecord = record.Marshal(job)
@@ -127,6 +130,7 @@ func (c *Core) lotSlot(w *world.World, j *record.Job, i int, holders []api.NodeI
 // dryLot returns the lot of a dry auction, which awards nothing: it asks the nodes for which may is true whether they would take a slot
 // of j, wherever its data are. Some is false if there is no such node.
 func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may func(*world.Node) bool) (lot bidding.Lot, some bool) {
+	j = j.ForSlot(slot)
 	w, nodes := c.view(now), map[api.NodeID]*world.Node{}
 	for id, n := range w.Nodes {
 		if may(n) {

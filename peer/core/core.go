@@ -125,7 +125,7 @@ type Core struct {
 	auctions     map[string]bool                  // jobs with an auction of this node under way; shared like memory
 	awards       *bidding.LatestSeq               // the latest awards that this node has received
 	callers      map[caller]time.Time             // when each auctioneer last called for bids for a job that must not run twice
-	preparing    map[string]*preparation          // by job: the fetch of its image before an award
+	preparing    map[preparationKey]*preparation  // the fetch of a job's image before an award
 	failures     map[string]*recentFailures       // by job: its tasks that failed here lately
 	absentImages map[string]time.Time             // images that do not exist for this machine's platform, and when that was found out
 
@@ -153,7 +153,7 @@ func New(cfg Config) *Core {
 		notReady: reason.New(reason.Starting), pinsCheckedAt: cfg.Started, tagCache: tagCache{},
 		contacts: map[api.NodeID]*world.Contact{}, memory: map[record.SlotKey]*world.Memory{}, auctions: map[string]bool{},
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
-		preparing: map[string]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},
+		preparing: map[preparationKey]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, driverFaults: map[string]string{},
 	}
 	c.volumes = volumes.New(volumes.Config{

@@ -46,9 +46,24 @@ func (c *Core) awardsOnce(aw bidding.Award) (*record.Job, bool) {
 	return j, j.Lifecycle().AtMostOnce && j.Incarnation() == int64(job.Stamp.Major)
 }
 
+// AwardDisks returns on how many nodes' disks the note of an award has to be. Of three members two suffice, so that one may be off. A later
+// awarder asks all members, so it misses a note only if all nodes that had it were removed or have lost their disks.
+func (c *Core) AwardDisks(now time.Time) int {
+	members := 0
+	for _, m := range c.index.Members {
+		if !m.Removed {
+			members++
+		}
+	}
+	if members == durableDisks {
+		return durableDisks - 1
+	}
+	return c.DurableDisks(now)
+}
+
 // NoteAward records an award before it is sent to the node to, if its job runs each task at most once: it writes a note, a slot record in
 // the state Awarded, for each slot. It returns the award with these notes, and their keys. The award must not be sent before the notes
-// are on as many disks as [Core.DurableDisks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
+// are on as many disks as [Core.AwardDisks] says, and not at all if there is a refusal. Awards of other jobs are returned unchanged.
 func (c *Core) NoteAward(to api.NodeID, aw bidding.Award, now time.Time) (bidding.Award, []string, *api.Refusal) {
 	j, once := c.awardsOnce(aw)
 	if !once {

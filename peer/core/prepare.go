@@ -36,6 +36,14 @@ type preparation struct {
 	progress string
 }
 
+// preparationKey names a preparation. The canaries of a job have their own, since its other tasks need another image.
+type preparationKey struct {
+	job    string
+	canary bool
+}
+
+func preparationOf(j *record.Job) preparationKey { return preparationKey{j.Spec.Name, j.HasCanaries()} }
+
 // PullAfterFetch returns the pull policy for an image that has just been fetched by the policy pull.
 func PullAfterFetch(pull string) string {
 	if pull == "always" {
@@ -50,7 +58,7 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 	w := c.view(now)
 	for _, s := range aw.Slots {
 		k, valid := awardKey(job, s.Slot)
-		j := c.index.Jobs[k.Job]
+		j := c.jobFor(k)
 		if !valid || j == nil || j.Incarnation() != k.Incarnation {
 			continue
 		}
@@ -58,11 +66,11 @@ func (c *Core) Prepare(aw bidding.Award, job gossip.Record, now time.Time) *flow
 		if !canFetch || !c.stopsFor(w, j, k, s.StopFirst) {
 			continue
 		}
-		p := c.preparing[k.Job]
+		p := c.preparing[preparationOf(j)]
 		switch {
 		case p == nil || p.hash != j.Hash:
 			p = &preparation{hash: j.Hash}
-			c.preparing[k.Job] = p
+			c.preparing[preparationOf(j)] = p
 		case p.ended.IsZero(), p.ready && now.Sub(p.ended) < preparedFor, !p.ready && now.Sub(p.ended) < prepareAgain:
 			return nil
 		}
@@ -130,14 +138,14 @@ func (c *Core) stopsFor(w *world.World, j *record.Job, k record.SlotKey, allowed
 
 // isPrepared reports whether this node has fetched the image for the present template of j.
 func (c *Core) isPrepared(j *record.Job) bool {
-	p := c.preparing[j.Spec.Name]
+	p := c.preparing[preparationOf(j)]
 	return p != nil && p.hash == j.Hash && p.ready
 }
 
 // unprepared returns the refusal by which this node keeps an old instance of j from being stopped before the new image is here, or nil if
 // the image is fetched or j has none.
 func (c *Core) unprepared(j *record.Job, now time.Time) *api.Refusal {
-	p := c.preparing[j.Spec.Name]
+	p := c.preparing[preparationOf(j)]
 	switch {
 	case j.Spec.Image == "":
 		return nil

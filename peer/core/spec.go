@@ -19,7 +19,7 @@ import (
 // specToRun returns what the driver is told to run for the start s, and the start timeout: how long the start may go without progress.
 func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 	k := s.Key
-	j, a := c.index.Jobs[k.Job], c.index.Slot(k)
+	j, a := c.jobFor(k), c.index.Slot(k)
 	hash := a.Hash
 	if c.isEarlier(a, s.Epoch) {
 		hash = a.Earlier.Hash

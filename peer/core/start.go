@@ -28,7 +28,7 @@ func (c *Core) startFlow(s action.Start, body func(*nodeFlow, *runtime.Spec)) *n
 	spec, limit := c.specToRun(s)
 	f := c.flowOn(s.Key, func(f *nodeFlow) { body(f, &spec) })
 	f.start = s
-	f.job = c.index.Jobs[s.Key.Job]
+	f.job = c.jobFor(s.Key)
 	f.secrets = c.secretFiles(s.Key)
 	f.Timeout = limit
 	c.noteStart(f)
@@ -232,7 +232,7 @@ func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow
 		return nil, api.Errorf(api.NotRunning, "task %s is %s, and runs at most once", id, a.State).WithHint(reason.TryRestart, k.Job)
 	case a.State != api.Running:
 		return refuse("task %s is %s", id, a.State)
-	case a.Hash != j.Hash:
+	case !a.IsCurrent(j):
 		return refuse("task %s is about to be replaced, since its job has changed", id)
 	case c.worksOn(k):
 		return refuse("task %s is being started or stopped already", id)

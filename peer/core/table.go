@@ -62,7 +62,8 @@ func (c *Core) applyRecord(r gossip.Record, now time.Time) {
 	if was, is := before.Job, after.Job; was != nil && is != nil {
 		c.slotsStale = c.slotsStale || is.Removed || is.Incarnation() != was.Incarnation()
 		if is.Removed {
-			delete(c.preparing, is.Spec.Name)
+			delete(c.preparing, preparationKey{job: is.Spec.Name})
+			delete(c.preparing, preparationKey{job: is.Spec.Name, canary: true})
 		}
 		written := is.Version() != was.Version()
 		if written { // whoever changed the job may have removed the cause of its failures

@@ -46,6 +46,7 @@ func (h volumeHost) AbandonsTasks(now time.Time) bool {
 }
 
 func (h volumeHost) Refusal(j *record.Job, slot int, now time.Time) *api.Refusal {
+	j = j.ForSlot(slot)
 	call := bidding.Call{Wire: wire.MaxVersion, Job: h.c.withAddresses(j.Spec), Incarnation: j.Incarnation(), Slots: []int{slot}}
 	b := h.c.bidder(h.c.view(now), call.Job, call.Incarnation, j.Hash, call.Slots)
 	b.NotAccepting = h.c.whyClosed(true) // these three do not hold for a node with the data

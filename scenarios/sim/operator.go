@@ -141,7 +141,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 	})
 }
 
-// confirm calls done when the records of the keys are on as many disks as a write needs. That may
+// confirm calls done when the records of the keys are on as many disks as an award needs. That may
 // never happen.
 func (a *agent) confirm(keys []string, done func()) {
 	if len(keys) == 0 || a.sim.bug.AwardUnnoted {
@@ -152,7 +152,7 @@ func (a *agent) confirm(keys []string, done func()) {
 	for i, key := range keys {
 		recs[i], _ = a.table.Get(key)
 	}
-	left := a.core.DurableDisks(a.now())
+	left := a.core.AwardDisks(a.now())
 	count := func() {
 		left--
 		if left == 0 {

@@ -72,6 +72,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		jobcmd.NewJobCommand(env),
 		jobcmd.NewUpdateCommand(env),
 		jobcmd.NewRollbackCommand(env),
+		jobcmd.NewPromoteCommand(env),
 		jobcmd.NewScaleCommand(env),
 		jobcmd.NewStopCommand(env),
 		jobcmd.NewRestartCommand(env),

@@ -70,7 +70,7 @@ func section(kind api.AlertKind) int {
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
-		api.AlertCertificateStaging, api.AlertConnectionsRefused:
+		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertCanaryWaiting:
 		return 2
 	}
 	return 0

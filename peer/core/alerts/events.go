@@ -136,7 +136,11 @@ func missedRun(w *world.World, j *record.Job) (a api.Alert, due time.Time) {
 		return ofJob(api.AlertRunMissed, j, since, reason.New(code, j.Spec.Name, timestamp(due)), command), due
 	}
 	if late := w.Now.Add(-runGrace); !j.Due.IsZero() && j.Due.Before(late) && w.Clock.Usable() {
-		return alert(reason.RunOverdue, j.Due, j.Schedule.Last(j.Due, late), reason.RunInspect)
+		a, due = alert(reason.RunOverdue, j.Due, j.Schedule.Last(j.Due, late), reason.RunInspect)
+		if j.Lifecycle().AtMostOnce && w.AwarderRemains(j) && !w.Node(j.Awarder.Node).Up() {
+			a.Message = reason.New(reason.RunAwaitsAwarder, j.Spec.Name, timestamp(due), w.NameOf(j.Awarder.Node)).String()
+		}
+		return a, due
 	}
 	runs := earlierRuns(w, j)
 	if skipped := j.Timer.Skipped; !skipped.IsZero() {

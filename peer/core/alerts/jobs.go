@@ -26,6 +26,7 @@ func aboutJobsAndData(in Input) []api.Alert {
 				ofTasks = aboutUpdate(in.World, j)
 			}
 			out = append(out, ofTasks...)
+			out = append(out, aboutCanaries(in.World, j)...)
 		}
 	}
 	return out

@@ -93,7 +93,7 @@ func isGone(w *world.World, a *record.Assignment) bool {
 // as after a move, is no better than the latest attempt.
 func earlierVersionServes(w *world.World, j *record.Job, k record.SlotKey) bool {
 	e := w.Earlier(j, k)
-	return e != nil && e.Hash != j.Hash
+	return e != nil && e.Hash != j.HashFor(k.Slot)
 }
 
 // isUnseen reports whether the attempt a is tied by its data to a live node whose engine has not answered for long. Other tasks have
@@ -141,7 +141,7 @@ func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 	c := a.Crashes
 	switch {
-	case a.Hash != j.Hash, a.State == api.Stopping, a.State == api.Stopped:
+	case !a.IsCurrent(j), a.State == api.Stopping, a.State == api.Stopped:
 		return false
 	case c.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version: // an earlier release records no crashes
 		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)

@@ -12,6 +12,17 @@ import (
 // updateGrace is how long an update may replace no task. A node may fetch a large image before it accepts one.
 const updateGrace = 10 * time.Minute
 
+// canaryGrace is how long canaries may wait before they count as forgotten.
+const canaryGrace = time.Hour
+
+// aboutCanaries returns the alert that nobody has decided about the canaries of j, or nothing.
+func aboutCanaries(w *world.World, j *record.Job) []api.Alert {
+	if !j.HasCanaries() || !hasLasted(w, j.UpdatedAt, canaryGrace) {
+		return nil
+	}
+	return []api.Alert{ofJob(api.AlertCanaryWaiting, j, j.UpdatedAt, reason.New(reason.CanariesForgotten, j.Spec.Name), reason.RunStats)}
+}
+
 // aboutUpdate returns the alert that the update of j stands still, as when no node has room for the new version, or nothing. An update
 // that a user has paused, or whose latest task is still starting, does not.
 func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
@@ -24,9 +35,9 @@ func aboutUpdate(w *world.World, j *record.Job) []api.Alert {
 		a := w.Slots(j.Slot(i))
 		switch {
 		case a == nil || a.State.Final() || !w.Node(a.Owner()).Up():
-		case a.Hash == j.Hash && !a.Good():
+		case a.IsCurrent(j) && !a.Good():
 			return nil
-		case a.Hash == j.Hash:
+		case a.IsCurrent(j):
 			progress = latest(progress, a.StartedAt)
 		case old == nil:
 			old = a

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -111,8 +112,8 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	}
 	next.RemovedVolumes = e.removedBefore(old, next)
 	next.Rehash(old)
-	if e.keepsPrevious(old, next) {
-		next.Previous = inheritedPrevious(old, next)
+	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowTimeLimit(old, next, now)); err != nil {
+		return nil, err
 	}
 	next.SetFormat()
 	if ch.Options.Key != "" {

@@ -85,13 +85,18 @@ func (e *Editor) takesDomainPort(old, next *record.Job) error {
 
 // allServeDomains returns an error that names a member whose release knows no domains, and so could not be in their DNS records.
 func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
+	return e.allRead(api.FormatFour, j, "a domain", now)
+}
+
+// allRead returns an error that names a member whose release does not read the format, which j needs to have that feature.
+func (e *Editor) allRead(format int, j *record.Job, feature string, now time.Time) error {
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		n := w.Nodes[id]
 		releaseKnown := n.Alive || n.Version != ""
-		if n.IsMember() && releaseKnown && !n.CanRead(api.FormatFour) {
-			return api.Errorf(api.NewerRelease, "job %s cannot have a domain, since node %s runs an earlier release of orch",
-				j.Spec.Name, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
+		if n.IsMember() && releaseKnown && !n.CanRead(format) {
+			return api.Errorf(api.NewerRelease, "job %s cannot have %s, since node %s runs an earlier release of orch",
+				j.Spec.Name, feature, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
 		}
 	}
 	return nil

@@ -42,6 +42,7 @@ func Replace(spec api.Job, o api.WriteOptions) Change {
 				return nil, err
 			}
 		}
+		dropIdleCanaries(&spec, old)
 		if len(spec.Differs(old.Spec)) == 0 {
 			return nil, nil
 		}
@@ -100,6 +101,9 @@ func Restore(r api.Restoring, quarantined *record.Job, o api.WriteOptions) Chang
 		next.Stamp.Major = record.NextIncarnation(next.Incarnation(), quarantined) // in case the old one still comes back
 		next.Stopped, next.RestartSeq = quarantined.Stopped, quarantined.RestartSeq
 		next.Previous, next.Restored = quarantined.AsRead(), quarantined.Incarnation()
+		if quarantined.HasCanaries() { // a restore promotes nothing
+			next.Spec = quarantined.Previous.Spec()
+		}
 		return next, nil
 	}
 	return ch
@@ -152,7 +156,11 @@ func Restart(name string, o api.WriteOptions) Change {
 			}
 			return true, nil
 		}
-		if j.Lifecycle().Batch {
+		if j.HasCanaries() {
+			return false, api.Errorf(api.Invalid, "job %s waits at its canaries, so only these would restart", name).
+				WithHint(reason.TryPromote, name)
+		}
+		if j.Lifecycle().Batch && !e.anyOver(j) {
 			return false, api.Errorf(api.Invalid, "job %s is a batch job: what is complete is not run again", name).
 				WithHint("submit it under another name")
 		}
@@ -176,7 +184,7 @@ func Restart(name string, o api.WriteOptions) Change {
 	return ch
 }
 
-// anyOver reports whether a task of the service j has ended, and does not start again while j keeps its template.
+// anyOver reports whether a task of j has ended, and does not start again while j keeps its template.
 func (e *Editor) anyOver(j *record.Job) bool {
 	for k, a := range e.Index.Slots[j.Spec.Name] {
 		if k.Incarnation == j.Incarnation() && a.IsOver(j) {

@@ -46,6 +46,16 @@ func (e *Editor) settleTimer(j *record.Job, now time.Time) error {
 	return nil
 }
 
+// allKnowTimeLimit returns an error if next, the version after old or nil, gets a time limit that some member does not know. That node
+// would leave the job alone, although it may run a task of it or be its awarder.
+func (e *Editor) allKnowTimeLimit(old, next *record.Job, now time.Time) error {
+	had := old != nil && !old.Removed && old.Spec.TimeLimit != 0
+	if had || next.Spec.TimeLimit == 0 {
+		return nil
+	}
+	return e.allRead(api.FormatFive, next, "a time limit", now)
+}
+
 // beginRun returns the change that begins or skips a scheduled run.
 func beginRun(a action.BeginRun) Change {
 	return onSchedule(a.Job, a.ETag, a.Due, func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {

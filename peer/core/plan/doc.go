@@ -39,6 +39,8 @@
 // If the tasks of a new version fail, the coordinator gives the job the last version that worked, see [action.RollBack]. If
 // a user changes the job at the same time, the user's change wins.
 //
+// An update with canaries pauses after these: the other slots want the previous version, see [record.Job.Holds].
+//
 // When a secret gets a new value, the coordinator writes the new version of the secret into the jobs that use it, see
 // [FollowSecrets]. Their tasks are then replaced as after any other change, so there is only one way to update tasks.
 package plan

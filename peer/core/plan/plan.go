@@ -42,6 +42,7 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	}
 	var out []action.Action
 	auction := func(slots []int, why string, move bool) {
+		slots = ofOneVersion(j, slots)
 		out = append(out, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: slots, Reason: why, Move: move})
 	}
 	open := auctionedTogether(w, j, t.open)
@@ -62,6 +63,12 @@ func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 		out = append(out, action.AskHigher{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: t.ask, Higher: r.higher()})
 	}
 	return out
+}
+
+// ofOneVersion returns those of the slots that want the same version of j as the first, since nodes bid for one specification.
+func ofOneVersion(j *record.Job, slots []int) []int {
+	held := j.Holds(slots[0])
+	return slices.DeleteFunc(slices.Clone(slots), func(i int) bool { return j.Holds(i) != held })
 }
 
 // dueMoves picks at most limit of the slots to move. It passes over those that no node took a short while ago.
@@ -122,7 +129,7 @@ func pendingVolumes(w *world.World, j *record.Job) map[string]bool {
 	out := map[string]bool{}
 	for i := range w.Wanted(j) {
 		a := w.Slots(j.Slot(i))
-		if a == nil || a.State == api.Running || a.Hash != j.Hash || w.Condition(j, a.Key) != world.Served {
+		if a == nil || a.State == api.Running || !a.IsCurrent(j) || w.Condition(j, a.Key) != world.Served {
 			continue
 		}
 		for _, name := range j.Spec.BindingVolumes(i) {

@@ -40,7 +40,7 @@ func tallyOf(w *world.World, j *record.Job, r *rank) tally {
 			if a != nil && a.State == api.Failed && a.Hash == j.Hash {
 				failed = append(failed, a)
 			}
-			tallyUnserved(w, &t, j, k, r)
+			tallyUnserved(w, &t, j.ForSlot(i), k, r)
 		case world.Undecided:
 			if a.State == api.Stopping {
 				t.inMotion++ // it makes room for the next attempt
@@ -82,7 +82,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	if pausing && a.Hash == j.Hash {
 		t.broken++
 	}
-	if a.Hash == j.Hash && a.Unproven() {
+	if a.IsCurrent(j) && a.Unproven() {
 		t.unproven++
 	}
 	asked := w.MemoryOf(a.Key).Release
@@ -92,7 +92,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 		t.inMotion++
 	} else if j.Lifecycle().AtMostOnce {
 		return
-	} else if a.Hash != j.Hash && !a.Unreadable {
+	} else if !a.IsCurrent(j) && !a.Unreadable {
 		if mayMove(w, r.higher()) {
 			t.update = append(t.update, a.Key.Slot)
 		}
@@ -133,5 +133,5 @@ func auctionAt(w *world.World, j *record.Job, a *record.Assignment, v *world.Vac
 // a failure, and should not have to wait for minutes to learn whether that helped. A write in the future does not
 // count, or a wrong clock would end all pauses.
 func changedSince(w *world.World, j *record.Job, a *record.Assignment) bool {
-	return a.Hash != j.Hash || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
+	return !a.IsCurrent(j) || j.UpdatedAt.After(w.Changed(a.Key)) && !j.UpdatedAt.After(w.Now)
 }

@@ -10,21 +10,33 @@ import (
 )
 
 // rollBack returns the action that gives j its previous version again, or nil. A job is rolled back when more of its new
-// tasks have failed than it tolerates, and one of them replaced a good task of that previous version. It is not while this
+// tasks have failed than it tolerates, and that previous version was good in one of their slots, or is in another. It is not while this
 // node may be on the smaller side of a partition, where tasks can fail for that reason alone.
 func rollBack(w *world.World, j *record.Job, t tally) *action.RollBack {
 	if len(t.failed) <= j.Spec.MayFail(t.wanted) || !j.MayRollBack() || !w.SeesHalf() && !w.SeesAllDataOf(j) {
 		return nil
 	}
+	works := previousStillWorks(w, j)
 	i := slices.IndexFunc(t.failed, func(a *record.Assignment) bool {
 		tried := !a.StartedAt.IsZero() || a.Failures >= 2 // one failed start may be the fault of one node
-		return tried && a.Replaces == j.Previous.Template
+		return tried && (works || a.Replaces == j.Previous.Template)
 	})
 	if i < 0 {
 		return nil
 	}
 	failed := t.failed[i]
 	return &action.RollBack{Job: j.Spec.Name, ETag: j.ETag, Why: fmt.Sprintf("%s: %s", failed.Key, failed.Reason)}
+}
+
+// previousStillWorks reports whether the previous version of j has another template, and a good task. The tasks that have failed need not
+// have replaced that version: they may have followed canaries.
+func previousStillWorks(w *world.World, j *record.Job) bool {
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a != nil && a.Good() && a.Hash == j.Previous.Template {
+			return a.Hash != j.Hash
+		}
+	}
+	return false
 }
 
 // FollowSecrets returns an action for each job that this node coordinates and that does not use the current values of its

@@ -35,10 +35,14 @@ const (
 	IgnoresRelayRestart
 	KeepsFiguresToItself
 	StaysSteady
+	SpreadsCanaries
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
 func (b Bug) ForgetsStarts() bool { return b == ForgetsStarts }
+
+// SpreadsCanaries reports whether the node starts a version that is not promoted in any slot that it is awarded.
+func (b Bug) SpreadsCanaries() bool { return b == SpreadsCanaries }
 
 // MigratesRunning reports whether the node migrates volumes while their tasks go on writing.
 func (b Bug) MigratesRunning() bool { return b == MigratesRunning }

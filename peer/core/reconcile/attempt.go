@@ -23,6 +23,8 @@ func (s *State) ownAttempt(k record.SlotKey, a *record.Assignment, containers []
 		return s.endAttempt(k, a, containers)
 	case s.Unlisted[s.Jobs[k.Job].Spec.Driver] && (a.State == api.Running || a.RestartPending()):
 		return nil // the last list of containers is older than the record
+	case s.isPastTimeLimit(a, c):
+		return []action.Action{s.stopAtTimeLimit(a)}
 	case c != nil && c.State != runtime.Exited && !s.mayWrite(k, true):
 		return s.awaitQuorum(k, a, c)
 	case c != nil && c.State != runtime.Exited:
@@ -118,6 +120,8 @@ func (s *State) endAttempt(k record.SlotKey, a *record.Assignment, containers []
 	case len(out) > 0:
 	case s.Unlisted[s.Jobs[k.Job].Spec.Driver]:
 		return nil // the engine may have started it since the last list
+	case a.ReasonKind == reason.KindTimeLimit:
+		return []action.Action{failAtTimeLimit(a, containers)}
 	default:
 		return []action.Action{action.Report{Key: k, Epoch: a.Epoch(), State: api.Stopped, Reason: why.String()}}
 	}

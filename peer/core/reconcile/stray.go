@@ -154,7 +154,7 @@ func (s *State) Outlasts(mine, other *record.Assignment) bool {
 		return false
 	}
 	j := s.Jobs[k.Job]
-	outdated := mine.Hash != j.Hash || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
+	outdated := !mine.IsCurrent(j) || j.SpecOf(other.Hash) == nil // the job may have changed on the other side
 	if outdated || s.Unlisted[j.Spec.Driver] {
 		return false
 	}

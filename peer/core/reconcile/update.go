@@ -27,7 +27,7 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 	default:
 		return false
 	}
-	spec := &s.Jobs[a.Key.Job].Spec
+	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	port := a.MissingPort(spec)
 	trial := time.Duration(0)
 	if a.Replaces != "" {
@@ -51,7 +51,7 @@ func (s *State) hasProved(a *record.Assignment, c *action.Container, age time.Du
 // listen on a port. It returns nil otherwise. Where the old instance had to stop first, as when both would write to the
 // same data, the new one gets all the time that it needs.
 func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.Reason {
-	spec := &s.Jobs[a.Key.Job].Spec
+	spec := &s.Jobs[a.Key.Job].ForSlot(a.Key.Slot).Spec
 	onTrial := a.Replaces != "" && (a.Replaces != a.Hash || a.OnRebalanceTrial())
 	if !onTrial || spec.StopFirst() || c.Reason == runtime.Paused ||
 		s.Now.Sub(a.StartedAt) <= time.Duration(spec.StartTimeout) {

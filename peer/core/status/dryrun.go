@@ -19,7 +19,7 @@ func PlannedSlots(w *world.World, j *record.Job) []api.PlanSlot {
 		condition := w.Condition(j, k)
 		if a := w.Slots(k); condition != world.Unserved {
 			s.From, s.FromName = a.Owner(), w.NameOf(a.Owner())
-			if condition == world.Served && a.Hash != j.Hash {
+			if condition == world.Served && !a.IsCurrent(j) {
 				s.Action, s.Reason = "move", "the job has changed"
 			} else if why := w.WhyMove(j, a); condition == world.Served && why != nil {
 				s.Action, s.Reason = "move", why.String()

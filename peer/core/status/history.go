@@ -30,6 +30,8 @@ func History(w *world.World, j *record.Job) []api.Generation {
 			g.State = "void"
 		case back != nil:
 			g.State, g.Reason = "failed", back.Why
+		case v.Spec.Update.Canary > 0:
+			g.State = "canary"
 		}
 		g.Writer = record.WriterID(v.Stamp)
 		g.WriterName, g.Token = w.NameOf(g.Writer), v.Token()
@@ -48,7 +50,11 @@ func History(w *world.World, j *record.Job) []api.Generation {
 func Version(w *world.World, j *record.Job, which string) *api.Job {
 	for _, v := range versionsOf(w, j) {
 		if which == v.ETag || which == strconv.FormatUint(v.Version(), 10) && !v.Void {
-			return v.AsRead()
+			spec := v.AsRead()
+			if v.Job != j {
+				spec.Update.Canary = 0 // a rollback to this version must not wait
+			}
+			return spec
 		}
 	}
 	return nil

@@ -57,6 +57,9 @@ func OfJob(w *world.World, j *record.Job) *api.Status {
 			}
 		}
 	})
+	if j.HasCanaries() {
+		waits = cmp.Or(waits, reason.New(reason.CanariesWait, j.Spec.Name))
+	}
 	s.Reason = cmp.Or(failed, waits).String()
 	showSchedule(w, j, &s)
 	if j.Lifecycle().Global && s.Wanted == 0 {
@@ -91,7 +94,7 @@ func whyNotAsWanted(w *world.World, j *record.Job, k record.SlotKey, state api.T
 		why = unknown
 	case state == api.Running && a.Health == runtime.HealthStarting:
 		return reason.New(reason.TaskIs, k, reason.New(reason.Unchecked))
-	case state == api.Complete, state == api.Running && a.Hash == j.Hash:
+	case state == api.Complete, state == api.Running && a.IsCurrent(j):
 		return nil
 	case state == api.Running:
 		why = whyStays(w, j, k)

@@ -18,7 +18,7 @@ func ShouldReplace(w *world.World, j *record.Job, k record.SlotKey) bool {
 
 // shouldReplace reports whether the attempt a, which may be nil, runs and is to be moved or updated.
 func shouldReplace(w *world.World, j *record.Job, a *record.Assignment) bool {
-	return a != nil && a.State == api.Running && (a.Hash != j.Hash || w.WhyMove(j, a) != nil)
+	return a != nil && a.State == api.Running && (!a.IsCurrent(j) || w.WhyMove(j, a) != nil)
 }
 
 // whyStays says why the task of slot k of j has not been moved or updated although it should be, as far as this node knows.
@@ -29,7 +29,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.StaysOnce)
 	}
 	live := a != nil && a.State.Live()
-	outdated := live && a.Hash != j.Hash
+	outdated := live && !a.IsCurrent(j)
 	if live && !outdated && w.Wants(j, k.Slot) {
 		if why := cmp.Or(whyDataStays(w, j, a), whyMisplacedStays(w, j, a)); why != nil {
 			return why
@@ -44,7 +44,7 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if s.Why == "" || !stayHolds(w, j, a, s) {
 		return nil
 	}
-	if a.Hash != j.Hash {
+	if !a.IsCurrent(j) {
 		return reason.New(reason.CannotReplace, s.Why)
 	}
 	return reason.New(reason.CannotMove, s.Why)

@@ -18,15 +18,20 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	if k.Incarnation == j.Incarnation() {
 		showMigration(w, &t, j, k)
 	}
+	if j.HasCanaries() && t.TemplateHash == j.HashFor(k.Slot) {
+		t.Held = j.Holds(k.Slot)
+		t.Canary = !t.Held
+	}
 	return t
 }
 
 // showSlot is [Task] without what only the records of volumes say of a migration.
 func showSlot(w *world.World, j *record.Job, k record.SlotKey) api.Task {
+	due := j.ForSlot(k.Slot)
 	t := api.Task{
-		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: j.Hash,
-		Driver: j.Spec.Driver, Image: j.Spec.Image, Digest: j.Spec.Digest, Resources: j.Spec.Resources, Ports: slices.Clone(j.Spec.Ports),
-		Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: AuctionID(w, k),
+		ID: k.String(), Attempt: k.String(), Job: k.Job, Life: k.Incarnation, Index: k.Slot, State: api.Pending, TemplateHash: due.Hash,
+		Driver: due.Spec.Driver, Image: due.Spec.Image, Digest: due.Spec.Digest, Resources: due.Spec.Resources,
+		Ports: slices.Clone(due.Spec.Ports), Desired: "stopped", CreatedAt: j.UpdatedAt, Auction: AuctionID(w, k),
 	}
 	if k.Incarnation != j.Incarnation() { // an earlier run
 		if a := w.Slots(k); a != nil {
@@ -83,7 +88,7 @@ func setReason(t *api.Task, why *reason.Reason) {
 
 // showAttempt adds to t what the record a of its slot says, and the reasons that follow from it.
 func showAttempt(w *world.World, t *api.Task, j *record.Job, a *record.Assignment) {
-	if a.Hash != j.Hash {
+	if !a.IsCurrent(j) {
 		old := specWithHash(w, j, a.Hash)
 		t.Driver = old.Driver
 		t.Image = old.Image

@@ -154,6 +154,7 @@ const DriverGrace = time.Minute
 // or its node drains, has lost the driver or does not meet the job's constraints. It returns nil if the attempt may stay,
 // as it always does on the only node with its data.
 func (w *World) WhyMove(j *record.Job, a *record.Assignment) *reason.Reason {
+	j = j.ForSlot(a.Key.Slot)
 	h := w.Holders(j, a.Key)
 	if h != nil {
 		has := slices.Contains(h.Nodes, a.Owner())

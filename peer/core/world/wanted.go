@@ -39,6 +39,7 @@ func (w *World) Wanted(j *record.Job) iter.Seq[int] {
 // whatever the slot's record says. A node that takes no new tasks, or cannot run them, keeps the task that it has. If a
 // task has failed, its node tries again, and users are told if it cannot.
 func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
+	j = j.ForSlot(api.NodeIndex(n.ID))
 	if n.PresenceAt(w.Now, j.FailoverAfter()) == Gone || n.Moving() || w.WhyMisfit(j, n) != nil {
 		return false
 	}
@@ -50,7 +51,7 @@ func (w *World) WantsOn(j *record.Job, n *Node, runs bool) bool {
 		return false // it is starting, or away
 	case a != nil && a.State == api.Failed:
 		return true
-	case a != nil && a.Declined && a.Hash == j.Hash && w.Now.Sub(a.FinishedAt).Abs() < ImageAbsentFor:
+	case a != nil && a.Declined && a.IsCurrent(j) && w.Now.Sub(a.FinishedAt).Abs() < ImageAbsentFor:
 		return false // the image does not exist for the node's platform
 	}
 	return !n.Cordoned() && n.CanRun(j)

@@ -135,10 +135,10 @@ func (l *Loop) beforeAward(ctx context.Context, to api.NodeID, aw bidding.Award)
 	return aw, refusal
 }
 
-// onDisks waits until the records of these keys are on as many disks as make a write safe. It
+// onDisks waits until the records of these keys are on as many disks as an award needs. It
 // returns a refusal if there are too few.
 func (l *Loop) onDisks(ctx context.Context, keys ...string) *api.Refusal {
-	wanted := l.state.Disks()
+	wanted := state.Get(l.state, func(c *core.Core) int { return c.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
 	if err == nil && ack.Disks >= wanted {
 		return nil

@@ -36,17 +36,18 @@ func (m *Monitor) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, erro
 	if err != nil {
 		return api.Stats{}, err
 	}
-	out := api.Stats{Tasks: []api.TaskStats{}, Missing: []api.MissingStats{}}
+	out := api.Stats{Tasks: []api.TaskStats{}, Missing: []api.MissingStats{}, Canaries: withCanaries(w, f)}
 	var mu sync.Mutex // guards out
 	var calls sync.WaitGroup
 	for _, n := range nodes {
 		name := w.NameOf(n.ID)
 		calls.Go(func() {
-			tasks, fault := m.statsOf(ctx, n, name, req)
-			tasks = slices.DeleteFunc(tasks, func(t api.TaskStats) bool { return !selects(f, t) })
+			got, fault := m.statsOf(ctx, n, name, req)
+			tasks := slices.DeleteFunc(got.Tasks, func(t api.TaskStats) bool { return !selects(f, t) })
 			mu.Lock()
 			defer mu.Unlock()
 			out.Tasks = append(out.Tasks, tasks...)
+			addRequests(out.Canaries, got.Canaries)
 			if fault != "" {
 				out.Missing = append(out.Missing, api.MissingStats{Node: n.ID, NodeName: name, Reason: fault})
 			}
@@ -58,6 +59,28 @@ func (m *Monitor) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, erro
 		return cmp.Or(cmp.Compare(a.NodeName, b.NodeName), cmp.Compare(a.Node, b.Node))
 	})
 	return out, nil
+}
+
+// withCanaries returns an entry without requests for each job that f selects, and that has canaries and a domain.
+func withCanaries(w *world.World, f api.StatsFilter) (out []api.CanaryStats) {
+	for _, j := range w.Index.SortedJobs() {
+		if j.HasCanaries() && len(j.Spec.Domains) > 0 && selects(f, api.TaskStats{Job: j.Spec.Name, Project: j.Spec.Project()}) {
+			out = append(out, api.CanaryStats{Job: j.Spec.Name})
+		}
+	}
+	return out
+}
+
+// addRequests adds what one node has counted to the sums of the same jobs.
+func addRequests(sums, counted []api.CanaryStats) {
+	for _, c := range counted {
+		if i := slices.IndexFunc(sums, func(s api.CanaryStats) bool { return s.Job == c.Job }); i >= 0 {
+			sums[i].Canary.Total += c.Canary.Total
+			sums[i].Canary.Failed += c.Canary.Failed
+			sums[i].Stable.Total += c.Stable.Total
+			sums[i].Stable.Failed += c.Stable.Failed
+		}
+	}
 }
 
 // whomToAsk returns the members that may run tasks which f selects, alive or not, and what to ask them.
@@ -81,7 +104,7 @@ func whomToAsk(w *world.World, f api.StatsFilter) (nodes []*world.Node, req rpc.
 			return nil, req, err
 		}
 	}
-	all := len(f.Names) == 0 && f.Project == ""
+	all := len(f.Names) == 0 && f.Project == "" || len(withCanaries(w, f)) > 0 // any node may have passed on requests
 	owners := ownersOf(w, jobs)
 	for id, n := range w.Nodes {
 		selected := only == nil || only.ID == id
@@ -151,25 +174,26 @@ func byAttempt(a, b api.TaskStats) int {
 }
 
 // statsOf asks one node what its tasks use. Fault is a sentence that says why some or all are missing, or "".
-func (m *Monitor) statsOf(ctx context.Context, n *world.Node, name string, req rpc.StatsRequest) (tasks []api.TaskStats, fault string) {
+func (m *Monitor) statsOf(ctx context.Context, n *world.Node, name string, req rpc.StatsRequest) (got api.Stats, fault string) {
 	err := m.checkAlive(n, name)
 	if err == nil {
 		err = rpc.Stats.Allow(statsTime).Stream(ctx, m.state.RPC, n.ID, req, func(resp rpc.StatsResponse) error {
-			tasks, fault = append(tasks, resp.Tasks...), resp.Fault
+			got.Tasks = append(got.Tasks, resp.Tasks...)
+			got.Canaries, fault = resp.Canaries, resp.Fault
 			return nil
 		})
 	}
 	switch {
 	case err == nil:
-		return tasks, fault
+		return got, fault
 	case rpc.IsUnknown(err):
-		return nil, fmt.Sprintf("node %s runs an older orch, which does not measure tasks", name)
+		return got, fmt.Sprintf("node %s runs an older orch, which does not measure tasks", name)
 	case ctx.Err() != nil:
-		return tasks, fmt.Sprintf("node %s has not answered in time", name)
+		return got, fmt.Sprintf("node %s has not answered in time", name)
 	case api.CodeOf(err) == api.NodeUnreachable:
-		return tasks, err.Error()
+		return got, err.Error()
 	}
-	return tasks, fmt.Sprintf("node %s does not say what its tasks use: %v", name, err)
+	return got, fmt.Sprintf("node %s does not say what its tasks use: %v", name, err)
 }
 
 // checkAlive fails with NodeUnreachable if n is another node that is not alive, so that nobody waits for it.
@@ -196,6 +220,7 @@ func (m *Monitor) serveStats(
 			return last, err
 		}
 	}
+	last.Canaries = m.network.CanaryStats()
 	if sample.Fault != nil {
 		last.Fault = fmt.Sprintf("node %s cannot measure all its tasks: %v", m.cfg.Name, sample.Fault)
 	}

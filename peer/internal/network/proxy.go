@@ -2,10 +2,12 @@ package network
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 )
@@ -51,8 +53,28 @@ func routeOf(w *world.World, r domains.Route, tasks []api.ServiceTask) httpproxy
 			}
 		}
 	}
+	if j := w.Job(r.Job); j.HasCanaries() {
+		route.Trial = j.Hash
+		route.Canaries = slices.DeleteFunc(slices.Clone(route.Tasks), func(t httpproxy.Task) bool { return !isCanary(w, j, t.Attempt) })
+	}
 	return route
 }
+
+// isCanary reports whether the named attempt, which may be the earlier instance of its slot, runs the current version of j.
+func isCanary(w *world.World, j *record.Job, attempt string) bool {
+	id, err := api.ParseTaskID(attempt)
+	a := w.Slots(j.Slot(id.Index))
+	switch {
+	case err != nil || a == nil:
+		return false
+	case a.Earlier != nil && a.Earlier.Epoch == id.Epoch:
+		return a.Earlier.Hash == j.Hash
+	}
+	return a.Hash == j.Hash
+}
+
+// CanaryStats returns the requests that this node has passed on for each job with canaries, in any order.
+func (n *Network) CanaryStats() []api.CanaryStats { return n.proxy.CanaryStats() }
 
 // drainProxy has new clients wait for the next agent, and gives the open requests drainTime.
 func (n *Network) drainProxy(ctx context.Context) {

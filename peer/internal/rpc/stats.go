@@ -11,6 +11,8 @@ type StatsRequest struct {
 type StatsResponse struct {
 	Tasks []api.TaskStats `json:"stats,omitempty"`
 	Fault string          `json:"fault,omitempty"` // in the last response: why tasks are missing
+	// Canaries has, in the last response, the requests that the node has passed on for all jobs with canaries.
+	Canaries []api.CanaryStats `json:"canaries,omitempty"`
 }
 
 // MetricsResponse has the next piece of the text that [Metrics] asks for.

@@ -201,18 +201,24 @@ func taskPrinter(env *cli.Env, wholeIDs bool) output.Printer[api.Task] {
 }
 
 // stateText returns the STATE cell of orch ps: the task's state with its health as docker ps writes it, or "unknown (was running)"
-// if the state cannot be confirmed.
+// if the state cannot be confirmed. It marks canaries.
 func stateText(t api.Task) string {
 	if t.Unknown != "" {
 		return "unknown (was " + string(t.State) + ")"
 	}
-	switch t.Health {
-	case "":
-		return string(t.State)
-	case "starting":
-		return string(t.State) + " (health: starting)"
+	var notes []string
+	if t.Health == "starting" {
+		notes = append(notes, "health: starting")
+	} else if t.Health != "" {
+		notes = append(notes, t.Health)
 	}
-	return string(t.State) + " (" + t.Health + ")"
+	if t.Canary {
+		notes = append(notes, "canary")
+	}
+	if len(notes) == 0 {
+		return string(t.State)
+	}
+	return string(t.State) + " (" + strings.Join(notes, ", ") + ")"
 }
 
 // changedAt returns when t entered its present state, or when it was created if that is not known.

@@ -61,6 +61,8 @@ var options = []option{
 		(*Flags).setSchedule),
 	flag("time-zone", "", "the time `ZONE` of --schedule, as Europe/Berlin (default UTC, as in containers)",
 		func(j *api.Job, v string) { j.TimeZone = v }),
+	flag("time-limit", Seconds(0), "how long a task of a batch job may run before it is stopped and has failed; 0 is no limit",
+		func(j *api.Job, v Seconds) { j.TimeLimit = api.Duration(v) }),
 
 	// Ports, mounts and namespaces.
 	together((*Flags).setPorts,

@@ -40,7 +40,8 @@ once, unless -w is given.
 The numbers are those of docker stats: 100% is one core, memory is without the inactive page
 cache, and the limit is the machine's memory if the task has none. A plain process, a sidecar and
 a task in the network of its host have no traffic of their own. Nodes that do not answer are
-named on stderr.`,
+named on stderr. There too, a job with canaries and a domain has the share of its requests that
+have failed at the canaries, and at its old tasks.`,
 		Example: `  orch stats
   orch stats --no-stream web db.0
   orch stats -p shop -f node=vps1
@@ -134,6 +135,7 @@ func readStats(ctx context.Context, c cli.Client, f api.StatsFilter, nodes []str
 			return all, err
 		}
 		all.Tasks, all.Missing = append(all.Tasks, one.Tasks...), append(all.Missing, one.Missing...)
+		all.Canaries = append(all.Canaries, one.Canaries...)
 	}
 	return all, nil
 }
@@ -156,6 +158,9 @@ func (v *statsView) print(stats api.Stats) error {
 		err = v.printer.Print(v.env.Stdout, v.options, list)
 	}
 	var warnings strings.Builder
+	for _, s := range stats.Canaries {
+		fmt.Fprintln(&warnings, jobview.RequestsText(s))
+	}
 	for _, m := range stats.Missing {
 		fmt.Fprintf(&warnings, "warning: %s\n", output.Clean(m.Reason))
 	}

@@ -122,7 +122,7 @@ func (j *Job) endFailed(s Status) {
 	name := j.Name
 	isUpdate := len(s.Old) > 0 && !j.Retried
 	switch {
-	case s.Job.Type != api.BatchJob && s.Job.Over():
+	case !s.Job.Once() && s.Job.Over():
 		j.end(s, "It does not start again by itself. orch logs %s · orch restart %s · orch rm %s", name, name, name)
 	case s.Job.Once():
 		j.end(s, "Its tasks run at most once. orch logs %s · orch restart %s runs all of them again · orch rm %s", name, name, name)

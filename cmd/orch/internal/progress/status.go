@@ -95,7 +95,7 @@ func (s Status) Outcome() Outcome {
 				stays++
 			}
 		case s.hasFailed(t):
-			if s.Old[t.TemplateHash] || s.failedBefore[t.Attempt] {
+			if s.Old[t.TemplateHash] && !t.Held || s.failedBefore[t.Attempt] {
 				busy++ // it is about to be replaced
 			} else {
 				bad++
@@ -117,10 +117,15 @@ func (s Status) Outcome() Outcome {
 		return Changing
 	case stays > 0, refused > 0:
 		return Blocked
-	case s.Job.Type != api.BatchJob && len(s.Old) > 0 && len(templates) > 1:
+	case s.wantsOneTemplate() && len(templates) > 1:
 		return Changing // there were two restarts, and the first is not over
 	}
 	return Reached
+}
+
+// wantsOneTemplate reports whether the wait is for a change that replaces all tasks.
+func (s Status) wantsOneTemplate() bool {
+	return s.Job.Type != api.BatchJob && len(s.Old) > 0 && s.Job.Update.Canary == 0
 }
 
 // hasFailed reports whether t has failed, or waits to be tried again.
@@ -147,6 +152,9 @@ func (s Status) nowhere() bool { return s.Job.Type == api.GlobalJob && len(s.Tas
 
 // isOld reports whether t was made from a template that the update or restart replaces.
 func (s Status) isOld(t api.Task) bool {
+	if s.Job.Update.Canary > 0 {
+		return !t.Canary && !t.Held
+	}
 	return s.Job.Type != api.BatchJob && s.Old[t.TemplateHash]
 }
 

@@ -28,8 +28,8 @@ func (s Status) summary() string {
 	}
 	total := max(s.wanted(), len(s.Tasks))
 	text := fmt.Sprintf("%d/%d %s", done, total, word)
-	if serving := s.serving(); word == api.Running && serving > done {
-		text = fmt.Sprintf("%d/%d running, %d up to date", serving, total, done)
+	if serving := s.serving(); word == api.Running && serving > done-n.held {
+		text = fmt.Sprintf("%d/%d running, %d up to date", serving, total, done-n.held)
 	}
 	if len(open) > 0 {
 		text += ": " + strings.Join(open, ", ")
@@ -40,6 +40,7 @@ func (s Status) summary() string {
 // A tally has each task of a job in one of its counts.
 type tally struct {
 	done    int
+	held    int // those of done that keep the earlier version beside canaries
 	replace int // done, but of an old template
 	sick    int // running, and not healthy yet
 	fresh   int // running, and still watched
@@ -66,6 +67,9 @@ func (s Status) count() tally {
 			n.replace++
 		default:
 			n.done++
+			if t.Held {
+				n.held++
+			}
 		}
 	}
 	return n

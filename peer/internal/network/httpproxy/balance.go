@@ -30,6 +30,7 @@ type exchange struct {
 	body       *body // nil if the request has none
 	began      time.Time
 	backend    *backend   // for which it counts as open, or nil
+	chosenFrom *route     // the route, as it was when backend was chosen
 	failed     []*backend // those that have failed for it
 	counted    bool
 }
@@ -73,6 +74,9 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 		b.open.Add(1)
 		x.backend = b
 		resp, err := b.transport.RoundTrip(r)
+		if r.Context().Err() == nil { // else the client has left
+			x.chosenFrom.countTry(b, err != nil || resp.StatusCode >= http.StatusInternalServerError)
+		}
 		if err == nil || r.Context().Err() != nil {
 			return resp, err
 		}
@@ -103,6 +107,7 @@ func (p *Proxy) await(ctx context.Context, x *exchange, until time.Time) (*backe
 			return nil, errNoTask
 		}
 		if b := choose(r.backends, x.failed); b != nil && (left > 0 || !slices.Contains(x.failed, b) && !b.isShunned()) {
+			x.chosenFrom = r
 			return b, nil
 		}
 		if !r.runs || left <= 0 {

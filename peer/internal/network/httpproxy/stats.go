@@ -17,6 +17,8 @@ type Requests struct {
 }
 
 type counter struct {
+	trial *trial // guarded by the mutex of the Proxy
+
 	mu sync.Mutex
 	Requests
 }

@@ -33,6 +33,9 @@ type Route struct {
 	H2C      bool   // the tasks speak HTTP/2 without TLS
 	Redirect string // the name to which clients are sent instead, or ""
 	Tasks    []Task // those that are ready
+	// Trial names the version that the job's canaries run, or is "". Their requests are counted anew when it changes.
+	Trial    string
+	Canaries []Task // those of Tasks that run that version
 }
 
 // routing is a Table in the form that requests need. It is immutable.
@@ -53,6 +56,8 @@ type route struct {
 	runs, h2c      bool
 	backends       []*backend
 	counter        *counter
+	trial          *trial // nil if the job has no canaries
+	canaries       []*backend
 }
 
 // Set replaces the table. Requests that are under way go on.
@@ -68,12 +73,16 @@ func (p *Proxy) Set(t Table) {
 				counters[r.Job] = cmp.Or(p.counters[r.Job], new(counter))
 			}
 			to := &route{path: r.Path, redirect: r.Redirect, runs: r.Runs, h2c: r.H2C, counter: counters[r.Job]}
+			to.trial = to.counter.trialFor(r)
 			for _, task := range r.Tasks {
 				key := backendKey{task, r.H2C}
 				if p.backends[key] == nil {
 					p.backends[key] = newBackend(key, p.cfg.Dial)
 				}
 				to.backends, ready[key] = append(to.backends, p.backends[key]), true
+				if slices.Contains(r.Canaries, task) {
+					to.canaries = append(to.canaries, p.backends[key])
+				}
 			}
 			made.routes = append(made.routes, to)
 		}
