@@ -159,7 +159,11 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	if at, ok := s.stays[slot]; ok && at != c.Labels.Node {
 		s.violate("moved", "%s starts %s, which had no reason to move", h.name, c.Labels.Task())
 	}
-	if was := s.ran[slot]; c.Labels.Job == "once" && was != "" && s.destroyed < 3 && !s.rewound {
+	notes := 3 // of an award; it is forgotten only with as many disks
+	if s.plan.Nodes == 3 {
+		notes = 2
+	}
+	if was := s.ran[slot]; c.Labels.Job == "once" && was != "" && s.destroyed < notes && !s.rewound {
 		s.violate("again", "%s starts %s, whose slot may run only once and ran as %s", h.name, c.Labels.Task(), was)
 	}
 	if was := s.ran[slot]; s.plan.oneAttempt && was != "" {

@@ -110,7 +110,8 @@ func (p part) updates() {
 			p.job.MaxParallel = max(1, p.job.Replicas)
 		}
 	}
-	p.job.Update = api.UpdateConfig{Order: u.Order, FailureAction: u.FailureAction, MaxFailureRatio: float64(u.MaxFailureRatio)}
+	p.job.Update.Order, p.job.Update.FailureAction = u.Order, u.FailureAction
+	p.job.Update.MaxFailureRatio = float64(u.MaxFailureRatio)
 	if u.Monitor != 0 {
 		monitor := api.Duration(u.Monitor)
 		p.job.Update.Monitor = &monitor
