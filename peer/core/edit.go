@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
 // Editor returns an editor that makes the records for users' writes. It must not be used after the next call that changes c.
@@ -26,8 +27,8 @@ func (c *Core) Editor() *change.Editor {
 // ShowJob returns a job as users see it now.
 func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job(c.view(now), j) }
 
-// DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks, and changes nothing. It also
-// returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillPlan] adds these nodes to the plan.
+// DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks and data, and changes nothing. It
+// also returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillPlan] adds these nodes to the plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
@@ -52,6 +53,7 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		first.Timer.Waits, next = false, &first
 	}
 	plan.Slots = append(append(plan.Slots, status.SlotsToStop(w, next)...), status.PlannedSlots(w, next)...) // an empty list, not nil
+	plan.Data = volumes.Preview(w, next)
 	job := *next.AsRead()
 	job.ETag = ""
 	job.Plan = plan

@@ -66,7 +66,7 @@ func TestCopiesOutlastTheirJobUntilTheyAreRemoved(t *testing.T) {
 		y.wantOn("a", to)
 		y.do("boot m1")
 		y.wantCopies("va", 1)
-		y.do("orch update a --copies 0").want(0, "orch volume rm va --node m1")
+		y.do("orch update a --copies 0").want(4, "orch volume rm va --node m1")
 		y.do("orch volume rm va --node m1").want(0)
 		y.do("wait 30s")
 		y.wantCopies("va", 0)

@@ -39,10 +39,11 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 		}
 	}
 	mv := &move{Manager: m, slot: record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}, to: to, withoutData: how.WithoutData}
+	mv.dryRun = how.DryRun
 	if err := mv.run(ctx); err != nil {
 		return api.Task{}, err
 	}
-	if mv.follows {
+	if mv.follows && !mv.dryRun {
 		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
 	} else {
 		t, err = lookup.Task(ctx, m.state, id)
@@ -60,6 +61,7 @@ type move struct {
 	slot        record.SlotKey
 	to          api.Node // the zero Node is any
 	withoutData bool
+	dryRun      bool     // only the note is made
 	keep        []string // the volumes whose records [move.record] leaves as they are
 
 	follows bool   // the task gets there when its data have
@@ -123,6 +125,10 @@ func (mv *move) fromBoth(ctx context.Context, w *world.World, up, away []string)
 	if err := mv.startWithReplica(ctx, &world.Replicas{Volumes: away, Nodes: nodes}); err != nil {
 		return err
 	}
+	if mv.dryRun { // the rest would need the records of the first part
+		mv.note = reason.Join(mv.note, "copies what "+mv.to.Name+" lacks of "+strings.Join(up, ", "))
+		return nil
+	}
 	return mv.withData(ctx, mv.state.View(), nil)
 }
 
@@ -136,9 +142,21 @@ func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bo
 func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
 	taken.Written = map[string]int{}
 	taken.Keep = mv.keep
-	_, err := mv.state.WriteRecords(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	if mv.note == "" {
+		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
+	}
+	return mv.write(ctx, "the home of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().MoveToReplica(mv.slot, on, taken, now)
 	})
+}
+
+// write stores the records that next returns. A dry run only finds out whether next fails.
+func (mv *move) write(ctx context.Context, what string, next func(*core.Core, time.Time) ([]gossip.Record, error)) (err error) {
+	if mv.dryRun {
+		mv.state.Update(func(c *core.Core) { _, err = next(c, time.Now()) })
+		return err
+	}
+	_, err = mv.state.WriteRecords(ctx, what, next)
 	return err
 }
 
@@ -152,10 +170,9 @@ func (mv *move) stay(ctx context.Context, replicas *world.Replicas) error {
 		return volumes.LostAtPrimary(mv.state.View(), mv.slot, replicas.Primary, lost)
 	}
 	mv.note = "stays on " + mv.to.Name + " with the data that are there; a copy with other data sets these aside"
-	_, err = mv.state.WriteRecords(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().KeepPrimary(replicas.Volumes, now)
 	})
-	return err
 }
 
 // startWithReplica has the task go on with the best replica of its volumes, whose primary is away.
@@ -256,12 +273,23 @@ func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, volumes
 
 // promote has a node make its replicas of volumes the primaries, and adds their snapshot time to taken.
 func (mv *move) promote(ctx context.Context, on api.Node, names []string, damaged bool, taken volumes.Promoted) error {
+	note := func(snapshot time.Time) {
+		for _, name := range names {
+			taken.SnapshotTimes[name] = snapshot
+		}
+		mv.note = "starts with the data of " + snapshot.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+	}
+	if mv.dryRun {
+		has, answered := mv.replicaStates(ctx, []api.NodeID{on.ID}, names)[on.ID]
+		if !answered {
+			return api.Errorf(api.NodeUnreachable, "node %s does not say how old its copy is", on.Name)
+		}
+		note(has.SnapshotTime)
+		return nil
+	}
 	resp, err := rpc.Promote.Allow(volumes.PromoteLimit).Call(ctx, mv.state.RPC, on.ID, rpc.PromoteRequest{Volumes: names, Damaged: damaged})
 	for _, v := range resp.Volumes {
-		for _, name := range names {
-			taken.SnapshotTimes[name] = *v.Shows
-		}
-		mv.note = "starts with the data of " + v.Shows.Format(time.RFC3339) + ", of which " + on.Name + " has a copy"
+		note(*v.Shows)
 	}
 	return err
 }

@@ -84,10 +84,9 @@ func (mv *move) migrate(ctx context.Context, w *world.World, s *volumes.Migratio
 		mv.note = reason.Join(mv.note, replicaIsDamaged)
 	}
 	mv.follows = true
-	_, err := mv.state.WriteRecords(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Volumes().Migrate(s, now)
 	})
-	return err
 }
 
 // askSource asks a source of s and the target what they have, and notes that in s and for the user. It reports

@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // A command holds the flags and the state of one run of orch deploy.
@@ -29,6 +30,7 @@ type command struct {
 	format                      cli.FormatFlags
 	dryRun, prune, detach, pull bool
 	takeOver, rebuild           bool
+	withoutData                 bool
 	timeout                     jobspec.Seconds
 
 	plan       compose.Plan
@@ -87,6 +89,7 @@ codes are those of orch run.`,
 	f.StringArrayVar(&d.source.Profiles, "profile", nil, "also run the services of this `PROFILE`; * is all")
 	f.StringArrayVar(&d.source.EnvFiles, "env-file", nil, "read variables for the file from `FILE` in place of .env")
 	f.BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say what would change and where the tasks would run")
+	preview.WithoutDataFlag(cmd, &d.withoutData)
 	f.BoolVar(&d.prune, "prune", false, "remove the services of the project that the file does not have any more")
 	f.BoolVar(&d.takeOver, "take-over", false,
 		"go on with a project that was deployed from another place, as after its directory was moved")
@@ -223,7 +226,7 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // too late for a project that runs already
 		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
-	d.keepCopies(ctx, c)
+	d.keepCopies()
 	steps := []func(context.Context, cli.Client) error{
 		d.checkPlatforms,
 		d.findNetworkOwners,
@@ -236,6 +239,7 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 		d.checkPorts,
 		d.checkAllowances,
 		d.checkWrites,
+		d.checkData,
 	}
 	for _, step := range steps {
 		if err := step(ctx, c); err != nil {
@@ -275,15 +279,11 @@ func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 }
 
 // keepCopies lets each service for which the files name no number of copies keep those that it has, and says so.
-func (d *command) keepCopies(ctx context.Context, c cli.Client) {
+func (d *command) keepCopies() {
 	for i := range d.plan.Services {
 		s := &d.plan.Services[i]
-		switch old := d.jobs[s.Job.Name]; {
-		case s.NamesCopies || old.Copies == 0:
-		case jobspec.KeepCopies(&s.Job, old):
+		if !s.NamesCopies && jobspec.KeepCopies(&s.Job, d.jobs[s.Job.Name]) {
 			d.say("%s keeps the copies of its data: x-orch-copies: 0 ends them", s.Name)
-		default:
-			jobview.NoteKeptCopies(ctx, d.env, c, old)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -22,6 +23,7 @@ type jobChange struct {
 	cli.FormatFlags
 	detach  bool
 	timeout jobspec.Seconds
+	preview preview.Flags // zero unless the command registers them
 
 	write func(ctx context.Context, c cli.Client, name string) (api.Written, error)
 	wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
@@ -54,6 +56,9 @@ type jobWritten struct {
 func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 	if err := cli.CheckFormat[api.Job](&ch.FormatFlags, ch.env, cmd); err != nil {
 		return err
+	}
+	if ch.preview.DryRun {
+		return ch.dryRun(cmd, names)
 	}
 	out := &output.Collector[api.Job]{Out: ch.env.Stdout, Printer: jobview.Printer(ch.env), Options: ch.Options}
 	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {

@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -81,6 +83,9 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 			return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 				limited, cancel := context.WithTimeout(ctx, moveTimeout)
 				defer cancel()
+				if to.DryRun {
+					return previewMove(limited, env, c, args[0], to)
+				}
 				before := volumesOf(limited, c, args[0])
 				t, err := c.MoveTask(limited, args[0], to)
 				if err != nil {
@@ -105,7 +110,21 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Minute, "stop waiting after that; 0 waits for ever")
 	cmd.Flags().BoolVar(&to.WithoutData, "without-data", false, "start with what NODE has, or with empty volumes, although there is a copy")
 	cmd.Flags().BoolVarP(&detach, "detach", "d", false, "do not wait until the task runs there")
+	preview.DryRunFlag(cmd, &to.DryRun)
 	return cmd
+}
+
+// previewMove does orch move --dry-run.
+func previewMove(ctx context.Context, env *cli.Env, c cli.Client, task string, to api.Moving) error {
+	t, err := c.MoveTask(ctx, task, to)
+	if api.CodeOf(err) == api.UnknownField {
+		err = api.Errorf(api.NotSupported, "the node that answers has no dry run for moves").WithHint("upgrade it, or ask another with --api")
+	}
+	if err != nil {
+		return fmt.Errorf("cannot move %s: %w", output.Shorten(task, 80), err)
+	}
+	fmt.Fprintf(env.Stderr, "dry run: %s: %s\n", t.ID, output.Clean(cmp.Or(t.Moves, "no data are sent")))
+	return nil
 }
 
 // volumesOf returns the volume records of a task's job, both primaries and replicas. They serve only for a warning, so it returns

@@ -8,11 +8,12 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // NewRemoveCommand returns the command orch rm.
 func NewRemoveCommand(env *cli.Env) *cobra.Command {
-	force, volumes := false, false
+	var force, volumes, dryRun bool
 	var names []string
 	ch := &jobChange{
 		env: env, verb: "remove", wait: untilGone,
@@ -35,7 +36,13 @@ func NewRemoveCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "kill the tasks at once, without a stop signal")
 	cmd.Flags().BoolVarP(&volumes, "volumes", "v", false,
 		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
+	preview.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if dryRun {
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+				return preview.RemoveJobs(ctx, env, c, args, volumes)
+			})
+		}
 		names = args
 		return ch.run(cmd, args)
 	}

@@ -2,7 +2,6 @@ package jobcmd
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -11,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -20,7 +19,7 @@ func NewRollbackCommand(env *cli.Env) *cobra.Command {
 	which, template := "", ""
 	ch := &jobChange{env: env, verb: "roll back"}
 	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
-		w, err := rollBack(ctx, env, c, name, which)
+		w, err := rollBack(ctx, ch, c, name, which)
 		template = w.Job.Template
 		return w, err
 	}
@@ -29,7 +28,7 @@ func NewRollbackCommand(env *cli.Env) *cobra.Command {
 		delete(old, template)
 		return untilReached(ctx, j, before, old)
 	}
-	return ch.register(&cobra.Command{
+	cmd := ch.register(&cobra.Command{
 		Use:   "rollback JOB [VERSION]",
 		Short: "Give a job the specification that it had before",
 		Long: `Give a job the specification of an earlier version: the one before the current, or
@@ -51,11 +50,13 @@ other, so orch rollback once more undoes it. Tasks that still run that version s
 			return ch.run(cmd, name)
 		},
 	})
+	ch.preview.Register(cmd)
+	return cmd
 }
 
 // rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
 // ETag, or "" for the generation before the current one. It ends no copies of volumes.
-func rollBack(ctx context.Context, env *cli.Env, c cli.Client, name, which string) (api.Written, error) {
+func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which string) (api.Written, error) {
 	now, err := c.Job(ctx, name)
 	if err != nil {
 		return api.Written{}, err
@@ -82,14 +83,9 @@ func rollBack(ctx context.Context, env *cli.Env, c cli.Client, name, which strin
 	}
 	job := old.Spec()
 	kept := jobspec.KeepCopies(&job, now)
-	w, err := c.Put(ctx, job, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
-	switch {
-	case err != nil:
-	case kept:
-		fmt.Fprintf(env.Stderr, "%s keeps --copies %d. orch update %[1]s --copies %[3]d deletes copies with their history\n",
-			name, now.Copies, old.Copies)
-	case job.Copies < now.Copies:
-		jobview.NoteKeptCopies(ctx, env, c, now)
+	w, err := ch.store(ctx, c, preview.Write{Job: job, Old: now}, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+	if err == nil && kept {
+		noteKeptCopies(ch.env, now, old.Copies)
 	}
 	return w, err
 }

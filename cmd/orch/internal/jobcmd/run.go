@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -25,6 +26,7 @@ type runCommand struct {
 	timeout, stable             jobspec.Seconds
 	ifMatch                     string
 	stdin, tty, remove          bool
+	withoutData                 bool
 	like                        string
 }
 
@@ -77,7 +79,8 @@ a volume or directory needs a command, since its own program would run twice on 
 	f.BoolVar(&r.waitForRoom, "wait", false, "go on waiting when no node has room")
 	f.Var(&r.timeout, "timeout", "how long to wait; 0 waits for ever")
 	f.Var(&r.stable, "stable", "how long all tasks must run before that counts")
-	f.BoolVar(&r.dryRun, "dry-run", false, "change nothing, and say where the tasks would run or why not")
+	f.BoolVar(&r.dryRun, "dry-run", false, "change nothing, and say where the tasks would run or why not, and with which data")
+	preview.WithoutDataFlag(cmd, &r.withoutData)
 	f.BoolVarP(&r.stdin, "interactive", "i", false, "pass on what can be read from stdin; with -d, stdin stays open and is empty")
 	f.BoolVarP(&r.tty, "tty", "t", false, "give the program your terminal; with -d, one of its own")
 	f.BoolVar(&r.remove, "rm", false, "wait for the end of the program, print its output, and remove the job")
@@ -119,6 +122,9 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 		return r.plan(cmd, job)
 	}
 	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		if err := r.checkData(ctx, cmd, c, &job); err != nil {
+			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+		}
 		asked := r.env.Now()
 		written, old, err := r.submit(ctx, c, job)
 		if err != nil {
@@ -180,29 +186,17 @@ func (r *runCommand) nameTaken(err error, job api.Job) error {
 
 // plan does orch run --dry-run: it prints where the tasks of job would run, and returns exit code 5 if one would find no node.
 func (r *runCommand) plan(cmd *cobra.Command, job api.Job) error {
-	if !cmd.Flags().Changed("output") && r.format.Template == "" {
-		r.format.Format = "table"
-	}
 	return cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		if err := r.checkData(ctx, cmd, c, &job); err != nil {
+			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
+		}
 		planned, err := c.Plan(ctx, job, r.ifMatch == "", api.WriteOptions{IfMatch: r.ifMatch})
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
-		l, err := output.All(planned.Plan.Slots)
-		if err != nil {
+		if err := printPlan(r.env, cmd, r.format, planned); err != nil {
 			return err
 		}
-		l.Body, err = output.Encode(planned)
-		if err != nil {
-			return err
-		}
-		if err := jobview.PlanPrinter().Print(r.env.Stdout, r.format.Options, l); err != nil {
-			return err
-		}
-		if job.Schedule != "" {
-			jobview.PrintNextRun(r.env, planned)
-		}
-		fmt.Fprintf(r.env.Stderr, "dry run: %s %s; nothing is stored\n", planned.Plan.Action, job.Name)
 		return jobview.CheckPlaced(r.env, planned.Plan.Slots)
 	})
 }

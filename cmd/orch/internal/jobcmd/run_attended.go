@@ -75,9 +75,9 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 		}
 	}
 	if !cmd.Flags().Changed("constraint") && sharesData(like, job) {
-		r.followData(cmd, like, &job)
+		err = r.followData(cmd, like, &job)
 	}
-	return job, nil
+	return job, err
 }
 
 // mayRun reports whether the program of j may be running: j is a service that is not stopped, or a batch job in a run.
@@ -117,19 +117,23 @@ func firstCommon(a, b []string) string {
 
 // followData has job run where the data of the first task of like are, whatever the constraints of like say. Volumes
 // take it there by themselves, but directories bind only the job that has written them.
-func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) {
+func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) error {
 	var t api.Task
 	err := cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
 		t, err = c.Task(ctx, api.TaskID{Job: like.Name}.Slot())
 		return err
 	})
-	if err != nil || t.Home == "" { // a job that has never run has no task
-		return
+	if err != nil && api.CodeOf(err) != api.TaskNotFound {
+		return fmt.Errorf("cannot find out where the data of %s are: %w", like.Name, err)
+	}
+	if t.Home == "" { // a job that has never run has no task, or no home
+		return nil
 	}
 	job.Constraints = nil
 	if len(job.Data()) > 0 {
 		job.Constraints = []string{"node.id==" + string(t.Home)}
 	}
+	return nil
 }
 
 // attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
@@ -153,6 +157,9 @@ func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 	}
 	e := execCommand{env: r.env, exec: api.Exec{Main: true, Stdin: r.stdin, TTY: r.tty}}
 	return cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) error {
+		if err := r.checkData(ctx, cmd, c, &job); err != nil {
+			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
+		}
 		if _, _, err := r.submit(ctx, c, job); err != nil {
 			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -111,6 +112,7 @@ exit code 4 and overwrites nothing.`,
 		jobview.WarnOfDayFields(env, schedule)
 		return u.run(cmd, args[:1])
 	}
+	u.preview.Register(cmd)
 	return u.register(cmd)
 }
 
@@ -167,7 +169,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	if err != nil {
 		return api.Written{}, err
 	}
-	w, err := c.Put(ctx, job, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
+	w, err := u.replace(ctx, c, old, job)
 	var stale *api.Error
 	if errors.As(err, &stale) && stale.Code == api.Stale && stale.Current != nil {
 		theirs := old.Differs(*stale.Current)
@@ -181,14 +183,11 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		if err != nil {
 			return w, err
 		}
-		w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: stale.Current.ETag, KeepDigest: !u.changed("image")})
+		w, err = u.replace(ctx, c, *stale.Current, job)
 	}
 	u.template = w.Job.Template
 	if err != nil {
 		return w, err
-	}
-	if u.changed("copies") && max(old.Copies, job.Copies) == 0 { // the API sees no lower number
-		jobview.NoteKeptCopies(ctx, u.env, c, job)
 	}
 	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
@@ -197,6 +196,13 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		fmt.Fprintf(u.env.Stderr, "warning: %s\n", output.Clean(w.Refused))
 	}
 	return w, nil
+}
+
+// replace writes job in place of old.
+func (u *updateCommand) replace(ctx context.Context, c cli.Client, old, job api.Job) (api.Written, error) {
+	w := preview.Write{Job: job, Old: old, NamesCopies: u.changed("copies")}
+	w.EndsCopies = w.NamesCopies && max(old.Copies, job.Copies) == 0 // the API sees no lower number
+	return u.store(ctx, c, w, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
 }
 
 // unchanged returns the message for an update that has changed nothing, with the reason if --image was given.

@@ -1,13 +1,29 @@
 package nodecmd
 
 import (
+	"context"
+	"fmt"
+
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
-	n := &nodeChange{env: env, verb: "forget", write: cli.Client.RemoveNode}
+	n := &nodeChange{env: env, verb: "forget"}
+	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+		volumes, err := c.Volumes(ctx)
+		if err != nil {
+			return api.Node{}, fmt.Errorf("cannot list the volumes: %w", err)
+		}
+		node, err := c.RemoveNode(ctx, name)
+		if err == nil {
+			preview.RemovedNode(env, volumes, node.ID)
+		}
+		return node, err
+	}
 	return n.register(&cobra.Command{
 		Use:   "rm NODE...",
 		Short: "Forget dead nodes",

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // NewVolumeCommand returns the command orch volume.
@@ -179,7 +180,14 @@ works while jobs use the volume, for a copy or other data that their tasks do no
   orch volume rm pgdata --node vps2`,
 	}
 	cmd.Flags().StringVar(&node, "node", "", "remove only what this `NODE` has")
+	var dryRun bool
+	preview.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
+		if dryRun {
+			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
+				return preview.RemoveVolumes(ctx, env, c, names, node)
+			})
+		}
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {

@@ -1,0 +1,22 @@
+package deploy_test
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+)
+
+func TestDeployRefusesTheStandInOfACopy(t *testing.T) {
+	for _, key := range []string{"", ", x-orch-copies: 1"} {
+		clitest.Shop(t, `services: {db: {image: "db:1", volumes: ["./data:/data"]`+key+`}}`)
+		if err := errors.Join(os.Mkdir("data", 0o700), os.Mkdir(".data.orch-copy", 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		f := clitest.ObedientCluster("")
+		clitest.Waited(t, f, "deploy").Want(t, exit.Refused, "has only a copy", "--without-data").WantCalls(t, "")
+		clitest.Waited(t, f, "deploy --without-data").Want(t, exit.Done)
+	}
+}

@@ -1,0 +1,144 @@
+// Package preview says what a command is about to do to data, and refuses what the user has not asked for. For writes to jobs, the
+// node works that out in a dry run: see [api.PlanData].
+package preview
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// Flags are the flags of a command that may change which data a task gets.
+type Flags struct {
+	DryRun      bool
+	WithoutData bool
+}
+
+// Register adds --dry-run and --without-data to cmd.
+func (f *Flags) Register(cmd *cobra.Command) {
+	DryRunFlag(cmd, &f.DryRun)
+	WithoutDataFlag(cmd, &f.WithoutData)
+}
+
+// DryRunFlag adds --dry-run to cmd.
+func DryRunFlag(cmd *cobra.Command, set *bool) {
+	cmd.Flags().BoolVar(set, "dry-run", false, "change nothing, and say what would become of the data")
+}
+
+// WithoutDataFlag adds --without-data to cmd.
+func WithoutDataFlag(cmd *cobra.Command, set *bool) {
+	cmd.Flags().BoolVar(set, "without-data", false, "let tasks start with what their node has, although another has newer data")
+}
+
+// A Write is a job that a command is about to store.
+type Write struct {
+	Job         api.Job
+	Old         api.Job // the job that it replaces; zero if it is new
+	NamesCopies bool    // the user has given the number of copies
+	EndsCopies  bool    // the user has asked that the volumes have no copies, so the write is in vain if they keep them
+}
+
+// Check prints what the writes would do to data: in a dry run all of it, and otherwise what may surprise. It refuses if a task would
+// start on other data than the newest, or if copies would go although the user has named no number. It changes nothing.
+func Check(ctx context.Context, env *cli.Env, c cli.Client, f Flags, writes ...Write) error {
+	var lines []string
+	for _, w := range writes {
+		if !hasData(w.Job) && !hasData(w.Old) || !f.DryRun && w.leavesDataAlone() {
+			continue
+		}
+		all, err := w.effects(ctx, c)
+		if err != nil {
+			return err
+		}
+		if all == nil && (f.DryRun || w.Old.Name != "") {
+			lines = append(lines, "warning: the node that answers cannot say what becomes of the data: upgrade it")
+		}
+		for _, d := range all {
+			if err := w.refusal(d, f); err != nil {
+				return err
+			}
+			lines = append(lines, w.line(d, f))
+		}
+	}
+	for i, line := range lines {
+		if line != "" && slices.Index(lines, line) == i { // jobs can share a volume
+			fmt.Fprintln(env.Stderr, output.Clean(line))
+		}
+	}
+	return nil
+}
+
+func hasData(j api.Job) bool { return len(j.Data())+len(j.BindingVolumes(0)) > 0 }
+
+// leavesDataAlone reports whether w changes nothing that bears on data. Such a write is not held up by what was wrong before.
+func (w Write) leavesDataAlone() bool {
+	next, old := w.Job.Spec(), w.Old.Spec()
+	sameMounts := reflect.DeepEqual(next.Volumes, old.Volumes) && slices.Equal(next.Scratch, old.Scratch)
+	return sameMounts && next.Type == old.Type && next.Copies == old.Copies && !w.asksForNoCopies()
+}
+
+func (w Write) asksForNoCopies() bool { return w.NamesCopies && w.Job.Copies == 0 }
+
+// effects asks the node what w would do to data. The result is nil if the node's release does not say.
+func (w Write) effects(ctx context.Context, c cli.Client) ([]api.PlanData, error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	// These have no bearing on data, and the command may have yet to make them, or to take them from another job.
+	job := w.Job
+	job.Secrets, job.Ports, job.Domains = nil, nil, nil
+	planned, err := c.Plan(ctx, job, w.Old.Name == "", api.WriteOptions{KeepDigest: true})
+	if err != nil {
+		return nil, err
+	}
+	return planned.Plan.Data, nil
+}
+
+// refusal returns an error if the user has not accepted the effect d of w.
+func (w Write) refusal(d api.PlanData, f Flags) error {
+	switch {
+	case d.Effect == api.DataOther && !f.WithoutData:
+		return OtherData(d.Detail, d.Hint)
+	case d.Effect == api.DataBarred, d.Effect == api.CopiesKept && w.EndsCopies:
+		return refuse(d.Detail, d.Hint)
+	case d.Effect == api.CopiesEnded && !w.NamesCopies:
+		return refuse(d.Detail, fmt.Sprintf("if they are to go, first run orch update %s --copies %d", w.Job.Name, w.Job.Copies))
+	}
+	return nil
+}
+
+// OtherData returns the refusal to start a task on other data than the newest. The hint says how to keep those.
+func OtherData(detail, hint string) error {
+	return refuse(detail, hint+"; --without-data starts it with what is there")
+}
+
+func refuse(detail, hint string) error {
+	return api.Errorf(api.VolumeDiffers, "%s. Nothing was changed", detail).WithHint("%s", hint)
+}
+
+// line returns what the user is told of the effect d of w, or "".
+func (w Write) line(d api.PlanData, f Flags) string {
+	text := d.Detail
+	if d.Hint != "" && d.Effect != api.DataOther {
+		text += ": " + d.Hint
+	}
+	switch {
+	case f.DryRun:
+		return "dry run: " + text
+	case d.Effect == api.DataKept, d.Effect == api.DataNew, w.Job.Attended && d.Effect == api.CopiesKept:
+		return ""
+	case d.Effect == api.DataAwaited: // the command says so while it waits
+		return ""
+	case d.Effect == api.CopiesAsked && !w.asksForNoCopies() && w.Job.Copies >= w.Old.Copies:
+		return ""
+	case d.Effect == api.CopiesAsked, d.Effect == api.CopiesKept, d.Effect == api.CopiesEnded:
+		return text
+	}
+	return "warning: " + text
+}

@@ -1,0 +1,94 @@
+package volumes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// previewReplicas says what would become of the replicas of the volumes that a job mounts, before or after next is written, and of
+// those that are replicated with them.
+func previewReplicas(w *world.World, next *record.Job) (out []api.PlanData) {
+	after := withJob(w, next)
+	names := map[string]bool{}
+	for _, j := range []*record.Job{w.Index.Jobs[next.Spec.Name], next} {
+		if j == nil || j.Removed {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			for _, name := range j.Spec.BindingVolumes(i) {
+				names[name] = true
+			}
+		}
+	}
+	if next.Spec.Copies == 0 {
+		maps.DeleteFunc(names, func(name string, _ bool) bool { return len(ReplicaNodes(w, []string{name})) == 0 })
+	}
+	done := map[string]bool{}
+	for _, first := range slices.Sorted(maps.Keys(names)) {
+		group := after.CopyGroupOf(first).Volumes
+		for _, name := range group {
+			if d := replicasAfter(after, name, group); d.Effect != "" && !done[name] {
+				out = append(out, d)
+			}
+			done[name] = true
+		}
+	}
+	return out
+}
+
+// withJob returns w with j among the jobs of its index, which is all that the demands of volumes depend on.
+func withJob(w *world.World, j *record.Job) *world.World {
+	after, x := *w, *w.Index
+	x.Jobs = maps.Clone(x.Jobs)
+	x.Jobs[j.Spec.Name] = j
+	after.Index = &x
+	return &after
+}
+
+// replicasAfter says what the primary would do with the replicas of the named volume of a group in the world w. The effect is "" if
+// there are none, and none are asked for.
+func replicasAfter(w *world.World, name string, group []string) api.PlanData {
+	var nodes, commands []string
+	for _, v := range w.Volumes(name) {
+		if v.IsReplica() {
+			node := w.NameOf(w.NodeOfVolume(v))
+			nodes = append(nodes, node)
+			commands = append(commands, reason.New(reason.PlanEndCopy, name, node).String())
+		}
+	}
+	entry := func(effect api.DataEffect, detail, hint *reason.Reason) api.PlanData {
+		return api.PlanData{Effect: effect, Source: name, Detail: detail.String(), Hint: hint.String()}
+	}
+	on, ask := strings.Join(nodes, ", "), highestAsk(w, group)
+	kept := reason.New(reason.PlanCopiesKept, name, on)
+	switch surplus := len(nodes) - w.WantedReplicas(group...); {
+	case surplus > 0 && isLowered(w, group...):
+		return entry(api.CopiesEnded, reason.New(reason.PlanCopiesEnded, name, surplus, on), nil)
+	case len(nodes) > 0 && ask.Count == 0:
+		return entry(api.CopiesKept, kept, reason.New(reason.PlanEndCopies, strings.Join(commands, " && ")))
+	case len(nodes) > ask.Count:
+		return entry(api.CopiesKept, kept, reason.New(reason.PlanSpareCopies))
+	case ask.Count > 0:
+		return entry(api.CopiesAsked, reason.New(reason.PlanCopiesAsked, name, ask.Job, ask.Count), nil)
+	}
+	return api.PlanData{}
+}
+
+// highestAsk returns the most replicas that a job asks for of one of the volumes.
+func highestAsk(w *world.World, volumes []string) (highest record.Ask) {
+	for _, name := range volumes {
+		d, _ := w.DemandOf(name)
+		for _, ask := range d.Asks {
+			if ask.Count > highest.Count {
+				highest = ask
+			}
+		}
+	}
+	return highest
+}
