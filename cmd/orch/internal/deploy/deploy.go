@@ -31,6 +31,7 @@ type command struct {
 	dryRun, prune, detach, pull bool
 	takeOver, rebuild           bool
 	withoutData                 bool
+	canary                      int
 	timeout                     jobspec.Seconds
 
 	plan       compose.Plan
@@ -96,6 +97,7 @@ codes are those of orch run.`,
 	f.BoolVar(&d.rebuild, "build", false, "also build images again whose files have not changed")
 	f.BoolVar(&d.source.NoBuild, "no-build", false, "build nothing: pull the images of the file, as for a copy without its sources")
 	f.BoolVar(&d.pull, "pull", false, "ask the registry for new images of the same names")
+	f.IntVar(&d.canary, "canary", 0, "replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
 	f.BoolVarP(&d.detach, "detach", "d", false, "wait only for services on which others depend")
 	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits for ever")
 	cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -106,6 +108,9 @@ codes are those of orch run.`,
 
 func (d *command) run(cmd *cobra.Command, args []string) error {
 	if err := d.read(cmd.Context(), args); err != nil {
+		return err
+	}
+	if err := d.askForCanaries(cmd); err != nil {
 		return err
 	}
 	return cli.WithClient(d.env, cmd, func(ctx context.Context, c cli.Client) error {
@@ -137,6 +142,9 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 		}
 		fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
 		jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
+		if err := d.showCanaries(ctx, c); err != nil {
+			return err
+		}
 		l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })
 		if err != nil {
 			return fmt.Errorf("cannot show %s: %w", d.plan.Project, err)

@@ -95,10 +95,22 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 			if !ch.detach {
 				jobview.ShowDomains(ctx, ch.env, c, w.Job)
 			}
+			ch.showCanaries(ctx, c, w.Job)
 			return jobview.ChangedJob(ctx, c, w.Job, ch.Format)
 		}
 		return cli.ChangeAll(ctx, ch.verb, names, out, write, finish)
 	})
+}
+
+// showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.
+func (ch *jobChange) showCanaries(ctx context.Context, c cli.Client, job api.Job) {
+	if job.Update.Canary == 0 {
+		return
+	}
+	if ch.verb == "update" && !ch.detach {
+		jobview.WatchCanaries(ctx, ch.env, c, job)
+	}
+	fmt.Fprintf(ch.env.Stderr, "%s waits at its canaries. orch stats %[1]s · orch promote %[1]s · orch rollback %[1]s\n", job.Name)
 }
 
 // untilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It

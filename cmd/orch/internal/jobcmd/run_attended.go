@@ -23,7 +23,7 @@ func (r *runCommand) attended() bool {
 	return asked && !r.detach && !r.dryRun
 }
 
-// jobLike returns the job for orch run --like: it runs the command in words with the image, variables, mounts and networks of the
+// jobLike returns the job for orch run --like: it runs the command in words once, with the image, variables, mounts and networks of the
 // job r.like, but without its ports, schedule and volume replicas.
 func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error) {
 	name := serviceNames(r.env, cmd, []string{r.like})[0]
@@ -53,9 +53,13 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	job.MaxPerNode = 0
 	job.SpreadOver = ""
 	job.Update = usual.Update
+	runOnce(&job)
 	job.Resources = api.Resources{CPUs: api.Core / 100, Memory: 16 << 20}
 	job.Env = maps.Clone(job.Env)
 	job.Labels = maps.Clone(job.Labels)
+	if cmd.Flags().Changed("name") {
+		job.Name = cmd.Flag("name").Value.String()
+	}
 	if len(words) > 0 {
 		job.Command = words
 	}
@@ -78,6 +82,17 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 		err = r.followData(cmd, like, &job)
 	}
 	return job, err
+}
+
+// runOnce makes job a one-off command: a single task that runs at most once, without the checks and the signal of the image's own program.
+func runOnce(job *api.Job) {
+	job.Type = api.BatchJob
+	job.Replicas = 1
+	job.Restart = api.Restart{Policy: "no"}
+	job.Healthcheck = api.Healthcheck{}
+	if job.Driver == "docker" {
+		job.Healthcheck.Disable, job.StopSignal = true, "SIGTERM"
+	}
 }
 
 // mayRun reports whether the program of j may be running: j is a service that is not stopped, or a batch job in a run.
@@ -139,11 +154,8 @@ func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) 
 // attend runs job as a single task that is attached to the user's standard streams, and removes the job afterwards. It returns the
 // program's exit code as an error unless that is 0.
 func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
-	job.Type = api.BatchJob
-	job.Replicas = 1
-	job.Restart = api.Restart{Policy: "no"}
+	runOnce(&job)
 	job.Attended = true
-	job.Healthcheck, job.StopSignal = api.Healthcheck{Disable: true}, "SIGTERM"
 	if r.like != "" && !cmd.Flags().Changed("tty") { // as with docker compose run
 		r.tty = r.env.IsTerminal(r.env.Stdin) && r.env.IsTerminal(r.env.Stdout)
 		r.stdin = r.stdin || r.tty

@@ -33,6 +33,7 @@ type updateCommand struct {
 	command        []string // the new command of the job; empty keeps the old one
 	imageEntry     bool     // --entrypoint-rm: go back to the image's entry point
 	pause, resume  bool
+	canary         int
 	template       string // the new template hash, once the job is written
 	changed        func(flag string) bool
 }
@@ -65,6 +66,9 @@ itself, and update ends with exit code 6; --update-failure-action pause leaves i
 If both cannot run at the same time, since they write to the same data or need the same
 port, the old one stops once the new image is pulled.
 
+With --canary N, only N tasks are replaced. The others keep their version until orch promote
+goes on, or orch rollback goes back. Until then, further updates reach only the canaries.
+
 To take an image that was pushed under the same name, give --image with that name. If there
 is no new one, nothing changes, and update says so.
 
@@ -86,6 +90,7 @@ exit code 4 and overwrites nothing.`,
 	f.BoolVar(&u.imageEntry, "entrypoint-rm", false, "use the entry point of the image again")
 	f.BoolVar(&u.pause, "pause", false, "replace no more tasks until --resume")
 	f.BoolVar(&u.resume, "resume", false, "go on with an update that was paused")
+	f.IntVar(&u.canary, "canary", 0, "replace only `N` tasks, and wait for orch promote or orch rollback; 0 replaces all")
 	u.spec.RegisterChanges(f)
 	u.changed = f.Changed
 	var changing []string // the flags that change something
@@ -148,6 +153,9 @@ func (u *updateCommand) edit(job api.Job) (api.Job, error) {
 		job.Entrypoint = nil
 	}
 	job.Update.Paused = job.Update.Paused && !u.resume || u.pause
+	if u.changed("canary") {
+		job.Update.Canary = u.canary
+	}
 	return job, u.spec.Change(&job)
 }
 
@@ -166,7 +174,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 		}
 	}
 	job, err := u.edit(old)
-	if err != nil {
+	if err := cmp.Or(err, u.checkCanaries(job)); err != nil {
 		return api.Written{}, err
 	}
 	w, err := u.replace(ctx, c, old, job)
@@ -189,6 +197,7 @@ func (u *updateCommand) put(ctx context.Context, c cli.Client, name string) (api
 	if err != nil {
 		return w, err
 	}
+	u.noteNoCanaries(w.Job)
 	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
 			return w, errors.New(w.Refused)
@@ -203,6 +212,32 @@ func (u *updateCommand) replace(ctx context.Context, c cli.Client, old, job api.
 	w := preview.Write{Job: job, Old: old, NamesCopies: u.changed("copies")}
 	w.EndsCopies = w.NamesCopies && max(old.Copies, job.Copies) == 0 // the API sees no lower number
 	return u.store(ctx, c, w, api.WriteOptions{IfMatch: old.ETag, KeepDigest: !u.changed("image")})
+}
+
+// checkCanaries fails if --canary would leave job no task with its earlier version.
+func (u *updateCommand) checkCanaries(job api.Job) error {
+	tasks := job.Replicas
+	if job.Type == api.GlobalJob && job.Status != nil {
+		tasks = job.Status.Wanted
+	}
+	switch {
+	case u.canary <= 0:
+	case job.Type == api.BatchJob, !mayRun(job):
+		return exit.Usagef("--canary is for services that run")
+	case u.canary >= tasks:
+		return &exit.UsageError{
+			Text: fmt.Sprintf("--canary %d leaves no task with the earlier version: the job has %s", u.canary, output.Count(tasks, "task")),
+			Hint: "ask for fewer canaries or more --replicas; --canary 0 replaces all tasks",
+		}
+	}
+	return nil
+}
+
+// noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
+func (u *updateCommand) noteNoCanaries(job api.Job) {
+	if u.canary > 0 && job.Update.Canary == 0 {
+		fmt.Fprintf(u.env.Stderr, "%s gets no canaries: it has no working tasks of another version to keep\n", job.Name)
+	}
 }
 
 // unchanged returns the message for an update that has changed nothing, with the reason if --image was given.
