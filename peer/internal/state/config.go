@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/presence"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -62,6 +63,7 @@ type Config struct {
 	Retention  time.Duration    // how long the table keeps tombstones
 	Now        func() time.Time // the wall clock that gives replicas of volumes their snapshot times
 	MaxRecords int              // how many records the table takes
+	Bug        planted.Bug      // a rule that the core breaks
 	Host       host.Host
 	Transport  memberlist.Transport
 	Dial       presence.DialFunc

@@ -42,7 +42,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 	if snap {
 		s.Log.Warn(status.SnapWarning(cfg.Name))
 	}
-	return core.New(core.Config{
+	c := core.New(core.Config{
 		ID: s.ID, Boot: s.Boot, ClusterID: cfg.Secret.ClusterID(), Lock: cfg.Dir.LockPath(), Name: cfg.Name, Version: cfg.Version.Version,
 		Commit: cfg.Version.Commit, OS: cfg.OS, Arch: cfg.Arch, GPUs: cfg.GPUs, Capacity: cfg.Capacity, Labels: cfg.Labels, Allow: cfg.Allow,
 		Drivers: slices.Collect(maps.Keys(s.Drivers)), Snap: snap, ChecksMounts: DriverWith[runtime.MountDriver](s) != nil,
@@ -53,6 +53,8 @@ func (s *State) newCore(now time.Time) *core.Core {
 		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,
 		Retried: s.Revisions.Bump,
 	})
+	c.Plant(core.Faults{Bug: cfg.Bug})
+	return c
 }
 
 // openGossip binds the gossip port and makes the node known to others. The table has to be open. Circuits and filter are those of the
