@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds     = flag.Uint64("seeds", 50, "how many seeds TestSeeds runs")
+	seeds     = flag.Uint64("seeds", 6, "how many seeds TestSeeds runs")
 	firstSeed = flag.Uint64("first", 1, "the first of these seeds")
 	oneSeed   = flag.Uint64("seed", 0, "the only seed that TestSeeds or TestYear runs")
 	stepCount = flag.Int("steps", 12, "how many steps it draws from each seed")

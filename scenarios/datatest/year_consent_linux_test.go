@@ -94,7 +94,7 @@ func (y *year) intendRemoval(c *call, name string, from *machine) {
 			d.lower(len(where(c.before.entries(name), func(e api.VolumeCopy) bool { return e.Copy && e.NodeName != from.Name })))
 		}
 		if from == nil || from == d.home || from.Name == c.before.home(name) {
-			*d = data{key: d.key, volume: d.volume, owed: map[string]bool{}, forked: c.overlapped || !y.calmSince(c.began)}
+			*d = data{key: d.key, volume: d.volume, owed: map[string]bool{}, forked: c.contested() || !y.calmSince(c.began)}
 		}
 	})
 }

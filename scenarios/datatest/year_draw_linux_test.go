@@ -289,7 +289,9 @@ func (d dice) sideJob() string {
 	return "orch run --name " + d.of(
 		"each --type global -v local:/local each:1",
 		"web --replicas 2 -p 5003:80 web:1",
-		"files -v $SRV/files:/files files:1",
+		"files -v $SRV/files:/files"+d.of("", mounts)+" files:1",
+		"shard --replicas 2 -v shard{{.Task.Slot}}:/shard"+d.of("", d.copyFlags())+" shard:1",
+		"side --network container:"+d.ownJob()+d.of("", mounts)+" side:1",
 		"fill --type batch --restart "+d.of("no", "on-failure")+mounts+d.of("", " -d")+" fill:1 sleep 15",
 		"cron"+schedule+d.rarely(" --time-zone UTC")+mounts+d.of("", d.copyFlags())+" cron:1 sleep 5",
 		"backup"+schedule+" -v "+d.copied()+"@copy:/in:ro backup:1 sleep 5",
@@ -340,7 +342,7 @@ var drawnFields = map[string]string{
 	"OnPartition": "--on-partition", "MaxParallel": "--max-parallel", "Update": "--update-order", "Pull": "--pull",
 	"Pack": "--pack", "Volumes": "-v", "Scratch": "--scratch", "Constraints": "--constraint", "SpreadOver": "--spread-over",
 	"MaxPerNode": "--max-per-node", "Secrets": "--secret", "Schedule": "--schedule", "TimeZone": "--time-zone",
-	"Copies": "--copies", "CopyEvery": "--copy-every", "MaxPause": "--max-pause", "Attended": "--like",
+	"Copies": "--copies", "CopyEvery": "--copy-every", "MaxPause": "--max-pause", "Attended": "--like", "NetworkMode": "--network",
 }
 
 // fieldsLeftOut are the fields of a job that no year draws, by the reason.
@@ -349,7 +351,7 @@ var fieldsLeftOut = map[string]string{
 	"only a real engine acts on it": "Privileged, HostNamespaces, Devices, CapAdd, User, WorkingDir, Entrypoint, Hostname, " +
 		"ExtraHosts, Init, ReadOnly, Tmpfs, Ulimits, CapDrop, StopSignal, ShmSize, Sysctls, GroupAdd, StdinOpen, TTY, Logging, " +
 		"PidsLimit, NewPrivileges, GPUs, ContainerLabels, Healthcheck",
-	"needs a real network":      "Domains, Aliases, NetworkMode",
+	"needs a real network":      "Domains, Aliases",
 	"processes have no volumes": "Driver, Needs",
 }
 

@@ -10,11 +10,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// checkExit checks what the exit code of a command means. Another command at the same time may have replaced its write.
+// checkExit checks what the exit code of a command means.
 func (y *year) checkExit(c *call) {
 	exempt := c.has("-d") || c.says("so far: if these are lost")
 	switch {
-	case c.overlapped:
+	case c.contested():
 	case c.refused():
 		y.demand(checkRefusal, c, y.changed)
 	case c.code != 0 || exempt:
@@ -25,13 +25,22 @@ func (y *year) checkExit(c *call) {
 	}
 }
 
+// contested reports whether a command that ran at the same time may have replaced the write of c.
+func (c *call) contested() bool {
+	return slices.ContainsFunc(c.beside, func(o *call) bool {
+		ended := !slices.Contains(c.y.calls, o)
+		harmless := o.has("--like") || o.verb == "volume verify" || o.verb == "status" || ended && o.refused()
+		return !harmless
+	})
+}
+
 // demand reports what wrong says about a command, unless that ends soon: a task may be in the middle of an earlier move.
 func (y *year) demand(name check, c *call, wrong func(*call, view) string) {
 	var why string
 	right := y.within(news, func() bool {
 		y.noteLeft()
 		asked := c.on
-		if asked.gone {
+		if asked.gone && name != checkDone {
 			asked = y.asked()
 		}
 		if asked == nil || asked.Agent == nil {
@@ -99,6 +108,32 @@ func (y *year) undone(c *call, v view) string {
 		return y.notEnded(c, v)
 	case "move":
 		return y.notMoved(c, v)
+	case "rebalance":
+		return y.notRebalanced(c)
+	case "node cordon", "node resume", "node label", "node rm":
+		return y.nodeDiffers(c)
+	case "secret create", "secret rm":
+		return y.secretDiffers(c)
+	case "status":
+		return y.notDismissed(c)
+	default:
+		return y.volumeDiffers(c, v)
+	}
+	return ""
+}
+
+// volumeDiffers says how a volume differs from what a command has asked for, or "".
+func (y *year) volumeDiffers(c *call, v view) string {
+	switch c.verb {
+	case "volume verify":
+		for _, e := range c.before.copies(c.operand(0)) {
+			if !c.says(e.NodeName) {
+				return "it says nothing of the copy on " + e.NodeName
+			}
+			if len(y.named(e.NodeName).partsOf(e.Name)) == 0 && len(v.copies(e.Name)) >= len(c.before.copies(e.Name)) {
+				return e.NodeName + " has no copy"
+			}
+		}
 	case "volume create", "volume restore":
 		if len(v.entries(cmp.Or(c.value("--as"), c.operand(0)))) == 0 {
 			return "the volume is not listed"
@@ -106,6 +141,10 @@ func (y *year) undone(c *call, v view) string {
 	case "volume rm":
 		if !c.has("--node") && v.home(c.operand(0)) != "" {
 			return "the volume is still listed"
+		}
+		left := func(e api.VolumeCopy) bool { return e.NodeName == c.value("--node") && e.Used } // a job may ask for a new copy
+		if slices.ContainsFunc(v.entries(c.operand(0)), left) && len(first(v.entries(c.operand(0))).Jobs) == 0 {
+			return "the volume is still listed there"
 		}
 	}
 	return ""

@@ -3,6 +3,7 @@ package datatest
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,26 +12,44 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 var (
-	years     = flag.Uint64("years", 0, "how many seeds TestYear runs")
+	years     = flag.Uint64("years", 30, "how many seeds TestYear runs")
 	yearSteps = flag.Int("year-steps", 20, "how many steps it draws from each")
 	shortens  = flag.Bool("shorten", false, "shorten a year that fails to the steps that matter")
 	ignored   = flag.String("ignore", "", "checks that fail no year, with commas")
+	without   = flag.String("without", "", "a rule that the nodes of TestYear break, see rules")
 )
 
+// rules has the bug that takes each rule away. With any of them, some years have to fail.
+var rules = map[string]planted.Bug{
+	"":                  planted.None,
+	"kept-copies":       planted.ForgetsDemand,
+	"failover-outranks": planted.YieldsToOldPrimary,
+	"failover-fits":     planted.PromotesUnfit,
+	"move-by-volume":    planted.MovesAllOrNothing,
+	"idle-volumes":      planted.ForgetsIdleVolumes,
+}
+
 func TestYear(t *testing.T) {
+	bug, ok := rules[*without]
+	if !ok {
+		t.Fatalf("-without %s: want one of %q", *without, slices.Sorted(maps.Keys(rules)))
+	}
 	from, count := *firstSeed, *years
 	if *oneSeed != 0 {
 		from, count = *oneSeed, 1
 	}
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			s := setup{seed: seed, machines: 3 + int(seed%5/4)}
+			if bug == planted.None { // -failfast does not stop parallel tests
+				t.Parallel()
+			}
+			s := setup{seed: seed, machines: 3 + int(seed%5/4), bug: bug}
 			played, found := try(t, s, (*year).drawAll)
 			if found == nil {
 				return

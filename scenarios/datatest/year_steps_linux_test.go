@@ -256,15 +256,15 @@ func where[T any](all []T, ok func(T) bool) []T {
 
 // A call is one run of a command.
 type call struct {
-	y          *year
-	on         *machine
-	line       string
-	args       []string
-	verb       string // such as "run" or "node drain"
-	began      time.Time
-	before     view
-	overlapped bool     // another command ran at the same time
-	effects    []func() // what the ledger has to note unless the command is refused
+	y       *year
+	on      *machine
+	line    string
+	args    []string
+	verb    string // such as "run" or "node drain"
+	began   time.Time
+	before  view
+	beside  []*call  // the commands that ran at the same time
+	effects []func() // what the ledger has to note unless the command is refused
 
 	done chan struct{} // closed when code and out are final
 	code int
@@ -312,7 +312,8 @@ func (y *year) command(m *machine, line string) *call {
 	y.watch()
 	c.before = y.viewOf(m)
 	for _, other := range y.calls {
-		other.overlapped, c.overlapped = true, true
+		other.beside = append(other.beside, c)
+		c.beside = append(c.beside, other)
 	}
 	y.calls = append(y.calls, c)
 	y.noteIntent(c)
@@ -330,7 +331,7 @@ func (y *year) launch(c *call) {
 		y.dialers[agent] = agent.ServeLocalAPI()
 	}
 	run := commands.Call{
-		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.began.String()), Stdout: &c.out, Stderr: &c.out, Dial: y.dialers[agent],
+		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.input()), Stdout: &c.out, Stderr: &c.out, Dial: y.dialers[agent],
 		Environ: []string{"DOCKER_HOST=unix://" + filepath.Join(y.nodes.Dir, "no-docker")},
 	}
 	if slices.Contains(waiting, c.verb) && !c.has("--timeout") {
@@ -359,6 +360,9 @@ func (y *year) reap() {
 		}
 	}
 }
+
+// input is what the command reads, such as the value of a secret.
+func (c *call) input() string { return c.began.String() }
 
 func (c *call) has(flag string) bool { return slices.Contains(c.args, flag) }
 
