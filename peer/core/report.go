@@ -46,11 +46,14 @@ func markStarting(a *record.Assignment, s action.Start) {
 // report writes what this node has observed of one of its attempts to the slot's record, and counts a failure against the job.
 func (c *Core) report(r action.Report, now time.Time) {
 	c.updateSlot(r.Key, r.Epoch, now, func(a *record.Assignment) {
-		// These three depend on the record as it was before the report.
+		// These depend on the record as it was before the report.
 		steady := a.SteadyAt(now)
 		crashed := r.Failed || !r.Ended.IsZero() && !a.RestartPending()
 		if replacesReason(r, a) {
 			a.SetReason(reason.Stored(r.Reason, r.Kind))
+		}
+		if r.State == api.Stopping && c.index.AwaitsPreStart(r.Key.Job) {
+			a.Replaces = a.LastGood() // the next version is an update, which can be rolled back
 		}
 
 		a.State = r.State

@@ -31,10 +31,11 @@ func TestEveryKeyIsInTheTable(t *testing.T) {
 		if at < 0 {
 			t.Errorf("the table does not have %s", kind)
 		}
-		return at >= 0 && keys[at].Support == "yes"
+		return at >= 0 && keys[at].Support == "yes" && kind != "jobs" && kind != "services.pre_start" // these become services
 	})
 	for i, k := range keys {
-		if !seen[k.Path] {
+		isDerived := strings.HasPrefix(k.Path, "jobs.") || strings.HasPrefix(k.Path, "services.pre_start.")
+		if !seen[k.Path] && !isDerived {
 			t.Errorf("no file can have %s, or a key above it is not honoured", k.Path)
 		}
 		if slices.ContainsFunc(keys[:i], func(o compose.Key) bool { return o.Path == k.Path }) {

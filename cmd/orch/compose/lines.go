@@ -48,6 +48,7 @@ func shorten(name string) string {
 // where returns FILE:LINE of the value at that path of keys, from the last Compose file that has it. If none has it, it returns
 // the place of the nearest key above it, or "".
 func (p *Project) where(path []string) string {
+	path = p.asWritten(path)
 	best, found := 0, ""
 	for _, f := range p.files {
 		if line, _, depth := p.find(f, path); depth > 0 && depth >= best {
@@ -59,6 +60,7 @@ func (p *Project) where(path []string) string {
 
 // has reports whether a file has the value with that path.
 func (p *Project) has(path []string) bool {
+	path = p.asWritten(path)
 	return slices.ContainsFunc(p.files, func(f file) bool {
 		_, _, depth := p.find(f, path)
 		return depth == len(path)
@@ -67,6 +69,7 @@ func (p *Project) has(path []string) bool {
 
 // text returns the scalar at that path of keys as a Compose file has it, before variables are replaced, or "".
 func (p *Project) text(path []string) string {
+	path = p.asWritten(path)
 	for _, f := range p.files {
 		if _, value, depth := p.find(f, path); depth == len(path) && value.Kind == yaml.ScalarNode {
 			return value.Value

@@ -30,6 +30,7 @@ type Source struct {
 	Environ  []string  // KEY=VALUE
 	Stdin    io.Reader // the file "-"
 	NoBuild  bool      // use images as they are
+	OneOff   bool      // Services are to run once, and can be jobs without a schedule
 }
 
 // Project is the content of the Compose files, merged and with variables replaced, and what [Load] has found out about the
@@ -41,6 +42,7 @@ type Project struct {
 
 	noBuild     bool
 	files       []file
+	derived     map[string]derivation      // by the name of the service
 	distributed map[bindMount]distribution // the bind mounts whose content all machines get
 	private     map[bindMount]string       // for a bind mount that is not distributed, the private file that prevents it
 	missing     map[string]bool            // files of secrets and configs that do not exist
@@ -54,7 +56,7 @@ var libraryMu sync.Mutex
 func Load(ctx context.Context, s Source) (*Project, error) {
 	libraryMu.Lock()
 	defer libraryMu.Unlock()
-	p := &Project{}
+	p := &Project{derived: map[string]derivation{}}
 	restore := p.collectWarnings()
 	defer restore()
 	dotenv.RegisterFormat("raw", readRaw)
@@ -86,13 +88,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	p.Named = s.Project != "" || o.Environment[consts.ComposeProjectName] != ""
 	p.Project, err = o.LoadProject(ctx)
 	if err == nil {
-		p.Project, err = readEnvFiles(p.Project)
-	}
-	if err == nil {
-		p.Project, err = p.WithServicesEnabled(s.Services...)
-	}
-	if err == nil {
-		err = p.resolveReplicaMounts(ctx)
+		err = p.resolve(ctx, s)
 	}
 	var hint error
 	if dir, dirErr := o.GetWorkingDir(); dirErr == nil && len(s.EnvFiles) == 0 {
@@ -114,6 +110,21 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	p.dropBuilds()
 	p.dropDefaults()
 	return p, nil
+}
+
+// resolve enables the services that s asks for, reads their files of variables, and adds the derived services.
+func (p *Project) resolve(ctx context.Context, s Source) (err error) {
+	if err := p.enable(s); err != nil {
+		return err
+	}
+	p.Project, err = readEnvFiles(p.Project)
+	if err != nil {
+		return err
+	}
+	if err := p.deriveSteps(); err != nil {
+		return err
+	}
+	return p.resolveReplicaMounts(ctx)
 }
 
 // checkFound returns an error if there are no files, or one does not exist.

@@ -49,10 +49,14 @@ type Service struct {
 	Finds    []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform string             // of the machines that can run it, as the file has it; "" means all
 
+	StepOf string // the service of whose pre_start this is a step, or ""; steps follow their service in the plan, in their order
+	IsJob  bool   // the files have it below jobs
+
 	NamesCopies bool     // the file gives a number of copies, be it 0, for the service or one of its volumes
 	Constraints []string // those of its job that the file has below deploy.placement
 	Watches     []string // the mounts that make it a monitoring service, such as /proc or the socket of the engine
 
+	parent  string        // see [derivation]
 	inputs  []string      // arguments of docker build, see [part.buildInputs]
 	earlier api.Resources // what earlier releases reserved for a task
 }
@@ -129,6 +133,10 @@ func (m *maker) refuse(path []string, text string, args ...any) {
 // add adds f as a finding about the value at that path in the Compose files. A warning with the text and the key of an earlier one
 // only adds its line to that.
 func (m *maker) add(path []string, f Finding) {
+	if m.repeatsParent(path, f.Text) {
+		return
+	}
+	path = m.asWritten(path)
 	f.Where, f.Key = m.where(path), strings.Join(path, ".")
 	if f.Refused {
 		f.Text += m.unset(path)
@@ -162,7 +170,7 @@ func (m *maker) checkKeys() {
 		case k.verdict == isRefused:
 			m.refuse(path, "not supported: %s", k.note)
 		}
-		return known && k.verdict == isHonoured
+		return known && k.verdict == isHonoured && kind != "services.pre_start" // its steps are visited as services
 	})
 	for _, k := range keys {
 		if k.places == nil {
@@ -195,6 +203,9 @@ func (m *maker) order() []string {
 			}
 		}
 		names = append(names, name)
+		for i := range s.PreStart {
+			add(stepName(name, i))
+		}
 	}
 	for _, name := range m.ServiceNames() {
 		add(name)

@@ -96,7 +96,7 @@ func noPath(c types.ServiceVolumeConfig) string {
 // volume gets a name and counts as scratch, since it holds what the image has there, or what the program can make again.
 func (p part) completeNamedVolume(v *api.Volume) {
 	if v.Source == "" {
-		v.Source = p.job.Name + strings.ReplaceAll(v.Target, "/", "_")
+		v.Source = p.volumeOwner() + strings.ReplaceAll(v.Target, "/", "_")
 		p.job.Scratch = append(p.job.Scratch, v.Target)
 		return
 	}

@@ -72,6 +72,7 @@ func (m *maker) service(c types.ServiceConfig) Service {
 	p.mounts()
 	p.secrets()
 	p.checkEngineClient()
+	p.finishDerived()
 	p.validate()
 	return s
 }

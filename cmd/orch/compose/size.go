@@ -102,8 +102,12 @@ func limitStdin(in io.Reader) (restore func(), err error) {
 // readEnvFiles returns p with the variables and labels that its services have from env_file and label_file.
 func readEnvFiles(p *types.Project) (*types.Project, error) {
 	for _, s := range p.AllServices() {
-		names := slices.Clone(s.LabelFiles)
-		for _, f := range s.EnvFiles {
+		names, envFiles := slices.Clone(s.LabelFiles), slices.Clone(s.EnvFiles)
+		for _, step := range s.PreStart {
+			names = append(names, step.LabelFiles...)
+			envFiles = append(envFiles, step.EnvFiles...)
+		}
+		for _, f := range envFiles {
 			names = append(names, f.Path)
 		}
 		if err := checkSizes(names...); err != nil {

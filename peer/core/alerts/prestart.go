@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -18,7 +17,7 @@ const preStartGrace = 30 * time.Second
 func aboutPreStart(w *world.World) (out []api.Alert) {
 	last := map[*record.Job]*record.Job{} // the latest step of each stopped service
 	for _, step := range w.Index.Jobs {
-		j := stoppedFor(w, step)
+		j := w.Index.StoppedFor(step)
 		if j != nil && (last[j] == nil || record.CompareAges(last[j], step) < 0) {
 			last[j] = step
 		}
@@ -26,6 +25,7 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 	for j, step := range last {
 		stopped, stops := lastActivity(w, j)
 		ran, runs := lastActivity(w, step)
+		runs = runs && !step.Spec.Attended // that has only fetched an image
 		grace := preStartGrace
 		if stops || runs {
 			grace = updateGrace
@@ -41,19 +41,6 @@ func aboutPreStart(w *world.World) (out []api.Alert) {
 		}
 	}
 	return out
-}
-
-// stoppedFor returns the service that is stopped for step, or nil if there is none, or if step is no step of a pre_start.
-func stoppedFor(w *world.World, step *record.Job) *record.Job {
-	j := w.Index.Jobs[step.Spec.Labels[api.LabelPreStartOf]]
-	if step.Removed || j == nil || j.Removed || !j.Stopped || j.Spec.Project() != step.Spec.Project() {
-		return nil
-	}
-	version, err := strconv.ParseUint(step.Spec.Labels[api.LabelPreStartStops], 10, 64)
-	if err != nil || j.Version() > version+1 { // the deploy writes one version more; a start and a stop by a person are two
-		return nil
-	}
-	return j
 }
 
 // lastActivity returns when j was last written or one of its tasks ended, and whether one has yet to end.

@@ -1,9 +1,11 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +29,10 @@ type rollout struct {
 	err     error         // why it failed; valid once done is closed
 	changed bool          // deploy has changed or restarted the job
 	stopped []string      // orphans that were stopped since they wrote to the service's data
+
+	// These are set if the job was stopped for its pre_start.
+	etag     string          // of the stopped job
+	replaces map[string]bool // the template hashes of the tasks that ran
 }
 
 // maxRedrawn is the largest number of services whose progress is redrawn in place on a terminal. With more, each gets one line when
@@ -36,6 +42,9 @@ const maxRedrawn = 20
 // apply writes the job of each service once the services that it depends on are ready, and waits for its tasks. Services that do not
 // depend on each other start at the same time. If all succeed, domains pass on, and --prune removes the orphans.
 func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+	if err := awaitEarlierSteps(ctx, cli.NewWaiter(d.env, c, time.Duration(d.timeout)), d.jobs); err != nil {
+		return err
+	}
 	orphans := d.orphans()
 	var names []string
 	all := map[string]*rollout{}
@@ -123,9 +132,9 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen,
 		Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
-	old, err := d.write(ctx, cmd, c, s, j)
+	old, err := d.writeAfterPreStart(ctx, cmd, c, s, j)
 	if err != nil {
-		return fmt.Errorf("cannot deploy %s: %w", s.Job.Name, err)
+		return err
 	}
 	if s.Job.Schedule != "" || d.detach && !awaitedAs(all, s.Name, "") {
 		j.NotWatched()
@@ -196,7 +205,9 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	s.KeepReservation(d.jobs[s.Job.Name])
 	asked := d.env.Now()
-	w, err := d.ports.put(ctx, c, d.withDomainsKept(s.Job), d.options(s.Job))
+	o := d.options(s.Job)
+	o.IfMatch = cmp.Or(s.etag, o.IfMatch)
+	w, err := d.ports.put(ctx, c, d.withDomainsKept(s.Job), o)
 	if err != nil {
 		return nil, err
 	}
@@ -222,6 +233,7 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		return nil, nil
 	}
 	old = before.Templates()
+	maps.Copy(old, s.replaces)
 	delete(old, w.Job.Template)
 	s.changed = s.changed || len(old) > 0 // one of its secrets has changed
 	return old, nil

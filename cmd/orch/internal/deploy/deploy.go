@@ -35,13 +35,14 @@ type command struct {
 	timeout                     jobspec.Seconds
 
 	plan       compose.Plan
-	dir        string              // the project's directory
-	named      bool                // a flag, a variable or the file names the project, and not its directory
-	jobs       map[string]api.Job  // the project's jobs that the cluster has already, by name
-	self       api.Node            // the node that answers the requests; zero until a step needs it
-	remote     bool                // self is not this machine, as on a laptop or in CI
-	needs      []string            // what self has to allow (orch start --allow) for the services placed on it
-	stopBefore map[string][]string // by job: the orphans that write to its data, and must stop before it starts
+	dir        string               // the project's directory
+	named      bool                 // a flag, a variable or the file names the project, and not its directory
+	jobs       map[string]api.Job   // the project's jobs that the cluster has already, by name
+	self       api.Node             // the node that answers the requests; zero until a step needs it
+	remote     bool                 // self is not this machine, as on a laptop or in CI
+	needs      []string             // what self has to allow (orch start --allow) for the services placed on it
+	stopBefore map[string][]string  // by job: the orphans that write to its data, and must stop before it starts
+	steps      map[string][]api.Job // by job: the steps of its pre_start
 	ports      portHandover
 
 	allServices []compose.Service      // all services of the files if only some are deployed, else nil
@@ -124,6 +125,7 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 		jobview.WarnOfTwoWriters(ctx, d.env, c,
 			"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
 		if d.dryRun {
+			d.takeSteps()
 			d.planner().KeepCompleted()
 			return d.printDryRun(ctx, cmd, c)
 		}
@@ -131,6 +133,7 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 			return err
 		}
 		d.createVolumes(ctx, c)
+		d.takeSteps()
 		d.planner().KeepCompleted()
 		if err := d.apply(ctx, cmd, c); err != nil {
 			return err
@@ -300,7 +303,7 @@ func (d *command) keepCopies() {
 func (d *command) orphans() []string {
 	var names []string
 	for name, job := range d.jobs {
-		if !job.Attended && !slices.Contains(d.plan.Disabled, name) && !d.plan.Has(name) {
+		if !job.Attended && !slices.Contains(d.plan.Disabled, name) && !d.plan.Has(name) && !d.isStepOfFile(job) {
 			names = append(names, name)
 		}
 	}
@@ -329,6 +332,11 @@ func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Cli
 	var what []string
 	for _, s := range d.plan.Services {
 		s.KeepReservation(d.jobs[s.Job.Name])
+		steps, err := d.describeSteps(ctx, c, &s)
+		if err != nil {
+			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
+		}
+		what = append(what, steps...)
 		planned, err := d.ports.plan(ctx, c, s.Job, d.options(s.Job))
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)

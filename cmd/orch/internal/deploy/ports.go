@@ -133,6 +133,15 @@ func (h *portHandover) put(ctx context.Context, c cli.Client, job api.Job, o api
 	return c.Put(ctx, job, o)
 }
 
+// noteWrite notes that the deploy has written the named job for another purpose, which has changed its ETag.
+func (h *portHandover) noteWrite(name, from, to string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.etags[name] == from {
+		h.etags[name] = to
+	}
+}
+
 // gaveUp reports whether the named job was rewritten to give up a port. It has changed then, even if its own write finds nothing to
 // do.
 func (h *portHandover) gaveUp(name string) bool {

@@ -19,6 +19,7 @@ func (d *command) checkWrites(ctx context.Context, c cli.Client) error {
 		old := d.jobs[s.Job.Name]
 		gains := slices.ContainsFunc(s.Job.Ports, func(p api.Port) bool { return p.Ingress() && !old.HasIngress(p.Published) })
 		gains = gains || !slices.Equal(s.Job.Spec().Domains, old.Domains)
+		gains = gains || len(s.Job.PostStart)+len(s.Job.PreStop) > 0 && old.Format() < api.FormatFive
 		if !limited && !gains && !slices.ContainsFunc(slices.Concat(s.Job.Volumes, old.Volumes), special) {
 			continue
 		}
@@ -33,7 +34,7 @@ func (d *command) checkWrite(ctx context.Context, c cli.Client, job api.Job) err
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	_, err := d.ports.plan(ctx, c, job, d.options(job))
-	if slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden}, api.CodeOf(err)) ||
+	if slices.Contains([]api.Code{api.VolumeDiffers, api.PortTaken, api.Forbidden, api.NewerRelease}, api.CodeOf(err)) ||
 		len(job.Domains) > 0 && refusesDomains(job, err) {
 		return err
 	}
@@ -44,7 +45,7 @@ func (d *command) checkWrite(ctx context.Context, c cli.Client, job api.Job) err
 // since deploy makes them later.
 func refusesDomains(job api.Job, err error) bool {
 	switch api.CodeOf(err) {
-	case api.DomainTaken, api.NewerRelease, api.BadRequest, api.Invalid:
+	case api.DomainTaken, api.BadRequest, api.Invalid:
 		return true
 	case api.SecretNotFound:
 		return len(job.Secrets) == 0

@@ -33,7 +33,7 @@ const composeWidth = 8
 func (d *command) checkWriters(ctx context.Context, c cli.Client) error {
 	var fresh []compose.Service
 	for _, s := range d.plan.Services {
-		old, exists := d.jobs[s.Job.Name]
+		old, exists := d.jobs[cmp.Or(s.Job.Labels[api.LabelPreStartOf], s.Job.Name)] // a step counts as its service
 		if s.Job.Writes() && (!exists || old.Status != nil && old.Status.State == api.JobStopped) {
 			s.Job.Volumes = followLinks(s.Job.Volumes)
 			fresh = append(fresh, s)
@@ -169,6 +169,18 @@ func (d *command) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", orphan, err)
 	}
+	if err := checkInReach(before, service); err != nil {
+		return err
+	}
+	if _, err = w.Service.Stop(ctx, orphan, api.WriteOptions{}); err != nil {
+		return fmt.Errorf("cannot stop %s: %w", orphan, err)
+	}
+	fmt.Fprintf(w.Stderr, "%s stops first, since %s takes over its data\n", orphan, service)
+	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
+}
+
+// checkInReach fails if a task of a job, whose data service is about to write to, is on a node that does not answer.
+func checkInReach(before progress.Status, service string) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		if t.State == api.Lost {
 			return api.Errorf(api.NodeUnreachable,
@@ -176,9 +188,5 @@ func (d *command) stopFirst(ctx context.Context, w *progress.Waiter, orphan, ser
 				WithHint("deploy again when %s is back, or after orch node rm %s", t.NodeName, t.NodeName)
 		}
 	}
-	if _, err = w.Service.Stop(ctx, orphan, api.WriteOptions{}); err != nil {
-		return fmt.Errorf("cannot stop %s: %w", orphan, err)
-	}
-	fmt.Fprintf(w.Stderr, "%s stops first, since %s takes over its data\n", orphan, service)
-	return (&progress.Job{Waiter: w, Name: orphan}).UntilGone(ctx, before)
+	return nil
 }

@@ -108,7 +108,11 @@ func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			restartsAll := cmd.Name() == "restart" && len(args) == 0
 			args, err = cli.InProject(cmd.Context(), c, name, args)
+			if err == nil && restartsAll {
+				args, err = withoutSteps(cmd.Context(), c, args)
+			}
 			cli.CloseClient(c)
 			if err != nil {
 				return err
@@ -122,4 +126,17 @@ func withProject(env *cli.Env, cmd *cobra.Command) *cobra.Command {
 		return run(cmd, args)
 	}
 	return cmd
+}
+
+// withoutSteps returns the names of jobs without those of steps of pre_start, which only a deploy runs.
+func withoutSteps(ctx context.Context, c cli.Client, names []string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list jobs: %w", err)
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == name && j.Labels[api.LabelPreStartOf] != "" })
+	}), nil
 }

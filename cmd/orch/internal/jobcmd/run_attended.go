@@ -26,18 +26,11 @@ func (r *runCommand) attended() bool {
 // jobLike returns the job for orch run --like: it runs the command in words once, with the image, variables, mounts and networks of the
 // job r.like, but without its ports, schedule and volume replicas.
 func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error) {
-	name := serviceNames(r.env, cmd, []string{r.like})[0]
-	if err := cli.CheckJobName(name); err != nil {
-		return api.Job{}, err
-	}
-	var job api.Job
-	err := cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
-		job, err = c.Job(ctx, name)
-		return err
-	})
+	job, err := r.findLike(cmd)
 	if err != nil {
-		return job, fmt.Errorf("cannot run a task like those of %s: %w", name, err)
+		return job, err
 	}
+	name := job.Name
 	like := job
 	like.Volumes = slices.Clone(job.Volumes)
 	usual := api.NewJob()

@@ -1,0 +1,188 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// A step is a batch job that runs at most once, and that has to succeed before a command goes on. No command ends a step that runs.
+
+// labelRun has a random value, so that each write of a step begins a run of its own.
+const labelRun = "orch.run"
+
+// placeWait is how long a step may find no node.
+const placeWait = 20 * time.Second
+
+// A stepEnd says how the wait for a step has ended.
+type stepEnd int
+
+const (
+	stepMayRun    stepEnd = iota // the wait has ended first
+	stepSucceeded                // all its tasks are complete
+	stepFailed                   // it has ended otherwise, or was refused
+	stepUnplaced                 // no node took it, and it was stopped so that none does later
+)
+
+// tell prints a line among the progress that w shows.
+func tell(w *progress.Waiter, text string, args ...any) {
+	fmt.Fprintln(w.Stderr, output.Clean(fmt.Sprintf(text, args...)))
+}
+
+// runStep begins a run of job, and waits for its end. The error is nil only with stepSucceeded.
+func runStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, error) {
+	if ctx.Err() != nil {
+		return stepFailed, ctx.Err()
+	}
+	job.Labels = maps.Clone(job.Labels)
+	job.Labels[labelRun] = rand.Text()
+	writing, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	written, err := w.Service.Put(writing, job, api.WriteOptions{KeepDigest: true})
+	if err == nil {
+		return awaitStep(ctx, w, written.Job)
+	}
+	end := stepMayRun // the answer may have been lost
+	if slices.Contains([]api.Code{api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull}, api.CodeOf(err)) {
+		end = stepFailed
+	}
+	return end, fmt.Errorf("cannot run %s: %w", job.Name, err)
+}
+
+// awaitStep waits for the end of the run that the stored job stands for, and prints why if it does not succeed. A task on a node that is
+// out of reach has not ended. An attended job succeeds once its container runs.
+func awaitStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, error) {
+	watch := &stepWatch{w: w, job: job, placedAt: w.Now()}
+	err := w.Poll(ctx, watch.poll)
+	name := job.Name
+	switch {
+	case errors.Is(err, progress.ErrTimeout):
+		tell(w, "%s has not ended after %s (%s). It goes on without being watched. orch logs -f %[1]s · orch stop %[1]s ends it",
+			name, w.Timeout, watch.state)
+		return stepMayRun, exit.Status(exit.Waiting)
+	case err != nil:
+		tell(w, "%s goes on without being watched. orch logs -f %[1]s", name)
+		return stepMayRun, err
+	case watch.end == stepMayRun:
+		return stepMayRun, api.Errorf(api.Stale, "%s was started again by somebody meanwhile", name).WithHint("deploy again")
+	case watch.end == stepFailed:
+		tell(w, "%s has not succeeded (%s). orch logs %[1]s", name, watch.state)
+		w.PrintFailure(ctx, name)
+		return stepFailed, exit.Status(exit.Failed)
+	case watch.end == stepUnplaced:
+		tell(w, "no node takes %s (%s)", name, watch.state)
+		return stepUnplaced, exit.Status(exit.Waiting)
+	}
+	return stepSucceeded, nil
+}
+
+// A stepWatch decides, poll by poll, how a step ends.
+type stepWatch struct {
+	w        *progress.Waiter
+	job      api.Job
+	placedAt time.Time // when a node last had a task of it, or the wait began
+	state    string    // how its first task stands that is not complete
+	end      stepEnd
+}
+
+// poll reads the tasks of the step, and reports whether s.end is final.
+func (s *stepWatch) poll(ctx context.Context) (bool, error) {
+	job, err := s.w.Service.Job(ctx, s.job.Name)
+	removed := api.CodeOf(err) == api.JobNotFound
+	switch {
+	case err != nil && !removed:
+		return false, err
+	case !removed && job.ID != s.job.ID:
+		s.end = stepMayRun
+		return job.CreatedAt.After(s.job.CreatedAt), nil
+	}
+	tasks, err := s.w.Service.Tasks(ctx, api.TaskFilter{Job: s.job.Name, All: true})
+	if err != nil && api.CodeOf(err) != api.JobNotFound {
+		return false, err
+	}
+	calledOff := removed || progress.Status{Job: job}.Stopped()
+	done, active, pending := s.count(tasks, calledOff)
+	switch {
+	case done >= s.job.Replicas:
+		s.end = stepSucceeded
+		return true, nil
+	case active > 0:
+		s.placedAt = s.w.Now()
+		return false, nil
+	case calledOff || pending == 0:
+		s.end = cmp.Or(s.end, stepFailed)
+		s.state = cmp.Or(s.state, "stopped")
+		return true, nil
+	case s.w.Now().Sub(s.placedAt) < placeWait:
+		return false, nil
+	}
+	s.end = stepUnplaced
+	_, err = s.w.Service.Stop(ctx, s.job.Name, api.WriteOptions{})
+	return false, err
+}
+
+// count returns how many tasks of the run have succeeded, may be running, and have no node yet. It notes s.state on the way. CalledOff says
+// that the job was stopped or removed, which gives up the tasks that are out of reach.
+func (s *stepWatch) count(tasks []api.Task, calledOff bool) (done, active, pending int) {
+	for _, t := range slices.Backward(tasks) {
+		switch {
+		case t.Life != s.job.CreatedAt.UnixMilli():
+			continue
+		case t.State == api.Complete, s.job.Attended && t.State == api.Running:
+			done++
+			continue
+		case t.MayRun(), t.State == api.Lost && !calledOff:
+			active++
+		case t.State == api.Pending:
+			pending++
+		}
+		if s.end != stepUnplaced {
+			s.state = cmp.Or(t.Reason, string(t.State))
+		}
+	}
+	return done, active, pending
+}
+
+// awaitEarlierSteps waits until the steps have ended that earlier deploys of a project have left running. How they end does not matter,
+// since each deploy runs its own.
+func awaitEarlierSteps(ctx context.Context, w *progress.Waiter, jobs map[string]api.Job) error {
+	for _, name := range slices.Sorted(maps.Keys(jobs)) {
+		if job := jobs[name]; job.Labels[api.LabelPreStartOf] == "" || job.Attended || hasEnded(ctx, w, job) {
+			continue
+		}
+		tell(w, "waiting for %s, which an earlier deploy has started", name)
+		if end, err := awaitStep(ctx, w, jobs[name]); end == stepMayRun {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasEnded reports whether the stored step job is known to have ended.
+func hasEnded(ctx context.Context, w *progress.Waiter, job api.Job) bool {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	watch := &stepWatch{w: w, job: job, placedAt: w.Now()}
+	over, err := watch.poll(ctx)
+	return err == nil && over && watch.end != stepMayRun
+}
+
+// removeStep removes the job of a step that has ended. A failure is only a warning.
+func removeStep(ctx context.Context, w *progress.Waiter, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
+	defer cancel()
+	if _, err := w.Service.Remove(ctx, name, api.WriteOptions{}); err != nil && api.CodeOf(err) != api.JobNotFound {
+		tell(w, "warning: cannot remove %s: %s. orch rm %[1]s does that", name, err)
+	}
+}

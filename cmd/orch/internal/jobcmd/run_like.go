@@ -1,0 +1,43 @@
+package jobcmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+)
+
+// findLike returns the job that --like names, without its hooks. If the cluster has none of that name, it comes from the Compose file in
+// this directory.
+func (r *runCommand) findLike(cmd *cobra.Command) (job api.Job, err error) {
+	name := serviceNames(r.env, cmd, []string{r.like})[0]
+	badName := cli.CheckJobName(name) // a service can have a name that no job can
+	if badName == nil {
+		err = cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
+			job, err = c.Job(ctx, name)
+			return err
+		})
+	}
+	missing := badName != nil || api.CodeOf(err) == api.JobNotFound
+	switch {
+	case missing && deploy.FileMayHave(cmd.Context(), r.env, name):
+		err = cli.WithClient(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
+			job, err = deploy.OneOff(ctx, r.env, c, name, r.dryRun)
+			return err
+		})
+	case badName != nil:
+		return job, badName
+	case err == nil:
+		err = deploy.CheckManual(job)
+	}
+	if err != nil {
+		return job, fmt.Errorf("cannot run a task like those of %s: %w", name, err)
+	}
+	job.PostStart, job.PreStop = nil, nil // they expect the program of the service
+	delete(job.Labels, api.LabelPreStartOf)
+	return job, nil
+}
