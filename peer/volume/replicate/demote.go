@@ -186,7 +186,7 @@ func unadopted(ctx context.Context, p *paths.Parent, dir string) ([]string, erro
 	has, err := s.Names()
 	maps.DeleteFunc(alone, func(name string, info fs.FileInfo) bool {
 		e, ok := has[name]
-		return ok && e.Size == info.Size() && e.Modified == info.ModTime().UnixNano()
+		return ok && e.Size == info.Size() && e.Modified == dirsync.EncodeTime(info.ModTime())
 	})
 	return slices.Sorted(maps.Keys(alone)), err
 }

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -120,5 +119,5 @@ func setRoot(root *os.Root, x *index) error {
 	for name, value := range extended {
 		err = errors.Join(err, unix.Fsetxattr(int(dir.Fd()), name, value, 0))
 	}
-	return errors.Join(err, root.Chtimes(".", time.Unix(0, e.Modified), time.Unix(0, e.Modified)))
+	return errors.Join(err, dirsync.SetTime(dir, ".", e))
 }

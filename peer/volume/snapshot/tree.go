@@ -54,6 +54,7 @@ func (s *Store) buildTree(x *index, to *os.Root, only func(string) bool, put fun
 	if err != nil {
 		return err
 	}
+	special := dirsync.SpecialLinks{}
 	var dirs []dirsync.Step // directories get their attributes last, when their contents no longer change
 	err = x.eachName(func(name string, e dirsync.Entry) error {
 		if only != nil && !only(name) {
@@ -67,7 +68,7 @@ func (s *Store) buildTree(x *index, to *os.Root, only func(string) bool, put fun
 			dirs = slices.Insert(dirs, 0, set)
 			return nil
 		case e.ID == 0:
-			err = t.Apply(dirsync.Step{Do: dirsync.Create, Name: name, Entry: e})
+			err = t.Apply(special.Create(name, e))
 		default:
 			if err = put(t, name, e.ID); errors.Is(err, fs.ErrNotExist) {
 				return nil

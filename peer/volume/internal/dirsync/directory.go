@@ -23,6 +23,7 @@ type fileStat struct {
 	device, inode uint64
 	ctime         int64 // in ns since 1970
 	allocated     int64 // bytes allocated on the disk
+	linked        bool  // the inode has several names
 	mount         bool  // the name is a mount point
 	mountKnown    bool  // the kernel has reported whether it is a mount point, as Linux does since 5.8
 }
@@ -144,6 +145,9 @@ func (d *directory) enter(base string, id uint64) (*directory, error) {
 // entry completes st, the fileStat of the name base, to an [Entry]: it adds the file ID, the link target and the extended attributes.
 func (d *directory) entry(base string, st fileStat) (e Entry, err error) {
 	e = st.Entry
+	if st.linked && e.isSpecial() {
+		e.Extended = strconv.FormatUint(st.id, 10)
+	}
 	switch {
 	case st.mount:
 	case e.Mode&fs.ModeSymlink != 0:

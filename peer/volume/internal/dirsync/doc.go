@@ -12,14 +12,14 @@
 // The target gets names, content, holes, owners, permissions, times, extended attributes (including ACLs), hard and symbolic links,
 // pipes and devices. It gets no sockets, which are useless without the program that made them. A sync never crosses a mount point below
 // the root: the target has an empty directory where a directory is mounted, and nothing where a single file is. Subvolumes of btrfs
-// are not mounts, and become plain directories.
+// are not mounts, and become plain directories. The flags of chattr are not synced.
 //
 // A target is either a plain tree or a store, which has each file once under its ID: see [NewStoreSource]. Both sides use os.Root, so
 // that no symbolic link leads out of the tree.
 //
 // # Files
 //
-//   - entry.go: the metadata of a path, and the steps
+//   - entry.go, mtime.go: the metadata of a path, and the steps
 //   - directory.go: stat and open for one name, without crossing a mount point
 //   - walk.go: visiting all paths of a tree
 //   - checksums.go: checksums of whole files

@@ -10,15 +10,41 @@ type Entry struct {
 	Mode     fs.FileMode
 	UID, GID uint32
 	Size     int64  // the size of a regular file, in bytes
-	Modified int64  // the mtime, in ns since 1970
+	Modified int64  // the mtime, in ns since 1970, see [EncodeTime]
 	Device   uint64 // the device number of a device file
 	Link     string // the target of a symbolic link
-	Extended string // the extended attributes as JSON, so that entries can be compared with ==
+	Extended string // the extended attributes as JSON, so that entries can be compared with ==; see also [SpecialLinks]
 }
 
 // same reports whether two entries describe the same file system object. Content and attributes may differ.
 func (e Entry) same(o Entry) bool {
+	if e.isSpecial() && e.Extended != o.Extended {
+		return false
+	}
 	return e.ID == o.ID && e.Mode.Type() == o.Mode.Type() && e.Device == o.Device && e.Link == o.Link
+}
+
+// isSpecial reports whether e is a symbolic link, a pipe or a device.
+func (e Entry) isSpecial() bool { return !e.Mode.IsRegular() && !e.Mode.IsDir() }
+
+// SpecialLinks keeps the hard links to symbolic links, pipes and devices: it has a name in the target for each that has several.
+// Earlier releases take all that has an [Entry.ID] for a regular file, so these have their inode in Extended, which those ignore.
+type SpecialLinks map[Entry]string
+
+// note records that the target has e under that name.
+func (l SpecialLinks) note(name string, e Entry) {
+	if e.isSpecial() && e.Extended != "" {
+		l[e] = name
+	}
+}
+
+// Create returns the step that creates name, as a hard link if the target has e already.
+func (l SpecialLinks) Create(name string, e Entry) Step {
+	if from := l[e]; from != "" {
+		return Step{Do: Hardlink, Name: name, From: from, Entry: e}
+	}
+	l.note(name, e)
+	return Step{Do: Create, Name: name, Entry: e}
 }
 
 // Do is the operation of a [Step].

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,8 +35,8 @@ func statAt(f *os.File, base string, cached bool) (fileStat, error) {
 		return fileStat{}, err
 	}
 	st := fileStat{
-		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: x.Mtime.Sec*1e9 + int64(x.Mtime.Nsec)},
-		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino,
+		Entry:  Entry{Mode: modeOf(x.Mode), UID: x.Uid, GID: x.Gid, Modified: EncodeTime(time.Unix(x.Mtime.Sec, int64(x.Mtime.Nsec)))},
+		device: unix.Mkdev(x.Dev_major, x.Dev_minor), inode: x.Ino, linked: x.Nlink > 1,
 		ctime: x.Ctime.Sec*1e9 + int64(x.Ctime.Nsec), allocated: int64(x.Blocks) * 512,
 		mount: x.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0, mountKnown: x.Attributes_mask&unix.STATX_ATTR_MOUNT_ROOT != 0,
 	}
@@ -59,6 +60,7 @@ func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	return unix.Statx_t{
 		Mode: uint16(st.Mode), Uid: st.Uid, Gid: st.Gid, Ino: st.Ino, Size: uint64(st.Size), Blocks: uint64(st.Blocks),
 		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim),
+		Nlink:     uint32(st.Nlink), //nolint:unconvert // the type differs among systems
 		Dev_major: unix.Major(st.Dev), Dev_minor: unix.Minor(st.Dev), Rdev_major: unix.Major(st.Rdev), Rdev_minor: unix.Minor(st.Rdev),
 	}, err
 }
@@ -232,12 +234,6 @@ func makeSpecial(dir *os.File, base string, e Entry) error {
 		kind = unix.S_IFBLK
 	}
 	return unix.Mknodat(int(dir.Fd()), base, kind|0o600, int(e.Device))
-}
-
-// setTime sets the mtime and atime of the name base in dir. It does not follow a symbolic link.
-func setTime(dir *os.File, base string, modified int64) error {
-	at := unix.NsecToTimespec(modified)
-	return unix.UtimesNanoAt(int(dir.Fd()), base, []unix.Timespec{at, at}, unix.AT_SYMLINK_NOFOLLOW)
 }
 
 // link creates as in the directory to, as a hard link to the file base in the directory from.

@@ -36,8 +36,6 @@ func setXattrs(*os.File, string, Entry) error { return errors.ErrUnsupported }
 
 func makeSpecial(*os.File, string, Entry) error { return errors.ErrUnsupported }
 
-func setTime(*os.File, string, int64) error { return errors.ErrUnsupported }
-
 func link(*os.File, string, *os.File, string) error { return errors.ErrUnsupported }
 
 // SyncFS flushes the whole file system of root to its disk. Here it is unsupported.

@@ -181,7 +181,7 @@ func (t *Target) set(name string, e Entry) error {
 		if err := setXattrs(dir, base, e); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		return setTime(dir, base, e.Modified)
+		return SetTime(dir, base, e)
 	}))
 }
 

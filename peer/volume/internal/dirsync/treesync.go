@@ -11,13 +11,14 @@ type treeSync struct {
 	source  *Source
 	now     map[string]Entry
 	send    func(Step) error
+	special SpecialLinks
 	touched map[string]bool // directories of the target whose mtime was changed by steps inside them
 }
 
 // syncTree sends the steps of one round to a target that is a plain directory tree: first names and sizes, then the changed blocks of the
 // stale files, then attributes.
 func (s *Source) syncTree(in *reader, stale []*inode) error {
-	t := treeSync{source: s, now: s.Names(), send: in.send}
+	t := treeSync{source: s, now: s.Names(), send: in.send, special: SpecialLinks{}}
 	if err := t.syncNames(); err != nil {
 		return err
 	}
@@ -89,6 +90,7 @@ func (t *treeSync) removeNames(at map[uint64]string, parked map[uint64]bool) err
 		old := has[name]
 		if e, ok := t.now[name]; ok && e.same(old) {
 			at[old.ID] = name
+			t.special.note(name, e)
 			continue
 		}
 		step := Step{Do: Remove, Name: name}
@@ -111,7 +113,7 @@ func (t *treeSync) createNames(at map[uint64]string, parked map[uint64]bool) err
 	for _, name := range slices.Sorted(maps.Keys(t.now)) {
 		e := t.now[name]
 		if _, ok := has[name]; !ok && name != "." {
-			step := Step{Do: Create, Name: name, Entry: e}
+			step := t.special.Create(name, e)
 			from := at[e.ID]
 			switch {
 			case e.ID == 0:
