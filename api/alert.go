@@ -56,6 +56,9 @@ const (
 	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job asks for
 	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else wait for a decision
 	AlertDataFound    AlertKind = "data_found"     // a node has data of an earlier cluster under the name of a volume
+	AlertDataLeft     AlertKind = "data_left"      // after a partition, a task goes on without what its replacement has written
+	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot take over, or a former home cannot become a copy
+	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task uses now should leave its node, and does not
 )
 
 // Kinds of alerts about domains.

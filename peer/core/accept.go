@@ -37,10 +37,7 @@ func (c *Core) Accept(
 			continue
 		}
 		st := c.slotView(w, k, job)
-		// While a disk is not mounted, its data do not count as lost: the attempt waits, and names the disk.
-		if lost := w.RefuseDataLost(c.index.Jobs[k.Job], k, lost); lost != nil && c.missingDisk(k) == "" {
-			st.DataElsewhere = lost
-		}
+		st.DataElsewhere = c.gateAward(w, k, lost)
 		st.LastSeq = c.awards.Note(bidding.SeqKey{Auctioneer: from, Boot: aw.Boot,
 			Job: k.Job, Incarnation: k.Incarnation, Slot: k.Slot}, aw.Seq)
 		st.Rival = c.rival(from, k, now)
@@ -133,7 +130,7 @@ func (c *Core) slotView(w *world.World, k record.SlotKey, award gossip.Record) b
 		// If the latest record cannot be read, j is an older version.
 		st.SameJob = j.Stamp.Compare(award.Stamp) == 0 && c.index.CanRead(k.Job)
 		st.Wanted = j.Incarnation() == k.Incarnation && w.Wants(j, k.Slot)
-		st.DataElsewhere, st.NotPrepared = w.RefuseDataElsewhere(j, k), c.unprepared(j, w.Now)
+		st.NotPrepared = c.unprepared(j, w.Now)
 	}
 	a := c.index.Slot(k)
 	if a != nil {

@@ -24,13 +24,11 @@ const (
 
 // LocalFacts is what this machine already has of the things that a job needs. The caller asks the engine before a bid.
 type LocalFacts struct {
-	Image   bool   // the engine has the job's image
-	Volumes int    // how many of the volumes that [Core.NewVolumes] lists the engine has
-	Lacks   string // a volume whose replica one of the slots reads, and which is not complete here; or ""
+	Image   bool // the engine has the job's image
+	Volumes int  // how many of the volumes that [Core.NewVolumes] lists the engine has
 
-	Found    []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
-	InUse    *reason.Reason  // why no task may start with Found yet, or nil
-	Unfilled string          // a volume of [volumes.Manager.ToBeFilled] that is still empty, or ""
+	Found []bidding.Found // what an earlier cluster has left of [volumes.Manager.Unrecorded], without the engine
+	Seen  world.Seen      // for the gate
 }
 
 // Bid returns this node's answer to a call for bids from the auctioneer from.
@@ -40,9 +38,11 @@ func (c *Core) Bid(from api.NodeID, call bidding.Call, here LocalFacts, now time
 		call.Job.Update.Order = api.StopFirst
 	}
 	c.noteCall(from, call, now)
-	b := c.bidder(c.view(now), call.Job, call.Incarnation, call.TemplateHash, call.Slots)
-	b.Misfit = cmp.Or(RefuseInUse(here.InUse), b.Misfit, notWhole(here.Lacks), c.wouldStartEmpty(call, here),
-		refuseForNow(bidding.CodeDataLost, c.Volumes().WhyStillFilled(call)), c.notFilled(call, here.Unfilled))
+	w := c.view(now)
+	b := c.bidder(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
+	if held := c.gateBid(w, call, here); held != nil && (b.Misfit == nil || held.Code == bidding.CodeDataFound) {
+		b.Misfit = held // a user has to hear of data that are in use, whatever else speaks against this node
+	}
 	for _, f := range here.Found {
 		f.Engine = cmp.Or(c.engine, string(c.cfg.ID))
 		b.Found = append(b.Found, f)
@@ -272,38 +272,4 @@ func (c *Core) ingressTaken(spec api.Job) *api.Refusal {
 		}
 	}
 	return nil
-}
-
-// dataPause is the pause before a node is asked again whose replica is not complete, or whose volume is not filled.
-const dataPause = 5 * time.Second
-
-// refuseForNow returns a refusal after which the node is asked again in dataPause, or nil if why is nil.
-func refuseForNow(code string, why *reason.Reason) *api.Refusal {
-	if why == nil {
-		return nil
-	}
-	return &api.Refusal{Code: code, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: why.String()}
-}
-
-// RefuseInUse returns the refusal of tasks whose data another cluster uses for the reason why, or nil if why is nil.
-func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.CodeDataFound, why) }
-
-// notFilled returns the refusal of a call whose task had data in the named volume before a restore, while that is empty here. It returns
-// nil if name is "".
-func (c *Core) notFilled(call bidding.Call, name string) *api.Refusal {
-	if name == "" {
-		return nil
-	}
-	at := slices.IndexFunc(call.Slots, func(i int) bool { return slices.Contains(call.Job.BindingVolumes(i), name) })
-	k := record.SlotKey{Job: call.Job.Name, Slot: call.Slots[max(at, 0)]}
-	return refuseForNow(bidding.CodeDataLost, reason.New(reason.StillEmpty, name, k.Job, k, c.cfg.Name))
-}
-
-// notWhole returns the refusal of a task that reads the replica of the named volume, which is not complete here yet. It returns nil if
-// name is "".
-func notWhole(name string) *api.Refusal {
-	if name == "" {
-		return nil
-	}
-	return refuseForNow(bidding.CodeDataElsewhere, reason.New(reason.ReplicaNotWhole, name))
 }

@@ -3,10 +3,8 @@ package core
 import (
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -74,20 +72,4 @@ func (c *Core) MayBeElsewhere(job string, slots []int) []string {
 		return nil
 	}
 	return c.NewVolumes(bidding.Call{Job: j.Spec, Slots: slots})
-}
-
-// wouldStartEmpty refuses a call for bids while the table is lost, if the slots need volumes without a record and this node's engine has
-// none of them: their data may be on another node. Otherwise it returns nil.
-func (c *Core) wouldStartEmpty(call bidding.Call, here LocalFacts) *api.Refusal {
-	if !c.unsureOfVolumes() || here.Volumes > 0 {
-		return nil
-	}
-	names := c.NewVolumes(call)
-	if len(names) == 0 {
-		return nil
-	}
-	return &api.Refusal{
-		Code: codeTableLost, Retry: bidding.RetryAfter, After: api.Duration(5 * time.Second),
-		Reason: reason.New(reason.VolumeUnknown, names[0], names[0], c.cfg.Name).String(),
-	}
 }

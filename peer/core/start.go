@@ -83,6 +83,9 @@ func (f *nodeFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := mayJoin(f.core.index, f.job); err != nil {
 		return err
 	}
+	if err := f.core.gateStart(f.start, f.Now); err != nil {
+		return err
+	}
 	if err := f.secureData(job, spec); err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ type VolumeEngine struct {
 	// Started, if not nil, is called for each container that has started.
 	Started func(id string, spec runtime.Spec, mounts []Mount)
 
+	Outsiders sync.Map // by volume, the name of a container that writes to it and is no task
+
 	TimesOut atomic.Bool  // calls about volumes wait, and then fail
 	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
 
@@ -160,6 +162,9 @@ func (e *VolumeEngine) Users(name string, writing bool) []runtime.Container {
 
 // Writers lists the running containers that may write to a volume.
 func (e *VolumeEngine) Writers(name string) (ids []string) {
+	if outsider, ok := e.Outsiders.Load(name); ok {
+		ids = append(ids, fmt.Sprint(outsider))
+	}
 	for _, c := range e.Users(name, true) {
 		if c.State == runtime.Running {
 			ids = append(ids, c.ID)

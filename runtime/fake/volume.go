@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -50,10 +51,22 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 	return ctx.Err()
 }
 
-// TaskVolumes returns none: no image here has data.
-func (d *Driver) TaskVolumes(ctx context.Context) ([]runtime.TaskVolume, error) {
-	return nil, ctx.Err()
+// TaskVolumes returns a volume for each directory in [Behaviour.Kept] of each container.
+func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, _ error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(d.containers)) {
+		c := d.containers[id]
+		for i, path := range c.Kept {
+			l := c.Labels
+			out = append(out, runtime.TaskVolume{
+				Name: fmt.Sprintf("%s-%d-%d-%d", l.Job, l.Slot, l.Epoch, i), Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot,
+				Since: l.Epoch, Path: path, Made: c.StartedAt, Running: c.State == runtime.Running,
+			})
+		}
+	}
+	return out, ctx.Err()
 }
 
-// RemoveTaskVolume does nothing, since there are none.
+// RemoveTaskVolume does nothing, since such a volume goes with its container.
 func (d *Driver) RemoveTaskVolume(ctx context.Context, _ string) error { return ctx.Err() }

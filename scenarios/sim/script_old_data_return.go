@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script moves a task to another node, loses that node, and starts the task without the data, while the
@@ -40,6 +40,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("old-copy", "a node takes no task of which it has only an old copy of the data",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.DataElsewhere = nil }}),
+			core.Faults{Bug: planted.StartsOnOldData}),
 	},
 })

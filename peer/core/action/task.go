@@ -23,7 +23,7 @@ type Start struct {
 
 func (a Start) String() string { return fmt.Sprintf("start %s@%d", a.Key, a.Epoch) }
 
-// ElsewhereError says that an attempt was not started, since another node has the data of its slot.
+// ElsewhereError says that an attempt was not started, since this node does not have the right data for it.
 type ElsewhereError struct{ Why *reason.Reason }
 
 func (e ElsewhereError) Error() string { return e.Why.String() }

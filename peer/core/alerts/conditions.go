@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -98,6 +99,17 @@ type (
 	// DamagedReplica says that the node's replica of a volume lacks files, or differs from its checksums.
 	DamagedReplica struct{ Volume string }
 
+	// BlockedReplica says that a running container uses the volume into which the node would promote its replica.
+	BlockedReplica struct{ Volume, Container string }
+
+	// LeftData says that the node has an unnamed volume of a task's replacement, while the older task goes on elsewhere.
+	LeftData struct {
+		Volume string
+		Slot   record.SlotKey
+		Path   string // in the container
+		Made   time.Time
+	}
+
 	// LostVolume says that the engine does not have a volume whose primary it should have.
 	LostVolume struct{ Volume string }
 
@@ -121,6 +133,7 @@ type volumeFact interface {
 
 func (f OldReplica) volume() string     { return f.Volume }
 func (f DamagedReplica) volume() string { return f.Volume }
+func (f BlockedReplica) volume() string { return f.Volume }
 func (f LostVolume) volume() string     { return f.Volume }
 
 // facts yields the facts of type F among conditions, each with its beginning.

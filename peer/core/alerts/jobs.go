@@ -15,7 +15,7 @@ import (
 
 // aboutJobsAndData returns the alerts about jobs and data, and of all events, that nobody has dismissed, in any order.
 func aboutJobsAndData(in Input) []api.Alert {
-	out := slices.Concat(aboutCopies(in), aboutImages(in), aboutServices(in), aboutPreStart(in.World))
+	out := slices.Concat(aboutCopies(in), aboutStuckData(in), aboutImages(in), aboutServices(in), aboutPreStart(in.World))
 	for _, e := range Events(in) {
 		out = append(out, e.Alert)
 	}

@@ -266,6 +266,7 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 	if why := cmp.Or(w.WhyNoSecret(j), w.WhyNoReplica(j, k), whyLost(in, j, k), w.WhyDataMisplaced(j, k)); why != nil {
 		return why
 	}
+	held := w.GateAtHome(j, k).Held()
 	switch {
 	case w.Awaited(j, k) != nil:
 		return reason.New(reason.DataAwaited)
@@ -277,6 +278,8 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.HolderAway, h.Why)
 	case h != nil:
 		return h.Why
+	case held != nil:
+		return held.Why
 	case j.Lifecycle().AtMostOnce && !w.Node(j.Awarder.Node).IsAwarderOf(j):
 		return reason.New(reason.AwaitsAwarder)
 	case a != nil && a.State == api.Failed:

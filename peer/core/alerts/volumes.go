@@ -52,6 +52,7 @@ func (d demand) asker() string { return cmp.Or(d.Job, "it") }
 
 // A Replica is what a node has found in one of its replicas.
 type Replica struct {
+	Writer       string    // a running container that uses the volume, or ""
 	SnapshotTime time.Time // zero if the replica is not complete
 	Damaged      bool
 	// Unchanged is for how long the node has seen this SnapshotTime. It needs no clocks that agree.
@@ -66,6 +67,9 @@ func ReplicaConditions(w *world.World, replicas map[string]Replica) (out []Condi
 	}
 	wanted := demands(w)
 	for name, r := range replicas {
+		if r.Writer != "" {
+			out = append(out, Condition{Fact: BlockedReplica{name, r.Writer}})
+		}
 		if r.Damaged {
 			out = append(out, Condition{Fact: DamagedReplica{name}})
 		}

@@ -21,6 +21,9 @@ type Encoded struct {
 // foundDetail is the detail of [FoundData]: the incarnation, whether it is only a replica, and Unix seconds or 0.
 const foundDetail = "%d %t %d"
 
+// leftDetail is the detail of [LeftData]: the job, incarnation and number of the slot, Unix ms, and the path.
+const leftDetail = "%s %d %d %d %q"
+
 func (e Encoded) encode() Encoded { return e }
 
 func (f WrongClock) encode() Encoded {
@@ -76,6 +79,15 @@ func (f DamagedReplica) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyDamaged, Subject: f.Volume}
 }
 
+func (f BlockedReplica) encode() Encoded {
+	return Encoded{Kind: api.AlertCopyBlocked, Subject: f.Volume, Detail: f.Container}
+}
+
+func (f LeftData) encode() Encoded {
+	detail := fmt.Sprintf(leftDetail, f.Slot.Job, f.Slot.Incarnation, f.Slot.Slot, f.Made.UnixMilli(), f.Path)
+	return Encoded{Kind: api.AlertDataLeft, Subject: f.Volume, Detail: detail}
+}
+
 func (f LostVolume) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyMissing, Subject: f.Volume}
 }
@@ -127,6 +139,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertNodeCutOff:         func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
 	api.AlertVersionsVary:       func(Encoded) Fact { return MixedVersions{} },
 	api.AlertCopyDamaged:        func(e Encoded) Fact { return DamagedReplica{e.Subject} },
+	api.AlertCopyBlocked:        func(e Encoded) Fact { return BlockedReplica{e.Subject, e.Detail} },
 	api.AlertCopyMissing:        func(e Encoded) Fact { return LostVolume{e.Subject} },
 	api.AlertImageMissing:       func(e Encoded) Fact { return MissingImage{e.Subject} },
 	api.AlertVersionConflict:    func(e Encoded) Fact { return VersionConflict{api.NodeID(e.Subject), e.Detail} },
@@ -160,6 +173,13 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertCopyOld: func(e Encoded) Fact {
 		snapshot, _ := time.Parse(time.RFC3339, e.Detail)
 		return OldReplica{e.Subject, snapshot}
+	},
+	api.AlertDataLeft: func(e Encoded) Fact {
+		f := LeftData{Volume: e.Subject}
+		var made int64
+		_, _ = fmt.Sscanf(e.Detail, leftDetail, &f.Slot.Job, &f.Slot.Incarnation, &f.Slot.Slot, &made, &f.Path)
+		f.Made = time.UnixMilli(made)
+		return f
 	},
 	api.AlertDataFound: func(e Encoded) Fact {
 		f := FoundData{Volume: e.Subject}

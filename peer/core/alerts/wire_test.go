@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -16,12 +17,14 @@ import (
 const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/trace","age":60}
 {"kind":"clock_off","detail":"1h2m"}
 {"kind":"connections_refused","subject":"web"}
+{"kind":"copy_blocked","subject":"a","detail":"shell"}
 {"kind":"copy_damaged","subject":"a"}
 {"kind":"copy_missing","subject":"a"}
 {"kind":"copy_old","subject":"a","detail":"2026-01-01T12:00:00Z"}
 {"kind":"copy_old","subject":"b"}
 {"kind":"data_found","subject":"a","detail":"7 true 1767268800"}
 {"kind":"data_found","subject":"b","detail":"8 false 0"}
+{"kind":"data_left","subject":"a","detail":"db 7 1 1767268800000 \"/my data\""}
 {"kind":"disk_low","subject":"data","detail":"992/102400/b"}
 {"kind":"image_missing","subject":"db:1"}
 {"kind":"jobs_set_aside","detail":"a, b, c and 1 more"}
@@ -51,6 +54,8 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.ClosedPort{Job: "web", Port: 80, Why: "taken"}},
 			{Fact: alerts.WrongClock{Off: time.Hour + 110*time.Second}},
 			{Fact: alerts.DamagedReplica{Volume: "a"}},
+			{Fact: alerts.BlockedReplica{Volume: "a", Container: "shell"}},
+			{Fact: alerts.LeftData{Volume: "a", Slot: record.SlotKey{Job: "db", Incarnation: 7, Slot: 1}, Path: "/my data", Made: noon}},
 			{Fact: alerts.LostVolume{Volume: "a"}},
 			{Fact: alerts.OldReplica{Volume: "a", Snapshot: noon}},
 			{Fact: alerts.OldReplica{Volume: "b"}},

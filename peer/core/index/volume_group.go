@@ -69,6 +69,7 @@ func (x *Index) CombinedJob(slots []record.SlotKey) (*record.Job, int) {
 	first.Spec.NetworkMode = ""
 	for _, k := range slots {
 		j := x.Jobs[k.Job]
+		first.Format = max(first.Format, j.Format) // also of a job that does not run now
 		if !j.Wants(k.Slot) {
 			continue
 		}

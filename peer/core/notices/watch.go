@@ -192,5 +192,6 @@ func isUnproven(w *world.World, a api.Alert) bool {
 // needsItsNode reports whether the end of a can only be told while its node is up. Other alerts about jobs and data also end when
 // another node takes the place of theirs.
 func needsItsNode(a api.Alert) bool {
-	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || a.Kind == api.AlertCopyDamaged
+	ofCopy := a.Kind == api.AlertCopyDamaged || a.Kind == api.AlertCopyBlocked
+	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || ofCopy
 }

@@ -88,7 +88,7 @@ func (r *Reason) Kind() Kind {
 func (r *Reason) advisesMove() bool {
 	switch r.code {
 	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime,
-		ReplicaDamaged, StartsEmpty, StartsOld, StartsFree, OnlyOldData:
+		ReplicaDamaged, ReplicaUnfit, StartsEmpty, StartsOld, StartsFree, OnlyOldData:
 		return true
 	}
 	return slices.ContainsFunc(r.facts, func(fact any) bool {

@@ -24,6 +24,9 @@ func (k DismissalKey) OfVolume() bool {
 	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound
 }
 
+// OfData reports whether the alert is about data, which a user has to name to dismiss it.
+func (k DismissalKey) OfData() bool { return k.OfVolume() || k.Kind == api.AlertDataLeft }
+
 // OfNode reports whether k.Name is the id of a node.
 func (k DismissalKey) OfNode() bool {
 	return k.Kind == api.AlertOnlyRelay || k.Kind == api.AlertAgentCrashed
@@ -40,7 +43,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	kind, name, _ := strings.Cut(rest, "/")
 	k := DismissalKey{Kind: api.AlertKind(kind), Name: name}
 	switch k.Kind {
-	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed:
+	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft:
 		ok = ok && api.ValidJobName(name)
 	case api.AlertDataSetAside:
 		ok = ok && api.ValidVolumeName(name)

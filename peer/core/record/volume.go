@@ -275,4 +275,6 @@ type Filling struct {
 	FillFor []string `json:"fill_for,omitempty"`
 	// Filler is a job that has begun to fill it and has not succeeded, or "". It stays when that job is removed.
 	Filler string `json:"filler,omitempty"`
+	// Program is a hash of what Filler ran. Only the success of a job with that name or that program finishes its work.
+	Program string `json:"program,omitempty"`
 }

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"cmp"
+
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -14,16 +16,17 @@ func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
 	return WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
 }
 
-// whyAllRefuse says that no node with a usable replica of the named volume can run its tasks, or returns nil.
-func whyAllRefuse(w *world.World, name string) (why *reason.Reason) {
+// whyAllRefuse says that no node with a usable replica of the named volume can run slot k, or returns nil.
+func whyAllRefuse(w *world.World, k record.SlotKey, name string) (why *reason.Reason) {
 	for _, v := range w.Volumes(name) {
 		if !v.IsReplica() || v.Damaged || !w.IsReachable(v) {
 			continue
 		}
-		if v.Refusal == "" {
+		refusal := cmp.Or(w.WhyCannotRead(w.Node(w.NodeOfVolume(v)), k), reason.FromText(v.Refusal))
+		if refusal == nil {
 			return nil
 		}
-		why = reason.New(reason.ReplicaRefuses, w.NameOf(w.NodeOfVolume(v)), v.Refusal)
+		why = reason.New(reason.ReplicaRefuses, w.NameOf(w.NodeOfVolume(v)), refusal)
 	}
 	return why
 }

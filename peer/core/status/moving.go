@@ -79,3 +79,21 @@ func whyVolumeStays(w *world.World, n *world.Node, v *record.Volume, k record.Sl
 	}
 	return cmp.Or(w.WhyGroupStays(g, v.MigrateTo), reason.FromText(v.MigrationError))
 }
+
+// WhyStuck says why the primary v does not leave its node, although a user has moved it or the node drains or leaves. It also
+// returns a slot that needs v. The reason is nil if v is on its way, need not leave, or has a task there.
+func WhyStuck(w *world.World, v *record.Volume) (k record.SlotKey, why *reason.Reason) {
+	n := w.Node(w.NodeOfVolume(v))
+	if !n.Up() || v.MigrateTo == "" && !n.Moving() {
+		return k, nil
+	}
+	slots := w.SlotsNeeding(v)
+	if len(slots) == 0 || slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.IsActiveOn(k, n.Engine()) }) {
+		return k, nil
+	}
+	why = whyVolumeStays(w, n, v, slots[0])
+	if why == nil || v.MigrateTo == "" && !slices.Contains(toGiveAway(w, n), v) {
+		return k, nil
+	}
+	return slots[0], why
+}

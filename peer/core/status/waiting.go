@@ -185,7 +185,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.IsReplica() && !v.Damaged && w.IsReachable(v) }) {
 			return nil
 		}
-		return cmp.Or(whyAllRefuse(w, name), reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime)))
+		return cmp.Or(whyAllRefuse(w, k, name), reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime)))
 	}
 	return nil
 }

@@ -73,7 +73,10 @@ func PickReplica(
 	}
 	names := strings.Join(c.Volumes, ", ")
 	without := w.AdviseEmpty(w.Index.Jobs[k.Job], k).String()
+	tooOld := w.WhyCannotRead(w.Node(best), k)
 	switch {
+	case tooOld != nil: // it could neither run the task nor pass its volumes on
+		return "", api.Errorf(api.NotMovable, "the newest copy of %s cannot be used, since %s", names, tooOld)
 	case best != "":
 		return best, nil
 	case silent != "":
@@ -179,4 +182,22 @@ func OwnReplicas(w *world.World) (out [][]string) {
 		out = append(out, names)
 	}
 	return out
+}
+
+// RefuseMove returns an error for a user's move of slot k to the node to, which may be "", if that node cannot read its job. Unless
+// withoutData is set, it also refuses while a volume of the slot is half filled, since the task would go on waiting.
+func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData bool) error {
+	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !isHome(w, k, to) {
+		return api.Errorf(api.NotMovable, "%s", why)
+	}
+	if held := w.GateAtHome(w.Job(k.Job), k).In(world.DataUnfilled); held != nil && !withoutData {
+		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
+	}
+	return nil
+}
+
+// isHome reports whether a node has all data of slot k.
+func isHome(w *world.World, k record.SlotKey, node api.NodeID) bool {
+	h := w.DataHolders(w.Job(k.Job), k)
+	return h != nil && slices.Contains(h.Nodes, node)
 }

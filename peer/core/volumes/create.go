@@ -52,7 +52,7 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 		own := m.index.Volume(key)
 		primary := record.PrimaryOf(records)
 		had := false
-		if slices.Contains(binding, v.Source) && primary != nil {
+		if slices.Contains(binding, v.Source) && primary != nil && !m.bug.SkipsGate() {
 			if primary.Key != key {
 				return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
 			}

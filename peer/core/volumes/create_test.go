@@ -43,7 +43,10 @@ func TestOnlyUsedVolumesBind(t *testing.T) {
 				Container: &runtime.Container{ID: "x", State: runtime.Running, StartedAt: v.Now}})
 		}
 		report(action.Report{Epoch: 1, State: api.Failed, Failed: true, Reason: "its port is taken"})
-		v.Award(2)
+		v.Now = v.Now.Add(10 * time.Second) // the node sits out for a while
+		if refusal := v.Award(2); refusal != nil {
+			t.Fatal(refusal)
+		}
 		v.MakeVolumes(2)
 		v.Take(onOtherEngine(1 << 50)) // so that the list is not empty
 		if !tt.ran {

@@ -8,6 +8,16 @@
 // names its node. A replica is on another engine, and has the primary's data as of a snapshot. A [record.VolumeGroup] is the slots
 // and volumes that must stay on one node: it migrates, replicates and fails over as a whole.
 //
+// # The gate
+//
+// [world.World.Gate] says for each mount of a task whether a node has its newest data, and whether anything else fills or writes
+// them that must not. A node asks it before it bids, accepts an award, or starts a container, also again in place. So first
+// starts, updates, moves, failovers, restores and one-off commands all pass it: this package only writes the records that it reads.
+// A task that it holds has no node, and gets an alert. fill.go records how far a backup has filled a volume.
+//
+// A task that has passed may still wait on its node, for its lease or its disk. And guards.go keeps tasks, like all else, from
+// the data of other clusters.
+//
 // # Creation
 //
 // Before a task starts, its node makes the task's volumes and stores their records. If two nodes do so at once, the later one
@@ -65,7 +75,8 @@
 // more than half of the voters have granted it the lease under that record, an ordinary auction starts the tasks there. See
 // failover.go.
 //
-// A node that would bid for none of the tasks promotes nothing, see failover_fit.go.
+// A node that would bid for none of the tasks promotes nothing, and neither does one on which a container uses the volume. A node
+// that cannot read their jobs gets no votes. See failover_fit.go.
 //
 // The old primary may go on writing records while it is cut off. Those of a failover, also of one by a user, win over
 // them: see [record.Overruling].

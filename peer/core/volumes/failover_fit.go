@@ -15,6 +15,26 @@ func wantedSlots(w *world.World, g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(w.FailoverSlots(g), func(k record.SlotKey) bool { return !w.Index.Jobs[k.Job].Wants(k.Slot) })
 }
 
+// readsNone reports whether tasks are to run with the named volume, and n can read the job of none. Such a node may still ask for
+// votes, by an earlier version of a job.
+func readsNone(w *world.World, n *world.Node, volume string) bool {
+	slots := wantedSlots(w, w.CopyGroupOf(volume))
+	return len(slots) > 0 && !slices.ContainsFunc(slots, func(k record.SlotKey) bool { return w.WhyCannotRead(n, k) == nil })
+}
+
+// SetBlocked says, by volume, which running containers keep this node from promoting its replicas.
+func (m *Manager) SetBlocked(by map[string]string) { m.blocked = by }
+
+// whyBlocked names a container that keeps this node from promoting its replica of one of the volumes, or returns nil.
+func (m *Manager) whyBlocked(volumes []string) *reason.Reason {
+	for _, name := range volumes {
+		if container := m.blocked[name]; container != "" {
+			return reason.New(reason.ContainerUses, container, name)
+		}
+	}
+	return nil
+}
+
 // refusals lists this node's reasons not to bid for the slots, one for each that it would refuse.
 func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string) {
 	for _, k := range slots {
@@ -29,7 +49,7 @@ func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string)
 func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 	w := m.host.World(now)
 	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
-	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() {
+	if len(slots) == 0 || w.Node(m.self).Moving() || w.Node(m.self).Cordoned() || m.whyBlocked(volumes) != nil {
 		return false
 	}
 	j, slot := m.index.CombinedJob(slots)
@@ -37,11 +57,11 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 }
 
 // checkFit fails if this node would bid for none of the tasks that use the volumes, so that a failover would give up the
-// last writes in vain. It notes the reason in the records of its replicas, for users.
+// last writes in vain, or if a container is in the way. It notes the reason in the records of its replicas, for users.
 func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	w := m.host.World(now)
 	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
-	var why string
+	why := m.whyBlocked(volumes).String()
 	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && !m.bug.PromotesUnfit() {
 		why = reason.Cut(all[0], maxStatusText)
 	}

@@ -46,6 +46,9 @@ func (m *Manager) Grant(from api.NodeID, requests []effect.LeaseRequest, now tim
 		if engine == "" || !sameQuorum || !m.mayGrant(w, engine, primary, p.Failover) {
 			continue
 		}
+		if p.Failover && readsNone(w, w.Node(from), p.Volume) {
+			continue
+		}
 		until := now.Add(time.Duration(primary.Quorum.LeaseTime))
 		if p.Failover {
 			until = now.Add(primary.Quorum.Margin())

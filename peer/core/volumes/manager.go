@@ -98,6 +98,7 @@ type Manager struct {
 	extendAt  time.Time            // no such flow begins before this time, since the last one failed
 
 	candidacies map[string]candidacy // by volume: this node's tries to promote its replica
+	blocked     map[string]string    // see SetBlocked
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
 }
 

@@ -148,6 +148,10 @@ func (m *Manager) Migrate(s *Migration, now time.Time) ([]gossip.Record, error) 
 		if primary.Key.Engine == w.Node(s.To).Engine() {
 			next.MigrateTo = ""
 		}
+		if slices.Contains(s.Sent(), name) && primary.MayBeEmpty { // its node has said that it has the volume, or a task runs with it
+			next.MarkPresent()
+			next.Options = optionsOf(w, primary)
+		}
 		next.MigrationError = ""
 		next.AcceptDamaged = s.Damaged
 		next.Stamp = m.writer.Next(primary.Stamp)
@@ -185,4 +189,46 @@ func ReplicaNodes(w *world.World, names []string) (nodes []api.NodeID) {
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
+}
+
+// Unconfirmed lists the primaries in the group of slot k that a user has chosen, and with which no task has started since. Only
+// their nodes know whether they have data, as after these were copied by hand.
+func Unconfirmed(w *world.World, k record.SlotKey) (out []*record.Volume) {
+	for _, name := range w.GroupOf(k).Unmade {
+		if primary := w.PrimaryOf(name); primary != nil {
+			out = append(out, primary)
+		}
+	}
+	return out
+}
+
+// WithPresent returns a copy of w in which the engine of the primary v is known to have it.
+func WithPresent(w *world.World, v *record.Volume) *world.World {
+	present := *v
+	present.MarkPresent()
+	records := slices.Clone(w.Volumes(v.Key.Name))
+	records[slices.Index(records, v)] = &present
+	next := *w
+	next.Volumes = func(name string) []*record.Volume {
+		if name == v.Key.Name {
+			return records
+		}
+		return w.Volumes(name)
+	}
+	return &next
+}
+
+// optionsOf returns the options of the volume v or, if its record does not have them, those with which a job mounts it.
+func optionsOf(w *world.World, v *record.Volume) map[string]string {
+	if v.Driver != "" {
+		return v.Options
+	}
+	for _, k := range w.SlotsNeeding(v) {
+		for _, mount := range w.Index.Jobs[k.Job].Spec.NamedVolumes(k.Slot) {
+			if mount.Source == v.Key.Name {
+				return mount.Options
+			}
+		}
+	}
+	return nil
 }

@@ -121,10 +121,10 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 
 // whyHeld returns why the gate would not let the slot start with v on a node, or nil.
 func (p slotPreview) whyHeld(v api.Volume, node api.NodeID) *reason.Reason {
-	there := *p.w
-	there.Self, there.Engine = node, p.w.Node(node).Engine()
-	if refused := there.RefuseDataElsewhere(p.next, p.slot); refused != nil {
-		return reason.FromText(refused.Reason)
+	for _, verdict := range p.w.Gate(p.next, p.slot, node, world.Seen{}) {
+		if verdict.Source == v.Source && verdict.Why != nil {
+			return verdict.Why
+		}
 	}
 	return nil
 }

@@ -193,7 +193,7 @@ func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.
 	}
 	return !slices.ContainsFunc(w.FailoverSlots(g), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
-		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil
+		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
 	})
 }
 

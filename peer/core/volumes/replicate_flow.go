@@ -246,6 +246,7 @@ func (m *Manager) replicaCandidates(w *world.World, t *replication, have []strin
 		case !n.CanMigrate():
 			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 		case !m.canHoldReplica(w, t.VolumeGroup, n):
+			why = cmp.Or(w.WhyCannotRead(n, w.FailoverSlots(t.VolumeGroup)...), why)
 		case w.Now.Before(t.refusedUntil[n.Engine()]):
 			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
 		case !slices.ContainsFunc(t.Volumes, blocked):

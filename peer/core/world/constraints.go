@@ -3,7 +3,6 @@ package world
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -34,7 +33,7 @@ func (w *World) WhyDataMisplaced(j *record.Job, k record.SlotKey) (why *reason.R
 	if h == nil || h.Fenced {
 		return nil
 	}
-	if w.wasPlaced(j) || w.namesFormerNode(j) || w.wasPointedAtData(j, k) {
+	if w.wasPlaced(j) || w.wasPointedAtData(j, k) {
 		return nil
 	}
 	for _, id := range h.Nodes {
@@ -75,15 +74,6 @@ func (w *World) wasPlaced(j *record.Job) bool {
 		}
 	}
 	return false
-}
-
-// namesFormerNode reports whether j is a Compose service that was deployed on a node which is no member any more, as
-// in a restored cluster. Such a job is not new, although the table has no task of it.
-func (w *World) namesFormerNode(j *record.Job) bool {
-	return j.Spec.Project() != "" && slices.ContainsFunc(j.Spec.Constraints, func(c string) bool {
-		id, ok := strings.CutPrefix(c, "node.id==")
-		return ok && !w.Node(api.NodeID(id)).IsMember()
-	})
 }
 
 // traits returns the properties of the node that constraints test. They are known only if this node has its member record.

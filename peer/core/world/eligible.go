@@ -29,9 +29,9 @@ func (n *Node) HasDriver(driver string) bool { return slices.Contains(n.Drivers,
 func (w *World) meetsConstraints(n *Node, j *record.Job) bool { return w.WhyMisfit(j, n) == nil }
 
 // MayTake reports whether n could take slot k of j. Unlike [World.IsEligible], it considers room and what ties the slot
-// to nodes, and does not ask whether n reads the job's record.
+// to nodes.
 func (w *World) MayTake(n *Node, j *record.Job, k record.SlotKey) bool {
-	if !n.Alive || !n.HasDriver(j.Spec.Driver) || !w.hasRoom(n, j, k) {
+	if !n.Alive || !n.CanRun(j) || !w.hasRoom(n, j, k) {
 		return false
 	}
 	if h := w.PreferredNodes(j, k); h != nil {

@@ -1,7 +1,6 @@
 package world
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -64,6 +63,7 @@ func (w *World) DataHolders(j *record.Job, k record.SlotKey) *Holders {
 	for _, name := range j.Spec.BindingVolumes(k.Slot) {
 		primary := w.PrimaryFor(j, k, name)
 		switch {
+		case w.Bug.SkipsGate():
 		case w.LacksPrimary(name):
 			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
 		case w.WhyOldPrimaryWrites(name, k) != nil:
@@ -145,25 +145,6 @@ func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
 	return nil
 }
 
-// RefuseDataElsewhere returns this node's refusal to run slot k of j if other nodes have the slot's data, the network that it
-// joins or the replicas that it reads, or if this node has only old data of it. It returns nil if this node may run the
-// slot.
-func (w *World) RefuseDataElsewhere(j *record.Job, k record.SlotKey) *api.Refusal {
-	if why := cmp.Or(w.LacksReplicas(j, k, w.Self), w.WhyDirectoryLeft(j)); why != nil {
-		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
-	}
-	if w.DataHolders(j, k) == nil {
-		if refused := w.refuseOldData(j, k); refused != nil {
-			return refused
-		}
-	}
-	h := w.Holders(j, k)
-	if h == nil || slices.Contains(h.Nodes, w.Self) {
-		return nil
-	}
-	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: h.Why.String()}
-}
-
 // PreferredNodes returns the nodes that should get the next attempt at slot k of j, or nil if any node will do. Those are
 // its holders, if it has any. Otherwise it is the node that has anonymous volumes of the slot or of a sidecar, or an older
 // instance that runs the current version of the job.
@@ -196,7 +177,7 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	if a.EarlierStillRuns(j) {
 		before := *a
 		before.Stamp.Mid = string(a.Earlier.Node)
-		if w.mayStay(j, &before) {
+		if w.mayStay(j, &before) && w.Node(before.Owner()).CanRead(j.Format) {
 			return &Holders{Nodes: []api.NodeID{before.Owner()}, Why: reason.New(reason.StillRuns, w.NameOf(before.Owner()))}
 		}
 	}
@@ -206,7 +187,8 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), a.AnonymousVolumes)}
 }
 
-// mayStay reports whether the owner of attempt a may get the next attempt at that slot too.
+// mayStay reports whether the owner of attempt a may get the next attempt at that slot too. It does not ask whether that node
+// reads the record of j: an update rather waits for an upgrade than leaves unnamed volumes behind.
 func (w *World) mayStay(j *record.Job, a *record.Assignment) bool {
 	n := w.Node(a.Owner())
 	return n.InService() && w.WhyDriverLost(j, a) == nil && w.WhyMisplaced(j, a) == nil

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -17,27 +16,17 @@ import (
 // The task then goes on with a complete replica, wherever that is, unless the user says explicitly that it is to start
 // without data. This file finds what is left of the data of a slot, and advises the user.
 
-// RefuseDataLost returns this node's refusal to run slot k of j if the slot needs one of the volumes in lost, which this node's
-// engine should have and does not. Otherwise it returns nil.
-func (w *World) RefuseDataLost(j *record.Job, k record.SlotKey, lost []string) *api.Refusal {
-	if j == nil || len(lost) == 0 {
-		return nil
+// whyLostOn says that the engine of a node lacks the named volume of slot k of j, as the reason of that node's refusal.
+func (w *World) whyLostOn(j *record.Job, k record.SlotKey, name string, node api.NodeID) *reason.Reason {
+	on := w.NameOf(node)
+	advice := cmp.Or(w.AdviseReplica(k), w.AdviseOldData(j, k, node))
+	if advice == nil && w.CanRemake(name) {
+		advice = w.AdviseBackup(name, on)
 	}
-	for _, name := range j.Spec.BindingVolumes(k.Slot) {
-		if slices.Contains(lost, name) {
-			why := reason.New(reason.VolumeLost, name, k, w.NameOf(w.Self))
-			empty := reason.New(reason.StartsEmpty, k, w.NameOf(w.Self))
-			if advice := w.AdviseReplica(k); advice != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, advice, empty)
-			} else if old := w.AdviseOldData(j, k, w.Self); old != nil {
-				why = reason.New(reason.VolumeLostWithAdvice, name, old, empty)
-			} else if w.CanRemake(name) {
-				why = reason.New(reason.VolumeLostWithAdvice, name, w.AdviseBackup(name, w.NameOf(w.Self)), empty)
-			}
-			return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: why.String()}
-		}
+	if advice == nil {
+		return reason.New(reason.VolumeLost, name, k, on)
 	}
-	return nil
+	return reason.New(reason.VolumeLostWithAdvice, name, advice, reason.New(reason.StartsEmpty, k, on))
 }
 
 // WhyVolumeLost says that the named node has lost a volume of slot k, and what a user can do about it. Advice that keeps
@@ -68,6 +57,8 @@ func (w *World) AdviseReplica(k record.SlotKey) *reason.Reason {
 		return reason.New(reason.ReplicaAway, on, name)
 	case best.Damaged:
 		return reason.New(reason.ReplicaDamaged, on, name, k)
+	case w.whyRefusesWith(best, k) != nil:
+		return reason.New(reason.ReplicaUnfit, on, name, w.whyRefusesWith(best, k))
 	case best.SnapshotTime.IsZero() || w.ReplicasOf(k).Primary != "": // nobody records its age while the primary is up
 		return reason.New(reason.UseReplica, on, name, k)
 	}
@@ -75,7 +66,7 @@ func (w *World) AdviseReplica(k record.SlotKey) *reason.Reason {
 }
 
 // bestReplica returns the replica of the data of slot k that a user should try first, or nil if there is none. An undamaged
-// replica on a live node is best, and among equals the newest.
+// replica on a live node that would run the task is best, and among equals the newest.
 func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 	replicas := w.ReplicasOf(k)
 	if replicas == nil {
@@ -90,8 +81,10 @@ func (w *World) bestReplica(k record.SlotKey) (best *record.Volume) {
 			return 1
 		case !n.Up():
 			return 2
+		case w.whyRefusesWith(v, k) != nil:
+			return 3
 		}
-		return 3
+		return 4
 	}
 	for _, name := range replicas.Volumes {
 		for _, v := range w.Volumes(name) {
@@ -117,7 +110,7 @@ func (w *World) AdviseEmpty(j *record.Job, k record.SlotKey) *reason.Reason {
 func (w *World) NodeWithoutData(j *record.Job, k record.SlotKey, old []OldData) (first api.NodeID) {
 	replicas := w.ReplicasOf(k)
 	for id, n := range w.Nodes {
-		if !n.InService() || !n.HasDriver(j.Spec.Driver) || !w.meetsConstraints(n, j) {
+		if !n.InService() || !n.CanRun(j) || !w.meetsConstraints(n, j) {
 			continue
 		}
 		hasOldData := slices.ContainsFunc(old, func(o OldData) bool { return o.node == id })
@@ -139,7 +132,7 @@ type OldData struct {
 	node     api.NodeID
 	nodeName string        // the name of the node
 	volume   string        // the name of the volume; "" if the data is in directories
-	paths    string        // the directories, if the data is in no volume
+	paths    []string      // the directories, if the data is in no volume
 	until    time.Time     // when tasks last used the data, or the snapshot time of a replica
 	replica  bool          // the data is a replica
 	age      time.Duration // how long ago until was
@@ -152,7 +145,7 @@ func (o OldData) String() string {
 	}
 	what := "volume " + o.volume
 	if o.volume == "" {
-		what = "data (" + o.paths + ")"
+		what = "data (" + strings.Join(o.paths, ", ") + ")"
 	}
 	ago := strings.TrimSuffix(o.age.Round(time.Minute).String(), "0s")
 	if days := int(o.age.Hours() / 24); days > 1 {
@@ -169,14 +162,14 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 	if w.Pins == nil || w.Volumes == nil || j == nil || j.Lifecycle().Global {
 		return nil
 	}
-	add := func(node api.NodeID, volume, paths string, until time.Time, replica bool) {
+	add := func(node api.NodeID, volume string, paths []string, until time.Time, replica bool) {
 		out = append(out, OldData{node, w.NameOf(node), volume, paths, until, replica, w.Now.Sub(until)})
 	}
 	if pin := w.Pins(k.Pin()); pin != nil {
 		for _, left := range pin.Left {
 			paths := slices.DeleteFunc(j.Spec.Data(), func(path string) bool { return !slices.Contains(left.Sources, path) })
 			if len(paths) > 0 {
-				add(left.Node, "", strings.Join(paths, ", "), left.Until, false)
+				add(left.Node, "", paths, left.Until, false)
 			}
 		}
 	}
@@ -192,7 +185,7 @@ func (w *World) OldDataOf(j *record.Job, k record.SlotKey) (out []OldData) {
 			}
 			until := currentUntil(v, primary)
 			for _, id := range w.NodesWith(v) {
-				add(id, name, "", until, v.Replica)
+				add(id, name, nil, until, v.Replica)
 			}
 		}
 	}
@@ -216,17 +209,6 @@ func currentUntil(v, primary *record.Volume) time.Time {
 	return time.UnixMilli(int64(created))
 }
 
-// refuseOldData returns this node's refusal to run slot k of j if it has old data of the slot, or nil.
-func (w *World) refuseOldData(j *record.Job, k record.SlotKey) *api.Refusal {
-	old := w.OldDataOf(j, k)
-	i := slices.IndexFunc(old, func(o OldData) bool { return o.node == w.Self })
-	if i < 0 {
-		return nil
-	}
-	why := reason.New(reason.OnlyOldData, old[i], k, old[i].nodeName)
-	return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: why.String()}
-}
-
 // LiveOldData returns the first of old that is on a live node, and a hint how a user can start slot k of j with or without
 // it. The hint is nil if no live node has any.
 func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o OldData, hint *reason.Reason) {
@@ -235,7 +217,7 @@ func (w *World) LiveOldData(j *record.Job, k record.SlotKey, old []OldData) (o O
 		return o, nil
 	}
 	o = old[i]
-	instead := reason.New(reason.DeletePaths, o.paths, o.nodeName)
+	instead := reason.New(reason.DeletePaths, strings.Join(o.paths, ", "), o.nodeName)
 	if free := w.NodeWithoutData(j, k, old); free != "" {
 		instead = reason.New(reason.StartsFree, k, w.NameOf(free))
 	} else if o.volume != "" {

@@ -78,15 +78,23 @@ func (w *World) replicaNodes(name string) (out []*Node) {
 // LacksReplicas names a volume of which slot k of j reads a replica and the node id has none, or returns nil. Such a task,
 // a backup for example, runs only on nodes with the replica and needs nothing of the primary. See [api.Volume.OfCopy].
 func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
-	if j == nil || w.Volumes == nil || w.Bug.ReadsAnywhere() {
+	if j == nil || w.Volumes == nil {
 		return nil
 	}
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
-		if !slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id }) {
-			return reason.New(reason.NoReplicaHere, name)
+		if why := w.lacksReplica(name, id); why != nil {
+			return why
 		}
 	}
 	return nil
+}
+
+// lacksReplica says that the node id has no replica of the named volume, or returns nil.
+func (w *World) lacksReplica(name string, id api.NodeID) *reason.Reason {
+	if w.Bug.ReadsAnywhere() || slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id }) {
+		return nil
+	}
+	return reason.New(reason.NoReplicaHere, name)
 }
 
 // lacksReplicasForAll returns the reason of [World.LacksReplicas] if the node id lacks a replica for each of these slots of

@@ -175,21 +175,16 @@ func (w *World) MigratesTo(j *record.Job, k record.SlotKey) api.NodeID {
 	return ""
 }
 
-// WhyDirectoryLeft says that j mounts a directory of this node whose data has migrated to another node as a volume, so that
-// the directory is empty or out of date. It returns nil otherwise.
-func (w *World) WhyDirectoryLeft(j *record.Job) *reason.Reason {
-	if j == nil || w.Index == nil {
-		return nil
-	}
-	for _, path := range j.Spec.Data() {
-		for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-			own := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Engine})
-			if own == nil || own.Removed || !own.Replica && own.LeftAt.IsZero() {
-				continue
-			}
-			if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
-				return reason.New(reason.DirectoryLeft, dir, name)
-			}
+// whyDirectoryLeft says that the data of a directory on that node have migrated to another one as a volume, so that the
+// directory is empty or out of date. It returns nil otherwise.
+func (w *World) whyDirectoryLeft(path string, node api.NodeID) *reason.Reason {
+	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
+		own := w.Index.Volume(record.VolumeKey{Name: name, Engine: w.Node(node).Engine()})
+		if !own.Exists() || !own.Replica && !own.WasLeft() {
+			continue
+		}
+		if dir := (api.Volume{Type: "volume", Options: own.Options}).Directory(); dir != "" && strings.HasPrefix(path+"/", dir+"/") {
+			return reason.New(reason.DirectoryLeft, dir, name)
 		}
 	}
 	return nil

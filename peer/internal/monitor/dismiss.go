@@ -57,7 +57,7 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 		switch {
 		case who.Role == api.AdminRole:
 			return nil
-		case e.Key.OfVolume():
+		case e.Key.OfData():
 			return who.Refuse("the dismissal of alerts about data")
 		case e.Key.OfNode():
 			return who.Refuse("the dismissal of alerts about nodes")
@@ -80,7 +80,7 @@ func selectEvents(in alerts.Input, who api.Token, ids []string) ([]alerts.Event,
 			return true
 		}
 		if len(ids) == 0 {
-			return e.Key.OfVolume() || e.Key.OfNode()
+			return e.Key.OfData() || e.Key.OfNode()
 		}
 		return !slices.Contains(ids, e.Alert.ID)
 	})

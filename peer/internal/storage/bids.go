@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -16,12 +15,12 @@ import (
 
 // BidFacts returns those facts for a bid that are about data. It may ask the engine, so the core must not be locked.
 func (m *Manager) BidFacts(ctx context.Context, call bidding.Call) core.LocalFacts {
-	here := core.LocalFacts{
-		Volumes:  m.hasVolumes(ctx, m.state.Drivers[call.Job.Driver], call),
-		Lacks:    m.missingReplica(ctx, call),
-		Unfilled: m.unfilledVolume(ctx, call),
+	here := core.LocalFacts{Volumes: m.hasVolumes(ctx, m.state.Drivers[call.Job.Driver], call)}
+	if name := m.missingReplica(ctx, call); name != "" {
+		here.Seen.Incomplete = []string{name}
 	}
-	here.Found, here.InUse = m.foundVolumes(ctx, call)
+	here.Seen.Empty = m.unfilledVolumes(ctx, call)
+	here.Found, here.Seen.Writers = m.foundVolumes(ctx, call)
 	return here
 }
 
@@ -76,24 +75,25 @@ func (m *Manager) isReplica(ctx context.Context, name string) bool {
 	return err == nil && !at.IsZero()
 }
 
-// unfilledVolume returns the name of a volume that was taken empty after a restore and still is, although a slot of the call had data in
-// it. It returns "" if there is none.
-func (m *Manager) unfilledVolume(ctx context.Context, call bidding.Call) string {
+// unfilledVolumes lists the volumes that were taken empty and still have no file, although a slot of the call had data in them.
+// Directories do not count: the engine copies those of an image into an empty volume.
+func (m *Manager) unfilledVolumes(ctx context.Context, call bidding.Call) (names []string) {
 	if len(call.Job.Volumes) == 0 {
-		return ""
+		return nil
 	}
 	for _, name := range state.Get(m.state, func(c *core.Core) []string { return c.Volumes().ToBeFilled(call) }) {
 		d := state.DriverWith[runtime.VolumeDriver](m.state)
-		if has, err := m.contentsOf(ctx, d, api.NamedVolume(name, "")); err != nil || has == volumes.NoData {
-			return name
+		has, err := m.contentsOf(ctx, d, api.NamedVolume(name, ""))
+		if err != nil || has == volumes.NoData || has == volumes.SomeData && m.hasNoFile(ctx, name) {
+			names = append(names, name)
 		}
 	}
-	return ""
+	return names
 }
 
-// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine. InUse
-// says why no task may start with them yet, or is nil.
-func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, inUse *reason.Reason) {
+// foundVolumes returns what an earlier cluster has left on this node of the volumes in a call for bids. The caller sets their engine.
+// Writers has the containers that still run with them.
+func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bidding.Found, writers map[string]string) {
 	if len(call.Job.Volumes) == 0 {
 		return nil, nil
 	}
@@ -103,16 +103,17 @@ func (m *Manager) foundVolumes(ctx context.Context, call bidding.Call) (out []bi
 		names = c.Volumes().Unrecorded(call)
 		tableLost = c.TableLoss() != nil
 	})
+	writers = map[string]string{}
 	for _, name := range names {
 		f, _ := m.find(ctx, name, lookedForBid)              // after an error, the inspector asks again
 		if f.Incarnation != 0 && !(f.Replica && tableLost) { // the replicas of this cluster are no newer than their primaries
 			out = append(out, bidding.Found{Volume: name, Replica: f.Replica, Changed: f.Changed})
 		}
 		if f.Writer != "" && !tableLost { // else it is a task of this cluster, which ends when its job is created again
-			inUse = reason.New(reason.FoundInUse, f.Writer, name, m.cfg.Name)
+			writers[name] = f.Writer
 		}
 	}
-	return out, inUse
+	return out, writers
 }
 
 // RefuseAward returns the refusal of an award whose tasks would mount data of another cluster, or nil. So they wait, and do not fail

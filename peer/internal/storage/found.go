@@ -76,3 +76,22 @@ func lastChange(dir string, limit int) (last time.Time) {
 	}
 	return last
 }
+
+// hasNoFile reports whether the named volume is known to have nothing but directories.
+func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
+	d := state.DriverWith[runtime.FilesDriver](m.state)
+	if d == nil {
+		return false
+	}
+	files, err := d.VolumeFiles(ctx, name)
+	if err != nil || files.Shared {
+		return false
+	}
+	err = filepath.WalkDir(files.Dir, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			return fs.ErrExist
+		}
+		return err
+	})
+	return err == nil
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -24,13 +25,18 @@ type inspector struct {
 	// damaged reports whether files of that replica are missing or known to differ. It looks at each file, but does not read them.
 	// Its context limits only the wait for the engine.
 	damaged func(ctx context.Context, volume string) (bool, error)
+	// writers names the running containers that use the volume of that replica. Blocked is told of one for each volume.
+	writers func(ctx context.Context, volume string) ([]string, error)
+	blocked func(by map[string]string)
 
 	// lost returns those of the volumes that this node's engine does not have. It is nil if the node has no volumes.
 	lost func(ctx context.Context, volumes []string) ([]string, error)
 	// find returns what an earlier cluster has left on this node's engine under a name. It is nil if the node has no volumes.
 	find func(ctx context.Context, volume string) (foundVolume, error)
+	// left returns the conditions of this node's unnamed volumes, see [alerts.LeftData]. It is nil if the node has no volumes.
+	left func(ctx context.Context, w *world.World) ([]alerts.Condition, error)
 
-	replicas, volumes, found state.Poller
+	replicas, volumes, found, unnamed state.Poller
 
 	mu       sync.Mutex // guards suspects
 	suspects []string   // the volumes whose replicas the next round checks for damage
@@ -54,13 +60,18 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 		look := func(w *world.World) []alerts.Condition { return in.lookForFound(ctx, w, known) }
 		work.Go(func() { in.found.Run(ctx, view, look) })
 	}
+	if in.left != nil {
+		var askAt time.Time
+		look := func(w *world.World) []alerts.Condition { return in.lookForLeft(ctx, w, &askAt) }
+		work.Go(func() { in.unnamed.Run(ctx, view, look) })
+	}
 	work.Wait()
 }
 
 // Conditions returns what is wrong with the volumes and replicas on this node.
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
-	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.found.Conditions())
+	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.found.Conditions(), in.unnamed.Conditions())
 }
 
 // newInspector returns an inspector of those replicas and volumes that this node can have.
@@ -70,6 +81,11 @@ func (m *Manager) newInspector() *inspector {
 		in.snapshotTime = func(ctx context.Context, volume string) (time.Time, error) {
 			return m.replicator.SnapshotTime(ctx, []string{volume})
 		}
+		in.writers = func(ctx context.Context, volume string) ([]string, error) {
+			files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, volume)
+			return files.Writers, err
+		}
+		in.blocked = func(by map[string]string) { m.state.Update(func(c *core.Core) { c.Volumes().SetBlocked(by) }) }
 		in.damaged = func(ctx context.Context, volume string) (bool, error) {
 			bad, err := m.replicator.Damaged(ctx, []string{volume})
 			if errors.Is(err, snapshot.ErrDamaged) { // not even its names can be read
@@ -80,6 +96,7 @@ func (m *Manager) newInspector() *inspector {
 	}
 	if d := state.DriverWith[runtime.VolumeDriver](m.state); d != nil {
 		in.lost = d.LostVolumes
+		in.left = m.leftData
 		in.find = func(ctx context.Context, volume string) (foundVolume, error) {
 			return m.find(ctx, volume, lookedForAlert)
 		}

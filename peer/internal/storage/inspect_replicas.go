@@ -40,6 +40,7 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 
 	maps.DeleteFunc(known, func(name string, _ *seenReplica) bool { return !w.Index.HasReplica(name, w.Engine) })
 	found := map[string]alerts.Replica{}
+	blocked := map[string]string{}
 	for name := range w.Index.Volumes {
 		if !w.Index.HasReplica(name, w.Engine) {
 			continue
@@ -56,7 +57,9 @@ func (in *inspector) lookAtReplicas(ctx context.Context, w *world.World, known m
 			r.Unchanged = time.Since(r.seen)
 		}
 		found[name] = r.Replica
+		blocked[name] = r.Writer
 	}
+	in.blocked(blocked)
 	return alerts.ReplicaConditions(w, found)
 }
 
@@ -66,6 +69,10 @@ func (in *inspector) read(ctx context.Context, volume string, r *seenReplica) {
 	defer cancel()
 	if at, err := in.snapshotTime(ctx, volume); err == nil {
 		r.noteSnapshot(at, time.Now())
+	}
+	r.Writer = "" // what is not known must not hold up a failover, which asks the engine itself
+	if names, err := in.writers(ctx, volume); err == nil && len(names) > 0 {
+		r.Writer = names[0]
 	}
 	began := time.Now()
 	if began.Before(r.checkAt) {

@@ -71,7 +71,7 @@ type move struct {
 // run chooses how the task gets to its node: with a migration of its volumes, with a replica, or without its data.
 func (mv *move) run(ctx context.Context) error {
 	w := mv.state.View()
-	if err := volumes.RefuseHalfFilled(w, mv.slot); err != nil && !mv.withoutData {
+	if err := volumes.RefuseMove(w, mv.slot, mv.to.ID, mv.withoutData); err != nil {
 		return err
 	}
 	replicas := w.ReplicasOf(mv.slot)

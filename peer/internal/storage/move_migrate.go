@@ -22,6 +22,10 @@ func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Re
 	if mv.to.ID == "" {
 		return mv.record(ctx, mv.to, volumes.Promoted{})
 	}
+	w, err := mv.withConfirmed(ctx, w)
+	if err != nil {
+		return err
+	}
 	s := volumes.MigrationOf(w, mv.slot, mv.to.ID)
 	lacks := false
 	for _, src := range s.Sources {
@@ -49,19 +53,41 @@ func (mv *move) withData(ctx context.Context, w *world.World, replicas *world.Re
 	return mv.record(ctx, mv.to, volumes.Promoted{})
 }
 
-// present returns those of the target's primaries that it really has, and that await no data from a backup. A move
-// must not record that these may be empty, or the next one would leave them behind.
+// withConfirmed asks the nodes of [volumes.Unconfirmed] whether they have those volumes, and returns w with their answers. It does
+// so only for an admin: a volume that orch has not made may be anybody's, and would arrive as one of the project.
+func (mv *move) withConfirmed(ctx context.Context, w *world.World) (*world.World, error) {
+	if api.CallerOf(ctx).Role != api.AdminRole {
+		return w, nil
+	}
+	for _, v := range volumes.Unconfirmed(w, mv.slot) {
+		if w.WhyNotSendable(v) != nil || v.Key.Engine == w.Node(mv.to.ID).Engine() {
+			continue
+		}
+		lost, _, err := mv.checkVolumes(ctx, w.NodeOfVolume(v), rpc.CheckVolumesRequest{Volumes: []string{v.Key.Name}, Send: true})
+		switch {
+		case api.CodeOf(err) == api.NotMovable: // the node cannot send it, and the user is told that it stays behind
+		case err != nil:
+			return nil, err
+		case len(lost) == 0:
+			w = volumes.WithPresent(w, v)
+		}
+	}
+	return w, nil
+}
+
+// present returns those of the target's primaries that it really has. A move must not record that these may be empty: that would
+// end the wait for data from a backup.
 func (mv *move) present(ctx context.Context, w *world.World, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
 	lost, _, err := mv.checkVolumes(ctx, mv.to.ID, rpc.CheckVolumesRequest{Volumes: names, Send: true})
-	if err != nil {
-		return nil // a node that cannot read its volumes sends none anyway
-	}
 	return slices.DeleteFunc(volumes.Without(names, lost), func(name string) bool {
 		primary := w.PrimaryOf(name)
-		return primary == nil || primary.TakenEmpty || primary.WasLeft()
+		if primary == nil || primary.WasLeft() {
+			return true
+		}
+		return err != nil && !primary.TakenEmpty // a node that cannot read its volumes may have lost this one
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api/attach"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/lookup"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -100,7 +101,8 @@ func (x *Executor) Exec(ctx context.Context, name string, e api.Exec, c api.Exec
 
 // execHere runs a command in a task of this node.
 func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient) (api.ExecEnd, error) {
-	driver, container := lookup.Container(x.state, record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}, q.Epoch)
+	k := record.SlotKey{Job: q.Job, Incarnation: q.Life, Slot: q.Slot}
+	driver, container := lookup.Container(x.state, k, q.Epoch)
 	gone := api.Errorf(api.NotRunning, "task %s does not run on node %s any more", q.task(), x.state.Config.Name).
 		WithHint("orch ps %s says how it stands", q.Job)
 	if x.state.Drivers[driver] == nil {
@@ -113,14 +115,24 @@ func (x *Executor) execHere(ctx context.Context, q execRequest, c api.ExecClient
 		log = log.WithFields(logrus.Fields{"user": q.Exec.User, "privileged": q.Exec.Privileged})
 	}
 	log.Info("a client runs a command in a task")
+	if q.Exec.Main {
+		x.noteProgram(k, false)
+	}
 	end, err := x.state.Drivers[driver].Exec(ctx, container, q.Exec, c)
 	switch {
+	case err == nil && q.Exec.Main && end.ExitCode == 0:
+		x.noteProgram(k, true)
 	case errors.Is(err, runtime.ErrLeftRunning):
 		log.WithError(err).Warn("the command goes on without its client")
 	case errors.Is(err, runtime.ErrNotFound):
 		return end, gone
 	}
 	return end, err
+}
+
+// noteProgram tells the core that the program of the attended task in slot k begins, or has succeeded. It may fill a volume.
+func (x *Executor) noteProgram(k record.SlotKey, succeeded bool) {
+	x.state.Update(func(c *core.Core) { c.Volumes().NoteProgram(k, succeeded, time.Now()) })
 }
 
 // execThere has another node run a command.

@@ -112,5 +112,6 @@ func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 // IsPastOfJob reports whether a is about a past update or run, so that it is dismissed without being named.
 func IsPastOfJob(a api.Alert) bool {
 	ofNode := a.Kind == api.AlertOnlyRelay || a.Kind == api.AlertAgentCrashed
-	return a.Dismissible && a.Volume == "" && !ofNode
+	ofData := a.Volume != "" || a.Kind == api.AlertDataLeft
+	return a.Dismissible && !ofData && !ofNode
 }

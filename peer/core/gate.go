@@ -1,0 +1,107 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file has the three places at which a node asks [world.World.Gate]: a bid, an award, and a start.
+
+// dataPause is the pause before a node is asked again whose data may soon be ready.
+const dataPause = 5 * time.Second
+
+// gateBid returns the refusal of a call for bids while data on this node are not ready, or nil. Where the data are is left to the
+// award, since one call covers slots with different nodes.
+func (c *Core) gateBid(w *world.World, call bidding.Call, here LocalFacts) *api.Refusal {
+	if len(call.Job.Volumes) == 0 {
+		return nil
+	}
+	seen := here.Seen
+	if c.unsureOfVolumes() && here.Volumes == 0 {
+		seen.Unknown = c.NewVolumes(call)
+	}
+	j := &record.Job{Spec: call.Job, Stamp: gossip.Stamp{Major: uint64(call.Incarnation)}} // its record may not have arrived
+	for _, i := range call.Slots {
+		verdicts := w.Gate(j, j.Slot(i), c.cfg.ID, seen)
+		if held := verdicts.In(world.DataForeign, world.DataIncomplete, world.DataUnknown, world.DataUnfilled); held != nil {
+			return refusalFor(held)
+		}
+	}
+	return nil
+}
+
+// gateAward returns the refusal of slot k for its data, or since it has to run beside a task on another node, or nil. Lost has
+// the volumes that the engine should have, and does not.
+func (c *Core) gateAward(w *world.World, k record.SlotKey, lost []string) *api.Refusal {
+	j := c.index.Jobs[k.Job]
+	if c.missingDisk(k) != "" { // its data do not count as lost: the attempt waits, and names the disk
+		lost = nil
+	}
+	verdicts := w.Gate(j, k, c.cfg.ID, world.Seen{Lost: lost})
+	if held := cmp.Or(verdicts.In(world.DataLost), verdicts.Held()); held != nil {
+		return refusalFor(held)
+	}
+	if h := w.Holders(j, k); h != nil && !slices.Contains(h.Nodes, c.cfg.ID) {
+		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: h.Why.String()}
+	}
+	return nil
+}
+
+// gateStart returns an [action.ElsewhereError] if s must not start on the data that this node has. Much may have happened since
+// the award, above all before a restart in place.
+func (c *Core) gateStart(s action.Start, now time.Time) error {
+	j, a := c.index.Jobs[s.Key.Job], c.index.Slot(s.Key)
+	if j == nil || a == nil || j.Incarnation() != s.Key.Incarnation {
+		return nil
+	}
+	version := *j
+	version.Spec = *j.SpecFor(a)
+	if c.isEarlier(a, s.Epoch) {
+		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
+	}
+	if len(version.Spec.Volumes) == 0 {
+		return nil
+	}
+	if held := c.view(now).Gate(&version, s.Key, c.cfg.ID, world.Seen{}).Held(); held != nil {
+		return action.ElsewhereError{Why: held.Why}
+	}
+	return nil
+}
+
+// refusalFor returns the refusal of a task that the verdict v holds.
+func refusalFor(v *world.Verdict) *api.Refusal {
+	switch v.State {
+	case world.DataForeign:
+		return RefuseInUse(v.Why)
+	case world.DataIncomplete:
+		return refuseForNow(bidding.CodeDataElsewhere, v.Why)
+	case world.DataUnknown:
+		return refuseForNow(codeTableLost, v.Why)
+	case world.DataUnfilled:
+		return refuseForNow(bidding.CodeDataLost, v.Why)
+	case world.DataLost:
+		return &api.Refusal{Code: bidding.CodeDataLost, Retry: bidding.RetryNever, Reason: v.Why.String()}
+	default:
+		return &api.Refusal{Code: bidding.CodeDataElsewhere, Retry: bidding.RetryNever, Reason: v.Why.String()}
+	}
+}
+
+// refuseForNow returns a refusal after which the node is asked again in dataPause, or nil if why is nil.
+func refuseForNow(code string, why *reason.Reason) *api.Refusal {
+	if why == nil {
+		return nil
+	}
+	return &api.Refusal{Code: code, Retry: bidding.RetryAfter, After: api.Duration(dataPause), Reason: why.String()}
+}
+
+// RefuseInUse returns the refusal of tasks whose data another cluster uses for the reason why, or nil if why is nil.
+func RefuseInUse(why *reason.Reason) *api.Refusal { return refuseForNow(bidding.CodeDataFound, why) }

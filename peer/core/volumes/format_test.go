@@ -1,0 +1,38 @@
+package volumes_test
+
+import (
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// The other nodes read format 3.
+func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
+	for format, want := range map[int]bool{api.FormatThree: true, api.FormatFive: false} {
+		c := nodetest.NewWatched(t, 0)
+		c.AddApp(func(j *api.Job) { j.Constraints = []string{"node.hostname==n2"} })
+		w, n2 := c.World(c.Now), nodetest.ID("n2")
+		j := w.Job("app")
+		j.Format = format
+		k := j.Slot(0)
+		both, _ := w.Index.CombinedJob([]record.SlotKey{w.Job("db").Slot(0), k})
+		found := map[api.NodeID]effect.ReplicaState{n2: {SnapshotTime: c.Now}}
+		picked, _ := volumes.PickReplica(w, k, &world.Replicas{Nodes: []api.NodeID{n2}}, found, "")
+		for what, got := range map[string]bool{
+			"may take it":       w.MayTake(w.Node(n2), j, k),
+			"is advised":        w.NodeWithoutData(j, k, nil) == n2,
+			"may be named":      volumes.RefuseMove(w, k, n2, true) == nil,
+			"gets its group":    w.Node(n2).CanRun(both),
+			"has the best copy": picked == n2,
+		} {
+			if got != want {
+				t.Errorf("format %d: n2 %s: got %t, want %t", format, what, got, want)
+			}
+		}
+	}
+}

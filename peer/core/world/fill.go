@@ -1,0 +1,57 @@
+package world
+
+import (
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A volume that was taken empty, in place of an awaited or lost one, is filled from a backup. Its jobs wait until that has succeeded:
+// a restore that has failed leaves files too. See [record.Filling].
+
+// whyHalfFilled says that slot k of j waits for a job that fills the volume v and has not succeeded, or returns nil.
+func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume) *reason.Reason {
+	if len(v.FillFor) == 0 {
+		return nil
+	}
+	cameLater := !slices.Contains(v.FillFor, k.Job)
+	if cameLater && (runsOnce(j) || w.wasPlaced(j)) { // it may fill the volume or look into it, or has begun to use it before
+		return nil
+	}
+	abandoned := v.Filler != ""
+	for _, name := range w.Index.JobsMounting(v.Key.Name) {
+		filler := w.Index.Jobs[name]
+		switch {
+		case !Fills(filler, v):
+		case !w.hasSucceeded(filler):
+			return reason.New(reason.StillFilled, name, v.Key.Name)
+		case name == v.Filler:
+			abandoned = false
+		}
+	}
+	if abandoned {
+		return reason.New(reason.HalfFilled, v.Key.Name, v.Filler, k, v.NodeName)
+	}
+	return nil
+}
+
+// runsOnce reports whether j is a batch job without a schedule.
+func runsOnce(j *record.Job) bool { return j.Lifecycle().Batch && !j.Lifecycle().Scheduled }
+
+// Fills reports whether j is a job that fills the volume v for others.
+func Fills(j *record.Job, v *record.Volume) bool {
+	forOthers := len(v.FillFor) > 0 && !slices.Contains(v.FillFor, j.Spec.Name)
+	return runsOnce(j) && forOthers && api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(v.Key.Name)
+}
+
+// hasSucceeded reports whether all tasks of the batch job j are complete.
+func (w *World) hasSucceeded(j *record.Job) bool {
+	for i := range j.Spec.Replicas {
+		if a := w.Slots(j.Slot(i)); a == nil || a.State != api.Complete {
+			return false
+		}
+	}
+	return true
+}

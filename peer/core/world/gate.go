@@ -1,0 +1,216 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// DataState says what a task would find in one of its mounts on some node.
+type DataState string
+
+// The states in which a task may start.
+const (
+	DataNewest   DataState = "newest"   // the node has the data with which tasks have last run, or the replica that the task reads
+	DataNew      DataState = "new"      // the table knows of no data to go on with
+	DataAccepted DataState = "accepted" // a user has chosen the node, with whatever it has
+)
+
+// The states in which a task waits.
+const (
+	DataElsewhere  DataState = "elsewhere"  // another node has the data, or only replicas are left
+	DataOld        DataState = "old"        // the node has only what tasks have left behind
+	DataAwaited    DataState = "awaited"    // no node has taken the data since a restore
+	DataLost       DataState = "lost"       // the node should have the volume, and its engine does not
+	DataUnknown    DataState = "unknown"    // the table that said where the volume is was lost
+	DataUnfilled   DataState = "unfilled"   // a backup has yet to fill the volume
+	DataInUse      DataState = "in use"     // a task on another node may still write to the volume
+	DataForeign    DataState = "foreign"    // a container of an earlier cluster writes to the volume
+	DataNoReplica  DataState = "no replica" // the task reads a replica, and the node has none
+	DataIncomplete DataState = "incomplete" // that replica has no snapshot yet
+)
+
+// Seen is what a node has found out about named volumes from its engine. With the zero value, the table alone decides.
+type Seen struct {
+	Lost       []string          // the engine should have these, and does not
+	Unknown    []string          // it does not have these, and a lost table may have had them elsewhere
+	Empty      []string          // these are to be filled, and have no file
+	Incomplete []string          // the replicas of these have no snapshot
+	Writers    map[string]string // by volume, a running container of an earlier cluster
+}
+
+// A Verdict is what [World.Gate] says about one mount.
+type Verdict struct {
+	Source string // the name of the volume, or the path of the directory
+	State  DataState
+	Why    *reason.Reason // why the task waits; nil if it may start
+}
+
+// Verdicts has one verdict for each mount that binds a task to its data.
+type Verdicts []Verdict
+
+// Held returns the first verdict that makes the task wait, or nil if it may start.
+func (all Verdicts) Held() *Verdict {
+	return all.first(func(v Verdict) bool { return v.Why != nil })
+}
+
+// In returns the first verdict with one of these states, or nil.
+func (all Verdicts) In(states ...DataState) *Verdict {
+	return all.first(func(v Verdict) bool { return slices.Contains(states, v.State) })
+}
+
+func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
+	if i := slices.IndexFunc(all, ok); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// Gate says for each mount that binds slot k of j to its data whether a task on that node would find the newest data, and whether
+// anything else fills or writes them that must not. A node asks before it bids, before it accepts an award, and before each start.
+// The table need not have j.
+//
+// Scratch and the unnamed volumes of an image bind no task, and get no verdict unless a restored cluster waits for them.
+func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
+	if j == nil || w.Bug.SkipsGate() {
+		return nil
+	}
+	g := gate{World: w, job: j, slot: k, node: node, seen: seen}
+	if w.DataHolders(j, k) == nil && !w.Bug.StartsOnOldData() { // else the node was chosen for the slot, or is not its node anyway
+		g.old = w.OldDataOf(j, k)
+	}
+	judge := func(sources []string, by func(string) (DataState, *reason.Reason)) {
+		for _, source := range sources {
+			state, why := by(source)
+			all = append(all, Verdict{source, state, why})
+		}
+	}
+	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
+	judge(g.volumes(), g.volumeVerdict)
+	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
+	return all
+}
+
+// A gate has the arguments of one call of [World.Gate].
+type gate struct {
+	*World
+	job  *record.Job
+	slot record.SlotKey
+	node api.NodeID
+	seen Seen
+	old  []OldData // on which the task must not start
+}
+
+// volumes lists the named volumes that bind the slot, and those on network storage that must have only one writer.
+func (g gate) volumes() []string {
+	names := g.job.Spec.BindingVolumes(g.slot.Slot)
+	for _, name := range record.FencedVolumes(&g.job.Spec, g.slot.Slot) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// replicaVerdict judges the replica of the named volume, which the task reads.
+func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
+	if slices.Contains(g.seen.Incomplete, name) {
+		return DataIncomplete, reason.New(reason.ReplicaNotWhole, name)
+	}
+	if why := g.lacksReplica(name, g.node); why != nil {
+		return DataNoReplica, why
+	}
+	return DataNewest, nil
+}
+
+// volumeVerdict judges the named volume.
+func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
+	fence := g.FencingPin(g.job, g.slot)
+	switch {
+	case g.seen.Writers[name] != "":
+		return DataForeign, reason.New(reason.FoundInUse, g.seen.Writers[name], name, g.NameOf(g.node))
+	case slices.Contains(g.seen.Unknown, name):
+		return DataUnknown, reason.New(reason.VolumeUnknown, name, name, g.NameOf(g.node))
+	case slices.Contains(g.seen.Lost, name):
+		return DataLost, g.whyLostOn(g.job, g.slot, name, g.node)
+	case fence != nil && fence.Node != g.node:
+		return DataInUse, reason.New(reason.MayWrite, g.NameOf(fence.Node))
+	case !slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name):
+		return DataNewest, nil
+	case g.LacksPrimary(name):
+		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
+	}
+	if why := g.WhyOldPrimaryWrites(name, g.slot); why != nil {
+		return DataInUse, why
+	}
+	if primary := g.PrimaryFor(g.job, g.slot, name); primary != nil {
+		return g.primaryVerdict(primary)
+	}
+	if why := g.whyOld(func(o OldData) bool { return o.volume == name }); why != nil {
+		return DataOld, why
+	}
+	if slices.ContainsFunc(g.Volumes(name), func(v *record.Volume) bool { return v.Shared }) {
+		return DataNewest, nil
+	}
+	return DataNew, nil
+}
+
+// primaryVerdict judges a volume that has the primary v.
+func (g gate) primaryVerdict(v *record.Volume) (DataState, *reason.Reason) {
+	name := v.Key.Name
+	halfFilled := g.whyHalfFilled(g.job, g.slot, v)
+	switch {
+	case v.Awaited():
+		return DataAwaited, g.WhyAwaits(g.job, g.slot)
+	case !slices.Contains(g.NodesWith(v), g.node):
+		return DataElsewhere, g.DescribeVolume(v)
+	case halfFilled != nil:
+		return DataUnfilled, halfFilled
+	case slices.Contains(g.seen.Empty, name):
+		return DataUnfilled, reason.New(reason.StillEmpty, name, g.slot.Job, g.slot, g.NameOf(g.node))
+	case v.MayBeEmpty:
+		return DataAccepted, nil
+	}
+	return DataNewest, nil
+}
+
+// directoryVerdict judges a directory of the node to which the task writes.
+func (g gate) directoryVerdict(path string) (DataState, *reason.Reason) {
+	old := g.whyOld(func(o OldData) bool { return slices.Contains(o.paths, path) })
+	if why := cmp.Or(g.whyDirectoryLeft(path, g.node), old); why != nil {
+		return DataOld, why
+	}
+	pin := g.Pin(g.job, g.slot)
+	switch {
+	case !slices.Contains(pin.Holds(&g.job.Spec), path):
+		return DataNew, nil
+	case pin.Awaited():
+		return DataAwaited, g.WhyAwaits(g.job, g.slot)
+	case pin.Node != g.node:
+		return DataElsewhere, pin.Describe(&g.job.Spec)
+	}
+	return DataNewest, nil
+}
+
+// whyOld says that the node has old data for which isMounted is true, or returns nil.
+func (g gate) whyOld(isMounted func(OldData) bool) *reason.Reason {
+	for _, o := range g.old {
+		if o.node == g.node && isMounted(o) {
+			return reason.New(reason.OnlyOldData, o, g.slot, o.nodeName)
+		}
+	}
+	return nil
+}
+
+// GateAtHome is [World.Gate] for the node that has all data of slot k of j, as far as the table tells. It returns nil if there is
+// no such node.
+func (w *World) GateAtHome(j *record.Job, k record.SlotKey) Verdicts {
+	h := w.DataHolders(j, k)
+	if h == nil || len(h.Nodes) == 0 {
+		return nil
+	}
+	return w.Gate(j, k, h.Nodes[0], Seen{})
+}
