@@ -175,6 +175,10 @@ var keys = []key{
 		becomes("schedule"),
 	honoured("services.x-orch-time-zone", "the time zone of the schedule, such as `Europe/Berlin`. Without it, that is UTC").
 		becomes("time_zone"),
+	honoured("services.x-orch-time-limit", "how long a task of a batch job or a schedule may run before it has failed, such as `30m`").
+		becomes("time_limit").sets(part.timeLimit),
+	honoured("services.x-orch-canary", "how many tasks an update replaces before it waits. See [canaries](updates.md#canaries)").
+		sets(part.canary),
 	honoured("services.configs", "").becomes("secrets"),
 	honoured("services.configs.source", ""),
 	honoured("services.configs.target", ""),
