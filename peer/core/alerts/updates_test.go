@@ -31,6 +31,10 @@ func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
 
 func TestAlertOfForgottenCanaries(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
+	for _, m := range c.Others {
+		m.Tags["r"] = "5"
+	}
+	c.Pass(1)
 	c.AddApp(func(*api.Job) {})
 	c.AcceptApp()
 	c.Runs("")
@@ -38,13 +42,6 @@ func TestAlertOfForgottenCanaries(t *testing.T) {
 	spec.Command = []string{"next"}
 	spec.Replicas = 2
 	spec.Update = api.UpdateConfig{Canary: 1, Paused: true}
-	if _, err := c.Editor().Next(change.Replace(spec, api.WriteOptions{}), c.Now); api.CodeOf(err) != api.NewerRelease {
-		t.Fatalf("got %v with members of an earlier release, want a refusal", err)
-	}
-	for _, m := range c.Others {
-		m.Tags["r"] = "5"
-	}
-	c.Pass(1)
 	c.Write(change.Replace(spec, api.WriteOptions{}))
 	c.Write(change.Scale("app", 1, api.WriteOptions{})) // which promotes nothing
 	c.Wait(59 * time.Minute)

@@ -63,7 +63,7 @@ func (e *Editor) chooseCanarySlots(j *record.Job, now time.Time) {
 // beginCanaries makes the version that works in the held slots the stable one of next. If there is none,
 // next is an update without canaries.
 func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
-	good := e.stableTemplates(old, next, now)
+	good := e.stableTemplates(next, now)
 	only := func(hash string) bool { return slices.Equal(good, []string{hash}) }
 	switch {
 	case len(good) == 0, only(next.Hash):
@@ -80,15 +80,21 @@ func (e *Editor) beginCanaries(old, next *record.Job, now time.Time) error {
 	return cmp.Or(e.allRead(api.FormatFive, next, "canaries", now), checkCanaries(next, now))
 }
 
-// stableTemplates returns the template hashes of the last good tasks in the slots that next holds. A slot that next adds counts as the
-// first one.
-func (e *Editor) stableTemplates(old, next *record.Job, now time.Time) (good []string) {
-	for i := range e.World(now).Wanted(next) {
-		a := e.Index.Slot(next.Slot(i))
-		if !old.Wants(i) {
-			a = e.Index.Slot(next.Slot(0))
-		}
-		if next.Holds(i) && a != nil && a.LastGood() != "" && !slices.Contains(good, a.LastGood()) {
+// stableTemplates returns the template hashes of the last good tasks in the slots that j holds. If there are such slots and none has
+// had a good task, as when they are new, the slots of the canaries count.
+func (e *Editor) stableTemplates(j *record.Job, now time.Time) []string {
+	all := slices.Collect(e.World(now).Wanted(j))
+	held := slices.DeleteFunc(slices.Clone(all), func(i int) bool { return !j.Holds(i) })
+	if good := e.lastGood(j, held); len(good) > 0 || len(held) == 0 {
+		return good
+	}
+	return e.lastGood(j, all)
+}
+
+// lastGood returns the different template hashes of the last good tasks in these slots of j.
+func (e *Editor) lastGood(j *record.Job, slots []int) (good []string) {
+	for _, i := range slots {
+		if a := e.Index.Slot(j.Slot(i)); a != nil && a.LastGood() != "" && !slices.Contains(good, a.LastGood()) {
 			good = append(good, a.LastGood())
 		}
 	}

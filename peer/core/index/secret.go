@@ -24,7 +24,11 @@ func (x *Index) SecretNames() []string {
 func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 	used := map[string]bool{}
 	for _, j := range x.SortedJobs() {
-		for _, f := range j.Spec.Secrets {
+		files := j.Spec.Secrets
+		if j.HasCanaries() {
+			files = slices.Concat(files, j.Previous.Secrets)
+		}
+		for _, f := range files {
 			used[f.Version] = used[f.Version] || f.Secret == s.Name
 		}
 	}
@@ -34,7 +38,8 @@ func (x *Index) ValuesInUse(s *record.Secret) []record.SealedValue {
 // JobsWithSecret lists the names of the jobs that use the named secret, sorted.
 func (x *Index) JobsWithSecret(name string) (out []string) {
 	for _, j := range x.SortedJobs() {
-		if j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) {
+		heldUse := j.HasCanaries() && j.Previous.UsesSecret(name)
+		if heldUse || j.Spec.UsesSecret(name) || j.Spec.HasCertificate(name) {
 			out = append(out, j.Spec.Name)
 		}
 	}
