@@ -28,7 +28,7 @@ type Call struct {
 }
 
 // Run runs a command line, and returns its exit code. The end of ctx stands for Ctrl-C. Several calls may run at once, also in
-// virtual time.
+// virtual time. There is no shell completion.
 //
 // Files are real, and relative to the working directory of the process. So are the sockets and programs of commands whose job is
 // this machine, such as start, install, ui, port-forward, and a deploy that builds images.
@@ -38,6 +38,7 @@ func Run(ctx context.Context, call Call) int {
 	env.Stdout = cmp.Or(call.Stdout, env.Stdout)
 	env.Stderr = cmp.Or(call.Stderr, env.Stderr)
 	env.Connect = call.connect
+	env.NoCompletion = true
 	return Execute(ctx, env, call.Args)
 }
 

@@ -73,6 +73,9 @@ var flagValues = map[string][]string{
 // RegisterCompletion sets up shell completion of arguments and flags for all commands below root. It keeps the completions that a
 // command has set itself.
 func RegisterCompletion(env *Env, root *cobra.Command) {
+	if env.NoCompletion {
+		return
+	}
 	for _, cmd := range root.Commands() {
 		RegisterCompletion(env, cmd)
 		kinds := ArgumentKinds(cmd.Use)
@@ -83,21 +86,47 @@ func RegisterCompletion(env *Env, root *cobra.Command) {
 		default:
 			cmd.ValidArgsFunction = cobra.NoFileCompletions
 		}
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { CompleteFlag(cmd, f.Name, flagValues[f.Name]...) })
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { registerValues(cmd, f) })
 	}
-	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { CompleteFlag(root, f.Name, flagValues[f.Name]...) })
+	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { registerValues(root, f) })
 }
+
+// offeredValues is the annotation of a flag that has the values of [CompleteFlag].
+const offeredValues = "orch_values"
 
 // CompleteFlag has a shell offer values for a flag of cmd, unless the flag has a completion already.
 func CompleteFlag(cmd *cobra.Command, flag string, values ...string) {
-	if _, known := cmd.GetFlagCompletionFunc(flag); known || len(values) == 0 {
+	f := cmd.Flag(flag)
+	if f == nil || len(f.Annotations[offeredValues]) > 0 {
+		return
+	}
+	if f.Annotations == nil {
+		f.Annotations = map[string][]string{}
+	}
+	f.Annotations[offeredValues] = values
+}
+
+// CompleteFlagNames has a shell offer the cluster's names of a kind for a flag of cmd.
+func CompleteFlagNames(env *Env, cmd *cobra.Command, flag string, kind NameKind) {
+	if !env.NoCompletion {
+		_ = cmd.RegisterFlagCompletionFunc(flag, CompleteNames(env, kind)) // fails only if there is no such flag
+	}
+}
+
+// registerValues tells cobra the values of a flag: those of [CompleteFlag], or else those of all flags with its name.
+func registerValues(cmd *cobra.Command, f *pflag.Flag) {
+	values := f.Annotations[offeredValues]
+	if len(values) == 0 {
+		values = flagValues[f.Name]
+	}
+	if len(values) == 0 {
 		return
 	}
 	how := cobra.ShellCompDirectiveNoFileComp
 	if strings.HasSuffix(values[0], "=") {
 		how |= cobra.ShellCompDirectiveNoSpace
 	}
-	_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, how)) // fails only if there is no such flag
+	_ = cmd.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(values, how)) // fails only if the flag has a completion
 }
 
 // CompleteNames returns a completion function that offers the cluster's names of the given kinds.

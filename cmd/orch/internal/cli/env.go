@@ -46,6 +46,9 @@ type Env struct {
 	Connect   func(endpoints []string, token string) (Client, error) // makes the client of the API; nil makes an HTTP client
 	AgentFile string                                                 // overrides the path that AgentEnvFile returns
 
+	// NoCompletion leaves out shell completion. Cobra never frees a flag that has one, nor the Env of its command.
+	NoCompletion bool
+
 	logins logins
 }
 

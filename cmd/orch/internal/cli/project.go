@@ -15,7 +15,7 @@ import (
 // ProjectFlag adds the flag --project (-p) to cmd, with shell completion, and stores its value in to.
 func ProjectFlag(env *Env, cmd *cobra.Command, to *string) {
 	cmd.Flags().StringVarP(to, "project", "p", "", "all jobs of this `PROJECT` or, with names, its services of these names")
-	_ = cmd.RegisterFlagCompletionFunc("project", CompleteNames(env, ProjectName)) // fails only if there is no such flag
+	CompleteFlagNames(env, cmd, "project", ProjectName)
 }
 
 // InProject returns the names of all jobs of a project or, if names are given, the jobs and tasks that these mean in the project:

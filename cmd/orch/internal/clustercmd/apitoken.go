@@ -92,7 +92,7 @@ a mount of one of its directories, needs --allow here as well as on the node.`,
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")
 	cli.CompleteFlag(cmd, "role", "read", "deploy", "admin")
 	cli.CompleteFlag(cmd, "output", "table", "json")
-	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
+	cli.CompleteFlagNames(env, cmd, "project", cli.ProjectName)
 	return cmd
 }
 

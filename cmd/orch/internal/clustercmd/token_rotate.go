@@ -49,8 +49,8 @@ of the key that changes. Whoever has the old key could pose as a node to their h
 	cmd.Flags().StringArrayVar(&r.without, "without", nil, "a node to put out, by its name or id")
 	cmd.Flags().StringSliceVar(&r.revoke, "revoke", nil, "a `TOKEN` for the API that stops working (repeatable); or all, or none")
 	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask whether all other members are known")
-	_ = cmd.RegisterFlagCompletionFunc("without", cli.CompleteNames(env, cli.NodeName)) // fails only if there is no such flag
-	_ = cmd.RegisterFlagCompletionFunc("revoke", cli.CompleteNames(env, cli.TokenName))
+	cli.CompleteFlagNames(env, cmd, "without", cli.NodeName)
+	cli.CompleteFlagNames(env, cmd, "revoke", cli.TokenName)
 	return cmd
 }
 

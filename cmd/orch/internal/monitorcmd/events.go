@@ -56,7 +56,7 @@ If the node that is asked dies, -f goes on with another one of --api or ORCH_API
 	f.StringArrayVar(&e.filters, "filter", nil,
 		"print only events with `KEY=VALUE`; keys: type (also a family: task, node, secret), job, task, node")
 	f.StringVarP(&e.project, "project", "p", "", "print only events of the jobs of this `PROJECT`")
-	_ = cmd.RegisterFlagCompletionFunc("project", cli.CompleteNames(env, cli.ProjectName)) // fails only if there is no such flag
+	cli.CompleteFlagNames(env, cmd, "project", cli.ProjectName)
 	cli.CompleteFlag(cmd, "filter", "type=", "job=", "task=", "node=")
 	return cli.WithOutput(cmd, &e.format)
 }
