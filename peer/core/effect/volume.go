@@ -88,6 +88,7 @@ type MigrateVolumes struct {
 	To          api.NodeID
 	Outdated    []string // volumes of which the target has outdated data to set aside, see [volumes.OutdatedOn]
 	HasReplicas bool     // the target has replicas of all volumes, and needs only what has changed since
+	Chosen      bool     // a user has named the target
 	Last        bool     // the final pass: nothing writes any more, and afterwards the target has all data
 
 	Incarnations map[string]int64 // the incarnation that each volume has on the target

@@ -134,6 +134,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 	missing := slices.DeleteFunc(slices.Clone(a.Volumes), func(name string) bool { return slices.Contains(from.volumes, name) })
 	rest := m.migrateEffect(a.VolumeGroup, missing, from.on, f.Now)
 	rest.HasReplicas = false
+	rest.Chosen = true
 	send := func() error {
 		if len(rest.Volumes) == 0 {
 			return nil

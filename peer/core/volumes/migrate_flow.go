@@ -100,6 +100,7 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	}
 	name := m.host.World(f.Now).NameOf(to)
 	e := m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
+	e.Chosen = a.To != ""
 	f.OnProgress = func(_ api.TaskState, detail string) {
 		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, nil, f.Now)
 	}

@@ -45,6 +45,7 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 		s := w.migrations[name]
 		if s == nil {
 			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
+			v.Chosen = e.Chosen
 			s, err = w.migrator.Begin(ctx, to, v)
 			if err != nil {
 				return err

@@ -16,7 +16,6 @@ import (
 
 // saveMarker records that an incoming migration of a volume has begun, in a file in Config.Dir that is named after the volume. The file
 // holds made: the incarnation with which the volume was created for this migration, or 0 if it existed before.
-
 func (mig *Migrator) saveMarker(name string, made int64) error {
 	if err := os.MkdirAll(mig.cfg.Dir, 0o700); err != nil {
 		return err
@@ -26,6 +25,13 @@ func (mig *Migrator) saveMarker(name string, made int64) error {
 		return os.Chtimes(path, time.Time{}, time.Now()) // keep the incarnation of the earlier marker
 	}
 	return atomicfile.Save(path, []byte(strconv.FormatInt(made, 10)))
+}
+
+// loadMarker returns what saveMarker has recorded.
+func (mig *Migrator) loadMarker(name string) (made int64, err error) {
+	b, err := os.ReadFile(filepath.Join(mig.cfg.Dir, name))
+	made, _ = strconv.ParseInt(string(b), 10, 64) // with 0, the volume stays
+	return made, err
 }
 
 func (mig *Migrator) removeMarker(name string) {
@@ -66,11 +72,10 @@ func (mig *Migrator) removePartial(name string) error {
 	defer cancel()
 	ctx, end := mig.cfg.Locks.Acquire(ctx, name) // a migration that begins now must not count on files that are being removed
 	defer end()
-	b, err := os.ReadFile(filepath.Join(mig.cfg.Dir, name))
+	made, err := mig.loadMarker(name)
 	if err != nil {
 		return err
 	}
-	made, _ := strconv.ParseInt(string(b), 10, 64) // with 0, the volume stays
 	v, err := mig.cfg.Engine.VolumeFiles(ctx, name)
 	if errors.Is(err, runtime.ErrNoVolume) && !errors.Is(err, runtime.ErrNoDirectory) || errors.As(err, new(runtime.HiddenError)) {
 		mig.removeMarker(name)

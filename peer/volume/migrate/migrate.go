@@ -141,6 +141,7 @@ type message struct {
 	Jobs     []string          // the jobs whose tasks move with the volume
 	Timeline timeline.Timeline // the ancestry of the data, so that existing replicas accept the new primary
 	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
+	Chosen   bool              // see Volume.Chosen
 	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
 
 	Step dirsync.Step

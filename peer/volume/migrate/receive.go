@@ -89,15 +89,19 @@ func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 		return nil, fmt.Errorf("%w: mount its disk, or make the directory again", err)
 	}
 	if errors.Is(err, runtime.ErrNoVolume) {
-		if _, err = mig.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err == nil {
-			err = mig.saveMarker(m.Volume, m.Life)
+		if err := mig.create(ctx, m); err != nil {
+			return nil, err
 		}
-		if err == nil {
-			files, err = mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
+		files, err = mig.cfg.Engine.VolumeFiles(ctx, m.Volume)
+		if err != nil {
+			return nil, err
 		}
-	} else if foreign, failure := mig.isForeign(ctx, m.Volume); foreign && !m.Outdated || failure != nil {
+	}
+	outdated := mig.isOutdated(m)
+	if foreign, failure := mig.isForeign(ctx, m.Volume); foreign && !outdated || failure != nil {
 		return nil, failure
-	} else if err == nil {
+	}
+	if err == nil {
 		err = mig.saveMarker(m.Volume, 0)
 	}
 	if err != nil {
@@ -105,7 +109,7 @@ func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 	}
 	r := &receiver{
 		Migrator: mig, name: m.Volume, files: files, overwrites: overwrites{created: map[string]bool{}},
-		timeline: m.Timeline, outdated: m.Outdated,
+		timeline: m.Timeline, outdated: outdated,
 	}
 	r.parent, err = paths.Open(files.Dir)
 	if err != nil {
@@ -125,6 +129,20 @@ func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 		r.overwrites.count++
 	}
 	return r, nil
+}
+
+// isOutdated reports whether what this node has in the volume of the first message m is to be set aside, whoever has put it there.
+func (mig *Migrator) isOutdated(m message) bool {
+	made, _ := mig.loadMarker(m.Volume) // without a marker, no migration has made the volume
+	return m.Outdated || m.Chosen && m.Dir != "" && made != 0
+}
+
+// create makes the volume that the first message m names.
+func (mig *Migrator) create(ctx context.Context, m message) error {
+	if _, err := mig.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err != nil {
+		return err
+	}
+	return mig.saveMarker(m.Volume, m.Life)
 }
 
 func (r *receiver) close() {

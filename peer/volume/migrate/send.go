@@ -34,6 +34,9 @@ type Volume struct {
 	// Outdated says that tasks have moved away from the receiver's volume of that name. Its data are then set aside and replaced, even if
 	// they have changed since.
 	Outdated bool
+	// Chosen says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
+	// these are set aside too: the user was told that the data are copied.
+	Chosen bool
 }
 
 // Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
@@ -84,6 +87,7 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 	}
 	has, err := s.call(ctx, message{
 		Volume: v.Name, Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true, Outdated: v.Outdated,
+		Chosen: v.Chosen,
 	})
 	if err != nil {
 		return err
