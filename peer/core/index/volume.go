@@ -44,7 +44,7 @@ func (x *Index) ReplicatedVolumes() []string {
 		if j.Removed || j.Spec.Copies == 0 {
 			continue
 		}
-		for i := range j.Spec.Replicas {
+		for i := range max(1, j.Spec.Replicas) {
 			for _, name := range j.Spec.BindingVolumes(i) {
 				names[name] = true
 			}

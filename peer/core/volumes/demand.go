@@ -37,7 +37,26 @@ func (m *Manager) keepDemands(w *world.World, volumes []string) {
 	for _, name := range volumes {
 		if m.isSource(w, name) && !isLowered(w, name) {
 			m.recordDemands(record.VolumeGroup{Volumes: []string{name}}, w.Now)
+			m.outdateRemovals(w, name)
 		}
+	}
+}
+
+// outdateRemovals marks the deleted replicas of the named volume as withdrawn, while a job asks for more than there are. Else their
+// removal would lower the number once that job is gone, although the job has asked later.
+func (m *Manager) outdateRemovals(w *world.World, name string) {
+	if d := w.PrimaryOf(name).Demand; d == nil || d.Job == "" || d.Count <= len(ReplicaNodes(w, []string{name})) {
+		return
+	}
+	var removed []*record.Volume
+	for k, v := range m.index.VolumeRecords {
+		if k.Name == name && v.Removed && v.Replica && !v.Unfinished && v.Incarnation == 0 {
+			removed = append(removed, v)
+		}
+	}
+	slices.SortFunc(removed, record.PrimaryFirst)
+	for _, v := range removed {
+		m.host.Put(m.writer.Withdraw(v).Record, w.Now)
 	}
 }
 

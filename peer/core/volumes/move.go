@@ -35,6 +35,9 @@ type Promoted struct {
 	// Keep has the volumes whose records stay as they are, since they migrate or are on the node already.
 	Keep []string
 
+	// Present has the primaries that the node is known to have. They do not come to count as without data, which nobody would copy.
+	Present []string
+
 	// Written, unless it is nil, gets the priority that MoveToReplica gives each new primary. A caller that repeats the write passes
 	// the same map, so that this does not count as a second move, which would let the task start with an empty volume.
 	Written map[string]int
@@ -144,11 +147,21 @@ func (m *Manager) moveVolumes(
 		} else {
 			next = append(next, m.movedVolume(w, name, primary, to, notMigrated)...)
 		}
-		if to.ID != "" && promoted.Written != nil {
-			promoted.Written[name] = next[len(next)-1].Priority
+		if to.ID != "" {
+			promoted.noteChosen(next[len(next)-1])
 		}
 	}
 	return record.EncodeVolumes(next, now)
+}
+
+// noteChosen applies Present and Written to the record of a new primary.
+func (p Promoted) noteChosen(v *record.Volume) {
+	if slices.Contains(p.Present, v.Key.Name) {
+		v.MarkPresent()
+	}
+	if p.Written != nil {
+		p.Written[v.Key.Name] = v.Priority
+	}
 }
 
 // wouldSplit returns an error if the named volumes of slot k moved to a node while a task of their group goes on writing to them where it

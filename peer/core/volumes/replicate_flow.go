@@ -154,7 +154,7 @@ func (m *Manager) replicasToComplete(w *world.World, t *replication) (on []*worl
 			blocks, _ := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), "")
 			return blocks
 		})
-		if n := w.NodeOfEngine(engine); i < usable || n != nil && n.InService() && !blocked {
+		if n := w.NodeOfEngine(engine); i < usable || n != nil && n.Up() && n.State != world.StateLeaving && !blocked {
 			on = append(on, n)
 		}
 	}

@@ -142,6 +142,9 @@ func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bo
 func (mv *move) record(ctx context.Context, on api.Node, taken volumes.Promoted) error {
 	taken.Written = map[string]int{}
 	taken.Keep = mv.keep
+	if w := mv.state.View(); mv.withoutData && on.ID == mv.to.ID {
+		taken.Present = mv.present(ctx, w, volumes.MigrationOf(w, mv.slot, on.ID).There)
+	}
 	if mv.note == "" {
 		mv.note = volumes.DataLeftOut(mv.state.View(), mv.slot, on.ID, mv.keep)
 	}

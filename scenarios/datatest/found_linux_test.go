@@ -1,0 +1,72 @@
+package datatest
+
+import (
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// These are years that have failed, shortened.
+
+func TestCopyOnADrainedNodeFollowsWhenItsGroupGrows(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch volume create va --node m1
+			orch run --name a -v va:/va --copies 1 --copy-every 10s app:1
+			wait 6s
+			orch node drain m2
+			orch update a -v va:/va -v vb:/vb --constraint node.hostname==m1`)
+		y.expect("vb has a copy", func() bool { return len(y.copiesOf("vb")) == 1 })
+	})
+}
+
+func TestMoveWithoutDataToTheHomeGivesUpNothing(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch volume create va --node m1
+			orch run --name a -v va:/va app:1
+			orch stop a
+			orch move a.0 m1 --without-data
+			orch update a --copies 1 --copy-every 10s`)
+		y.expect("va has a copy", func() bool { return len(y.copiesOf("va")) == 1 })
+	})
+}
+
+func TestJobWithoutTasksAsksForCopies(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch run --name a -v va:/va app:1
+			orch scale a=0
+			orch update a --copies 1`)
+		y.expect("va has a copy", func() bool { return len(y.copiesOf("va")) == 1 })
+	})
+}
+
+func TestEarlierRemovalOfACopyLowersNoLaterNumber(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch volume create va --node m1
+			orch run --name a -v va:/va --copies 1 --copy-every 10s app:1
+			wait 6s
+			orch update a --copies 0
+			orch node drain m2
+			orch update a --copies 1 --copy-every 10s
+			orch rm a
+			orch node resume m2`)
+		y.expect("va has a copy", func() bool { return len(y.copiesOf("va")) == 1 })
+	})
+}
+
+func TestMoveSetsAsideOldFilesInTheDirectoryOfAVolume(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"]}}}
+			m1: orch deploy $SRV/shop/compose.yaml
+			orch move shop-db.0 m2
+			orch move shop-db.0 m1
+			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"], x-orch-copies: 0}}}
+			m1: orch deploy $SRV/shop/compose.yaml`)
+		y.do("orch move shop-db.0 m2").want(0, "copies its data")
+		y.wantAlert(api.AlertDataSetAside, "on m2")
+	})
+}
