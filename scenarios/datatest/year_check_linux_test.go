@@ -53,6 +53,7 @@ func (y *year) checkStarts() {
 		case !s.of.judged(), slices.ContainsFunc(s.of.accepted(s.was.since, s.began), allows):
 		case s.beside != nil && s.found != "":
 			y.report(checkTwice, "%v starts on %s while %v writes to it", s.container, s.of.key, s.beside)
+		case s.was.moving && s.was.harmed && s.found != "" && s.on != s.was.home: // the move goes on with a copy
 		case !s.on.reachable(): // it may be the only one that knows of a failover
 			y.doubts = append(y.doubts, s)
 		case !y.failedOver(s):

@@ -15,8 +15,17 @@ import (
 
 // A consent allows one start on other data than the newest.
 type consent struct {
-	at    time.Time
+	span
 	empty bool // also on none
+}
+
+// accept notes that the command c, which has just ended, allows a start on other data.
+func (d *data) accept(c *call, empty bool) {
+	given := span{c.began, c.began}
+	if c.contested() { // the start that the other command causes may come first
+		given.to = time.Now()
+	}
+	d.consents = append(d.consents, consent{given, empty})
 }
 
 // noteIntent notes what a command that is about to run gives up, unless it is refused.
@@ -27,6 +36,14 @@ func (y *year) noteIntent(c *call) {
 			home := d.home
 			c.effects = append(c.effects, func() { y.noteMove(c, d, home) })
 		}
+	case c.has("--without-data"):
+		c.effects = append(c.effects, func() {
+			for _, d := range y.dataOfJobs(c.jobsIn(y.viewOf(c.on))...) {
+				if filepath.IsAbs(d.key) {
+					d.accept(c, true)
+				}
+			}
+		})
 	case c.verb == "volume rm":
 		y.intendRemoval(c, c.operand(0), y.named(c.value("--node")))
 	case c.verb == "rm" && c.has("--volumes"):
@@ -61,14 +78,15 @@ func (y *year) noteMove(c *call, d *data, home *machine) {
 	}
 	asItIs := regexp.MustCompile(`has a volume [^:]*` + regexp.QuoteMeta(d.volume) + `[^:]* already`)
 	byHand := d.wanted == 0 && asItIs.MatchString(c.out.String())
+	d.moving = c.code != 0 || c.has("-d")
 	switch {
 	case home == nil:
 	case c.on.isolated || slices.ContainsFunc(c.on.cuts, func(s span) bool { return s.to.After(c.began) }):
 		d.forked = true
 	case c.has("--without-data"), plain, byHand, d.harmed:
-		d.consents = append(d.consents, consent{c.began, true})
+		d.accept(c, true)
 	case home.outOfReachSince(c.began):
-		d.consents = append(d.consents, consent{c.began, len(c.before.copies(d.volume)) == 0})
+		d.accept(c, len(c.before.copies(d.volume)) == 0)
 	}
 }
 
@@ -121,7 +139,7 @@ func (y *year) noteResult(c *call) {
 		m.gone = m.gone || c.code == 0 && m.Agent == nil
 	case "volume create":
 		if d := y.dataNamed(c.operand(0)); d.home != nil && (d.harmed || d.home.gone) {
-			d.consents = append(d.consents, consent{c.began, true})
+			d.accept(c, true)
 		} else if !y.calmSince(c.began) && c.before.home(d.key) == "" {
 			d.forked = true
 		}
@@ -141,7 +159,7 @@ func (y *year) noteSetBack(m *machine) {
 	for _, d := range y.data {
 		y.noteHarm(d)
 		if slices.Contains(d.homes, m) {
-			d.consents = append(d.consents, consent{time.Now(), true})
+			d.consents = append(d.consents, consent{span{time.Now(), time.Now()}, true})
 		}
 	}
 }
@@ -168,5 +186,5 @@ func (y *year) noteHarm(d *data) {
 
 // accepted returns the consents that were given between two times.
 func (d *data) accepted(from, to time.Time) []consent {
-	return where(d.consents, func(c consent) bool { return !c.at.Before(from) && !c.at.After(to) })
+	return where(d.consents, func(c consent) bool { return !c.to.Before(from) && !c.from.After(to) })
 }

@@ -147,6 +147,9 @@ func (y *year) checkRestore(d *data, m *machine, at time.Time) string {
 	name := fmt.Sprint(restored, y.restores)
 	_, err := m.Agent.CreateVolume(y.t.Context(), api.VolumeCreation{Name: name, Node: m.Name, From: d.volume, At: &at})
 	y.pass(0)
+	if err != nil && y.within(news, func() bool { return y.homeOf(d.volume) == m }) { // a move has ended that history meanwhile
+		return ""
+	}
 	has := y.filesOn(m, name)
 	log := has[logFile]
 	ofThen := strings.HasPrefix(log, y.asOf(d.newest, at.Add(-time.Second))) && y.states[log].since.Before(at.Add(time.Second))

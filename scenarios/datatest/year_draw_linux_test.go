@@ -36,6 +36,7 @@ const (
 	ofSideJobs
 	ofVolumes
 	ofSettings
+	ofReleases
 )
 
 // draws are what a year draws from, each as often as its weight says. A draw returns steps, one in a line. If they have the word
@@ -50,13 +51,21 @@ var draws = []struct {
 	{always, 10, dice.move},
 	{always, 6, dice.rollback},
 	{always, 4, func(d dice) string { return "orch " + d.of("stop ", "stop ", "restart ") + d.anyJob() }},
-	{always, 3, func(d dice) string { return "orch rm " + d.anyJob() + d.rarely(" --volumes") }},
+	{always, 3, func(d dice) string { return "orch rm " + d.anyJob() + d.rarely(" --volumes") + d.rarely(" --dry-run") }},
 	{always, 1, func(d dice) string { return "orch scale " + d.ownJob() + d.of("=0", "=1", "=2") }},
 	{always, 6, func(d dice) string { return d.of(d.advice...) }},
 	{always, 4, func(d dice) string { return "wait " + d.of("12s", "12s", "30s") }},
 	{ofProjects, 14, dice.deploy},
 	{ofProjects, 2, func(d dice) string { return "orch " + d.of("rm", "rm", "stop", "restart") + " -p shop" }},
 	{ofProjects, 3, dice.rename},
+	{ofReleases, 10, dice.release},
+	{ofReleases, 6, func(d dice) string {
+		return "orch rollback" + d.of("", "", " 1") + d.deployed() + d.of("", " --with-image db")
+	}},
+	{ofReleases, 2, func(d dice) string { return "orch update " + d.jobWith(hasSeveralTasks) + " --image next:1 --canary 1" }},
+	{ofReleases, 12, func(d dice) string {
+		return "orch " + d.of("promote ", "promote ", "rollback ") + d.jobWith(hasCanaries)
+	}},
 	{ofNodes, 7, func(d dice) string { return "orch node drain " + d.victim() + d.rarely(" -d") }},
 	{ofNodes, 5, func(d dice) string { return "orch node " + d.of("resume ", "resume ", "cordon ") + d.of(d.up...) }},
 	{ofNodes, 1, func(d dice) string { return d.spared() + ": orch leave" }},
@@ -264,11 +273,12 @@ func (d dice) update() string {
 	name := d.ownJob()
 	return "orch update " + name + d.of(d.mounts("v"+name), d.mounts("v"+name), d.mounts(d.of(volumeNames...)),
 		d.copyFlags(), d.copyFlags(), " --copies 0", " --image "+d.of(name+":2", "bad"),
-		d.of(d.constraint(), " "+d.of(settings...))) + d.rarely(" -d")
+		d.of(d.constraint(), " "+d.of(settings...))) + d.rarely(d.of(" -d", " -d", " --dry-run"))
 }
 
 func (d dice) rollback() string {
-	return "orch rollback " + d.jobWith(func(j api.Job) bool { return j.Generation > 1 }) + d.of("", " 1")
+	return "orch rollback " + d.jobWith(func(j api.Job) bool { return j.Generation > 1 }) + d.of("", " 1") +
+		d.rarely(d.of(" --dry-run", " --without-data"))
 }
 
 func (d dice) move() string {
@@ -280,7 +290,7 @@ func (d dice) move() string {
 		}
 	}
 	to := " " + d.of(targets...)
-	return "orch move " + name + ".0" + d.of(to, to, to, to, "") + d.rarely(d.of(" -d", " --without-data"))
+	return "orch move " + name + ".0" + d.of(to, to, to, to, "") + d.rarely(d.of(" -d", " --without-data", " --dry-run"))
 }
 
 func (d dice) sideJob() string {
@@ -292,7 +302,7 @@ func (d dice) sideJob() string {
 		"files -v $SRV/files:/files"+d.of("", mounts)+" files:1",
 		"shard --replicas 2 -v shard{{.Task.Slot}}:/shard"+d.of("", d.copyFlags())+" shard:1",
 		"side --network container:"+d.ownJob()+d.of("", mounts)+" side:1",
-		"fill --type batch --restart "+d.of("no", "on-failure")+mounts+d.of("", " -d")+" fill:1 sleep 15",
+		"fill --type batch --restart "+d.of("no", "on-failure")+mounts+d.of("", " -d")+d.rarely(" --time-limit 8s")+" fill:1 sleep 15",
 		"cron"+schedule+d.rarely(" --time-zone UTC")+mounts+d.of("", d.copyFlags())+" cron:1 sleep 5",
 		"backup"+schedule+" -v "+d.copied()+"@copy:/in:ro backup:1 sleep 5",
 	)
@@ -303,13 +313,39 @@ func (d dice) oneOff() string {
 }
 
 // deploy draws a Compose file and deploys it, always on m1: the same path on another machine is another directory.
-func (d dice) deploy() string {
+func (d dice) deploy() string { return d.deployWith("", "") }
+
+// release is deploy with hooks, and with a service that has no data, but files.
+func (d dice) release() string {
+	const migration = `, pre_start: [{command: sleep 2}]`
+	const hooks = `, post_start: [{command: "true"}], pre_stop: [{command: "true"}]`
+	proxy := fmt.Sprintf(`, proxy: {image: "%s", configs: [conf], depends_on: [db], deploy: {replicas: 2, update_config: {monitor: 2s}}%s}`,
+		d.of("proxy:1", "proxy:1", "proxy:1", "proxy:2", "proxy:2", "bad"), d.of("", "", migration, hooks))
+	return "config " + d.project + d.of(" one", " two", " three", " four", " bad") + "\n" +
+		d.deployWith(d.of("", "", migration, hooks), proxy) + d.of("", "", " --atomic", " --canary 1") + d.rarely(" &")
+}
+
+// deployed returns the flag that names the project, if that has jobs.
+func (d dice) deployed() string {
+	if d.jobWith(func(j api.Job) bool { return j.Project() == "shop" }) == none {
+		return none
+	}
+	return " -p shop"
+}
+
+func hasSeveralTasks(j api.Job) bool { return j.Type == api.ServiceJob && j.Replicas > 1 }
+
+func hasCanaries(j api.Job) bool { return j.Update.Canary > 0 }
+
+// deployWith draws a deploy with further keys of the service db, and further services.
+func (d dice) deployWith(keys, others string) string {
 	source := d.of("./data", "./data", "./data", "store")
 	services := fmt.Sprintf(`db: {image: "db:%s", volumes: ["%s:/data"%s]%s}`, d.of("1", "1", "2"), source,
-		d.rarely(`, "logs:/logs"`), d.of("", ", x-orch-copies: 0", ", x-orch-copies: 1", ", x-orch-copies: 1"))
+		d.rarely(`, "logs:/logs"`), d.of("", ", x-orch-copies: 0", ", x-orch-copies: 1", ", x-orch-copies: 1")+keys)
 	services += d.of("", fmt.Sprintf(`, web: {image: "web:1", volumes: ["%s:/data:ro"]}`, source))
-	return fmt.Sprintf("compose %s {services: {%s}, volumes: {store: {}, logs: {}}}\nm1: orch deploy $SRV/%[1]s/compose.yaml -p shop%[3]s",
-		d.project, services, d.of("", " --prune")+d.rarely(" --dry-run"))
+	file := "{services: {" + services + others + "}, volumes: {store: {}, logs: {}}, configs: {conf: {file: ./conf}}}"
+	return fmt.Sprintf("compose %s %s\nm1: orch deploy $SRV/%[1]s/compose.yaml -p shop%[3]s",
+		d.project, file, d.of("", " --prune")+d.rarely(d.of(" --dry-run", " --without-data")))
 }
 
 // rename moves the directory of the project while that has no jobs.
@@ -343,6 +379,7 @@ var drawnFields = map[string]string{
 	"Pack": "--pack", "Volumes": "-v", "Scratch": "--scratch", "Constraints": "--constraint", "SpreadOver": "--spread-over",
 	"MaxPerNode": "--max-per-node", "Secrets": "--secret", "Schedule": "--schedule", "TimeZone": "--time-zone",
 	"Copies": "--copies", "CopyEvery": "--copy-every", "MaxPause": "--max-pause", "Attended": "--like", "NetworkMode": "--network",
+	"TimeLimit": "--time-limit", "PostStart": "post_start:", "PreStop": "pre_stop:",
 }
 
 // fieldsLeftOut are the fields of a job that no year draws, by the reason.
@@ -363,14 +400,16 @@ func leftOut(lists map[string]string, name string) bool {
 func TestEachFeatureIsDrawn(t *testing.T) {
 	d := dice{Rand: rand.New(rand.NewPCG(1, 1)), up: []string{"m1", "m2", "m3"}, down: []string{"m4"}}
 	d.jobs = []api.Job{{Name: "a", Generation: 2, Volumes: []api.Volume{api.NamedVolume("va", "")}}}
+	d.jobs[0].Update.Canary = 1
 	d.volumes = []api.VolumeCopy{{Name: "va", Copy: true, Shows: &never}}
 	verbs, words := map[string]bool{}, map[string]bool{}
 	for range 20000 {
-		for _, line := range strings.Split(d.steps(^uint64(0)), "orch ")[1:] {
+		steps := d.steps(^uint64(0))
+		for _, line := range strings.Split(steps, "orch ")[1:] {
 			verbs[verbOf(strings.Fields(line))] = true
-			for word := range strings.FieldsSeq(line) {
-				words[word] = true
-			}
+		}
+		for word := range strings.FieldsSeq(steps) {
+			words[word] = true
 		}
 	}
 	for _, name := range commandNames {

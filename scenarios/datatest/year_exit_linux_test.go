@@ -95,7 +95,7 @@ func (y *year) leftBehind(c *call, v view) string {
 // undone says what a command has asked for and is not so, or "".
 func (y *year) undone(c *call, v view) string {
 	switch c.verb {
-	case "run", "update", "rollback", "scale", "restart", "deploy":
+	case "run", "update", "rollback", "scale", "restart", "deploy", "promote":
 		if c.has("--name") && len(c.jobsIn(v)) == 0 && !c.has("--like") && !c.has("--rm") {
 			return "there is no such job"
 		}
@@ -104,6 +104,7 @@ func (y *year) undone(c *call, v view) string {
 				return why
 			}
 		}
+		return y.notReleased(c, v)
 	case "stop", "rm":
 		return y.notEnded(c, v)
 	case "move":
@@ -119,7 +120,6 @@ func (y *year) undone(c *call, v view) string {
 	default:
 		return y.volumeDiffers(c, v)
 	}
-	return ""
 }
 
 // volumeDiffers says how a volume differs from what a command has asked for, or "".
@@ -160,6 +160,9 @@ func notStored(c *call, j api.Job) string {
 	if c.has("-v") && !c.has("--like") && len(c.values("-v")) != len(j.Volumes) {
 		return fmt.Sprintf("%s mounts %v", j.Name, j.Volumes)
 	}
+	if c.verb == "promote" && hasCanaries(j) {
+		return j.Name + " still has canaries"
+	}
 	if c.verb == "scale" && !c.has(fmt.Sprint(j.Name, "=", j.Replicas)) {
 		return fmt.Sprintf("%s has %d tasks", j.Name, j.Replicas)
 	}
@@ -174,9 +177,11 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	if c.verb == "deploy" && !c.has("--prune") && c.before.job(j.Name).ETag == j.ETag { // the file may not have it
 		return ""
 	}
+	anyVersion := c.verb == "scale" || hasCanaries(j)
+	counts := func(o *container) bool { return o.isOf(j) || anyVersion && o.spec.Labels.Job == j.Name }
 	got := 0
 	for _, m := range y.machines {
-		here := where(y.containers, func(o *container) bool { return o.on == m && o.isOf(j) && o.runs() })
+		here := where(y.containers, func(o *container) bool { return o.on == m && counts(o) && o.runs() })
 		if c.verb == "run" && len(here) > 0 && excludes(j, m) {
 			return fmt.Sprintf("%s runs on %s, against its constraints", j.Name, m)
 		}

@@ -43,6 +43,7 @@ type data struct {
 	owed   map[string]bool // logs that must be somewhere
 
 	consents []consent
+	moving   bool // the last move had not ended with its command
 	harmed   bool // a fault has destroyed them, or a copy, on some machine
 	forked   bool // both sides of a partition may have their own, so that none are the newest
 	wish
@@ -68,7 +69,7 @@ type doubt struct {
 
 // behaviour says what the containers of a year do.
 func behaviour(spec runtime.Spec) (b fake.Behaviour) {
-	if spec.Image == "bad" {
+	if spec.Image == "bad" || configOf(spec) == "bad" {
 		b.StartErr = errors.New("the release is bad")
 	}
 	if len(spec.Command) == 2 && spec.Command[0] == "sleep" {

@@ -29,6 +29,7 @@ var (
 var rules = map[string]planted.Bug{
 	"":                  planted.None,
 	"kept-copies":       planted.ForgetsDemand,
+	"gate":              planted.SkipsGate,
 	"failover-outranks": planted.YieldsToOldPrimary,
 	"failover-fits":     planted.PromotesUnfit,
 	"move-by-volume":    planted.MovesAllOrNothing,
@@ -70,12 +71,13 @@ func TestYear(t *testing.T) {
 type year struct {
 	*cluster
 	ledger
-	played  []string
-	calls   []*call // commands that run, or whose end has not been judged
-	last    *call   // the command that has ended last
-	dialers map[*peertest.Agent]rest.DialFunc
-	story   transcript
-	watched time.Time // when the copies were last looked at
+	played   []string
+	calls    []*call // commands that run, or whose end has not been judged
+	last     *call   // the command that has ended last
+	dialers  map[*peertest.Agent]rest.DialFunc
+	releases map[string]release // the good ones, by their numbers
+	story    transcript
+	watched  time.Time // when the copies were last looked at
 }
 
 // A finding is a check that has failed. It ends a year by a panic, so that a shorter year can be tried without failing the test.
@@ -111,6 +113,7 @@ func try(t *testing.T, s setup, script func(*year)) (played []string, found *fin
 
 func newYear(c *cluster) *year {
 	y := &year{cluster: c, dialers: map[*peertest.Agent]rest.DialFunc{}}
+	y.releases = map[string]release{}
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	c.nodes.Play(behaviour)

@@ -60,10 +60,11 @@ func (y *year) happen(verb, args string) {
 		y.powerCut(y.duration(subject))
 	case "mend":
 		y.mendLinks()
-	case "compose":
+	case "compose", "config":
+		name := map[string]string{"compose": "compose.yaml", "config": "conf"}[verb]
 		dir := filepath.Join(y.mountPoint(), subject)
 		y.must(os.MkdirAll(dir, 0o755))
-		y.must(os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(object), 0o600))
+		y.must(os.WriteFile(filepath.Join(dir, name), []byte(object), 0o600))
 	case "rename":
 		y.rename(filepath.Join(y.mountPoint(), subject), filepath.Join(y.mountPoint(), object))
 	default:
@@ -264,6 +265,7 @@ type call struct {
 	began   time.Time
 	before  view
 	beside  []*call  // the commands that ran at the same time
+	ships   release  // of a deploy
 	effects []func() // what the ledger has to note unless the command is refused
 
 	done chan struct{} // closed when code and out are final
@@ -276,7 +278,7 @@ const commandLimit = 5 * time.Minute
 
 var (
 	commandNames = commands.Names()
-	waiting      = []string{"run", "deploy", "update", "rollback", "scale", "stop", "restart", "move", "rm", "leave", "node drain"}
+	waiting      = []string{"run", "deploy", "update", "rollback", "scale", "stop", "promote", "restart", "move", "rm", "leave", "node drain"}
 )
 
 // verbOf returns the name of the command with these arguments.
@@ -317,6 +319,7 @@ func (y *year) command(m *machine, line string) *call {
 	}
 	y.calls = append(y.calls, c)
 	y.noteIntent(c)
+	c.ships = releaseIn(c.composeFile())
 	y.launch(c)
 	if !background {
 		y.until(2*commandLimit, func() bool { return !slices.Contains(y.calls, c) })
@@ -354,6 +357,7 @@ func (y *year) reap() {
 			y.calls = where(y.calls, func(o *call) bool { return o != c })
 			y.last = c
 			y.noteResult(c)
+			y.noteRelease(c)
 			y.checkStarts()
 			y.checkExit(c)
 		default:
