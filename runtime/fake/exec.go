@@ -11,7 +11,8 @@ import (
 )
 
 // Exec writes the words of the command to stdout, followed by the client's input if e.Stdin is set. The command "wait" then runs until
-// its container ends, and "false" exits with 1. The main program of an attended task writes nothing, and takes the RunFor of its container.
+// its container ends, and "false" exits with 1. The main program of an attended task writes nothing, and takes the RunFor of its
+// container.
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	d.mu.Lock()
 	box := d.containers[id]

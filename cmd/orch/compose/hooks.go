@@ -80,6 +80,7 @@ func (p part) finishStep(service string) {
 	p.job.Aliases = nil
 	p.job.Hostname = ""
 	p.job.Copies = 0
+	p.made.NamesCopies = false
 	p.job.Healthcheck = api.Healthcheck{Disable: true}
 	if s.Build != nil && p.job.Image == cmp.Or(s.Image, JobName(p.Project.Name, service)) {
 		p.job.Pull = "never"

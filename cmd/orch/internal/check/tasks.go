@@ -176,10 +176,18 @@ func belongs(h api.Container, t api.Task) bool {
 	return live && samePlace && (h.Epoch == t.Epoch || kept)
 }
 
+// stopTime returns how long the container h may take to stop. Its pre_stop hooks get the stop timeout too.
+func (c *comparison) stopTime(h api.Container) time.Duration {
+	if len(c.jobs[h.Job].PreStop) > 0 {
+		return 2*time.Duration(h.StopTimeout) + stopMargin
+	}
+	return time.Duration(h.StopTimeout) + stopMargin
+}
+
 // checkContainer checks that a container that has not exited belongs to a wanted task. One that
 // must stop may take its stop timeout.
 func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
-	stop := time.Duration(h.StopTimeout) + stopMargin
+	stop := c.stopTime(h)
 	add := func(rule, found, expected string, mayLast time.Duration) {
 		c.add(node, Finding{Kind: Violation, Rule: rule, Job: h.Job, Task: h.Attempt, Found: found,
 			Expected: expected, Subject: h.ID, MayLast: mayLast})
@@ -207,8 +215,7 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 // checkInstances checks that the container h is the only instance of the wanted task t. During an update the old instance may run
 // until the new one has proven itself, unless the job stops the old one first.
 func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job, t api.Task) {
-	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID,
-		MayLast: time.Duration(h.StopTimeout) + stopMargin}
+	f := Finding{Kind: Violation, Rule: "copies", Job: h.Job, Task: h.Attempt, Subject: h.ID, MayLast: c.stopTime(h)}
 	on := " on " + c.name(t.Node)
 	switch {
 	case belongs(h, t):

@@ -47,7 +47,7 @@ func (h *hookCluster) behaviour(s runtime.Spec) fake.Behaviour {
 	case len(s.Command) == 3 && s.Command[0] == "work":
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if !slices.ContainsFunc(h.works, func(o runtime.Spec) bool { return o.Env["ORCH_LIFE"] == s.Env["ORCH_LIFE"] }) {
+		if s.Labels.Job != "" { // else only its image is fetched
 			h.works = append(h.works, s)
 		}
 		takes, _ := time.ParseDuration(s.Command[1])
@@ -149,6 +149,12 @@ func TestPreStartRunsOnceForARelease(t *testing.T) {
 		h.wantWorks()
 		h.wantWeb(api.JobRunning, "app:1")
 
+		h.file("services: {web: {image: 'app:2', pre_start: [{command: work 1s 0, platform: linux/s390x}]}}")
+		h.want("deploy", exit.Waiting, "no node takes shop-web-pre-start")
+		h.file("services: {web: {image: 'app:2', pre_start: [{command: hang}]}}")
+		h.want("deploy --timeout 2s", exit.Waiting, "orch stop shop-web-pre-start ends it")
+		h.want("stop shop-web-pre-start", 0)
+
 		h.file(file, "app:2", 1, 0)
 		h.want("deploy", 0)
 		h.wantWorks("shop-web-pre-start app:2", "shop-web-pre-start-2 seed:1")
@@ -163,10 +169,9 @@ const migratesData = `services:
   web:
     image: %s
     volumes: ["data:/data"]
-    x-orch-copies: %d
     deploy: {update_config: {monitor: 2s}}
-    pre_start: [{command: work %s}]
-volumes: {data: {}}
+    pre_start: [{command: work %[3]s}]
+volumes: {data: {x-orch-copies: %[2]d}}
 `
 
 // forbidTwoWriters fails the test if a container starts while another one writes to shop_data, or on another node than the first.

@@ -62,7 +62,8 @@ docker run without -d. run ends with its exit code, or with 125 if orch fails, a
 the job. --like JOB does the same with the image, variables, mounts and networks of a job, as
 docker compose run does. No IMAGE is given then. A running job that writes to
 a volume or directory needs a command, since its own program would run twice on the same data.
-With -d, the command of --like runs once in the background, and its job stays until orch rm.`,
+With -d, the command of --like runs once in the background, and its job stays until orch rm.
+In the directory of a Compose file, --like also takes a job of that file, or a service with a profile.`,
 		Example: `  orch run --name web --replicas 3 -p 80:80 -m 256m nginx:1.27
   orch run --name db -p 127.0.0.1:6379:6379 redis:8      # only its own machine can connect
   orch run --driver process --name tick -- sh -c 'while sleep 1; do date; done'
