@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // VolumeEngine is the container engine of a machine. Its containers run nothing, and its volumes are directories, which it treats as
@@ -30,6 +31,7 @@ type VolumeEngine struct {
 
 	TimesOut atomic.Bool  // calls about volumes wait, and then fail
 	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
+	Lags     atomic.Int64 // for how many ns Freeze waits before it begins, which slows each update of a replica
 
 	mu      sync.Mutex // guards the fields below
 	volumes map[string]runtime.Volume
@@ -251,6 +253,9 @@ func (e *VolumeEngine) Stop(ctx context.Context, id string, grace time.Duration)
 func (e *VolumeEngine) Freeze(ctx context.Context, _ []string, _ time.Duration) (func() (time.Duration, error), error) {
 	if err := e.answers(ctx); err != nil {
 		return nil, err
+	}
+	if lag := time.Duration(e.Lags.Load()); lag > 0 && !timing.Sleep(ctx, lag) {
+		return nil, ctx.Err()
 	}
 	began := time.Now()
 	e.Frozen.Add(1)

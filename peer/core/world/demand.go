@@ -118,6 +118,21 @@ func (w *World) replicaEngines(name string) (engines []string) {
 	return engines
 }
 
+// slowUpdate is how long an update of a replica may take, as after a large import, before its readers take it for stuck.
+const slowUpdate = time.Hour
+
+// replicatesWell reports whether the node of a primary with the demand d would tell of a failed update, and has not. It does so in
+// the records of its running tasks.
+func (w *World) replicatesWell(primary *record.Volume, d record.ReplicaDemand) bool {
+	if len(d.Asks) == 0 && !primary.Demand.OutlastsJobs() { // an earlier release has stopped replicating, and says nothing
+		return false
+	}
+	active := slices.DeleteFunc(w.Index.SlotsMounting(primary.Key.Name), func(k record.SlotKey) bool {
+		return !w.IsActiveOn(k, primary.Key.Engine)
+	})
+	return len(active) > 0 && !slices.ContainsFunc(active, func(k record.SlotKey) bool { return w.Slots(k).ReplicationError != "" })
+}
+
 // WhyTooOld says that no task may read this node's replica of the named volume, which has that snapshot time, or returns
 // nil. While the primary is away or has lost the volume, there are no newer data to be had.
 func (w *World) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
@@ -125,7 +140,9 @@ func (w *World) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if primary == nil || primary.Lost || w.LacksPrimary(name) || !w.IsReachable(primary) {
 		return nil
 	}
-	if d, _ := w.DemandOf(name); w.Now.Sub(snapshot) <= d.Patience() {
+	d, _ := w.DemandOf(name)
+	late := w.Now.Sub(snapshot) - d.Patience()
+	if late <= 0 || late <= slowUpdate && w.replicatesWell(primary, d) {
 		return nil
 	}
 	return reason.New(reason.CopyStale, name, w.NameOf(w.Self), snapshot.UTC().Format(time.RFC3339))
