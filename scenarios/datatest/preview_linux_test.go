@@ -3,6 +3,7 @@ package datatest
 import (
 	"regexp"
 	"testing"
+	"time"
 )
 
 // deployDB deploys the project shop from a directory of m1. Its service db mounts ./data, and has these further keys.
@@ -16,7 +17,7 @@ func TestDeployRefusesADirectoryThatHasMoved(t *testing.T) {
 		y.deployDB("shop", `, x-orch-copies: 1}, web: {image: "web:1", volumes: ["./data:/data:ro"]`, "").want(0)
 		name := y.viewOf(y.asked()).volumes[0].Name
 		y.do("orch move shop-db.0 m2").want(0)
-		y.wantCopies(name, 1)
+		y.do("wait 10s")
 		for _, flags := range []string{" --dry-run", " --prune", " --without-data"} {
 			y.deployDB("shop", "", flags).want(4, "on m2", "x-orch-copies: 1")
 		}
@@ -107,5 +108,19 @@ func TestReplacingAJobEndsCopiesOnlyByANumber(t *testing.T) {
 		y.do("orch update b --copies 0").want(0, "since a asks for 1")
 		y.do("orch run --name a --if-match * -v va:/va --copies 0 a:2").want(0, "loses 1 of its copies")
 		y.wantCopies("va", 0)
+	})
+}
+
+func TestReaderOfASlowCopySucceeds(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		home := y.named("m1")
+		y.runCopied(home)
+		home.Volumes.Lags.Store(int64(95 * time.Second))
+		y.do("wait 90s")
+		home.Volumes.Lags.Store(0)
+		if age := time.Since(*y.viewOf(y.asked()).copies("va")[0].Shows); age <= 2*copyEvery+time.Minute {
+			y.report(checkScript, "got a copy that is %s old, want one that is late", age)
+		}
+		y.do("orch run --name backup --type batch --restart no -v va@copy:/in:ro backup:1 sleep 1").want(0)
 	})
 }

@@ -105,7 +105,7 @@ func (p slotPreview) ofMount(v api.Volume, nodes []api.NodeID) api.PlanData {
 		return p.held(v, nodes[0])
 	}
 	home := p.homeOf(v)
-	if was, ok := p.formerName(v); ok && p.homeOf(was) != "" {
+	if was, ok := p.formerName(v, open); ok && p.w.Node(p.homeOf(was)).IsMember() {
 		home = p.homeOf(was)
 		isOther := func(id api.NodeID) bool { return !sameEngine(p.w, id, home) }
 		if i := slices.IndexFunc(open, isOther); i >= 0 {
@@ -166,8 +166,8 @@ func (p slotPreview) volumeAround(dir string) (api.Volume, bool) {
 }
 
 // formerName returns another mount under which the table may know the directory that v mounts. The gate takes the two for different
-// data, but the user has named no others: x-orch-copies was added or removed, or the project's directory was renamed.
-func (p slotPreview) formerName(v api.Volume) (api.Volume, bool) {
+// data, but the user has named no others: x-orch-copies was added or removed, or the project's directory was renamed on one of the nodes.
+func (p slotPreview) formerName(v api.Volume, nodes []api.NodeID) (api.Volume, bool) {
 	dir, before := placeOf(v), bindingMounts(p.old, p.slot.Slot)
 	if !record.IsPath(dir) || hasSource(before, v.Source) {
 		return api.Volume{}, false
@@ -175,7 +175,7 @@ func (p slotPreview) formerName(v api.Volume) (api.Volume, bool) {
 	mayBeRenamed := p.next.Spec.Project() != "" && p.homeOf(v) == ""
 	for _, was := range before {
 		alike := was.Target == v.Target && record.IsPath(placeOf(was)) && path.Base(placeOf(was)) == path.Base(dir)
-		if placeOf(was) == dir || mayBeRenamed && alike {
+		if placeOf(was) == dir || mayBeRenamed && alike && p.isOutdatedOn(was, nodes) {
 			return was, true
 		}
 	}
@@ -184,6 +184,18 @@ func (p slotPreview) formerName(v api.Volume) (api.Volume, bool) {
 	}
 	volume, ok := p.volumeAround(dir)
 	return volume, ok && p.old != nil && p.next.Spec.Project() != "" // for any other job, a path means what its own node has there
+}
+
+// isOutdatedOn reports whether one of the nodes has old data of v, or the empty stand-in of a replica.
+func (p slotPreview) isOutdatedOn(v api.Volume, nodes []api.NodeID) bool {
+	if pin := p.w.Pins(p.slot.Pin()); pin != nil && v.OfNode() {
+		return slices.ContainsFunc(pin.Left, func(l record.LeftData) bool {
+			return slices.Contains(l.Sources, v.Source) && OnEngineOf(p.w, l.Node, nodes...)
+		})
+	}
+	return slices.ContainsFunc(p.w.Volumes(v.Source), func(o *record.Volume) bool {
+		return o != p.w.PrimaryOf(v.Source) && OnEngineOf(p.w, p.w.NodeOfVolume(o), nodes...)
+	})
 }
 
 // adviseKeeping says how the slot can go on with the data of was, in whose place it would mount v.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
@@ -16,6 +17,8 @@ func TestDeployRefusesTheStandInOfACopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := clitest.ObedientCluster("")
+		f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
+			Allow: []string{api.AllowHostMounts}}}
 		clitest.Waited(t, f, "deploy").Want(t, exit.Refused, "has only a copy", "--without-data").WantCalls(t, "")
 		clitest.Waited(t, f, "deploy --without-data").Want(t, exit.Done)
 	}
