@@ -118,7 +118,8 @@ After orch cluster restore, a task that waits for a volume starts without it onl
 func previewMove(ctx context.Context, env *cli.Env, c cli.Client, task string, to api.Moving) error {
 	t, err := c.MoveTask(ctx, task, to)
 	if api.CodeOf(err) == api.UnknownField {
-		err = api.Errorf(api.NotSupported, "the node that answers has no dry run for moves").WithHint("upgrade it, or ask another with --api")
+		err = api.Errorf(api.NotSupported, "the node that answers has no dry run for moves").
+			WithHint("upgrade it, or ask another with --api")
 	}
 	if err != nil {
 		return fmt.Errorf("cannot move %s: %w", output.Shorten(task, 80), err)
