@@ -87,6 +87,11 @@
 // after its last snapshot. Data that replication would overwrite, and of which nothing proves that they exist elsewhere, are first set
 // aside in a volume of their own, which only a user removes. See demote.go.
 //
+// # Dry runs
+//
+// [Preview] says what a write to a job would do to data, by the gate and the demands that would decide afterwards. The node refuses
+// nothing for it: the commands do.
+//
 // # Other clusters
 //
 // The names of volumes and directories are common to all clusters on an engine, such as the former one, from whose
