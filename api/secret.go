@@ -20,7 +20,8 @@ type SecretFile struct {
 	Mode   int    `json:"mode,omitempty"` // permissions of the file; 0 is 0444, as with Docker
 	// Writable lets the task change the file. The change is lost when the task ends.
 	Writable bool `json:"writable,omitempty"`
-	// Version says which value of the secret the tasks have. The cluster sets it.
+	// Version says which value of the secret the tasks have. The cluster sets it, unless it names a value that the job's project
+	// has deployed.
 	Version string `json:"version,omitempty"`
 }
 
@@ -32,6 +33,8 @@ type Secret struct {
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
 	Jobs      []string  `json:"jobs"` // the jobs that use it
+	// Values has what deploys have sent, as far as it is still stored.
+	Values []DeployedValue `json:"deployed_values,omitempty"`
 }
 
 // SecretStore keeps the secrets of a cluster.

@@ -136,4 +136,6 @@ type Generation struct {
 	Replicas   int       `json:"replicas"`
 	Reason     string    `json:"reason,omitempty"` // why it failed, or why the job went back to this version by itself
 	Changed    []string  `json:"changed"`          // the fields that differ from the next older version in this list
+	// Unproven says that the version is known to have been replaced before a task ran well with it. A rollback passes over it.
+	Unproven bool `json:"unproven,omitempty"`
 }

@@ -36,6 +36,24 @@ async function keepCopies(path, was, job) {
   return !answer.ok && (await answer.text()).includes('"#/copies"') ? was : kept;
 }
 
+/**
+ * Fails if a file that was deployed with an earlier version of a job is gone, and says which of its secrets are not set back.
+ * @param {any} was
+ */
+async function checkValues(was) {
+  const notes = [];
+  for (const file of was.secrets || []) {
+    const secret = await get('v1/secrets/' + file.secret);
+    /** @type {any[]} */
+    const values = (secret.deployed_values || []).filter((/** @type {any} */ v) => v.project === was.labels?.['orch.project']);
+    const own = values.find((v) => v.version === file.version);
+    if (!file.version || file.version === secret.version || own && !own.overridden) continue;
+    if (!own && values.some((v) => !v.overridden)) throw new Error(`The cluster no longer has the ${file.path} of that version.`);
+    notes.push(`The secret ${file.secret} was set since, and is not set back.`);
+  }
+  return notes;
+}
+
 /** @type {Record<string, (of: DOMStringMap) => Change | Promise<Change>>} */
 const changes = {
   async scale(of) {
@@ -59,12 +77,17 @@ const changes = {
   },
   async rollback(of) {
     const path = 'v1/jobs/' + of.job, job = await get(path);
-    const old = (await get(path + '/history')).find((/** @type {any} */ g) => g.state === 'replaced');
-    if (!old) throw new Error('This node knows no earlier version.');
+    const old = (await get(path + '/history')).find((/** @type {any} */ g) => g.state === 'replaced' && !g.unproven);
+    if (!old) throw new Error('This node knows no earlier version that has worked.');
     const was = await keepCopies(path, await get(path + '?generation=' + old.generation), job);
+    if (job.rolled_back && job.template_hash === was.template_hash) {
+      throw new Error(`${of.job} has gone back to version ${old.generation} by itself. orch rollback ${of.job} VERSION goes to another.`);
+    }
+    const notes = await checkValues(was);
+    if (job.copies) notes.push('Its volumes keep their copies. A lower --copies of orch update ends them.');
     return {
       title: `Roll ${of.job} back to version ${old.generation}`, button: 'Roll back',
-      about: job.copies ? 'Its volumes keep their copies. A lower --copies of orch update ends them.' : undefined,
+      about: notes.join(' '),
       command: () => `orch rollback ${of.job} ${old.generation}`,
       plan: () => send('PUT', path + '?dry_run=true', was, { 'Orch-Digest': 'keep' }),
       act: () => send('PUT', path, was, { 'If-Match': `"${job.etag}"`, 'Orch-Digest': 'keep' }),

@@ -30,9 +30,9 @@ func newJobView(row jobRow, story api.Explanation) jobView {
 	return j
 }
 
-// CanRollBack reports whether the node that answers knows an earlier version.
+// CanRollBack reports whether the node that answers knows an earlier version that has not failed.
 func (j jobView) CanRollBack() bool {
-	return slices.ContainsFunc(j.Versions, func(g api.Generation) bool { return g.State == "replaced" || g.State == "failed" })
+	return slices.ContainsFunc(j.Versions, func(g api.Generation) bool { return g.State == "replaced" && !g.Unproven })
 }
 
 // HasUse reports whether the use of any task is known.

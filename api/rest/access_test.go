@@ -34,7 +34,7 @@ var whoMay = map[access]string{
 
 	{own: true, privileged: true}: `
 		lockProject beginRelease endRelease
-		removeJob scaleJob stopJob restartJob restartTask removeVolume verifyVolume setSecret removeSecret`,
+		removeJob scaleJob stopJob restartJob restartTask removeVolume verifyVolume setSecret sendValue removeSecret`,
 
 	{own: true}: `moveTask execInTask attachTask forwardPort`,
 

@@ -64,6 +64,7 @@ var examples = map[string]any{
 	"RebalanceProgress": object{"move": oneMove(api.MoveDone)},
 	"Verification":      verified()[1],
 	"VolumeCopy":        oneVolume(),
+	"DeployedValue":     api.DeployedValue{Project: "shop", Version: "9f31c2e04be0a117"},
 	"Secret":            oneSecret(),
 	"Token":             oneToken(),
 	"NewToken":          api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},

@@ -189,6 +189,10 @@ func (f *fake) SetSecret(_ context.Context, name string, value []byte) error {
 	return f.call("setsecret ", name, " ", len(value))
 }
 
+func (f *fake) SendValue(_ context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {
+	return reply(f, api.DeployedValue{Project: o.Project, Version: "9f31c2e04be0a117"}, "sendvalue ", name, " ", len(value))
+}
+
 func (f *fake) RemoveSecret(_ context.Context, name string) (api.Secret, error) {
 	return reply(f, oneSecret(), "removesecret ", name)
 }

@@ -6,12 +6,22 @@ import (
 	"errors"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
 // newSecret is the body of a request that sets a secret.
 type newSecret struct {
 	Value secretValue `json:"value"` // in base64
 }
+
+// sentValue is the body of a request that sends a value for a deploy.
+type sentValue struct {
+	Project string      `json:"project"`
+	Value   secretValue `json:"value"`             // in base64
+	DryRun  bool        `json:"dry_run,omitempty"` // store nothing
+}
+
+var valueSender = optional.Interface[api.ValueSender]{Missing: "this server keeps no files with the versions of jobs"}
 
 // secretValue is written as []byte. Its errors do not repeat what was sent.
 type secretValue []byte
@@ -52,6 +62,19 @@ var (
 		fails:   append([]api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff}, secretErrors...),
 		about:   `create a secret or give it another value, in base64: {"value":"aHVudGVyMg=="}; the tasks that use it are replaced step by step`,
 	})
+	sendValue = bodyRoute(func(s api.Service, ctx context.Context, name string, in sentValue) (api.DeployedValue, error) {
+		sender, err := valueSender.Of(s)
+		if err != nil {
+			return api.DeployedValue{}, err
+		}
+		return sender.SendValue(ctx, name, in.Value, api.ValueOptions{Project: in.Project, DryRun: in.DryRun})
+	}, route{
+		id: "sendValue", method: "POST", path: "/v1/secrets/{name}/values",
+		rights:  rights{read: no, deploy: ownSecret},
+		example: `{"project":"shop","value":"aHVudGVyMg=="}`,
+		fails:   []api.Code{api.Invalid, api.Stale, api.TableFull, api.NewerRelease, api.ClockOff, api.NotReady, api.NotSupported},
+		about:   "store a value for the jobs of a project, and change none of them; a job that names the returned version keeps it",
+	})
 	removeSecret = nameRoute(api.Service.RemoveSecret, route{
 		id: "removeSecret", method: "DELETE", path: "/v1/secrets/{name}",
 		rights: rights{read: no, deploy: ownSecret},
@@ -62,7 +85,7 @@ var (
 )
 
 func init() {
-	register(160, listSecrets, getSecret, setSecret, removeSecret)
+	register(160, listSecrets, getSecret, setSecret, sendValue, removeSecret)
 }
 
 // Secrets implements api.Service.
@@ -83,6 +106,15 @@ func (c *Client) SetSecret(ctx context.Context, name string, value []byte) error
 	}
 	_, err := setSecret.call(ctx, c, request{name: name, body: newSecret{value}, secret: true})
 	return err
+}
+
+// SendValue implements api.ValueSender. It withholds the value as [Client.SetSecret] does.
+func (c *Client) SendValue(ctx context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {
+	if err := api.CheckSecret(name, value); err != nil {
+		return api.DeployedValue{}, err
+	}
+	body := sentValue{Project: o.Project, Value: append(secretValue{}, value...), DryRun: o.DryRun} // nil would be null
+	return sendValue.call(ctx, c, request{name: name, body: body, secret: true})
 }
 
 // RemoveSecret implements api.Service.

@@ -134,6 +134,12 @@ func (r *rebuild) addDeclared(old gossip.Record) error {
 	if to, ok := v.(*record.Receiver); ok {
 		r.report.Receivers = append(r.report.Receivers, to.Name)
 	}
+	if d, ok := v.(*record.Deployed); ok {
+		if r.versions[d.Key.Secret] == nil {
+			r.versions[d.Key.Secret] = map[string]string{}
+		}
+		r.versions[d.Key.Secret][d.Key.Version] = d.Key.Version
+	}
 	r.add(v.Record(r.Now))
 	return nil
 }
@@ -162,20 +168,23 @@ func (r *rebuild) readToken(old gossip.Record) error {
 	return nil
 }
 
-// addSecret seals the values of a secret anew. Their versions are hashes under the cluster's key, so they change too.
+// addSecret seals the values of a secret anew. Their versions are hashes under the cluster's key, so they change too, except
+// for those of deployed values, which releases name.
 func (r *rebuild) addSecret(old gossip.Record) error {
 	s, err := record.DecodeSecret(old)
 	if err != nil {
 		return err
 	}
-	next := &record.Secret{Name: s.Name, UpdatedAt: s.UpdatedAt, Project: s.Project, Stamp: r.stamp()}
+	next := &record.Secret{Name: s.Name, UpdatedAt: s.UpdatedAt, Project: s.Project, Deployed: s.Deployed, SetAt: s.SetAt, Stamp: r.stamp()}
 	versions := map[string]string{}
+	maps.Copy(versions, r.versions[s.Name])
 	for i, v := range s.Values {
 		sealed, ok := r.reseal(s.Name, v)
 		if !ok && i == 0 {
 			return errors.New("no key of the cluster opens this secret")
 		}
 		if ok { // else a job that names this earlier value gets the current one
+			sealed.Version = cmp.Or(versions[v.Version], sealed.Version)
 			sealed.Length = len(sealed.Sealed)
 			next.Values, versions[v.Version] = append(next.Values, sealed), sealed.Version
 		}
@@ -200,7 +209,7 @@ func (r *rebuild) reseal(name string, v record.SealedValue) (record.SealedValue,
 func (r *rebuild) addJob(old *record.Job) {
 	j := &record.Job{
 		Spec: r.withNewVersions(old.Spec), Stopped: true, RestartSeq: old.RestartSeq, UpdatedAt: r.Now.UTC(), Rollback: old.Rollback,
-		Timer: record.Timer{Waits: old.Lifecycle().Scheduled}, Stamp: r.stamp(),
+		Timer: record.Timer{Waits: old.Lifecycle().Scheduled}, Deployed: old.Deployed, Stamp: r.stamp(),
 	}
 	j.Stamp.Minor, j.Hash = max(1, old.Version()), j.Spec.TemplateHash(j.RestartSeq)
 	if old.Previous != nil {

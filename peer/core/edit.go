@@ -30,6 +30,7 @@ func (c *Core) ShowJob(j *record.Job, now time.Time) api.Job { return status.Job
 // DryRun returns a job as the change ch would make it, with a plan of what would happen to its tasks and data, and changes nothing. It
 // also returns the lot of a dry auction that asks which nodes would take the tasks; [status.FillPlan] adds these nodes to the plan.
 func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, error) {
+	ch.Dry = true
 	next, err := c.Editor().Next(ch, now)
 	if err != nil {
 		return api.Job{}, bidding.Lot{}, err

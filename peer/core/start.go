@@ -157,8 +157,8 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
-	sealed, all := f.core.SecretsOf(files)
-	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.core.SecretsOf(files) {
+	sealed, all := f.core.SecretsOf(f.job, files)
+	for until := f.Now.Add(secretWait); !all && f.Now.Before(until); sealed, all = f.core.SecretsOf(f.job, files) {
 		if err := f.Do(effect.Pause{For: secretPause}); err != nil {
 			return nil, err
 		}
@@ -166,7 +166,7 @@ func (f *nodeFlow) openSecrets() ([]runtime.SecretFile, error) {
 	// If some are missing still, the job has missed a change, and gets the present values.
 	for i, s := range sealed {
 		if s.Sealed == nil {
-			return nil, errors.New("secret " + files[i].Secret + " does not exist")
+			return nil, errors.New("secret " + files[i].Secret + " does not exist, or not with the value that the job names")
 		}
 	}
 	u := &effect.Unseal{Files: files, Sealed: sealed}
@@ -199,15 +199,15 @@ func (c *Core) secretFiles(k record.SlotKey) []api.SecretFile {
 
 // SecretsOf returns the encrypted value for each of a task's secret files, in the same order. If the version that a file names is not
 // known here, its item is the secret's present value, and all is false: a record may be on its way. The item of an unknown secret is
-// empty, and all is false too.
-func (c *Core) SecretsOf(files []api.SecretFile) (values []record.SealedValue, all bool) {
+// empty, as is that of an unknown value that was deployed for the task's job j, and all is false too.
+func (c *Core) SecretsOf(j *record.Job, files []api.SecretFile) (values []record.SealedValue, all bool) {
 	all = true
 	for _, f := range files {
 		s := c.index.Secret(f.Secret)
-		v := s.Value(f.Version)
+		v := c.index.SealedValue(record.DeployedKeyOf(&j.Spec, f))
 		if v == nil {
 			all = all && f.Version == "" && s != nil
-			if s == nil {
+			if _, deployed := j.Deployed[f.Secret]; s == nil || deployed {
 				values = append(values, record.SealedValue{})
 				continue
 			}

@@ -170,12 +170,15 @@ func (c *Core) Slot(k record.SlotKey) *record.Assignment { return c.index.Slot(k
 // Member returns the record of a member, or nil. It must not be changed.
 func (c *Core) Member(id api.NodeID) *record.Member { return c.index.Members[id] }
 
-// SealedValues returns the encrypted values of a secret, the present one first, or nil if it is unknown. The slice must not be changed.
-func (c *Core) SealedValues(name string) []record.SealedValue {
+// SealedValues returns the encrypted values of a secret, the present one first and the deployed ones last, or nil if it is unknown.
+func (c *Core) SealedValues(name string) (values []record.SealedValue) {
 	if s := c.index.Secret(name); s != nil {
-		return s.Values
+		values = slices.Clone(s.Values)
 	}
-	return nil
+	for _, d := range c.index.DeployedValues(name) {
+		values = append(values, d.Value)
+	}
+	return values
 }
 
 // TokenOf returns the API token with that hash. It returns false if there is none, or if it was removed or has expired.

@@ -35,6 +35,8 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.forgetDismissals(w)
 	// Jobs that this release cannot read are left to nodes that can.
 	w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), func(j *record.Job) bool { return !c.index.CanRead(j.Spec.Name) })
+	c.publishValues(w)
+	c.collectValues(w)
 	c.noteRoom(w)
 	c.noteEmpty(w)
 	c.volumes.UpdateQuorums(w)

@@ -21,6 +21,8 @@ type Change struct {
 	By *api.Token
 	// CanAsk says that the caller can look up an image in its registry, so that [Editor.Next] may return [AskRegistry].
 	CanAsk bool
+	// Dry says that the result will not be stored.
+	Dry bool
 	// Digest is the digest that the registry has for the job's image, or "" if it was not asked or did not respond.
 	Digest string
 	// Found names the volumes of the job that the table does not know, but that some engine has. See
@@ -115,6 +117,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowTimeLimit(old, next, now)); err != nil {
 		return nil, err
 	}
+	next.Deployed = e.Index.KeptValues(&next.Spec)
 	next.SetFormat()
 	if ch.Options.Key != "" {
 		next.Keys = record.WithKey(next.Keys, ch.key)

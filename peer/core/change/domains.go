@@ -90,14 +90,22 @@ func (e *Editor) allServeDomains(j *record.Job, now time.Time) error {
 
 // allRead returns an error that names a member whose release does not read the format, which j needs to have that feature.
 func (e *Editor) allRead(format int, j *record.Job, feature string, now time.Time) error {
+	if node := e.memberWithout(format, now); node != "" {
+		return api.Errorf(api.NewerRelease, "job %s cannot have %s, since node %s runs an earlier release of orch",
+			j.Spec.Name, feature, node).WithHint(reason.TryUpgrade, node)
+	}
+	return nil
+}
+
+// memberWithout returns the name of a member whose release is known not to read the format, or "".
+func (e *Editor) memberWithout(format int, now time.Time) string {
 	w := e.World(now)
 	for _, id := range slices.Sorted(maps.Keys(w.Nodes)) {
 		n := w.Nodes[id]
 		releaseKnown := n.Alive || n.Version != ""
 		if n.IsMember() && releaseKnown && !n.CanRead(format) {
-			return api.Errorf(api.NewerRelease, "job %s cannot have %s, since node %s runs an earlier release of orch",
-				j.Spec.Name, feature, w.NameOf(id)).WithHint(reason.TryUpgrade, w.NameOf(id))
+			return cmp.Or(w.NameOf(id), id.Short())
 		}
 	}
-	return nil
+	return ""
 }

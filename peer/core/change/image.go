@@ -20,7 +20,7 @@ func (e *AskRegistry) Error() string {
 // A digest that the user has given stays. If the registry does not respond, the tasks go on with the image that they have: the
 // old digest if the name is the same, or else whatever the tag means on each node.
 func (e *Editor) resolveVersions(ch Change, spec, old *api.Job) error {
-	spec.Secrets = record.CurrentSecrets(spec.Secrets, e.Index.Secret)
+	e.resolveSecrets(ch, spec)
 	same := old != nil && spec.Image == old.Image && spec.Driver == old.Driver
 	switch {
 	case !spec.CanPin():

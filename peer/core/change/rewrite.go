@@ -63,7 +63,7 @@ func followSecrets(a action.FollowSecrets) Change {
 			return nil, nil // somebody has changed the job since
 		}
 		next := e.nextOf(old, now)
-		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
+		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous = old.AsRead()
 		next.Stamp.Writer = record.AutoWriter + next.Stamp.Writer
 		return next, nil

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -23,7 +24,7 @@ func (e *Editor) permitted(ch Change, old *record.Job, next *api.Job) error {
 				all.Volumes[name] = rights.Volume{Foreign: true}
 			}
 		}
-		return all.MayStore(*who, *next)
+		return cmp.Or(all.MayStore(*who, *next), e.mayChooseValues(all, *who, next))
 	case old != nil && !old.Removed:
 		return who.MayHave(old.Spec)
 	}

@@ -105,7 +105,7 @@ func (e *Editor) runAgain(ch Change, old *record.Job, at, now time.Time) (*recor
 	if old.Lifecycle().Scheduled {
 		next.Stamp.Major = record.NextIncarnation(at.UnixMilli(), old)
 		next.Stamp.Minor = old.Version() + 1
-		next.Spec.Secrets = record.CurrentSecrets(old.Spec.Secrets, e.Index.Secret)
+		next.Spec.Secrets = e.Index.CurrentSecrets(&old.Spec)
 		next.Previous, next.Timer = old.Previous, record.Timer{}
 	}
 	next.EarlierRuns = e.runsBefore(next, old, now)

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -11,21 +12,47 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// SetSecret returns the record that creates a secret with the value v or gives it that value, or nil if it has that already.
+// userLead is how many versions of a secret with deployed values a user's write skips. So it wins over all the values that nodes publish
+// on the other side of a partition.
+const userLead = 1 << 20
+
+// SetSecret returns the record that creates a secret with the value v or gives it that value, or nil if the secret and its jobs have
+// that already. The record overrides all values that were deployed before.
 func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*gossip.Record, error) {
 	if err := e.NotReady; err != nil {
 		return nil, err
 	}
-	old := e.Index.Secrets[name]
-	if old.Version() == v.Version {
+	v.Length = len(v.Sealed)
+	old := e.Index.Secret(name)
+	if old == nil {
+		first, err := e.newSecret(name, v, now)
+		if err != nil {
+			return nil, err
+		}
+		return first.RecordWith(nil, now)
+	}
+	if old.Version() == v.Version && !e.keepsOtherValue(old) {
 		return nil, nil
 	}
-	v.Length = len(v.Sealed)
-	next := &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}}
-	if old != nil && !old.Removed {
-		next.Project, next.Stamp = old.Project, e.Writer.Next(old.Stamp)
-		return next.RecordWith(e.Index.ValuesInUse(old), now)
+	next := &record.Secret{
+		Name: name, Project: old.Project, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: e.Writer.Next(old.Stamp),
 	}
+	earlier := []time.Time{old.LastSet()}
+	deployed := e.Index.DeployedValues(name)
+	for _, d := range deployed {
+		earlier = append(earlier, d.After)
+	}
+	if last := slices.MaxFunc(earlier, time.Time.Compare); !next.UpdatedAt.After(last) {
+		next.UpdatedAt = last.Add(time.Nanosecond)
+	}
+	if len(deployed) > 0 {
+		next.Stamp.Minor += userLead
+	}
+	return next.RecordWith(e.Index.ValuesInUse(old), now)
+}
+
+// newSecret returns the first version of a secret that does not exist, or an error if this node may not create it.
+func (e *Editor) newSecret(name string, v record.SealedValue, now time.Time) (*record.Secret, error) {
 	if err := e.mayCreate(); err != nil {
 		return nil, err
 	}
@@ -33,9 +60,8 @@ func (e *Editor) SetSecret(name string, v record.SealedValue, now time.Time) (*g
 		return nil, api.Errorf(api.TableFull, "there are %d secrets already (at most %d)", count, api.MaxSecrets).
 			WithHint(reason.TryFewSecrets)
 	}
-	next.Stamp = e.Writer.First(record.NextIncarnation(now.UnixMilli(), old))
-	r, err := next.Record(now)
-	return &r, err
+	stamp := e.Writer.First(record.NextIncarnation(now.UnixMilli(), e.Index.Secrets[name]))
+	return &record.Secret{Name: name, UpdatedAt: now.UTC(), Values: []record.SealedValue{v}, Stamp: stamp}, nil
 }
 
 // RemoveSecret returns the tombstone of a secret, which has no value. It fails if a job uses the secret, or might since its

@@ -54,7 +54,7 @@ func followSecrets(s *nodetest.Node) (jobs []string) {
 // secretVersions returns which values the tasks of a job should have, and those that they get.
 func secretVersions(s *nodetest.Node, job string) (want, got []string) {
 	files := s.Job(job).Spec.Secrets
-	values, _ := s.SecretsOf(files)
+	values, _ := s.SecretsOf(&record.Job{}, files)
 	for i, f := range files {
 		want, got = append(want, f.Version), append(got, values[i].Version)
 	}

@@ -40,6 +40,8 @@ type Index struct {
 	Volumes map[string][]*record.Volume
 	// Secrets has the secrets by name, also removed ones.
 	Secrets map[string]*record.Secret
+	// Deployed has the values that deploys have sent for secrets, also removed ones.
+	Deployed map[record.DeployedKey]*record.Deployed
 	// Tokens has the API tokens by name, also removed ones.
 	Tokens map[string]*record.Token
 	// Receivers has the receivers of notifications by name, also removed ones.
@@ -91,6 +93,7 @@ var stores = byPrefix(
 	newStore(record.DomainSettingsKind, (*Index).domainSettings, (*Index).setDomainSettings),
 	inMap(record.PinKind, func(x *Index) *map[record.PinKey]*record.Pin { return &x.Pins }),
 	inMap(record.SecretKind, func(x *Index) *map[string]*record.Secret { return &x.Secrets }),
+	inMap(record.DeployedKind, func(x *Index) *map[record.DeployedKey]*record.Deployed { return &x.Deployed }),
 	inMap(record.TokenKind, func(x *Index) *map[string]*record.Token { return &x.Tokens }),
 	inMap(record.ReceiverKind, func(x *Index) *map[string]*record.Receiver { return &x.Receivers }),
 	inMap(record.DeliveryKind, func(x *Index) *map[record.DeliveryKey]*record.Delivery { return &x.Deliveries }),

@@ -63,7 +63,7 @@ func hasStaleSecrets(w *world.World, j *record.Job) bool {
 	if j.Lifecycle().Batch {
 		return false
 	}
-	current := record.CurrentSecrets(j.Spec.Secrets, w.Secrets)
+	current := w.Index.CurrentSecrets(&j.Spec)
 	if slices.Equal(current, j.Spec.Secrets) {
 		return false
 	}

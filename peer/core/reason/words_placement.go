@@ -42,6 +42,7 @@ const (
 const (
 	SecretMissing  Code = "secret %s does not exist; orch secret create %[1]s creates it"
 	SecretsMissing Code = "secrets %s do not exist; orch secret create creates them"
+	ValueMissing   Code = "the content of its file %s has not reached this node; orch deploy sends it again"
 	SecretsNew     Code = "its secrets have just been created"
 
 	NoNetworkOwner     Code = "there is no job %s, whose network it uses"

@@ -47,6 +47,9 @@ type Job struct {
 	Awarder *Awarder `json:"taker,omitempty"`
 	// Rollback says why a coordinator wrote this version in place of one that failed. It is nil for any other version.
 	Rollback *Rollback `json:"back,omitempty"`
+	// Deployed has, by secret, the After of each deployed value that Spec keeps. It tells a node that lacks the record of such a value
+	// to wait for it, and not to take the secret's current one.
+	Deployed map[string]time.Time `json:"deployed,omitempty"`
 	// RemovedVolumes has the incarnations of removed volumes whose data the job's tasks must not find again.
 	RemovedVolumes []int64 `json:"without,omitempty"`
 	Timer          Timer   `json:"timer,omitzero"`   // the state of the cron schedule, if the job has one
@@ -204,6 +207,9 @@ func (j *Job) Rehash(old *Job) {
 // still run by it, or be started by it again.
 func (j *Job) SetFormat() {
 	j.Format = j.Spec.Format()
+	if len(j.Deployed) > 0 {
+		j.Format = max(j.Format, api.FormatFive)
+	}
 	if j.Previous != nil {
 		j.Format = max(j.Format, j.Previous.Format())
 	}

@@ -30,6 +30,9 @@ type Secret struct {
 	Values []SealedValue `json:"values"`
 	// Project is the project of the jobs that used the secret last, see [core.Core.NoteSecrets].
 	Project string `json:"project,omitempty"`
+	// Deployed says that the current value is the copy of a [Deployed]. SetAt is the [Secret.LastSet] of such a secret.
+	Deployed bool      `json:"deployed,omitempty"`
+	SetAt    time.Time `json:"set_at,omitzero"`
 
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the secret was created, in Unix ms
@@ -85,18 +88,6 @@ func (s *Secret) Version() string {
 		return ""
 	}
 	return s.Values[0].Version
-}
-
-// CurrentSecrets returns a copy of files in which each has the current version of its secret, as the function secrets looks it
-// up. A file whose secret does not exist keeps its version.
-func CurrentSecrets(files []api.SecretFile, secrets func(string) *Secret) []api.SecretFile {
-	files = slices.Clone(files)
-	for i := range files {
-		if s := secrets(files[i].Secret); s != nil {
-			files[i].Version = s.Version()
-		}
-	}
-	return files
 }
 
 // Record encodes the secret for the table.

@@ -41,9 +41,25 @@ func History(w *world.World, j *record.Job) []api.Generation {
 		if i+1 < len(all) {
 			g.Changed = changedFields(all[i+1].Job, v.Job)
 		}
+		g.Unproven = g.State == "replaced" && isUnproven(j, all, i)
 		out = append(out, g)
 	}
 	return out
+}
+
+// isUnproven reports whether all[i], among the versions of j, came after the last one that worked, and has other tasks than that and j.
+func isUnproven(j *record.Job, all []index.Version, i int) bool {
+	good := slices.IndexFunc(all, func(v index.Version) bool {
+		if j.Rollback != nil {
+			return v.Job != j && v.Hash == j.Hash
+		}
+		return j.Previous != nil && v.ETag == j.Previous.ETag
+	})
+	if good <= i {
+		return false
+	}
+	tasks := all[i].Spec.TemplateHash(0)
+	return tasks != all[good].Spec.TemplateHash(0) && tasks != j.Spec.TemplateHash(0)
 }
 
 // Version returns the version of j whose ETag or generation number is which, or nil if it is not known.

@@ -20,10 +20,14 @@ func Secrets(w *world.World, name string) ([]api.Secret, error) {
 			continue
 		}
 		s := w.Index.Secrets[named]
+		var values []api.DeployedValue
+		for _, d := range w.Index.DeployedValues(named) {
+			values = append(values, api.DeployedValue{Project: d.Key.Project, Version: d.Key.Version, Overridden: s.Overrides(d)})
+		}
 		out = append(out, api.Secret{
 			Name: named, Version: s.Version(), Size: s.Values[0].Size,
 			CreatedAt: time.UnixMilli(int64(s.Stamp.Major)).UTC(), UpdatedAt: s.UpdatedAt,
-			Jobs: append([]string{}, w.Index.JobsWithSecret(named)...),
+			Jobs: append([]string{}, w.Index.JobsWithSecret(named)...), Values: values,
 		})
 	}
 	if name != "" && len(out) == 0 {

@@ -25,7 +25,7 @@ func JobNotFound(name string) *api.Error {
 	return api.Errorf(api.JobNotFound, "no job is named %.80q", name).WithHint(reason.TryJobs)
 }
 
-// WhyNoSecret says that tasks of j cannot start because a secret that they mount does not exist, or because the job does
+// WhyNoSecret says that tasks of j cannot start because a secret or value that they mount does not exist, or because the job does
 // not name a version of it yet. It returns nil otherwise.
 func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 	if w.Secrets == nil {
@@ -44,6 +44,11 @@ func (w *World) WhyNoSecret(j *record.Job) *reason.Reason {
 		return reason.New(reason.SecretsMissing, strings.Join(missing, ", "))
 	case !j.Lifecycle().Batch && slices.ContainsFunc(j.Spec.Secrets, func(f api.SecretFile) bool { return f.Version == "" }):
 		return reason.New(reason.SecretsNew)
+	}
+	for _, f := range j.Spec.Secrets {
+		if _, deployed := j.Deployed[f.Secret]; deployed && w.Index.SealedValue(record.DeployedKeyOf(&j.Spec, f)) == nil {
+			return reason.New(reason.ValueMissing, f.Path)
+		}
 	}
 	return nil
 }

@@ -28,8 +28,8 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 func (l *Loop) login(registry string) (login api.Login, ok bool) {
 	name := api.LoginPrefix + registry
 	var sealed []record.SealedValue
-	l.state.Read(func(c *core.Core) { sealed, _ = c.SecretsOf([]api.SecretFile{{Secret: name}}) })
-	if sealed[0].Sealed == nil {
+	l.state.Read(func(c *core.Core) { sealed = c.SealedValues(name) })
+	if len(sealed) == 0 {
 		return login, false
 	}
 	value, err := l.state.Unseal(name, sealed[0])

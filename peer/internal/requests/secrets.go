@@ -2,12 +2,15 @@ package requests
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 )
@@ -36,30 +39,86 @@ func (rq *Requests) secrets(ctx context.Context, name string) ([]api.Secret, err
 
 // SetSecret gives a secret a value, see api.Service.
 func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) error {
-	if err := api.CheckSecret(name, value); err != nil {
-		return err
-	}
-	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
-		return err
-	}
-	if err := rq.parts.Network.CheckSecret(name, value); err != nil {
+	if err := rq.checkValue(ctx, name, value); err != nil {
 		return err
 	}
 	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)
 	_, err := rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		sealed := rq.cfg.Secret.Seal(name, value)
-		for _, old := range c.SealedValues(name) {
-			if v, err := rq.state.Unseal(name, old); err == nil && bytes.Equal(v, value) {
-				sealed.Version = old.Version // it may come from an earlier secret of the cluster
-			}
-		}
-		r, err := c.Editor().SetSecret(name, sealed, now)
+		r, err := c.Editor().SetSecret(name, rq.seal(c, name, value), now)
 		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
 			return nil, refusal
 		}
 		return r, err
 	})
 	return err
+}
+
+// SendValue stores a value that a project deploys, see api.ValueSender.
+func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {
+	if err := cmp.Or(checkSender(api.CallerOf(ctx), o.Project, name), rq.checkValue(ctx, name, value)); err != nil {
+		return api.DeployedValue{}, err
+	}
+	refusal := rq.state.May(ctx, (*rights.Cluster).MaySetSecret, name)
+	key := record.DeployedKey{Project: o.Project, Secret: name}
+	_, err := rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		e, sealed := c.Editor(), rq.seal(c, name, value)
+		key.Version = sealed.Version
+		isCurrent := key.Version == e.Index.Secret(name).Version()
+		recs, err := e.SendValue(o.Project, name, sealed, now)
+		switch {
+		case len(recs) > 0 && !isCurrent && refusal != nil:
+			return nil, refusal
+		case !o.DryRun:
+			return recs, err
+		case !isCurrent && e.Index.ValueInForce(key) == nil:
+			key.Version = api.UnsentVersion
+		}
+		return nil, err
+	})
+	if err != nil {
+		return api.DeployedValue{}, err
+	}
+	return api.DeployedValue{Project: key.Project, Version: key.Version}, nil
+}
+
+// checkSender returns an error unless who may deploy for that project, and its jobs can mount a secret of that name.
+func checkSender(who api.Token, project, name string) error {
+	switch {
+	case !api.ValidProjectName(project):
+		return api.Errorf(api.Invalid, "%.80q is not the name of a project", project)
+	case !api.ValidSecretName(name):
+		return cmp.Or[error](api.CheckSecretName(name), api.Errorf(api.Invalid, "%.80q is a login, which no job can mount", name))
+	case who.Role != api.AdminRole && !slices.Contains(who.Projects, project):
+		return who.Refuse("deploys of project " + project)
+	}
+	return nil
+}
+
+// checkValue returns an error if the named secret cannot have that value, or does not belong to the caller.
+func (rq *Requests) checkValue(ctx context.Context, name string, value []byte) error {
+	if err := api.CheckSecret(name, value); err != nil {
+		return err
+	}
+	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
+		return err
+	}
+	return rq.parts.Network.CheckSecret(name, value)
+}
+
+// seal encrypts a value of the named secret. One that is stored already keeps its version, which may come from an earlier secret of the
+// cluster.
+func (rq *Requests) seal(c *core.Core, name string, value []byte) record.SealedValue {
+	sealed := rq.cfg.Secret.Seal(name, value)
+	for _, old := range c.SealedValues(name) {
+		if old.Size != len(value) {
+			continue
+		}
+		if v, err := rq.state.Unseal(name, old); err == nil && bytes.Equal(v, value) {
+			sealed.Version = old.Version
+			break
+		}
+	}
+	return sealed
 }
 
 // RemoveSecret removes a secret that no job uses, see api.Service.
@@ -71,8 +130,13 @@ func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, 
 	if err := rq.state.May(ctx, (*rights.Cluster).OwnsSecret, name); err != nil {
 		return api.Secret{}, err
 	}
-	_, err = rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		return c.Editor().RemoveSecret(name, now)
+	_, err = rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		gone, err := c.Editor().RemoveSecret(name, now)
+		if err != nil {
+			return nil, err
+		}
+		values, err := c.Editor().RemoveValues(name, now)
+		return append(values, *gone), err
 	})
 	return was, err
 }

@@ -132,6 +132,7 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	}
 	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen,
 		Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
+	j.Monitor = firstMonitor(s.Job, d.jobs[s.Job.Name])
 	old, err := d.writeAfterPreStart(ctx, cmd, c, s, j)
 	if err != nil {
 		return err
@@ -146,6 +147,15 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 			s.Job.Name)
 	}
 	return err
+}
+
+// firstMonitor returns how long deploy itself watches the new tasks of job, which is stored as old or not at all. Nodes monitor only a
+// task that replaces a good one.
+func firstMonitor(job, old api.Job) time.Duration {
+	if job.Replicas == 0 || old.Status != nil && old.Status.Running > 0 {
+		return 0
+	}
+	return job.Monitor()
 }
 
 // until blocks until s meets a condition of depends_on, so that a service which depends on s can start. It returns the error of s if
@@ -203,23 +213,25 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		}
 		j.After(before)
 	}
+	if d.failedByFollowing(before.Job) {
+		j.Before = before.Job.RolledBack.From // the wait reports that
+		return nil, nil
+	}
 	s.KeepReservation(d.jobs[s.Job.Name])
 	asked := d.env.Now()
 	o := d.options(s.Job)
 	o.IfMatch = cmp.Or(s.etag, o.IfMatch)
 	w, err := d.ports.put(ctx, c, d.withDomainsKept(s.Job), o)
+	if err == nil {
+		err = d.checkSent(s.Job, w.Job)
+	}
 	if err != nil {
 		return nil, err
 	}
 	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name) || len(d.passedOn(s.Job.Name)) > 0
 	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
-	if j.Retried && w.Job.Type == api.BatchJob { // stopping it first keeps its complete tasks complete
-		if _, err = c.Stop(ctx, s.Job.Name, api.WriteOptions{}); err != nil {
-			return nil, err
-		}
-	}
 	if exists && (j.Retried || s.staysDown(before)) {
-		w, err = c.Restart(ctx, s.Job.Name, api.WriteOptions{})
+		w, err = restartJob(ctx, c, w.Job, j.Retried)
 		if err != nil {
 			return nil, err
 		}
@@ -235,8 +247,18 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	old = before.Templates()
 	maps.Copy(old, s.replaces)
 	delete(old, w.Job.Template)
-	s.changed = s.changed || len(old) > 0 // one of its secrets has changed
+	s.changed = s.changed || len(old) > 0 || d.followed[s.Job.Name] // one of its secrets has changed
 	return old, nil
+}
+
+// restartJob starts a job again. One that is retried keeps its complete tasks complete, since it is stopped first.
+func restartJob(ctx context.Context, c cli.Client, job api.Job, retried bool) (api.Written, error) {
+	if retried && job.Type == api.BatchJob {
+		if w, err := c.Stop(ctx, job.Name, api.WriteOptions{}); err != nil {
+			return w, err
+		}
+	}
+	return c.Restart(ctx, job.Name, api.WriteOptions{})
 }
 
 // ended reports whether no task of j runs and none will start again by itself.

@@ -43,6 +43,7 @@ type command struct {
 	needs      []string             // what self has to allow (orch start --allow) for the services placed on it
 	stopBefore map[string][]string  // by job: the orphans that write to its data, and must stop before it starts
 	steps      map[string][]api.Job // by job: the steps of its pre_start
+	followed   map[string]bool      // the jobs that have changed with their secrets, see setSecrets
 	ports      portHandover
 
 	allServices []compose.Service      // all services of the files if only some are deployed, else nil
@@ -125,6 +126,9 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 		jobview.WarnOfTwoWriters(ctx, d.env, c,
 			"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
 		if d.dryRun {
+			if err := d.sendValues(ctx, c); err != nil {
+				return err
+			}
 			d.takeSteps()
 			d.planner().KeepCompleted()
 			return d.printDryRun(ctx, cmd, c)

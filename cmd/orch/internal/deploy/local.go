@@ -179,34 +179,18 @@ func (d *command) prepare(ctx context.Context, c cli.Client) error {
 			job.Image, job.Pull = built[job.Image], "never"
 		}
 	}
-	if len(d.plan.Values) == 0 {
-		return nil
-	}
-	if err := setValues(ctx, c, d.plan.Values); err != nil {
-		return err
-	}
-	return d.readJobs(ctx, c) // a new value changes the jobs that use it
+	d.noteFewerTasks()
+	return d.sendValues(ctx, c)
 }
 
-// setValues stores the secrets and configs of a project in the cluster, reading those that come from files.
-func setValues(ctx context.Context, c cli.Client, values []compose.Value) error {
-	for _, v := range values {
-		if v.File != "" {
-			if info, err := os.Stat(v.File); err == nil && info.Size() > api.MaxSecretSize {
-				return api.Errorf(api.TooLarge, "the value of %s, %s, has %d bytes (at most %d)",
-					v.Name, v.File, info.Size(), api.MaxSecretSize)
-			}
-			content, err := os.ReadFile(v.File)
-			if err != nil {
-				return fmt.Errorf("cannot read the value of %s: %w", v.Name, err)
-			}
-			v.Content = content
-		}
-		if err := c.SetSecret(ctx, v.Name, v.Content); err != nil {
-			return fmt.Errorf("cannot store %s: %w", v.Name, err)
+// noteFewerTasks names the services that have more tasks than the files give them, as after orch scale.
+func (d *command) noteFewerTasks() {
+	for _, s := range d.plan.Services {
+		if old := d.jobs[s.Job.Name]; s.Job.Type == api.ServiceJob && old.Replicas > s.Job.Replicas {
+			d.say("%s is scaled from %d down to %d, as in the file: deploy.replicas: %[2]d there keeps its tasks",
+				s.Job.Name, old.Replicas, s.Job.Replicas)
 		}
 	}
-	return nil
 }
 
 // docker runs the docker command with args, and returns its stdout without surrounding white space.

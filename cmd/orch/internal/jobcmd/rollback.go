@@ -2,6 +2,7 @@ package jobcmd
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -31,9 +32,12 @@ func NewRollbackCommand(env *cli.Env) *cobra.Command {
 	cmd := ch.register(&cobra.Command{
 		Use:   "rollback JOB [VERSION]",
 		Short: "Give a job the specification that it had before",
-		Long: `Give a job the specification of an earlier version: the one before the current, or
+		Long: `Give a job the specification of an earlier version: the last good one before the current, or
 that with the given number or ETag. orch history lists them. This is an update like any
-other, so orch rollback once more undoes it. Tasks that still run that version stay.`,
+other, so orch rollback once more undoes it. Tasks that still run that version stay.
+
+The files that orch deploy sent with that version come back too. A secret that was set
+with orch secret create since then keeps its value.`,
 		Example: `  orch rollback web
   orch rollback web 3`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,7 +59,7 @@ other, so orch rollback once more undoes it. Tasks that still run that version s
 }
 
 // rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an
-// ETag, or "" for the generation before the current one. It ends no copies of volumes.
+// ETag, or "" for the last good generation before the current one. It ends no copies of volumes.
 func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which string) (api.Written, error) {
 	now, err := c.Job(ctx, name)
 	if err != nil {
@@ -67,25 +71,50 @@ func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which stri
 			return api.Written{}, err
 		}
 		for _, g := range all {
-			if g.State == "replaced" || g.State == "failed" {
+			if g.State == "replaced" && !g.Unproven {
 				which = strconv.FormatUint(g.Generation, 10)
 				break
 			}
 		}
 	}
 	if which == "" {
-		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it").
+		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it that has worked").
 			WithHint("orch history %s lists those it knows; other nodes may know more", name)
 	}
 	old, err := c.Generation(ctx, name, which)
 	if err != nil {
 		return api.Written{}, err
 	}
+	if err := checkReturn(ctx, ch.env, c, now, old); err != nil {
+		return api.Written{}, err
+	}
 	job := old.Spec()
+	if now.Update.Canary > 0 { // it may have been scaled while its canaries waited
+		job.Replicas = now.Replicas
+	}
 	kept := jobspec.KeepCopies(&job, now)
 	w, err := ch.store(ctx, c, preview.Write{Job: job, Old: now}, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
 	if err == nil && kept {
 		noteKeptCopies(ch.env, now, old.Copies)
 	}
 	return w, err
+}
+
+// checkReturn says what a rollback of the job now to its version old does not bring back. It fails if a file of old is gone, or if the
+// rollback would only give the job the secrets with which it has just failed.
+func checkReturn(ctx context.Context, env *cli.Env, c cli.Client, now, old api.Job) error {
+	notes, err := jobspec.CheckValues(ctx, c, old)
+	if err != nil {
+		return err
+	}
+	if now.RolledBack != nil && now.Template == old.Template {
+		if len(notes) > 0 {
+			return api.Errorf(api.Stale, "it has gone back to version %d by itself", old.Generation).WithHint("%s", notes[0])
+		}
+		fmt.Fprintf(env.Stderr, "%s has gone back to version %d by itself. orch history %[1]s lists the others\n", now.Name, old.Generation)
+	}
+	for _, note := range notes {
+		fmt.Fprintln(env.Stderr, note)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -50,7 +51,8 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 
 	last := f.outcome
 	f.status, f.outcome = s, s.Outcome()
-	if back := s.Job.RolledBack; back != nil && j.written != 0 && back.From >= j.written {
+	watched := cmp.Or(j.written, j.Before) // a change that has written nothing may find an update under way
+	if back := s.Job.RolledBack; back != nil && watched != 0 && back.From >= watched {
 		f.outcome = RolledBack
 	}
 	j.update(ctx, s)
@@ -100,7 +102,7 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 		if attempts := s.attempts(); attempts != f.attempts {
 			f.since, f.attempts = j.Now(), attempts
 		}
-		return s.completes() || f.hasPassed(f.stable, f.since), nil
+		return s.completes() || f.hasPassed(max(f.stable, j.Monitor), f.since), nil
 	}
 	if f.quiet.lasts(j.Now(), s.open()) {
 		f.outcome = Silent

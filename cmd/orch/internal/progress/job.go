@@ -21,6 +21,7 @@ type Job struct {
 	Name          string
 	Stable        time.Duration // how long all tasks must run before the wait succeeds
 	AfterFailure  time.Duration // replaces Stable, if it is longer, once a task has failed recently
+	Monitor       time.Duration // replaces Stable, if it is longer, except for Runs
 	WaitForRoom   bool          // go on waiting when no node takes a task
 	ShowPlacement bool          // say which nodes got the tasks
 	Healthy       bool          // wait until the health checks of all tasks pass

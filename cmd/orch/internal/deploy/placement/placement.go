@@ -88,8 +88,10 @@ func (p *Planner) KeepCompleted() {
 		kept.Job.Constraints = old.Constraints
 		kept.KeepReservation(old)
 		old.Secrets = slices.Clone(old.Secrets)
-		for k := range old.Secrets {
-			old.Secrets[k].Version = "" // set by the cluster, so a job from a file never has it
+		for k := range min(len(old.Secrets), len(s.Job.Secrets)) {
+			if s.Job.Secrets[k].Version == "" { // the cluster sets it
+				old.Secrets[k].Version = ""
+			}
 		}
 		if len(old.Differs(kept.Job)) == 0 {
 			*s = kept

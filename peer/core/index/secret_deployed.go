@@ -1,0 +1,94 @@
+package index
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// DeployedValue returns the deployed value with that key, or nil if it does not exist or is removed.
+func (x *Index) DeployedValue(k record.DeployedKey) *record.Deployed {
+	if d := x.Deployed[k]; d != nil && !d.Removed {
+		return d
+	}
+	return nil
+}
+
+// DeployedValues lists the deployed values of the named secret that are not removed, sorted by key.
+func (x *Index) DeployedValues(name string) (out []*record.Deployed) {
+	for k, d := range x.Deployed {
+		if k.Secret == name && !d.Removed {
+			out = append(out, d)
+		}
+	}
+	slices.SortFunc(out, func(a, b *record.Deployed) int { return strings.Compare(a.Key.Record(), b.Key.Record()) })
+	return out
+}
+
+// ValueInForce is like [Index.DeployedValue], but also returns nil if a user has set the secret since the value was sent.
+func (x *Index) ValueInForce(k record.DeployedKey) *record.Deployed {
+	if d := x.DeployedValue(k); d != nil && !x.Secret(k.Secret).Overrides(d) {
+		return d
+	}
+	return nil
+}
+
+// SealedValue returns the value that k names, from its own record or from that of the secret, or nil if neither has it.
+func (x *Index) SealedValue(k record.DeployedKey) *record.SealedValue {
+	if d := x.DeployedValue(k); d != nil {
+		return &d.Value
+	}
+	return x.Secret(k.Secret).Value(k.Version)
+}
+
+// CurrentSecrets returns a copy of the files of spec with the versions that its tasks should have: a deployed value stays while it is in
+// force, and any other gives way to the current value of its secret. A file whose secret does not exist keeps its version.
+func (x *Index) CurrentSecrets(spec *api.Job) []api.SecretFile {
+	files := slices.Clone(spec.Secrets)
+	for i, f := range files {
+		_, kept := x.keeps(spec, f)
+		if s := x.Secret(f.Secret); s != nil && !kept {
+			files[i].Version = s.Version()
+		}
+	}
+	return files
+}
+
+// KeptValues returns the field Deployed of the next version of a job, which has the specification spec.
+func (x *Index) KeptValues(spec *api.Job) map[string]time.Time {
+	all := map[string]time.Time{}
+	for _, f := range spec.Secrets {
+		if after, kept := x.keeps(spec, f); kept {
+			all[f.Secret] = after
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return all
+}
+
+// keeps reports whether f, a file of spec, names a deployed value that is in force, and returns the After of that value. The record of
+// the job can say so before that of the value has arrived.
+func (x *Index) keeps(spec *api.Job, f api.SecretFile) (after time.Time, kept bool) {
+	key := record.DeployedKeyOf(spec, f)
+	if j := x.Jobs[spec.Name]; j != nil && !j.Removed && namesValue(&j.Spec, key) {
+		after, kept = j.Deployed[f.Secret]
+	}
+	if d := x.DeployedValue(key); d != nil && !d.After.Before(after) {
+		after, kept = d.After, true
+	}
+	return after, kept && !x.Secret(f.Secret).LastSet().After(after)
+}
+
+// JobsWithValue lists the jobs whose current specification names that value, sorted by name.
+func (x *Index) JobsWithValue(k record.DeployedKey) []*record.Job {
+	return slices.DeleteFunc(x.SortedJobs(), func(j *record.Job) bool { return !namesValue(&j.Spec, k) })
+}
+
+func namesValue(spec *api.Job, k record.DeployedKey) bool {
+	return slices.ContainsFunc(spec.Secrets, func(f api.SecretFile) bool { return record.DeployedKeyOf(spec, f) == k })
+}

@@ -1,0 +1,115 @@
+package record
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
+)
+
+// DeployedPrefix begins the key of every deployed value in the table. It sorts before [SecretPrefix], so that a rotation of the
+// cluster's secret and a restore handle a value before the secret to which it may be copied.
+const DeployedPrefix = "f/"
+
+// DeployedKey names one value that a project has deployed for a secret.
+type DeployedKey struct{ Project, Secret, Version string }
+
+// DeployedKeyOf returns the key that the value of f, a file of spec, has if it was deployed.
+func DeployedKeyOf(spec *api.Job, f api.SecretFile) DeployedKey {
+	return DeployedKey{spec.Project(), f.Secret, f.Version}
+}
+
+// Record returns the key in the table.
+func (k DeployedKey) Record() string {
+	return DeployedPrefix + k.Project + "/" + k.Secret + "/" + k.Version
+}
+
+func parseDeployedKey(key string) (DeployedKey, error) {
+	parts := strings.Split(strings.TrimPrefix(key, DeployedPrefix), "/")
+	if len(parts) != 3 || !api.ValidProjectName(parts[0]) || !api.ValidSecretName(parts[1]) || parts[2] == "" {
+		return DeployedKey{}, fmt.Errorf("%.80q is not the key of a deployed value", key)
+	}
+	return DeployedKey{parts[0], parts[1], parts[2]}, nil
+}
+
+// Deployed is the record of a value that a deploy has sent for a secret. A job of its project that names its version keeps it, and does
+// not follow the secret, until a user sets the secret directly. A Deployed is never changed in place.
+//
+// The value in the table is this struct as JSON, then a newline, and then the sealed bytes.
+type Deployed struct {
+	Value SealedValue `json:"value"`          // sealed under the name of the secret
+	After time.Time   `json:"after,omitzero"` // the [Secret.LastSet] that the deploy found
+
+	Key     DeployedKey  `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // Major is when the value was last sent, in Unix ms
+	Removed bool         `json:"-"`
+}
+
+// DeployedKind declares the records f/PROJECT/SECRET/VERSION. They are not quarantined: one that comes back is collected again.
+var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
+	Traits: Traits{Prefix: DeployedPrefix, Subject: called("deployed value"), Sealed: "this value"},
+	Key:    parseDeployedKey,
+	Decode: DecodeDeployed,
+	Seal: func(d *Deployed, seal Sealer) (*Deployed, bool) {
+		again, changed := seal(d.Key.Secret, d.Value)
+		next := *d
+		next.Value.Sealed, next.Value.Length = again.Sealed, len(again.Sealed)
+		return &next, changed
+	},
+	Restore: func(d *Deployed, fresh gossip.Stamp) { d.Stamp.Writer = fresh.Writer },
+})
+
+func (d *Deployed) stamp() *gossip.Stamp { return &d.Stamp }
+
+// Tombstone returns the removal of d by w, which has no value.
+func (d *Deployed) Tombstone(w Writer) *Deployed {
+	return &Deployed{Key: d.Key, Stamp: w.Removal(d.Stamp), Removed: true}
+}
+
+// Record encodes the value for the table.
+func (d *Deployed) Record(now time.Time) (gossip.Record, error) {
+	r, err := Encode(d.Key.Record(), d, d.Stamp, d.Removed, now)
+	r.Value = slices.Concat(r.Value, []byte("\n"), d.Value.Sealed)
+	return r, err
+}
+
+// DecodeDeployed decodes the record of a deployed value. The value of a tombstone need not be readable.
+func DecodeDeployed(r gossip.Record) (*Deployed, error) {
+	key, err := parseDeployedKey(r.Key)
+	if err != nil {
+		return nil, err
+	}
+	d := &Deployed{Key: key, Stamp: r.Stamp, Removed: r.Removed}
+	if r.Removed {
+		return d, nil
+	}
+	head, sealed, _ := bytes.Cut(r.Value, []byte("\n"))
+	if err := wire.Unmarshal(head, d); err != nil {
+		return nil, fmt.Errorf("decode %.200q: %w", r.Key, err)
+	}
+	if len(sealed) == 0 || d.Value.Length != len(sealed) || d.Value.Version != key.Version {
+		return nil, fmt.Errorf("decode %.200q: its value is cut off, or of another version", r.Key)
+	}
+	d.Value.Sealed = sealed
+	return d, nil
+}
+
+// LastSet returns when a user last set the secret directly, and not by a deploy. It is zero if none has, or if s is nil. Each such write
+// raises it, whatever the clocks say.
+func (s *Secret) LastSet() time.Time {
+	switch {
+	case s == nil:
+		return time.Time{}
+	case s.Deployed:
+		return s.SetAt
+	}
+	return s.UpdatedAt
+}
+
+// Overrides reports whether a user has set the secret directly since d was sent. The secret may be nil.
+func (s *Secret) Overrides(d *Deployed) bool { return s.LastSet().After(d.After) }
