@@ -19,7 +19,8 @@ import (
 // sendConf returns the records of a value of the largest size for the secret shop_conf.
 func sendConf(n *nodetest.Node, version string) []gossip.Record {
 	n.Now = n.Now.Add(time.Second)
-	recs, err := n.Editor().SendValue("shop", "shop_conf", record.SealedValue{Version: version, Sealed: make([]byte, api.MaxSecretSize)}, n.Now)
+	v := record.SealedValue{Version: version, Sealed: make([]byte, api.MaxSecretSize)}
+	recs, err := n.Editor().SendValue("shop", "shop_conf", v, n.Now)
 	testkit.Must(n.T, err)
 	return recs
 }

@@ -46,9 +46,13 @@ func withFileProject(t *testing.T, nodes int, yaml string, test func(*testing.T,
 	peertest.Test(t, peertest.Options{Nodes: nodes, Driver: "docker", Silent: true}, func(t *testing.T, c *peertest.Cluster) {
 		p.Cluster, p.dial = c, c.Nodes[0].Agent.ServeAPI()
 		c.Play(func(s runtime.Spec) fake.Behaviour {
+			if len(s.Secrets) == 0 { // only the image is fetched
+				return fake.Behaviour{}
+			}
 			value := string(s.Secrets[0].Value)
 			p.content.Store(s.Labels.Task(), value)
-			return fake.Behaviour{Ends: strings.HasPrefix(value, "typo"), RunFor: 5 * time.Second, ExitCode: 1, Output: []string{"read " + value}}
+			fails := strings.HasPrefix(value, "typo")
+			return fake.Behaviour{Ends: fails, RunFor: 5 * time.Second, ExitCode: 1, Output: []string{"read " + value}}
 		})
 		test(t, p)
 	})
