@@ -1,0 +1,179 @@
+package deploys
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// completed is the condition of depends_on that makes a service a migration.
+const completed = "service_completed_successfully"
+
+// state says what has become of r.
+func (p *Project) state(r *record.ProjectRelease) api.ReleaseState {
+	switch {
+	case r == p.current():
+		return api.ReleaseCurrent
+	case r.Outcome == api.DeploySucceeded:
+		return api.ReleaseReplaced
+	case r.Outcome == api.DeployFailed:
+		return api.ReleaseFailed
+	case r == p.openBy(p.holder()):
+		return api.ReleaseDeploying
+	case r != p.newest():
+		return api.ReleaseInterrupted
+	}
+	return p.unwatchedState(r)
+}
+
+// unwatchedState returns the state of the newest release r, whose command has left without knowing the outcome.
+func (p *Project) unwatchedState(r *record.ProjectRelease) api.ReleaseState {
+	state := api.ReleaseDeploying
+	if p.waitsAtCanaries(r) {
+		state = api.ReleaseCanary
+	}
+	for _, s := range r.Services {
+		switch j := p.job(s.Job); {
+		case p.has(&s, tuning), s.Carried && j == nil:
+		case s.SpecID != "" && j != nil && j.Rollback != nil:
+			return api.ReleaseFailed
+		default:
+			state = api.ReleaseInterrupted
+		}
+	}
+	return state
+}
+
+func (p *Project) waitsAtCanaries(r *record.ProjectRelease) bool {
+	return slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool {
+		j := p.job(s.Job)
+		return j != nil && j.Spec.Update.Canary > 0
+	})
+}
+
+// hasBecomeGood reports whether no command watches r, and all jobs that it has written run as it has them.
+func (p *Project) hasBecomeGood(r *record.ProjectRelease) bool {
+	if r == p.openBy(p.holder()) || p.state(r) != api.ReleaseDeploying {
+		return false
+	}
+	return !slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return !s.Carried && !p.runsWell(p.job(s.Job)) })
+}
+
+// runsWell reports whether each task of j has its version, and is complete, or good after it has run for as long as an update is watched.
+func (p *Project) runsWell(j *record.Job) bool {
+	if j.Lifecycle().Scheduled {
+		return true
+	}
+	for i := range p.w.Wanted(j) {
+		a := p.w.Slots(j.Slot(i))
+		if a == nil || a.Hash != j.Hash {
+			return false
+		}
+		serves := !j.Lifecycle().Batch && a.Good() && p.w.Now.Sub(a.StartedAt).Abs() >= j.Spec.Monitor()
+		if !serves && a.State != api.Complete {
+			return false
+		}
+	}
+	return !j.Stopped
+}
+
+// List returns the releases as users see them, newest first and with the specifications of their jobs, which must not be changed.
+func (p *Project) List() []api.ProjectRelease {
+	out := []api.ProjectRelease{}
+	if p.wasRemoved() {
+		return out
+	}
+	active := map[string]*record.ProjectRelease{}
+	for _, r := range slices.Backward(p.releases) {
+		shown := api.ProjectRelease{
+			Number: r.Number, State: p.state(r), Time: r.Began, By: r.Deployer, Commit: r.Commit, BackTo: r.BackTo, Found: r.Deploy == "",
+			Services: []api.ReleasedService{},
+		}
+		for _, s := range r.Services {
+			if _, known := active[s.Job]; !known {
+				active[s.Job] = p.releaseOf(s.Job)
+			}
+			spec := p.spec(s)
+			if spec == nil && s.SpecID != "" {
+				shown.Missing = append(shown.Missing, "the version of "+s.Job)
+			}
+			shown.Services = append(shown.Services, api.ReleasedService{
+				Service: s.DeployedService, ETag: s.ETag, Added: s.Added, Changed: s.Changed, Active: active[s.Job] == r, Spec: spec,
+			})
+		}
+		out = append(out, shown)
+	}
+	return out
+}
+
+// A Split describes a project that was left between two releases.
+type Split struct {
+	Good     int              // the last good release
+	Since    time.Time        // when the newest release began
+	Services map[int][]string // by release, the names of the services that have it
+}
+
+// Split returns which services have which release, if a deploy that did not succeed has left some with another release than the last
+// good one, or if deploys on two sides of a partition have. Otherwise it returns nil. Migrations and stopped jobs do not count.
+func (p *Project) Split() *Split {
+	current, newest := p.current(), p.newest()
+	if current == nil || p.holder() != "" {
+		return nil
+	}
+	state := p.state(newest)
+	concurrent := newest == current && p.hasMoved(newest)
+	if state != api.ReleaseFailed && state != api.ReleaseInterrupted && !concurrent {
+		return nil
+	}
+	split := &Split{Good: current.Number, Since: newest.Began, Services: map[int][]string{}}
+	strays := false
+	for _, s := range newest.Services {
+		r := p.releaseOf(s.Job)
+		if r == nil || p.job(s.Job).Stopped || p.isMigration(newest, s) {
+			continue
+		}
+		split.Services[r.Number] = append(split.Services[r.Number], s.Name)
+		strays = strays || r != current
+	}
+	if !strays {
+		return nil
+	}
+	return split
+}
+
+// isMigration reports whether the existing job of s, a service of r, runs once for a release.
+func (p *Project) isMigration(r *record.ProjectRelease, s record.ReleasedService) bool {
+	awaits := func(other record.ReleasedService) bool { return other.DependsOn[s.Name] == completed }
+	return runsOnce(p.job(s.Job)) || slices.ContainsFunc(r.Services, awaits)
+}
+
+func runsOnce(j *record.Job) bool { return j.Lifecycle().Batch && !j.Lifecycle().Scheduled }
+
+// isEmpty reports whether no deploy of the project runs, and none of the jobs of its releases exists.
+func (p *Project) isEmpty() bool {
+	return p.holder() == "" && !p.anyJob(func(name string) bool { return p.job(name) != nil || !p.w.Index.CanRead(name) })
+}
+
+// wasRemoved reports whether the project is empty because a user has removed its jobs. That the jobs are unknown is not enough: their
+// records may be on their way.
+func (p *Project) wasRemoved() bool {
+	if len(p.releases) == 0 || !p.isEmpty() {
+		return false
+	}
+	return p.anyJob(func(name string) bool {
+		j := p.w.Index.Jobs[name]
+		return j != nil && !j.UpdatedAt.Before(p.newest().Began)
+	})
+}
+
+// anyJob reports whether is holds for the name of a job that a release has written.
+func (p *Project) anyJob(is func(name string) bool) bool {
+	for _, r := range slices.Backward(p.releases) {
+		if slices.ContainsFunc(r.Services, func(s record.ReleasedService) bool { return s.SpecID != "" && is(s.Job) }) {
+			return true
+		}
+	}
+	return false
+}
