@@ -98,6 +98,7 @@ type Core struct {
 	index      *index.Index
 	outbox     []gossip.Record  // records that are in the index, but not yet in the table
 	slotsStale bool             // slots may have left the table since the last tick, see forgetSlots
+	tendedAt   time.Time        // when tendProjects last ran
 	unnamed    unnamedValues    // see collectValues
 	loss       *world.TableLoss // nil unless the table was damaged or lost
 	flows      []*nodeFlow      // the flows under way, oldest first

@@ -31,6 +31,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.lastNodes = w.Nodes
 	c.volumes.RestoreRemoved(w)
 	c.expirePins(w)
+	c.tendProjects(w)
 	c.forgetRuns(w)
 	c.forgetDismissals(w)
 	// Jobs that this release cannot read are left to nodes that can.

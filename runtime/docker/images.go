@@ -68,9 +68,10 @@ func (d *Driver) NameImage(ctx context.Context, i runtime.Image, name string) er
 func (d *Driver) AdoptImage(ctx context.Context, name string) error { return d.images.Adopt(ctx, name) }
 
 // Tidy removes the images that this agent has pulled and that nothing has needed for the duration keep, or sooner if the engine's disk
-// is nearly full. needed has the names of the images that jobs need now. Tidy returns how many bytes it freed. Call it every few minutes.
-func (d *Driver) Tidy(ctx context.Context, needed []string, keep time.Duration) (freed int64, err error) {
-	return d.images.Tidy(ctx, needed, keep)
+// is nearly full. needed has the names of the images that jobs need now, and spare those that go only if the disk is still nearly
+// full, the last first. Tidy returns how many bytes it freed. Call it every few minutes.
+func (d *Driver) Tidy(ctx context.Context, needed, spare []string, keep time.Duration) (freed int64, err error) {
+	return d.images.Tidy(ctx, needed, spare, keep)
 }
 
 // RemoveFiles removes the images in which orch deploy has packed files to mount, if this agent has brought them. It is for a node that

@@ -41,7 +41,7 @@ func (r rig) imagesOf(t *testing.T, registry string) map[string]string {
 func tidy(t *testing.T, d *docker.Driver, needed ...string) {
 	t.Helper()
 	for range 2 { // the first call notes since when nothing needs an image
-		_, err := d.Tidy(t.Context(), needed, time.Nanosecond)
+		_, err := d.Tidy(t.Context(), needed, nil, time.Nanosecond)
 		testkit.Must(t, err)
 	}
 }
@@ -64,7 +64,7 @@ func TestTidy(t *testing.T) {
 		t.Helper()
 		var freed int64
 		for range 2 { // the first call notes since when nothing needs an image
-			n, err := newDriver(t, cfg).Tidy(t.Context(), needed, time.Nanosecond)
+			n, err := newDriver(t, cfg).Tidy(t.Context(), needed, nil, time.Nanosecond)
 			testkit.Must(t, err)
 			freed += n
 		}
@@ -140,7 +140,7 @@ func TestTidyCannotSave(t *testing.T) {
 	d := f.open(t, docker.Config{Pulled: filepath.Join(t.TempDir(), "missing", "images.json")})
 	testkit.Must(t, d.Prepare(t.Context(), runtime.Spec{Image: "ghcr.io/a/b:v1", Pull: "always"}, nil))
 	for _, want := range []int64{0, 1000, 0} {
-		if freed, err := d.Tidy(t.Context(), nil, time.Nanosecond); err != nil || freed != want {
+		if freed, err := d.Tidy(t.Context(), nil, nil, time.Nanosecond); err != nil || freed != want {
 			t.Errorf("Tidy = %d, %v, want %d", freed, err, want)
 		}
 	}

@@ -36,7 +36,7 @@ type Input struct {
 func List(in Input) []api.Alert {
 	away := awayNodes(in.World)
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
-	all = append(all, slices.Concat(aboutReceivers(in.World), aboutDomains(in))...)
+	all = append(all, slices.Concat(aboutReceivers(in.World), aboutDomains(in), aboutProjects(in.World))...)
 	all = append(all, slices.DeleteFunc(aboutJobsAndData(in), func(a api.Alert) bool { return away.covers(in.World, a) })...)
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
@@ -71,7 +71,7 @@ func section(kind api.AlertKind) int {
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
-		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertCanaryWaiting:
+		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting:
 		return 2
 	}
 	return 0

@@ -22,7 +22,7 @@ func (p *Project) differences(j *record.Job, spec api.Job) []string {
 	now := released(j.Spec)
 	now.Secrets = slices.Clone(now.Secrets)
 	for i, f := range now.Secrets {
-		if i < len(spec.Secrets) && !p.isDeployed(f) {
+		if i < len(spec.Secrets) && p.w.Index.ValueInForce(record.DeployedKeyOf(&now, f)) == nil {
 			now.Secrets[i].Version = spec.Secrets[i].Version
 		}
 	}
@@ -86,6 +86,3 @@ func changes(old, next api.Job) []string {
 	}
 	return slices.DeleteFunc(all, func(field string) bool { return field == "labels" })
 }
-
-// isDeployed reports whether a deploy has sent the value of f.
-func (p *Project) isDeployed(f api.SecretFile) bool { return f.Version != "" }

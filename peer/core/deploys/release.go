@@ -66,11 +66,8 @@ func (e *Edit) add(r *record.ProjectRelease) {
 // So there is a way back to what ran before the deploy b.
 func (e *Edit) recordFound(b api.ReleaseBegin) {
 	last := e.newest()
-	if last != nil {
-		changed := func(s record.ReleasedService) bool { return e.job(s.Job) != nil && !e.has(&s, tuning) }
-		if last != e.current() || !slices.ContainsFunc(last.Services, changed) {
-			return
-		}
+	if last != nil && (last != e.current() || !e.changedByHand(b)) {
+		return
 	}
 	r := e.newRelease(b.Deploy)
 	r.Outcome = api.DeploySucceeded
@@ -90,16 +87,38 @@ func (e *Edit) recordFound(b api.ReleaseBegin) {
 	}
 }
 
-// carryOthers adds to r the jobs of the project that it lacks, except for stopped ones and one-off commands.
-func (e *Edit) carryOthers(r *record.ProjectRelease) {
+// changedByHand reports whether the jobs differ from the newest release. That a job is stopped or removed does not count if the deploy b
+// starts it again.
+func (e *Edit) changedByHand(b api.ReleaseBegin) bool {
+	for _, s := range e.newest().Services {
+		j := e.job(s.Job)
+		down := j == nil || j.Stopped
+		planned := slices.ContainsFunc(b.Services, func(p api.DeployedService) bool { return p.Job == s.Job })
+		if down && !planned || j != nil && !e.has(&s, tuning) {
+			return true
+		}
+	}
+	return len(e.jobsOutside(e.newest())) > 0
+}
+
+// jobsOutside returns the jobs of the project that r lacks, except for stopped ones and one-off commands.
+func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
 	for _, j := range e.w.Index.SortedJobs() {
 		name := j.Spec.Name
 		if e.job(name) == nil || j.Stopped || serviceIn(r, name) != nil {
 			continue
 		}
 		if oneOff := j.Spec.Attended || runsOnce(j) && serviceIn(e.newest(), name) == nil; !oneOff {
-			e.carry(r, j, api.DeployedService{Name: e.serviceName(r, name), Job: name})
+			out = append(out, j)
 		}
+	}
+	return out
+}
+
+// carryOthers adds to r the jobs outside of it.
+func (e *Edit) carryOthers(r *record.ProjectRelease) {
+	for _, j := range e.jobsOutside(r) {
+		e.carry(r, j, api.DeployedService{Name: e.serviceName(r, j.Spec.Name), Job: j.Spec.Name})
 	}
 }
 
@@ -135,7 +154,7 @@ func (e *Edit) Note(old *record.Job, written api.Job) {
 	r = e.change(r)
 	s := serviceIn(r, written.Name)
 	e.setSpec(r, s, &written)
-	if old == nil || old.Removed {
+	if old == nil || old.Removed || old.Stopped && serviceIn(e.current(), s.Job) == nil {
 		s.Added = true
 		return
 	}

@@ -72,7 +72,8 @@ func (p *Project) runsWell(j *record.Job) bool {
 			return false
 		}
 		serves := !j.Lifecycle().Batch && a.Good() && p.w.Now.Sub(a.StartedAt).Abs() >= j.Spec.Monitor()
-		if !serves && a.State != api.Complete {
+		done := a.State == api.Complete || a.IsOver(j) && a.State != api.Failed
+		if !serves && !done {
 			return false
 		}
 	}
@@ -84,6 +85,11 @@ func (p *Project) List() []api.ProjectRelease {
 	out := []api.ProjectRelease{}
 	if p.wasRemoved() {
 		return out
+	}
+	if r := p.newest(); r != nil && p.hasBecomeGood(r) { // before the next tick has stored that
+		good := *r
+		good.Outcome = api.DeploySucceeded
+		p.releases[len(p.releases)-1] = &good
 	}
 	active := map[string]*record.ProjectRelease{}
 	for _, r := range slices.Backward(p.releases) {

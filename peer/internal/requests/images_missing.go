@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -24,21 +23,46 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
+	var specs []*api.Job
+	for _, j := range w.CurrentJobs() {
+		if !j.Stopped && (!j.Lifecycle().Batch || j.Lifecycle().Scheduled) {
+			specs = append(specs, &j.Spec)
+		}
+	}
+	missingOf, err := rq.searchImages(ctx, specs)
+	if err != nil {
+		return nil, err
+	}
+	out := []api.MissingImage{}
+	for _, spec := range specs {
+		for _, image := range missingOf(spec) {
+			out = append(out, api.MissingImage{Job: spec.Name, Image: image, Hint: images.Advice(spec.Name, image)})
+		}
+	}
+	return out, nil
+}
+
+// searchImages looks for the images of specs. The function that it returns lists those of one of them that no live node has, and no
+// registry gives.
+func (rq *Requests) searchImages(ctx context.Context, specs []*api.Job) (missingOf func(*api.Job) []string, err error) {
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil || rq.parts.Images == nil {
 		return nil, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
 	}
+	imagesOf := func(spec *api.Job) []string {
+		if spec.Driver != d.Name() {
+			return nil
+		}
+		return spec.Images()
+	}
 	type need struct{ image, pull string }
-	others := rq.state.PeersWithDriver(w, d.Name())
+	others := rq.state.PeersWithDriver(rq.state.View(), d.Name())
 	missing := map[need]*bool{}
-	jobs := slices.DeleteFunc(slices.Clone(w.CurrentJobs()), func(j *record.Job) bool {
-		return j.Spec.Driver != d.Name() || j.Stopped || j.Lifecycle().Batch && !j.Lifecycle().Scheduled
-	})
 	var searches errgroup.Group
 	searches.SetLimit(searchesAtOnce)
-	for _, j := range jobs {
-		for _, image := range j.Spec.Images() {
-			if n := (need{image, j.Spec.Pull}); missing[n] == nil {
+	for _, spec := range specs {
+		for _, image := range imagesOf(spec) {
+			if n := (need{image, spec.Pull}); missing[n] == nil {
 				result := new(bool)
 				missing[n] = result
 				searches.Go(func() error {
@@ -48,16 +72,8 @@ func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, erro
 			}
 		}
 	}
-	if err := searches.Wait(); err != nil {
-		return nil, err
+	missingOf = func(spec *api.Job) []string {
+		return slices.DeleteFunc(imagesOf(spec), func(image string) bool { return !*missing[need{image, spec.Pull}] })
 	}
-	out := []api.MissingImage{}
-	for _, j := range jobs {
-		for _, image := range j.Spec.Images() {
-			if *missing[need{image, j.Spec.Pull}] {
-				out = append(out, api.MissingImage{Job: j.Spec.Name, Image: image, Hint: images.Advice(j.Spec.Name, image)})
-			}
-		}
-	}
-	return out, nil
+	return missingOf, searches.Wait()
 }

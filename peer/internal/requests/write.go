@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -44,7 +45,13 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 	if err := rq.checkCertificates(ctx, spec, o); err != nil {
 		return api.Written{}, err
 	}
-	return rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
+	var old *record.Job
+	rq.state.Read(func(c *core.Core) { old = c.Job(spec.Name) })
+	w, err := rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
+	if err == nil {
+		rq.state.Update(func(c *core.Core) { c.NoteDeployed(old, w.Job, time.Now()) })
+	}
+	return w, err
 }
 
 // Remove removes a job for good, see api.Service.

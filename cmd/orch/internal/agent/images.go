@@ -34,7 +34,7 @@ func (a *agent) tidyImages(ctx context.Context, p *peer.Peer) {
 		var freed int64
 		needed, err := p.Images()
 		if err == nil {
-			freed, err = engine.Tidy(ctx, needed, a.KeepImages)
+			freed, err = engine.Tidy(ctx, needed, p.ReleasedImages(), a.KeepImages)
 		}
 		a.freed.Add(float64(freed))
 		switch {

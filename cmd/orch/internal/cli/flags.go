@@ -121,6 +121,11 @@ type FilterKey struct {
 // WithList is like [WithFormat] for a command that prints a list. It also adds --quiet, --no-trunc, --watch and, if there are keys,
 // --filter.
 func WithList[T any](env *Env, cmd *cobra.Command, l *ListFlags, keys ...FilterKey) *cobra.Command {
+	return WithAnyList(cmd, l, func() error { return CheckFormat[T](&l.FormatFlags, env, cmd) }, keys...)
+}
+
+// WithAnyList is like [WithList] for a command whose flags decide the type of its items, for which checkFormat calls [CheckFormat].
+func WithAnyList(cmd *cobra.Command, l *ListFlags, checkFormat func() error, keys ...FilterKey) *cobra.Command {
 	var filters []string
 	f := cmd.Flags()
 	f.BoolVarP(&l.quiet, "quiet", "q", false, "print only names, as -o name does")
@@ -144,7 +149,8 @@ func WithList[T any](env *Env, cmd *cobra.Command, l *ListFlags, keys ...FilterK
 		l.Filters, err = ParseFilters(filters, keys)
 		return err
 	})
-	return WithFormat[T](env, cmd, &l.FormatFlags, "table") // the format is checked before the filters
+	l.Register(cmd, "table")
+	return checkFirst(cmd, checkFormat) // the format is checked before the filters
 }
 
 // ParseFilters parses the KEY=VALUE pairs of --filter, and returns the distinct values of each key. A key or a value that keys does

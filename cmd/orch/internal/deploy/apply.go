@@ -94,6 +94,14 @@ func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) e
 	} else {
 		d.say("%s: %s of %s changed", d.plan.Project, fmt.Sprint(changed), output.Count(len(all), "service"))
 	}
+	return d.endOrphans(ctx, c, orphans)
+}
+
+// endOrphans removes the orphans with --prune, and stops them in a rollback.
+func (d *command) endOrphans(ctx context.Context, c cli.Client, orphans []string) error {
+	if d.target != nil {
+		return d.stopAdded(ctx, c, orphans)
+	}
 	if len(orphans) > 0 && !d.prune {
 		d.say("the file does not have %s any more: --prune removes that", strings.Join(orphans, ", "))
 		return nil
@@ -229,7 +237,7 @@ func (d *command) write(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 		return nil, err
 	}
 	s.changed = !exists || w.Job.ETag != before.Job.ETag || d.ports.gaveUp(s.Job.Name) || len(d.passedOn(s.Job.Name)) > 0
-	j.Retried = exists && w.Job.Template == before.Job.Template && before.ShouldRetry()
+	j.Retried = d.mayRetry(s.Job) && w.Job.Template == before.Job.Template && before.ShouldRetry()
 	if exists && (j.Retried || s.staysDown(before)) {
 		w, err = restartJob(ctx, c, w.Job, j.Retried)
 		if err != nil {
@@ -259,6 +267,12 @@ func restartJob(ctx context.Context, c cli.Client, job api.Job, retried bool) (a
 		}
 	}
 	return c.Restart(ctx, job.Name, api.WriteOptions{})
+}
+
+// mayRetry reports whether job exists, and is restarted if it has failed. A rollback does not repeat a scheduled run.
+func (d *command) mayRetry(job api.Job) bool {
+	_, exists := d.jobs[job.Name]
+	return exists && (d.target == nil || job.Schedule == "")
 }
 
 // ended reports whether no task of j runs and none will start again by itself.

@@ -23,7 +23,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
-// A command holds the flags and the state of one run of orch deploy.
+// A command holds the flags and the state of one run of orch deploy, or of a [Rollback].
 type command struct {
 	env                         *cli.Env
 	source                      compose.Source
@@ -32,6 +32,8 @@ type command struct {
 	takeOver, rebuild           bool
 	withoutData                 bool
 	canary                      int
+	atomic                      bool
+	withImage                   []string
 	timeout                     jobspec.Seconds
 
 	plan       compose.Plan
@@ -48,6 +50,15 @@ type command struct {
 
 	allServices []compose.Service      // all services of the files if only some are deployed, else nil
 	newVolumes  []placement.NewVolumes // volumes to create before any service starts
+
+	lock      *projectLock                   // nil if no release is recorded
+	commit    string                         // of the git checkout with the files
+	described map[string]api.DeployedService // by job: what the release says of its service
+	releases  []api.ProjectRelease           // of the project, once the command has ended its own
+
+	target     *api.ProjectRelease // what a rollback goes back to; nil in a deploy
+	migrations []string            // the jobs that a rollback does not run again
+	keptImages []string            // the services that a rollback leaves as they are, since they have data
 }
 
 // NewCommand returns the command orch deploy.
@@ -76,6 +87,9 @@ work, nothing is changed.
 A new service must not write to data that something else still changes: a service that the file
 does not have any more, or docker compose. So deploy refuses it, and says how to end the other one.
 
+Each deploy that changes something is a release: orch history -p lists them, and orch rollback -p
+goes back. A second deploy of the project waits for the first.
+
 If a service fails or finds no room, those that depend on it are left as they are. The exit
 codes are those of orch run.`,
 		Example: `  orch deploy
@@ -101,6 +115,8 @@ codes are those of orch run.`,
 	f.BoolVar(&d.pull, "pull", false, "ask the registry for new images of the same names")
 	f.IntVar(&d.canary, "canary", 0, "replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
 	f.BoolVarP(&d.detach, "detach", "d", false, "wait only for services on which others depend")
+	f.BoolVar(&d.atomic, "atomic", false, "go back to the last good release if a service fails or the time is up")
+	WithImageFlag(cmd, &d.withImage, "--atomic")
 	f.Var(&d.timeout, "timeout", "how long to wait for each service; 0 waits for ever")
 	cmd.ValidArgsFunction = func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return []cobra.Completion{"yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt
@@ -109,55 +125,73 @@ codes are those of orch run.`,
 }
 
 func (d *command) run(cmd *cobra.Command, args []string) error {
+	if d.atomic && d.detach {
+		return exit.Usagef("--atomic and -d do not go together: only a deploy that waits sees a failure")
+	}
+	if len(d.withImage) > 0 && !d.atomic {
+		return exit.Usagef("--with-image needs --atomic")
+	}
 	if err := d.read(cmd.Context(), args); err != nil {
 		return err
 	}
 	if err := d.askForCanaries(cmd); err != nil {
 		return err
 	}
+	d.describe()
 	return cli.WithClient(d.env, cmd, func(ctx context.Context, c cli.Client) error {
-		if err := d.check(ctx, c); err != nil {
+		defer d.sayWhatRuns()
+		return d.withLock(ctx, cmd, c, func(ctx context.Context) error { return d.deploy(ctx, cmd, c) })
+	})
+}
+
+// deploy takes the steps that follow read.
+func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+	if err := d.check(ctx, c); err != nil {
+		return err
+	}
+	d.printCopies()
+	for _, job := range d.plan.Jobs() {
+		jobview.WarnOfDayFields(d.env, job.Schedule)
+	}
+	jobview.WarnOfTwoWriters(ctx, d.env, c,
+		"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
+	if d.dryRun {
+		if err := d.sendValues(ctx, c); err != nil {
 			return err
 		}
-		d.printCopies()
-		for _, job := range d.plan.Jobs() {
-			jobview.WarnOfDayFields(d.env, job.Schedule)
-		}
-		jobview.WarnOfTwoWriters(ctx, d.env, c,
-			"write x-orch-on-partition: freeze below its service, which is --on-partition freeze of orch update %s", d.plan.Jobs()...)
-		if d.dryRun {
-			if err := d.sendValues(ctx, c); err != nil {
-				return err
-			}
-			d.takeSteps()
-			d.planner().KeepCompleted()
-			return d.printDryRun(ctx, cmd, c)
-		}
-		if err := d.prepare(ctx, c); err != nil {
-			return err
-		}
-		d.createVolumes(ctx, c)
 		d.takeSteps()
 		d.planner().KeepCompleted()
-		if err := d.apply(ctx, cmd, c); err != nil {
-			return err
-		}
-		jobs := d.plan.Jobs()
-		jobview.WarnOfPorts(ctx, d.env, c, jobs...)
-		if !d.detach {
-			jobview.ShowDomains(ctx, d.env, c, jobs...)
-		}
-		fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
-		jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
-		if err := d.showCanaries(ctx, c); err != nil {
-			return err
-		}
-		l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })
-		if err != nil {
-			return fmt.Errorf("cannot show %s: %w", d.plan.Project, err)
-		}
-		return jobview.Printer(d.env).Print(d.env.Stdout, d.format.Options, l)
-	})
+		return d.printDryRun(ctx, cmd, c)
+	}
+	if err := d.prepare(ctx, c); err != nil {
+		return err
+	}
+	d.createVolumes(ctx, c)
+	d.takeSteps()
+	d.planner().KeepCompleted()
+	if err := d.applyAsRelease(ctx, cmd, c); err != nil {
+		return err
+	}
+	jobs := d.plan.Jobs()
+	jobview.WarnOfPorts(ctx, d.env, c, jobs...)
+	if !d.detach {
+		jobview.ShowDomains(ctx, d.env, c, jobs...)
+	}
+	fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
+	jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
+	if err := d.showCanaries(ctx, c); err != nil {
+		return err
+	}
+	return d.printJobs(ctx, c)
+}
+
+// printJobs prints the jobs of the project to stdout.
+func (d *command) printJobs(ctx context.Context, c cli.Client) error {
+	l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })
+	if err != nil {
+		return fmt.Errorf("cannot show %s: %w", d.plan.Project, err)
+	}
+	return jobview.Printer(d.env).Print(d.env.Stdout, d.format.Options, l)
 }
 
 // read loads the Compose files, makes d.plan of them, and prints the warnings and errors about them. Each of args is a file or the
@@ -316,13 +350,14 @@ func (d *command) orphans() []string {
 }
 
 // options returns the conditions for writing job: it must still be absent, or still be as deploy has read it. The stored digest is
-// kept unless the image has changed or is to be pulled again.
+// kept unless the image has changed or is to be pulled again. A rollback has the digest of its release.
 func (d *command) options(job api.Job) api.WriteOptions {
 	old, exists := d.jobs[job.Name]
 	if !exists {
-		return api.WriteOptions{IfNoneMatch: "*"}
+		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: d.target != nil}
 	}
-	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: old.Image == job.Image && job.Pull != "always" && !d.pull}
+	same := old.Image == job.Image && job.Pull != "always" && !d.pull
+	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: same || d.target != nil}
 }
 
 // printDryRun prints where the tasks would run and which jobs would change. It returns exit code 5 if a task would find no node.
@@ -356,7 +391,9 @@ func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Cli
 		return err
 	}
 	for _, name := range d.orphans() {
-		if d.prune {
+		if d.target != nil {
+			what = append(what, "stop "+name)
+		} else if d.prune {
 			what = append(what, "remove "+name)
 		}
 	}

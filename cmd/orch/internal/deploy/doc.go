@@ -8,6 +8,9 @@
 //  3. prepare: volumes, directories, images and secrets are created and sent to the nodes.
 //  4. apply: each job is written when the services that it depends on are ready, and the command waits for its tasks.
 //
+// From the second step on, it holds the lock of the project, and the cluster records the fourth as a release. A [Rollback] makes its plan
+// of such a release, and goes through the same apply.
+//
 // "This machine" is the one on which orch deploy runs. It need not be a node: on a laptop or in CI, the node that answers the
 // requests is another machine.
 package deploy

@@ -55,16 +55,10 @@ func originOf(dir string) string {
 	}
 	host, _ := os.Hostname()
 	origin := host + ":" + dir
-	for root := dir; ; root = filepath.Dir(root) {
-		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
-			below, _ := filepath.Rel(root, dir)
-			if remote := remoteOf(root); remote != "" {
-				origin = path.Join(remote, filepath.ToSlash(below))
-			}
-			break
-		}
-		if root == filepath.Dir(root) {
-			break
+	if root := checkoutOf(dir); root != "" {
+		below, _ := filepath.Rel(root, dir)
+		if remote := remoteOf(root); remote != "" {
+			origin = path.Join(remote, filepath.ToSlash(below))
 		}
 	}
 	const most = 256 // bytes of a label, which has no control characters
@@ -74,6 +68,18 @@ func originOf(dir string) string {
 		}
 		return r
 	}, origin[max(0, len(origin)-most):])
+}
+
+// checkoutOf returns the root of the git checkout that has dir, or "".
+func checkoutOf(dir string) string {
+	for root := dir; ; root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
+			return root
+		}
+		if root == filepath.Dir(root) {
+			return ""
+		}
+	}
 }
 
 // remoteOf returns the remote of the git checkout at root, such as "github.com/me/shop", or "" if it has none on

@@ -16,9 +16,10 @@ import (
 // NewHistoryCommand returns the command orch history.
 func NewHistoryCommand(env *cli.Env) *cobra.Command {
 	var l cli.ListFlags
+	project := ""
 	cmd := &cobra.Command{
 		Use:   "history JOB",
-		Short: "List the versions of a job that the node asked knows of",
+		Short: "List the versions of a job, or the releases of a project",
 		Long: `List the versions of a job, newest first: the current one, the one before it, and
 up to 16 more that the node that is asked has seen. It keeps them when it restarts, and
 deletes them when the job is removed.
@@ -32,23 +33,41 @@ A version has the state failed if the job went back from it by itself, and -o wi
 says why. orch logs still has what its tasks wrote.
 
 A version with the state void was overwritten by another one, written at the same
-time, as can happen on the two sides of a network partition.`,
+time, as can happen on the two sides of a network partition.
+
+With -p and no JOB, it lists the last ten releases of a project, which all nodes know.
+-o wide adds which services have each release now, and which of its images are gone.`,
 		Example: `  orch history web
-  orch history web -o json`,
+  orch history web -o json
+  orch history -p shop`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if project != "" {
+				return cli.NoArguments(cmd, args)
+			}
 			if len(args) > 1 {
 				return cli.NoArguments(cmd, args[1:])
 			}
 			return cli.JobNames(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.ShowList(env, cmd, &l, generationPrinter(env), "show the history of "+args[0],
+			if project != "" {
+				return showReleases(env, cmd, &l, project)
+			}
+			releases := map[string]string{}
+			return cli.ShowList(env, cmd, &l, generationPrinter(env, releases), "show the history of "+args[0],
 				func(ctx context.Context, c cli.Client) (output.List[api.Generation], error) {
+					noteReleases(ctx, c, args[0], releases)
 					return cli.ReadList[api.Generation](ctx, c, "/v1/jobs/"+args[0]+"/history", nil)
 				})
 		},
 	}
-	return cli.WithList[api.Generation](env, cmd, &l)
+	releasesFlag(env, cmd, &project, "list the releases of this `PROJECT`")
+	return cli.WithAnyList(cmd, &l, func() error {
+		if project != "" {
+			return cli.CheckFormat[api.ProjectRelease](&l.FormatFlags, env, cmd)
+		}
+		return cli.CheckFormat[api.Generation](&l.FormatFlags, env, cmd)
+	})
 }
 
 // imageText returns the name of an image with the first 12 digits of its digest, which are enough to tell two images of that name
@@ -70,7 +89,8 @@ func writerText(g api.Generation) string {
 	return cmp.Or(g.WriterName, "-")
 }
 
-func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
+// generationPrinter prints the versions of a job, with what releases has for their ETags.
+func generationPrinter(env *cli.Env, releases map[string]string) output.Printer[api.Generation] {
 	return output.Printer[api.Generation]{
 		Name: func(g api.Generation) string { return g.ETag },
 		Columns: []output.Column[api.Generation]{
@@ -88,6 +108,7 @@ func generationPrinter(env *cli.Env) output.Printer[api.Generation] {
 			{Head: "REASON", Key: "reason", Wide: true, Cell: func(g api.Generation) string { return g.Reason }},
 			{Key: "digest", Cell: func(g api.Generation) string { return g.Digest }},
 			{Key: "token", Cell: func(g api.Generation) string { return g.Token }},
+			{Head: "RELEASE", Key: "release", Cell: func(g api.Generation) string { return cmp.Or(releases[g.ETag], "-") }},
 		},
 	}
 }

@@ -31,15 +31,21 @@ func NewRollbackCommand(env *cli.Env) *cobra.Command {
 	}
 	cmd := ch.register(&cobra.Command{
 		Use:   "rollback JOB [VERSION]",
-		Short: "Give a job the specification that it had before",
+		Short: "Take a job back to an earlier version, or a project to an earlier release",
 		Long: `Give a job the specification of an earlier version: the last good one before the current, or
 that with the given number or ETag. orch history lists them. This is an update like any
 other, so orch rollback once more undoes it. Tasks that still run that version stay.
 
 The files that orch deploy sent with that version come back too. A secret that was set
-with orch secret create since then keeps its value.`,
+with orch secret create since then keeps its value.
+
+With -p, all jobs of a project go back to its last good release before the newest, or to
+the release whose number is the argument. No migration runs again, and a service with data
+gets another image only with --with-image. Services that were added since are stopped.`,
 		Example: `  orch rollback web
-  orch rollback web 3`,
+  orch rollback web 3
+  orch rollback -p shop
+  orch rollback -p shop 12 --with-image db`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 2 {
 				return exit.Usagef("%q: give one job and one version", args[2])
@@ -55,7 +61,7 @@ with orch secret create since then keeps its value.`,
 		},
 	})
 	ch.preview.Register(cmd)
-	return cmd
+	return withProjectRollback(ch, cmd)
 }
 
 // rollBack writes the specification of an earlier generation as the job's new version. The argument which is a generation number, an

@@ -17,9 +17,10 @@ import (
 )
 
 // Tidy removes the images that this agent has brought and that nothing has needed for the duration keep, or sooner if the engine's disk
-// is nearly full. needed has the names of the images that jobs need now. Tidy returns how many bytes it freed. Call it every few
-// minutes, since it knows nothing of what was needed between its calls.
-func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (freed int64, err error) {
+// is nearly full. needed has the names of the images that jobs need now, and spare those that go only if the disk is still nearly
+// full, the last first. Tidy returns how many bytes it freed. Call it every few minutes, since it knows nothing of what was needed
+// between its calls.
+func (s *Store) Tidy(ctx context.Context, needed, spare []string, keep time.Duration) (freed int64, err error) {
 	if s.notes.path == "" {
 		return 0, nil
 	}
@@ -29,10 +30,7 @@ func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (
 		if err != nil {
 			return err
 		}
-		inv.Needed = slices.Clone(needed)
-		for _, name := range needed {
-			inv.Needed = append(inv.Needed, s.notes.idOf(name))
-		}
+		inv.Needed, inv.Spare = s.withIDs(needed), s.withIDs(spare)
 		if err := s.notes.edit(conn.System.ID, func(notes *notesFile) {
 			notes.Images, remove = unneeded(notes.Images, inv, keep)
 			maps.DeleteFunc(notes.Names, func(_, id string) bool {
@@ -52,6 +50,14 @@ func (s *Store) Tidy(ctx context.Context, needed []string, keep time.Duration) (
 		}
 	}
 	return freed, nil
+}
+
+// withIDs returns the names of images, each followed by the ID that it stands for if the image came from another node.
+func (s *Store) withIDs(names []string) (out []string) {
+	for _, name := range names {
+		out = append(out, name, s.notes.idOf(name))
+	}
+	return out
 }
 
 // RemoveFiles removes the images in which orch deploy has packed files to mount, if this agent has brought them, whether jobs need them
@@ -78,7 +84,7 @@ func (s *Store) RemoveFiles(ctx context.Context) error {
 	return err
 }
 
-// takeInventory asks the engine for its images, which of them containers use, and how full its disk is. It leaves Needed empty.
+// takeInventory asks the engine for its images, which of them containers use, and how full its disk is. It leaves Needed and Spare empty.
 func (s *Store) takeInventory(ctx context.Context, conn *engine.Conn) (inv inventory, err error) {
 	inv = inventory{Now: time.Now(), Used: map[string]bool{}}
 	inv.Images, err = conn.ImageList(ctx, imagetypes.ListOptions{SharedSize: true})

@@ -29,12 +29,13 @@ type inventory struct {
 	Images      []imagetypes.Summary // the images that the engine has
 	Used        map[string]bool      // IDs of images that a container has, running or not
 	Needed      []string             // the names of the images that jobs need, as the jobs spell them
+	Spare       []string             // the names of the images that a rollback may need, the most wanted first
 	Free, Total uint64               // the free and the total bytes of the engine's disk; 0 if they are not known
 }
 
 // unneeded returns the notes, updated by the inventory, and the images to remove: those that nothing has needed for the duration keep.
 // Images of files to mount go after leastAge, since orch deploy makes them again. If the disk is nearly full, other images go after
-// leastAge too until there is room, the longest unneeded first.
+// leastAge too until there is room, the longest unneeded first. Spare images go only for room, and after all others.
 //
 // An image loses its note, and so is never removed, if it is gone or has a name under which this agent did not pull it, since then
 // somebody else wants it too.
@@ -42,6 +43,7 @@ func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, rem
 	type idle struct {
 		imagetypes.Summary
 		since time.Time
+		worth int // 0 unless the image is spare; greater for one that is wanted more
 	}
 	var all []idle
 	for _, i := range inv.Images {
@@ -56,20 +58,32 @@ func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, rem
 			if n.Unneeded.IsZero() || n.Unneeded.After(inv.Now) { // after now if the clock was wrong
 				n.Unneeded = inv.Now
 			}
-			all = append(all, idle{i, n.Unneeded})
+			all = append(all, idle{i, n.Unneeded, inv.worthOf(i)})
 		}
 		left = append(left, n)
 	}
-	slices.SortFunc(all, func(a, b idle) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(all, func(a, b idle) int {
+		return cmp.Or(cmp.Compare(a.worth, b.worth), a.since.Compare(b.since), cmp.Compare(a.ID, b.ID))
+	})
 	free := inv.Free
 	for _, i := range all {
 		age := inv.Now.Sub(i.since)
-		if age >= keep || age >= leastAge && (hasFiles(i.Summary) || free < inv.Total/100*lowDisk) {
+		expired := age >= keep || age >= leastAge && hasFiles(i.Summary)
+		makesRoom := age >= leastAge && free < inv.Total/100*lowDisk
+		if expired && i.worth == 0 || makesRoom {
 			remove = append(remove, i.Summary)
 			free += uint64(ownSize(i.Summary))
 		}
 	}
 	return left, remove
+}
+
+// worthOf returns the place of an image in inv.Spare, counted from the end and from 1, or 0 if it is not there.
+func (inv inventory) worthOf(i imagetypes.Summary) int {
+	if at := slices.IndexFunc(inv.Spare, func(name string) bool { return refersTo(name, i) }); at >= 0 {
+		return len(inv.Spare) - at
+	}
+	return 0
 }
 
 // hasFiles reports whether the image is one in which orch deploy has packed files for tasks to mount.

@@ -162,3 +162,25 @@ func TestUnneededAtRandom(t *testing.T) {
 		}
 	})
 }
+
+func TestSpareImagesGoOnlyForRoom(t *testing.T) {
+	const files = "orch-files:0123456789abcdef0123"
+	inv := inventory{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), Spare: []string{"app:2", files, "app:1"}, Total: 100 * gib}
+	var notes []note
+	for _, name := range []string{"app:1", "app:2", "other:1", files} {
+		id := "id of " + name
+		inv.Images = append(inv.Images, imagetypes.Summary{ID: id, RepoTags: []string{name}, Size: gib})
+		notes = append(notes, note{ID: id, Names: []string{"docker.io/library/" + name}, Unneeded: inv.Now.Add(-30 * day)})
+	}
+	for free, want := range map[uint64][]string{50: {"other:1"}, 14: {"other:1"}, 13: {"other:1", "app:1"}, 12: {"other:1", "app:1", files}} {
+		inv.Free = free * gib
+		_, remove := unneeded(notes, inv, day)
+		var got []string
+		for _, i := range remove {
+			got = append(got, i.RepoTags...)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with %d%% free: got %v removed, want %v", free, got, want)
+		}
+	}
+}

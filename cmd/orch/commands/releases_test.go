@@ -1,0 +1,320 @@
+package commands_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/commands"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+const releasedShop = `
+name: shop
+x-app: &app
+  image: app:${TAG}
+  deploy: {update_config: {monitor: 2s}}
+  depends_on: {migrate: {condition: service_completed_successfully}}
+services:
+  migrate: {image: "app:${TAG}"}
+  web: *app
+  worker: *app
+`
+
+// A releaseRig runs commands about the project shop. The image app:bad crashes in web, and app:slow has a migration of 40s.
+type releaseRig struct {
+	*peertest.Cluster
+	dials []rest.DialFunc // by node
+	file  string          // the Compose file of the next deploy
+}
+
+func withReleases(t *testing.T, nodes int, file string, test func(*testing.T, *releaseRig)) {
+	o := peertest.Options{Nodes: nodes, Driver: "docker", Volumes: strings.Contains(file, "volumes:"), OwnOracle: true, Silent: true}
+	peertest.Test(t, o, func(t *testing.T, c *peertest.Cluster) {
+		r := &releaseRig{Cluster: c, file: file}
+		for _, n := range c.Nodes {
+			r.dials = append(r.dials, n.Agent.ServeAPI())
+		}
+		c.Play(func(s runtime.Spec) fake.Behaviour {
+			switch job := s.Labels.Job; {
+			case job == "shop-migrate" && s.Image == "app:slow":
+				return fake.Behaviour{Ends: true, RunFor: 40 * time.Second}
+			case job == "shop-migrate":
+				return fake.Behaviour{Ends: true, RunFor: time.Second}
+			case job == "shop-web" && s.Image == "app:bad":
+				return fake.Behaviour{Ends: true, RunFor: time.Second / 2, ExitCode: 1}
+			}
+			return fake.Behaviour{}
+		})
+		test(t, r)
+	})
+}
+
+// begin starts a command line, which may begin with variables, and returns the function that waits for its end.
+func (r *releaseRig) begin(ctx context.Context, dial rest.DialFunc, line string) func() clitest.Result {
+	words := strings.Fields(line)
+	at := slices.IndexFunc(words, func(word string) bool { return !strings.Contains(word, "=") })
+	if words[at] == "deploy" {
+		words = append(words, clitest.Save(r.T, r.file))
+	}
+	done := make(chan clitest.Result, 1)
+	go func() {
+		var out, errs strings.Builder
+		code := commands.Run(ctx, commands.Call{Args: words[at:], Environ: words[:at:at], Stdout: &out, Stderr: &errs, Dial: dial})
+		done <- clitest.Result{Line: line, Code: code, Out: out.String(), Err: errs.String()}
+	}()
+	return func() clitest.Result { return <-done }
+}
+
+func (r *releaseRig) do(line string, code int, texts ...string) clitest.Result {
+	r.T.Helper()
+	return r.begin(r.T.Context(), r.dials[0], line)().Want(r.T, code, texts...)
+}
+
+// wantWords checks the output of a command, whatever white space it has.
+func (r *releaseRig) wantWords(line, want string) {
+	r.T.Helper()
+	if got := strings.Join(strings.Fields(r.do(line, exit.Done).Out), " "); got != want {
+		r.T.Errorf("%s: got %q, want %q", line, got, want)
+	}
+}
+
+func (r *releaseRig) wantReleases(want string) {
+	r.T.Helper()
+	r.wantWords("history -p shop --format {{.Number}}:{{.State}}", want)
+}
+
+func (r *releaseRig) wantImages(want string) {
+	r.T.Helper()
+	r.wantWords("ps -p shop --format {{.Image}}", want)
+}
+
+// wantAlert waits until the alert about the project is as wanted; "" is none.
+func (r *releaseRig) wantAlert(want string) {
+	r.T.Helper()
+	r.Within(time.Minute, "the alert about shop", peertest.Is(func() string {
+		all, err := r.Nodes[0].Agent.Alerts(r.T.Context())
+		testkit.Must(r.T, err)
+		if i := slices.IndexFunc(all, func(a api.Alert) bool { return a.Kind == api.AlertBetweenReleases }); i >= 0 {
+			return all[i].Message + " | " + all[i].Command
+		}
+		return ""
+	}, want))
+}
+
+func TestFailedReleaseAndTheWayBack(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(t *testing.T, r *releaseRig) {
+		r.do("rollback -p shop", exit.NotFound, "no project")
+		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
+		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
+		r.do("rollback -p shop", exit.NotFound, "no earlier good release")
+		r.do("TAG=2 USER=ann deploy", exit.Done, "orch rollback -p shop 1 goes back")
+		got := r.do("TAG=bad deploy", exit.Failed).Err
+		want := "release 3 of shop has failed\n  release 3: migrate, worker\n  release 2: web\norch rollback -p shop 2 goes back\n"
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("got\n%swant at its end\n%s", got, want)
+		}
+		r.wantAlert("shop was left between releases (release 2: web; release 3: worker); the last good one is 2 | orch rollback -p shop 2")
+		if got := r.do("history -p shop", exit.Done).Out; !strings.Contains(got, "ann@") || !strings.Contains(got, "web, worker: app:2") {
+			t.Errorf("got\n%swant who has deployed which tag", got)
+		}
+		r.do("rollback -p shop 3", exit.Usage, "never run as a whole")
+		r.do("rollback -p shop 9", exit.NotFound, "no release 9")
+		r.do("rollback -p shop --dry-run", exit.Done, "update shop-worker: image")
+		r.wantReleases("3:failed 2:current 1:replaced")
+
+		since := r.Now()
+		r.do("rollback -p shop", exit.Done, "migrate is not run again", "shop runs release 4 (back to 2)")
+		r.WantStarts(since, 1, "the rollback of worker")
+		r.wantImages("app:bad app:2 app:2")
+		r.wantAlert("")
+		r.do("rollback -p shop", exit.Done, "release 5 (back to 1)")
+
+		r.do("update shop-worker --image app:fix", exit.Done)
+		r.do("scale shop-web=2", exit.Done)
+		r.do("TAG=bad deploy --atomic", exit.Failed, "shop runs release 8 (back to 6)")
+		r.wantImages("app:bad app:1 app:1 app:fix")
+	})
+}
+
+func TestSecondDeployWaits(t *testing.T) {
+	withReleases(t, 2, releasedShop, func(t *testing.T, r *releaseRig) {
+		a := r.begin(t.Context(), r.dials[1], "TAG=slow USER=ann deploy")
+		time.Sleep(6 * time.Second)
+		r.do("TAG=2 deploy --timeout 2s", exit.Waiting, "nothing was changed")
+		r.do("TAG=2 deploy", exit.Done, "waiting for the deploy of shop that ann@", "runs release 2")
+		a().Want(t, exit.Done, "runs release 1")
+		r.wantImages("app:2 app:2 app:2")
+
+		a = r.begin(t.Context(), r.dials[1], "TAG=3 deploy") // at the same instant
+		r.do("TAG=4 deploy", exit.Done)
+		a().Want(t, exit.Done)
+		r.wantReleases("4:current 3:replaced 2:replaced 1:replaced")
+	})
+}
+
+func TestInterruptedAndKilledDeploys(t *testing.T) {
+	file := strings.Replace(releasedShop, "worker: *app", "worker: {<<: *app, depends_on: []}", 1)
+	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		for i, kills := range []bool{false, true} {
+			var dead atomic.Bool
+			ctx, cancel := context.WithCancel(t.Context())
+			wait := r.begin(ctx, func(ctx context.Context) (net.Conn, error) {
+				if dead.Load() {
+					return nil, errors.New("the command is dead")
+				}
+				return r.dials[0](ctx)
+			}, "TAG=slow deploy")
+			time.Sleep(6 * time.Second)
+			dead.Store(kills)
+			cancel()
+			good, died := 2*i+1, time.Now()
+			if got := wait(); !kills {
+				got.Want(t, exit.Interrupted, "release 2 of shop is incomplete\n  release 2: migrate, worker\n  release 1: web\n")
+			}
+			r.wantAlert(fmt.Sprintf("shop was left between releases (release %d: web; release %d: worker); "+
+				"the last good one is %[1]d | orch rollback -p shop %[1]d", good, good+1))
+			if took := time.Since(died); took > 30*time.Second || kills != (took > 15*time.Second) {
+				t.Errorf("killed %t: the lock has ended after %s", kills, took)
+			}
+			r.do("rollback -p shop", exit.Done)
+			r.wantImages("app:slow app:1 app:1")
+		}
+		r.wantReleases("5:current 4:interrupted 3:replaced 2:interrupted 1:replaced")
+	})
+}
+
+func TestUnwatchedReleases(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy -d", exit.Done, "release 1 of shop goes on without being watched")
+		r.Pass(10 * time.Second)
+		r.do("TAG=bad deploy -d --atomic", exit.Usage)
+		r.do("TAG=bad deploy -d", exit.Done)
+		r.Pass(20 * time.Second)
+		r.wantReleases("2:failed 1:current")
+		r.do("TAG=3 deploy", exit.Done)
+		r.do("TAG=4 deploy web", exit.Done)
+		r.do("TAG=5 deploy", exit.Done)
+		r.do("rollback -p shop", exit.Done)
+		r.wantImages("app:5 app:4 app:3")
+		r.wantReleases("6:current 5:replaced 4:replaced 3:replaced 2:failed 1:replaced")
+	})
+}
+
+func TestDeploysOnBothSidesOfAPartition(t *testing.T) {
+	withReleases(t, 2, releasedShop, func(t *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.Split(r.Nodes[:1], r.Nodes[1:])
+		r.Pass(time.Minute)
+		r.do("TAG=2 deploy worker", exit.Done, "runs release 2")
+		r.begin(t.Context(), r.dials[1], "TAG=3 deploy web")().Want(t, exit.Done, "runs release 2")
+		r.Heal()
+		r.wantAlert("shop was left between releases (release 2: worker; release 3: web); the last good one is 3 | orch rollback -p shop 3")
+		r.do("rollback -p shop 3", exit.Done)
+		r.wantAlert("")
+	})
+}
+
+func TestRollbackSparesData(t *testing.T) {
+	const file = `
+name: shop
+volumes: {data: }
+services:
+  db: {image: "db:${TAG}", volumes: ["data:/data"], deploy: {update_config: {monitor: 1s}}}
+`
+	withReleases(t, 2, file+`  web: {image: "app:1", deploy: {update_config: {monitor: 1s}}}`, func(_ *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.file = file + `  www: {image: "app:2", deploy: {update_config: {monitor: 1s}}}`
+		r.do("TAG=2 deploy --prune", exit.Done)
+		r.do("update shop-db --copies 1", exit.Done)
+		const hint = "rollback -p shop 1 --with-image db"
+		r.do("rollback -p shop", exit.Done, "db stays as it is, with db:2", "shop-www is stopped", hint)
+		r.wantImages("db:2 app:1")
+		r.do("rollback -p shop 1", exit.Refused, "nothing was changed", hint)
+		r.do(hint+"x", exit.Usage, `no service "dbx"`)
+		r.do(hint, exit.Done, "db keeps the copies")
+		r.wantWords("jobs --format {{.Image}}/{{.Copies}}/{{.Status.State}}", "db:1/1/running app:1/0/running app:2/0/stopped")
+	})
+}
+
+func TestTenReleasesAreKept(t *testing.T) {
+	const file = `{name: shop, services: {web: {image: "app:${TAG}", deploy: {update_config: {monitor: 0s}}}}}`
+	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
+		r.do("run --name shop-web --project shop app:1", exit.Done) // as 0.4.0 has left it
+		r.do("history -p shop", exit.Done, "no releases yet")
+		r.do("TAG=2 deploy", exit.Done, "orch rollback -p shop 1 goes back")
+		for tag := 3; tag <= 11; tag++ {
+			r.do(fmt.Sprintf("TAG=%d deploy", tag), exit.Done)
+		}
+		r.wantWords("history -p shop -q", "11 10 9 8 7 6 5 4 3 2")
+		agent := r.Nodes[0].Agent
+		if got, want := strings.Join(agent.ReleasedImages(), " "), "app:11 app:10 app:9 app:8 app:7 app:6 app:5 app:4 app:3 app:2"; got != want {
+			t.Errorf("got the images %s, want %s", got, want)
+		}
+		r.do("rm -p shop", exit.Done)
+		r.do("history -p shop", exit.NotFound)
+		r.Pass(10 * time.Second)
+		for k, j := range agent.State().View().Index.ReleasedJobs {
+			if j.Spec.Name != "" {
+				t.Errorf("the table still has the specification %v", k)
+			}
+		}
+		r.do("TAG=1 deploy", exit.Done, "shop runs release 1\n")
+	})
+}
+
+func TestReleasesWithFilesAndCanaries(t *testing.T) {
+	const file = `
+name: shop
+configs: {conf: {content: "${CONF}"}}
+services:
+  web:
+    image: app:1
+    configs: [{source: conf, target: /etc/nginx.conf}]
+    deploy: {replicas: 2, update_config: {monitor: 1s}}
+`
+	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
+		const template = "jobs --format {{.Template}}"
+		r.do("CONF=1 USER=ann deploy", exit.Done)
+		first := r.do(template, exit.Done).Out
+		r.do("CONF=2 deploy --canary 1", exit.Done, "release 2 of shop waits at its canaries")
+		r.wantReleases("2:canary 1:current")
+		r.wantAlert("")
+		r.do("rollback -p shop", exit.Done, "release 3 (back to 1)")
+		r.do("CONF=3 deploy --canary 1", exit.Done)
+		r.do("promote -p shop", exit.Done)
+		r.wantReleases("4:current 3:replaced 2:interrupted 1:replaced")
+		r.do("CONF=4 deploy", exit.Done)
+		for line, want := range map[string]string{"history -p shop": "web: nginx.conf", "history shop-web": "1 (app:1 ann@"} {
+			if got := r.do(line, exit.Done).Out; !strings.Contains(got, want) {
+				t.Errorf("%s: got\n%swant %q in it", line, got, want)
+			}
+		}
+		r.do("rollback -p shop 1", exit.Done)
+		r.do(template, exit.Done).WantOut(t, first)
+	})
+}
+
+func TestDeployThroughANodeWithoutReleases(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
+		r.dials[0] = r.Nodes[0].Agent.ServeReleasedAPI()
+		r.do("TAG=1 deploy", exit.Done, "this deploy is not recorded")
+		r.do("TAG=2 deploy --atomic", exit.Usage, "nothing was changed", "keeps no releases")
+		r.do("rollback -p shop", exit.Usage, "keeps no releases")
+		r.wantImages("app:1 app:1 app:1")
+	})
+}

@@ -1,0 +1,157 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
+
+const (
+	renewEvery   = api.ProjectLockTime / 5
+	askEvery     = time.Second            // while another deploy has the lock
+	spreadTime   = 200 * time.Millisecond // for a lock that another node has granted at the same instant to arrive
+	closeTimeout = 10 * time.Second       // for each request with which a deploy ends, also after Ctrl-C
+)
+
+// A projectLock is the claim of one command to the lock of a project.
+type projectLock struct {
+	api.Deployer
+	project string
+	deploy  string // identifies the command
+	by      string
+}
+
+func (l *projectLock) ask(ctx context.Context, action api.LockAction, timeout time.Duration) (api.ProjectLock, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return l.LockProject(ctx, l.project, api.LockRequest{Deploy: l.deploy, Action: action, By: l.by})
+}
+
+// try takes the lock unless another deploy has it. Two nodes can grant it at once, so it asks again when one of them has won.
+func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
+	lock, err := l.ask(ctx, api.LockTake, cli.RequestTimeout)
+	if err != nil || !lock.Granted {
+		return lock, err
+	}
+	timing.Sleep(ctx, spreadTime)
+	return l.ask(ctx, api.LockRenew, cli.RequestTimeout)
+}
+
+// keep renews the lock until ctx ends. It returns an error as soon as another deploy has had the lock. A node that does not answer is
+// no reason to give up, since the deploy itself waits for it.
+func (l *projectLock) keep(ctx context.Context) error {
+	for {
+		timing.Sleep(ctx, renewEvery)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if lock, err := l.ask(ctx, api.LockRenew, 2*renewEvery); err == nil && !lock.Granted && !lock.Since.IsZero() {
+			return api.Errorf(api.Stale, "a deploy by %s has taken over %s while this one was out of reach", holderOf(lock), l.project).
+				WithHint("orch history -p %s shows both; deploy again if this one is the newer", l.project)
+		}
+	}
+}
+
+func holderOf(lock api.ProjectLock) string { return cmp.Or(lock.By, "somebody") }
+
+// withLock calls do once no other deploy of the project runs, and sets d.lock for it. The context of do ends if the lock is lost. A dry
+// run takes no lock, and neither does a deploy through a node that cannot store one.
+func (d *command) withLock(ctx context.Context, cmd *cobra.Command, c cli.Client, do func(context.Context) error) error {
+	deployer, ok := c.(api.Deployer)
+	if !ok || d.dryRun {
+		return do(ctx)
+	}
+	l := &projectLock{Deployer: deployer, project: d.plan.Project, deploy: rand.Text(), by: whoAmI(d.env)}
+	err := d.awaitLock(ctx, cmd, l)
+	if err == nil || ctx.Err() != nil {
+		defer func() { _, _ = l.ask(context.WithoutCancel(ctx), api.LockGiveUp, closeTimeout) }() // or else it runs out
+	}
+	if err != nil {
+		if err := d.doWithoutReleases(c, err); err != nil {
+			return err
+		}
+		return do(ctx)
+	}
+	d.lock = l
+	held, cancel := context.WithCancel(ctx)
+	var lost error
+	var keeping sync.WaitGroup
+	keeping.Go(func() {
+		lost = l.keep(held)
+		cancel()
+	})
+	err = do(held)
+	cancel()
+	keeping.Wait()
+	if lost != nil {
+		return lost
+	}
+	return err
+}
+
+// awaitLock waits until it has the lock, and says for whom. Only a --timeout that the user has given limits that.
+func (d *command) awaitLock(ctx context.Context, cmd *cobra.Command, l *projectLock) error {
+	began := d.env.Now()
+	limited := cmd.Flags().Changed("timeout") && d.timeout > 0
+	var told time.Time
+	for {
+		lock, err := l.try(ctx)
+		if err != nil || lock.Granted {
+			return err
+		}
+		if !lock.Since.Equal(told) {
+			told = lock.Since
+			d.say("waiting for the deploy of %s that %s began %s ago", l.project, holderOf(lock), output.Since(d.env.Now(), lock.Since))
+		}
+		if limited && d.env.Now().Sub(began) >= time.Duration(d.timeout) {
+			d.say("That still runs after %s, and nothing was changed. orch history -p %s", time.Duration(d.timeout), l.project)
+			return exit.Status(exit.Waiting)
+		}
+		timing.Sleep(ctx, askEvery)
+	}
+}
+
+// doWithoutReleases warns and returns nil if err says that the node cannot store locks and releases, and the command needs none: a
+// deploy may be what ends a full disk. Otherwise it returns the error with which the command ends.
+func (d *command) doWithoutReleases(c cli.Client, err error) error {
+	err = explainOldNode(c, err)
+	refusal, answered := errors.AsType[*api.Error](err)
+	if answered && !d.atomic && d.target == nil {
+		switch refusal.Code {
+		case api.NotSupported, api.TableFull, api.TooLarge, api.Internal:
+			d.say("warning: this deploy is not recorded, and may overlap with another: %v", err)
+			return nil
+		}
+	}
+	return fmt.Errorf("cannot %s %s, and nothing was changed: %w", d.verb(), d.plan.Project, err)
+}
+
+// explainOldNode returns err, or a better error if it says that the node has no routes for releases.
+func explainOldNode(c cli.Client, err error) error {
+	if api.CodeOf(err) != api.NotFound {
+		return err
+	}
+	view, _ := c.View()
+	return api.Errorf(api.NotSupported, "%s keeps no releases of projects until orch is upgraded there", cmp.Or(view.Name, "the node")).
+		WithHint("orch upgrade does that; --api names another node")
+}
+
+// whoAmI returns the user and the machine that run the command, such as "ann@laptop".
+func whoAmI(env *cli.Env) string {
+	host, _ := os.Hostname() // the user alone will do
+	return strings.Trim(cmp.Or(env.Getenv("SUDO_USER"), env.Getenv("USER"))+"@"+host, "@")
+}

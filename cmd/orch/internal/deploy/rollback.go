@@ -1,0 +1,201 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// A Rollback takes a project back to one of its releases. It is a deploy whose plan comes from the cluster, and not from files.
+type Rollback struct {
+	Project   string
+	Release   int      // 0 is the last good one before the newest
+	WithImage []string // the services with data whose images go back too
+	Format    cli.FormatFlags
+	Timeout   jobspec.Seconds
+
+	Detach, DryRun, WithoutData bool
+}
+
+// WithImageFlag adds the flag --with-image to cmd, which applies together with the flag other.
+func WithImageFlag(cmd *cobra.Command, to *[]string, other string) {
+	cmd.Flags().StringSliceVar(to, "with-image", nil, "with "+other+": also take back the image of this `SERVICE`, although it has data")
+}
+
+// Run does the rollback, and waits until the tasks run.
+func (r Rollback) Run(env *cli.Env, cmd *cobra.Command) error {
+	d := r.command(env)
+	return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
+		defer d.sayWhatRuns()
+		return d.withLock(ctx, cmd, c, func(ctx context.Context) error {
+			if err := d.rollBack(ctx, cmd, c); err != nil || d.dryRun {
+				return err
+			}
+			return d.printJobs(ctx, c)
+		})
+	})
+}
+
+func (r Rollback) command(env *cli.Env) *command {
+	return &command{
+		env: env, plan: compose.Plan{Project: r.Project}, target: &api.ProjectRelease{Number: r.Release}, prune: true,
+		withImage: r.WithImage, format: r.Format, timeout: r.Timeout, detach: r.Detach, dryRun: r.DryRun, withoutData: r.WithoutData,
+	}
+}
+
+// verb says in errors what the command does.
+func (d *command) verb() string {
+	if d.target != nil {
+		return "roll back"
+	}
+	return "deploy"
+}
+
+// rollBack checks that the project can go back to d.target, and takes it there.
+func (d *command) rollBack(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+	if err := d.readJobs(ctx, c); err != nil {
+		return err
+	}
+	if err := d.checkRollback(ctx, c); err != nil {
+		return fmt.Errorf("cannot roll back %s, and nothing was changed: %w", d.plan.Project, err)
+	}
+	for _, step := range []func(context.Context, cli.Client) error{d.checkWriters, d.checkPorts, d.checkAllWrites, d.checkData} {
+		if err := step(ctx, c); err != nil {
+			return err
+		}
+	}
+	if d.dryRun {
+		return d.printDryRun(ctx, cmd, c)
+	}
+	d.say("%s goes back to release %d", d.plan.Project, d.target.Number)
+	if err := d.stopFailing(ctx, c); err != nil {
+		return err
+	}
+	return d.applyAsRelease(ctx, cmd, c)
+}
+
+// checkRollback reads d.target, makes d.plan of it, and fails if the cluster lacks something that it needs.
+func (d *command) checkRollback(ctx context.Context, c cli.Client) error {
+	project := d.plan.Project
+	all, err := Releases(ctx, c, project, api.ReleaseQuery{})
+	if err != nil {
+		return err
+	}
+	number := cmp.Or(d.target.Number, wayBack(all))
+	if number == 0 {
+		return api.Errorf(api.JobNotFound, "it has no earlier good release").
+			WithHint("orch history -p %s lists its releases, and orch rollback JOB takes one job back", project)
+	}
+	found, err := Releases(ctx, c, project, api.ReleaseQuery{Number: number, Check: true})
+	switch {
+	case err != nil:
+		return err
+	case len(found) == 0:
+		return api.Errorf(api.JobNotFound, "it has no release %d", number).
+			WithHint("orch history -p %s lists the last %d", project, api.ProjectReleasesKept)
+	case !found[0].State.Good():
+		return api.Errorf(api.Invalid, "release %d has never run as a whole: its state is %s", number, found[0].State).
+			WithHint("orch history -p %s lists the others, and orch deploy tries its files again", project)
+	}
+	d.target = &found[0]
+	later := slices.DeleteFunc(all, func(r api.ProjectRelease) bool { return r.Number <= number })
+	if err := d.planRollback(later); err != nil {
+		return err
+	}
+	return d.checkContents(ctx, c)
+}
+
+// checkContents fails if an image, a directory or a file of the planned jobs is gone.
+func (d *command) checkContents(ctx context.Context, c cli.Client) error {
+	for _, s := range d.plan.Services {
+		for _, image := range s.Job.Images() {
+			if slices.Contains(d.target.Missing, image) {
+				return d.lacks(fmt.Sprintf("the image %s of %s", image, s.Name))
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	notes, err := jobspec.CheckValues(ctx, c, d.plan.Jobs()...)
+	for _, note := range notes {
+		d.say("%s", note)
+	}
+	return err
+}
+
+// lacks returns the error for something of d.target that is gone.
+func (d *command) lacks(what string) error {
+	return api.Errorf(api.ImageNotFound, "release %d needs %s, which no live node has and no registry gives", d.target.Number, what).
+		WithHint("run orch deploy with the files of that release, or choose another from orch history -p %s", d.plan.Project)
+}
+
+// checkAllWrites fails if the cluster would refuse one of the jobs. Unlike a deploy, a rollback prepares nothing that could change that.
+func (d *command) checkAllWrites(ctx context.Context, c cli.Client) error {
+	for _, job := range d.plan.Jobs() {
+		asking, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+		_, err := d.ports.plan(asking, c, job, d.options(job))
+		cancel()
+		if err != nil {
+			return fmt.Errorf("cannot roll back %s, and nothing was changed: %w", job.Name, err)
+		}
+	}
+	return nil
+}
+
+// stopFailing stops the migrations that have failed and would be tried again, since one could succeed under the earlier release.
+func (d *command) stopFailing(ctx context.Context, c cli.Client) error {
+	for _, name := range d.migrations {
+		s, err := progress.StatusOf(ctx, c, name)
+		if err == nil && s.ShouldRetry() && !ended(s.Job) {
+			err = d.stop(ctx, c, name, "since it has failed")
+		}
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopAdded stops the jobs that releases after d.target have added. They are kept, since their containers may have data.
+func (d *command) stopAdded(ctx context.Context, c cli.Client, names []string) error {
+	for _, name := range names {
+		why := fmt.Sprintf("since release %d does not have it: orch rm %s removes it", d.target.Number, name)
+		if err := d.stop(ctx, c, name, why); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stop stops a job, says why, and waits until its tasks have ended.
+func (d *command) stop(ctx context.Context, c cli.Client, name, why string) error {
+	asking, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	before, err := progress.StatusOf(asking, c, name)
+	if err == nil {
+		_, err = c.Stop(asking, name, api.WriteOptions{})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot stop %s: %w", name, err)
+	}
+	d.say("%s is stopped, %s", name, why)
+	j := &progress.Job{Waiter: cli.NewWaiter(d.env, c, time.Duration(d.timeout)), Name: name, Short: true}
+	return j.UntilGone(ctx, before)
+}
+
+// withImageCommand returns the command that goes back to d.target with the images that this one has kept.
+func (d *command) withImageCommand() string {
+	names := strings.Join(slices.Concat(d.withImage, d.keptImages), ",")
+	return fmt.Sprintf("orch rollback -p %s %d --with-image %s", d.plan.Project, d.target.Number, names)
+}

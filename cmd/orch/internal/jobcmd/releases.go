@@ -1,0 +1,151 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+// releasesFlag adds to cmd the flag --project, with which it is about the releases of a project.
+func releasesFlag(env *cli.Env, cmd *cobra.Command, to *string, usage string) {
+	cli.ProjectFlag(env, cmd, to)
+	cmd.Flags().Lookup("project").Usage = usage
+}
+
+// withProjectRollback adds -p to cmd, the command orch rollback, whose other flags are those of ch.
+func withProjectRollback(ch *jobChange, cmd *cobra.Command) *cobra.Command {
+	var r deploy.Rollback
+	releasesFlag(ch.env, cmd, &r.Project, "take all jobs of this `PROJECT` back to its last good release, or to that of a number")
+	deploy.WithImageFlag(cmd, &r.WithImage, "-p")
+	ofJob := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if r.Project == "" && len(r.WithImage) > 0 {
+			return exit.Usagef("--with-image needs -p: the image of a single job always goes back")
+		}
+		if r.Project == "" {
+			return ofJob(cmd, args)
+		}
+		if len(args) > 0 {
+			r.Release, err = strconv.Atoi(strings.Join(args, " "))
+			if err != nil || r.Release < 1 {
+				return &exit.UsageError{Text: fmt.Sprintf("%.80q is not the number of a release", strings.Join(args, " ")),
+					Hint: "orch history -p " + r.Project + " lists them; without -p, orch rollback takes one job back"}
+			}
+		}
+		if err := cli.CheckFormat[api.Job](&ch.FormatFlags, ch.env, cmd); err != nil {
+			return err
+		}
+		r.Format, r.Timeout, r.Detach = ch.FormatFlags, ch.timeout, ch.detach
+		r.DryRun, r.WithoutData = ch.preview.DryRun, ch.preview.WithoutData
+		return r.Run(ch.env, cmd)
+	}
+	return cmd
+}
+
+// showReleases is orch history -p.
+func showReleases(env *cli.Env, cmd *cobra.Command, l *cli.ListFlags, project string) error {
+	return cli.ShowList(env, cmd, l, releasePrinter(env), "show the releases of "+project,
+		func(ctx context.Context, c cli.Client) (output.List[api.ProjectRelease], error) {
+			all, err := deploy.Releases(ctx, c, project, api.ReleaseQuery{Check: !l.Watch}) // registries limit how often they are asked
+			if err != nil {
+				return output.List[api.ProjectRelease]{}, err
+			}
+			if len(all) == 0 && !l.Watch {
+				fmt.Fprintf(env.Stderr, "%s has no releases yet: the next orch deploy records what runs now\n", project)
+			}
+			return output.All(all)
+		})
+}
+
+// noteReleases describes in byETag the release that has made each version of a job, as in "14 (shop:1.8 9f31c2e ci)". The history
+// of a job does without that if the releases cannot be read.
+func noteReleases(ctx context.Context, c cli.Client, name string, byETag map[string]string) {
+	job, err := c.Job(ctx, name)
+	if err != nil || job.Project() == "" {
+		return
+	}
+	all, _ := deploy.Releases(ctx, c, job.Project(), api.ReleaseQuery{})
+	for _, r := range all { // the oldest comes last, and wins
+		for _, s := range r.Services {
+			if s.Service.Job == name {
+				facts := strings.Fields(s.Service.Image + " " + r.Commit + " " + r.By)
+				byETag[s.ETag] = fmt.Sprintf("%d (%s)", r.Number, strings.Join(facts, " "))
+			}
+		}
+	}
+}
+
+func releasePrinter(env *cli.Env) output.Printer[api.ProjectRelease] {
+	number := func(r api.ProjectRelease) string { return strconv.Itoa(r.Number) }
+	return output.Printer[api.ProjectRelease]{
+		Name: number,
+		Columns: []output.Column[api.ProjectRelease]{
+			{Head: "RELEASE", Key: "number", Cell: number},
+			{Head: "STATE", Key: "state", State: true, Cell: releaseStateText, Value: func(r api.ProjectRelease) string { return string(r.State) }},
+			{Head: "WHEN", Key: "time", Age: true, Cell: func(r api.ProjectRelease) string { return output.Ago(env.Now(), r.Time) },
+				Value: func(r api.ProjectRelease) string { return output.Timestamp(r.Time) }},
+			{Head: "BY", Key: "by", Cell: func(r api.ProjectRelease) string { return cmp.Or(r.By, "-") }},
+			{Head: "COMMIT", Key: "commit", Cell: func(r api.ProjectRelease) string { return cmp.Or(r.Commit, "-") }},
+			{Head: "CHANGED", Key: "changed", Cell: releaseChangesText},
+			{Head: "ACTIVE", Key: "active", Wide: true, Cell: activeText},
+			{Head: "MISSING", Key: "missing", Wide: true, Cell: func(r api.ProjectRelease) string { return strings.Join(r.Missing, " ") }},
+		},
+	}
+}
+
+func releaseStateText(r api.ProjectRelease) string {
+	if len(r.Missing) > 0 && r.State.Good() {
+		return string(r.State) + ", images gone"
+	}
+	return string(r.State)
+}
+
+// activeText lists the services that have the release r now.
+func activeText(r api.ProjectRelease) string {
+	active := slices.DeleteFunc(slices.Clone(r.Services), func(s api.ReleasedService) bool { return !s.Active })
+	return cmp.Or(strings.Join(cli.Texts(active, func(s api.ReleasedService) string { return s.Service.Name }), ", "), "-")
+}
+
+// releaseChangesText says what r has changed, such as "web, worker: shop:1.8; proxy: nginx.conf".
+func releaseChangesText(r api.ProjectRelease) string {
+	var parts, order []string
+	if r.Found {
+		parts = append(parts, "found like this")
+	}
+	if r.BackTo != 0 {
+		parts = append(parts, fmt.Sprintf("back to %d", r.BackTo))
+	}
+	names := map[string][]string{}
+	for _, s := range r.Services {
+		what := serviceChangesText(s)
+		if what != "" && names[what] == nil {
+			order = append(order, what)
+		}
+		names[what] = append(names[what], s.Service.Name)
+	}
+	for _, what := range order {
+		parts = append(parts, strings.Join(names[what], ", ")+": "+what)
+	}
+	return cmp.Or(strings.Join(parts, "; "), "-")
+}
+
+func serviceChangesText(s api.ReleasedService) string {
+	isImage := func(field string) bool { return field == "image" || field == "digest" }
+	words := cli.Texts(slices.DeleteFunc(slices.Clone(s.Changed), isImage), path.Base)
+	if s.Added || slices.ContainsFunc(s.Changed, isImage) {
+		words = slices.Insert(words, 0, cmp.Or(s.Service.Image, "new"))
+	}
+	return strings.Join(words, " ")
+}
