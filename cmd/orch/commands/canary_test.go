@@ -111,6 +111,9 @@ services:
   web: {image: IMAGE, x-orch-canary: 1, x-orch-domains: ["shop.test:80,http"], deploy: {replicas: 3, update_config: {monitor: 2s}}}
   each: {image: IMAGE, deploy: {mode: global, update_config: {monitor: 2s}}}
   lone: {image: IMAGE, deploy: {update_config: {monitor: 2s}}}
+  proxy: {image: nginx, configs: [site], deploy: {replicas: 3, update_config: {monitor: 2s}}}
+configs:
+  site: {content: IMAGE}
 `, "IMAGE", image))
 	}
 	const deploy = "deploy --take-over -p shop "
@@ -120,6 +123,9 @@ services:
 		o.orch(deploy+"--canary 2 "+v2, exit.Done, "all tasks of shop-lone", "failed requests of shop-web: canaries", "orch promote -p shop")
 		o.runs("shop-web", "v2* v2* v1")
 		o.runs("shop-each", "v2* v2* v1")
+		o.orch("scale shop-proxy=4", exit.Done)
+		o.runs("shop-proxy", "nginx* nginx* nginx nginx")
+		o.orch("scale shop-proxy=3", exit.Done)
 		o.orch("promote -p shop", exit.Done)
 		o.runs("shop-each", "v2 v2 v2")
 		o.orch(deploy+v2, exit.Done, "has not changed")
