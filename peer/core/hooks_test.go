@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/planted"
@@ -14,9 +15,28 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// addPreStop returns the change that gives the job of n a hook.
+func addPreStop(n *nodetest.Primary) change.Change {
+	spec := n.Job("db").Spec
+	spec.PreStop = []api.Hook{{Command: []string{"flush"}}}
+	return change.Replace(spec, api.WriteOptions{})
+}
+
+func TestHooksNeedNodesThatKnowThem(t *testing.T) {
+	n := nodetest.NewPrimary(t, 1, "4", nil)
+	if _, err := n.Editor().Next(addPreStop(n), n.Now); api.CodeOf(err) != api.NewerRelease {
+		t.Errorf("got %v, want %s", err, api.NewerRelease)
+	}
+}
+
 func TestNoHookOutlastsTheLease(t *testing.T) {
 	for bug, wantOutlasts := range map[planted.Bug]bool{planted.None: false, planted.HooksOutlastLease: true} {
-		n := nodetest.NewPrimary(t, 1, "5", func(j *api.Job) { j.PreStop = []api.Hook{{Command: []string{"flush"}}} })
+		n := nodetest.NewPrimary(t, 1, "5", nil)
+		for _, m := range n.Others {
+			m.Tags["r"] = "5"
+		}
+		n.Pass(time.Second)
+		nodetest.Put(t, n.Core, n.Table, addPreStop(n), n.Now)
 		n.Plant(core.Faults{Bug: bug})
 		j := n.Job("db")
 		labels := runtime.Labels{Job: "db", Incarnation: j.Incarnation(), Epoch: 1, TemplateHash: j.Hash}
