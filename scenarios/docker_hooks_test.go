@@ -33,7 +33,7 @@ func TestDockerHooks(t *testing.T) {
 	project, file := strings.ToLower(filepath.Base(lab.Dir())), filepath.Join(lab.Dir(), "compose.yaml")
 	for _, release := range []string{"first", "second"} {
 		must(t, os.WriteFile(file, fmt.Appendf(nil, withHooks, tinyTag(t), release), 0o644))
-		t.Log(types(0, "deploy", "-p", project, file).Stderr)
+		types(0, "deploy", "-p", project, file)
 	}
 	for hook, want := range map[string]int{"pre_start": 2, "post_start": 2, "pre_stop": 1} {
 		lines := types(0, "exec", "-u", "0", project+"-web", "/tiny", "cat", "/data/"+hook).Stdout

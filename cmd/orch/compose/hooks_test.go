@@ -38,7 +38,8 @@ volumes: {data: {}, logs: {}}
 		t.Fatalf("got %d services and %v, want 3 and one warning about dns", len(p.Services), p.Findings)
 	}
 	web, first, second := p.Services[0].Job, p.Services[1].Job, p.Services[2].Job
-	warm := api.Hook{Command: []string{"warm", "up"}, User: "root", Privileged: true, WorkingDir: "/srv", Env: map[string]string{"C": "hook"}}
+	warm := api.Hook{Command: []string{"warm", "up"}, User: "root", Privileged: true, WorkingDir: "/srv"}
+	warm.Env = map[string]string{"C": "hook"}
 	for what, c := range map[string]struct{ got, want any }{
 		"post_start":   {web.PostStart, []api.Hook{warm}},
 		"allowances":   {web.Access().Needs(), []string{api.AllowPrivileged}},

@@ -114,7 +114,7 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	}
 	next.RemovedVolumes = e.removedBefore(old, next)
 	next.Rehash(old)
-	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowTimeLimit(old, next, now)); err != nil {
+	if err := cmp.Or(e.settlePrevious(old, next, now), e.allKnowTimeLimit(old, next, now), e.allKnowHooks(old, next, now)); err != nil {
 		return nil, err
 	}
 	next.Deployed = e.Index.KeptValues(&next.Spec)

@@ -10,7 +10,9 @@ import (
 // allKnowHooks returns an error if next, the version after old or nil, gets hooks that some member does not know. That node would leave the
 // job alone: it would neither stop its old tasks, nor lead connections to the new ones.
 func (e *Editor) allKnowHooks(old, next *record.Job, now time.Time) error {
-	has := func(j *record.Job) bool { return j != nil && !j.Removed && len(j.Spec.PostStart)+len(j.Spec.PreStop) > 0 }
+	has := func(j *record.Job) bool {
+		return j != nil && !j.Removed && len(j.Spec.PostStart)+len(j.Spec.PreStop) > 0
+	}
 	if has(old) || !has(next) {
 		return nil
 	}

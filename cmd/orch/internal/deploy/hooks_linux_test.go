@@ -3,6 +3,7 @@ package deploy_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,7 +26,8 @@ import (
 // with that code. Otherwise the image app:bad crashes. The image app:none does not exist.
 type hookCluster struct {
 	*peertest.Cluster
-	dial rest.DialFunc
+	dial    rest.DialFunc
+	project string // its directory; that of the cluster may be below /dev, of which no files are sent
 
 	mu    sync.Mutex
 	out   strings.Builder // of the last command
@@ -34,7 +36,7 @@ type hookCluster struct {
 
 func withHookCluster(t *testing.T, nodes int, f func(*testing.T, *hookCluster)) {
 	peertest.Test(t, peertest.Options{Nodes: nodes, Volumes: true, Silent: true, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
-		h := &hookCluster{Cluster: c, dial: c.Nodes[0].Agent.ServeAPI()}
+		h := &hookCluster{Cluster: c, project: t.TempDir(), dial: c.Nodes[0].Agent.ServeAPI()}
 		c.Play(h.behaviour)
 		f(t, h)
 	})
@@ -47,7 +49,8 @@ func (h *hookCluster) behaviour(s runtime.Spec) fake.Behaviour {
 	case len(s.Command) == 3 && s.Command[0] == "work":
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if s.Labels.Job != "" { // else only its image is fetched
+		fetched := func(o runtime.Spec) bool { return maps.Equal(o.Env, s.Env) } // the variables name the attempt
+		if !slices.ContainsFunc(h.works, fetched) {
 			h.works = append(h.works, s)
 		}
 		takes, _ := time.ParseDuration(s.Command[1])
@@ -67,7 +70,7 @@ func (h *hookCluster) Write(b []byte) (int, error) {
 
 // file writes the Compose file.
 func (h *hookCluster) file(format string, args ...any) {
-	testkit.Must(h.T, os.WriteFile(filepath.Join(h.Dir, "compose.yaml"), fmt.Appendf([]byte("name: shop\n"), format, args...), 0o644))
+	testkit.Must(h.T, os.WriteFile(filepath.Join(h.project, "compose.yaml"), fmt.Appendf([]byte("name: shop\n"), format, args...), 0o644))
 }
 
 // run runs a command, interrupts it after limit, and returns its exit code.
@@ -78,7 +81,7 @@ func (h *hookCluster) run(line string, limit time.Duration) int {
 	h.out.Reset()
 	code := commands.Run(ctx, commands.Call{
 		Args: strings.Fields(line), Stdin: strings.NewReader(""), Stdout: h, Stderr: h, Dial: h.dial,
-		Environ: []string{"COMPOSE_FILE=" + filepath.Join(h.Dir, "compose.yaml")},
+		Environ: []string{"COMPOSE_FILE=" + filepath.Join(h.project, "compose.yaml")},
 	})
 	h.T.Logf("orch %s: exit code %d\n%s", line, code, &h.out)
 	return code
@@ -118,7 +121,9 @@ func (h *hookCluster) wantWeb(state api.JobState, image string) {
 
 // events returns what has happened since a time to the containers of a job.
 func (h *hookCluster) events(job string, event fake.Event, since time.Time) []peertest.Entry {
-	return slices.DeleteFunc(h.History(), func(e peertest.Entry) bool { return e.Labels.Job != job || e.Event != event || e.At.Before(since) })
+	return slices.DeleteFunc(h.History(), func(e peertest.Entry) bool {
+		return e.Labels.Job != job || e.Event != event || e.At.Before(since)
+	})
 }
 
 func TestPreStartRunsOnceForARelease(t *testing.T) {
@@ -160,6 +165,35 @@ func TestPreStartRunsOnceForARelease(t *testing.T) {
 		h.wantWorks("shop-web-pre-start app:2", "shop-web-pre-start-2 seed:1")
 		if jobs, err := h.Nodes[0].Agent.Jobs(t.Context()); err != nil || len(jobs) != 1 {
 			t.Errorf("got %d jobs and the error %v, want only the service", len(jobs), err)
+		}
+	})
+}
+
+func TestPreStartWithFilesOfThisMachine(t *testing.T) {
+	withHookCluster(t, 2, func(t *testing.T, h *hookCluster) {
+		for i, sql := range []string{"create", "alter"} {
+			home := h.Nodes[i]
+			h.dial = home.Agent.ServeLocalAPI()
+			if i > 0 {
+				h.want("update shop-web --constraint node.id=="+string(home.ID)+" -d", 0)
+				h.want("move --without-data shop-web.0 "+home.Name, 0)
+			}
+			testkit.Must(t, os.WriteFile(filepath.Join(h.project, "next.sql"), []byte(sql), 0o644))
+			h.file(`services:
+  web:
+    image: app:1
+    volumes: ["./uploads:/uploads"]
+    deploy: {update_config: {monitor: 1s}}
+    pre_start: [{command: work 1s 0, configs: [sql]}]
+configs: {sql: {file: next.sql}}
+`)
+			h.want("deploy --dry-run", 0, "run shop-web-pre-start")
+			h.want("deploy", 0)
+			h.want("deploy", 0, "has not changed")
+			if got := h.works[0].Labels.Node; got != home.ID {
+				t.Errorf("the step ran on %s, want %s, which has the directory of its service", got, home.ID)
+			}
+			h.wantWorks("shop-web-pre-start app:1")
 		}
 	})
 }
@@ -277,7 +311,7 @@ func TestPostStartAndPreStop(t *testing.T) {
 
 func TestRunLikeWhatIsNotDeployed(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
-		testkit.Must(t, os.WriteFile(filepath.Join(h.Dir, "tools.conf"), []byte("verbose"), 0o644))
+		testkit.Must(t, os.WriteFile(filepath.Join(h.project, "tools.conf"), []byte("verbose"), 0o644))
 		h.file(`services:
   db: {image: "db:1", deploy: {update_config: {monitor: 1s}}}
   tools: {image: "tools:1", profiles: [debug], depends_on: [db], volumes: ["./tools.conf:/tools.conf:ro"]}

@@ -86,7 +86,8 @@ func (d *command) keepOneOff(name string) (runs map[string]bool, err error) {
 				needed[after.Service] = true
 			}
 		case !deployed || progress.Status{Job: stored}.Stopped():
-			return nil, api.Errorf(api.NotRunning, "it depends on %s, which does not run", s.Name).WithHint("orch deploy %s starts that", s.Name)
+			return nil, api.Errorf(api.NotRunning, "it depends on %s, which does not run", s.Name).
+				WithHint("orch deploy %s starts that", s.Name)
 		}
 	}
 	keep := map[string]bool{}

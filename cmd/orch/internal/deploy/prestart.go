@@ -139,6 +139,21 @@ func followData(ctx context.Context, c cli.Client, step *api.Job, old api.Job) e
 	return nil
 }
 
+// unpinned returns step with its directories as scratch, so that only its constraints choose the node. A pin would outlive the step, and
+// keep that of the next release on the old files after the service has moved.
+func unpinned(step api.Job) api.Job {
+	data := step.Data()
+	for _, v := range step.Volumes {
+		holdsVolume := slices.ContainsFunc(step.Volumes, func(o api.Volume) bool { // that has to go on binding the step
+			return o.Named() && strings.HasPrefix(o.Target, v.Target+"/") && !slices.Contains(step.Scratch, o.Target)
+		})
+		if v.OfNode() && slices.Contains(data, v.Source) && !holdsVolume {
+			step.Scratch = append(slices.Clip(step.Scratch), v.Target)
+		}
+	}
+	return step
+}
+
 // describeSteps returns the lines of a dry run about the pre_start of s.
 func (d *command) describeSteps(ctx context.Context, c cli.Client, s *compose.Service) (lines []string, err error) {
 	steps, err := d.dueSteps(ctx, c, s)
@@ -193,7 +208,7 @@ func (p *preStart) run(ctx context.Context, steps []api.Job) error {
 			return p.giveUp(ctx, err)
 		}
 		tell(p.w, "%s runs before %s starts", step.Name, name)
-		end, err := runStep(ctx, p.w, marked(step.Spec(), p.stopped))
+		end, err := runStep(ctx, p.w, marked(unpinned(step.Spec()), p.stopped))
 		if end == stepMayRun && p.stopped != 0 {
 			tell(p.w, "%s stays stopped, since %s may still write to its data. orch deploy waits for that, and goes on", name, step.Name)
 			return err
