@@ -2,6 +2,7 @@ package volumes_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
@@ -33,6 +34,20 @@ func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
 			if got != want {
 				t.Errorf("format %d: n2 %s: got %t, want %t", format, what, got, want)
 			}
+		}
+	}
+}
+
+func TestNodeThatCannotReadAJobGetsNoVote(t *testing.T) {
+	for format, want := range map[int]int{api.FormatThree: 1, api.FormatFive: 0} {
+		c := nodetest.NewWatched(t, 0)
+		c.SetVolume("gone", "engineofgone", record.Volume{Quorum: &record.Quorum{LeaseTime: api.Duration(time.Second)}})
+		c.AddApp(func(j *api.Job) { j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}} })
+		c.Job("app").Format = format
+		c.Wait(time.Second)
+		ask := effect.LeaseRequest{Volume: "pgdata", Stamp: c.World(c.Now).PrimaryOf("pgdata").Stamp, Failover: true}
+		if got := c.Volumes().Grant(nodetest.ID("n2"), []effect.LeaseRequest{ask}, c.Now); len(got) != want {
+			t.Errorf("format %d: got the grants %v, want %d", format, got, want)
 		}
 	}
 }
