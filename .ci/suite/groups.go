@@ -43,6 +43,10 @@ var groups = []group{
 		owns: func(t test) bool { return t.in(".ci/promises") },
 	},
 	{
+		name: "planted", target: "test-all", about: "the simulator catches each planted bug", cached: true,
+		owns: func(t test) bool { return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink") },
+	},
+	{
 		name: "nodes", target: "test-all", about: "real nodes that run processes",
 		owns: func(t test) bool { return t.in("scenarios", "scenarios/experiment/live") && !smoke(t) },
 	},
