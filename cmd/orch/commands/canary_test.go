@@ -120,7 +120,8 @@ configs:
 	v1, v2 := file("v1"), file("v2")
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch(deploy+v1, exit.Done)
-		o.orch(deploy+"--canary 2 "+v2, exit.Done, "all tasks of shop-lone", "failed requests of shop-web: canaries", "orch promote -p shop")
+		o.orch(deploy+"--canary 2 "+v2, exit.Done, "all tasks of shop-lone", "failed requests of shop-web: canaries",
+			"orch promote -p shop")
 		o.runs("shop-web", "v2* v2* v1")
 		o.runs("shop-each", "v2* v2* v1")
 		o.orch("scale shop-proxy=4", exit.Done)

@@ -53,7 +53,6 @@ func (d *command) showCanaries(ctx context.Context, c cli.Client) error {
 		jobview.WatchCanaries(ctx, d.env, c, waiting...)
 	}
 	names := cli.Texts(waiting, func(j api.Job) string { return j.Name })
-	d.say("%s waits at the canaries of %s. orch stats -p %[1]s · orch promote -p %[1]s · orch rollback -p %[1]s",
-		d.plan.Project, strings.Join(names, ", "))
+	d.say("with canaries: %s. orch stats -p %s · orch rollback -p %[2]s", strings.Join(names, ", "), d.plan.Project)
 	return nil
 }

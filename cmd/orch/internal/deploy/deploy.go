@@ -113,7 +113,8 @@ codes are those of orch run.`,
 	f.BoolVar(&d.rebuild, "build", false, "also build images again whose files have not changed")
 	f.BoolVar(&d.source.NoBuild, "no-build", false, "build nothing: pull the images of the file, as for a copy without its sources")
 	f.BoolVar(&d.pull, "pull", false, "ask the registry for new images of the same names")
-	f.IntVar(&d.canary, "canary", 0, "replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
+	f.IntVar(&d.canary, "canary", 0,
+		"replace only `N` tasks of each changed service that has more, and wait for orch promote; 0 replaces all")
 	f.BoolVarP(&d.detach, "detach", "d", false, "wait only for services on which others depend")
 	f.BoolVar(&d.atomic, "atomic", false, "go back to the last good release if a service fails or the time is up")
 	WithImageFlag(cmd, &d.withImage, "--atomic")

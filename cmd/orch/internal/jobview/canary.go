@@ -17,7 +17,8 @@ func WatchCanaries(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.
 	var watch time.Duration
 	for _, job := range jobs {
 		if len(job.Domains) == 0 {
-			fmt.Fprintf(env.Stderr, "%s has no domain, so its requests are not counted. orch logs %[1]s shows how its canaries do\n", job.Name)
+			fmt.Fprintf(env.Stderr, "%s has no domain, so its requests are not counted. orch logs %[1]s shows how its canaries do\n",
+				job.Name)
 			continue
 		}
 		watch = max(watch, job.Monitor())
