@@ -166,6 +166,9 @@ func TestPreStartRunsOnceForARelease(t *testing.T) {
 		if jobs, err := h.Nodes[0].Agent.Jobs(t.Context()); err != nil || len(jobs) != 1 {
 			t.Errorf("got %d jobs and the error %v, want only the service", len(jobs), err)
 		}
+		h.want("rollback -p shop", 0)
+		h.wantWeb(api.JobRunning, "app:1")
+		h.wantWorks()
 	})
 }
 
@@ -274,6 +277,10 @@ func TestPreStartOutlivesItsDeploy(t *testing.T) {
 			t.Errorf("orch status does not say %q", want)
 		}
 		h.want("deploy", 0)
+		h.wantWeb(api.JobRunning, "app:2")
+
+		h.file(migratesData, "app:4", 0, "8s 0")
+		h.want("deploy --atomic --timeout 5s", exit.Waiting, "which an earlier deploy has started")
 		h.wantWeb(api.JobRunning, "app:2")
 	})
 }
