@@ -61,7 +61,8 @@ func ownProject(_ *Server, r *http.Request, who api.Token) error {
 	if slices.Contains(who.Projects, pathName(r)) {
 		return nil
 	}
-	return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q", who.Name, strings.Join(who.Projects, ", "), pathName(r))
+	return api.Errorf(api.Forbidden, "token %s is for %s, and not for project %.80q",
+		who.Name, strings.Join(who.Projects, ", "), pathName(r))
 }
 
 // deploying turns a method of api.Deployer into a function of any service.
@@ -77,6 +78,7 @@ func deploying[In, Out any](
 	}
 }
 
+// listReleases answers with the releases of a project, whose ETags are keyed as those of its jobs are.
 func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.ProjectRelease, err error) {
 	var q api.ReleaseQuery
 	q.Check, err = boolParameter(r.URL.Query(), "check")
@@ -89,7 +91,14 @@ func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.P
 			return nil, api.Errorf(api.BadQuery, "number: %.40q is not the number of a release", text)
 		}
 	}
-	return deploying(api.Deployer.ProjectReleases)(s.cfg.Service, r.Context(), pathName(r), q)
+	all, err := deploying(api.Deployer.ProjectReleases)(s.cfg.Service, r.Context(), pathName(r), q)
+	k, labels := s.keyerOf(r), map[string]string{api.LabelProject: pathName(r)}
+	for _, release := range all {
+		for i, one := range release.Services {
+			release.Services[i].ETag = k.etag(api.Job{Name: one.Service.Job, Labels: labels, ETag: one.ETag})
+		}
+	}
+	return all, err
 }
 
 // showRelease returns r as the holder of a token may see it.

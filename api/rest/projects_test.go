@@ -13,7 +13,7 @@ func oneRelease() api.ProjectRelease {
 	web := api.DeployedService{Name: "web", Job: "shop-web", Image: "shop:1.8"}
 	return api.ProjectRelease{
 		Number: 14, State: api.ReleaseCurrent, Time: noon, By: "ci", Commit: "9f31c2e",
-		Services: []api.ReleasedService{{Service: web, ETag: "3-5e1f09ab", Changed: []string{"image"}, Active: true}},
+		Services: []api.ReleasedService{{Service: web, ETag: storedETag, Changed: []string{"image"}, Active: true}},
 	}
 }
 

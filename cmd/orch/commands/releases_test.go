@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -34,7 +35,8 @@ services:
   worker: *app
 `
 
-// A releaseRig runs commands about the project shop. The image app:bad crashes in web, and app:slow has a migration of 40s.
+// A releaseRig runs commands about the project shop. The image app:bad crashes in web, app:slow has a migration of 40s, and that
+// of app:typo fails.
 type releaseRig struct {
 	*peertest.Cluster
 	dials []rest.DialFunc // by node
@@ -52,6 +54,8 @@ func withReleases(t *testing.T, nodes int, file string, test func(*testing.T, *r
 			switch job := s.Labels.Job; {
 			case job == "shop-migrate" && s.Image == "app:slow":
 				return fake.Behaviour{Ends: true, RunFor: 40 * time.Second}
+			case job == "shop-migrate" && s.Image == "app:typo":
+				return fake.Behaviour{Ends: true, RunFor: time.Second, ExitCode: 1}
 			case job == "shop-migrate":
 				return fake.Behaviour{Ends: true, RunFor: time.Second}
 			case job == "shop-web" && s.Image == "app:bad":
@@ -198,6 +202,35 @@ func TestInterruptedAndKilledDeploys(t *testing.T) {
 	})
 }
 
+func TestRollbackEndsAFailingMigration(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.do("TAG=typo deploy --atomic", exit.Failed, "shop-migrate is stopped", "shop runs release 3 (back to 1)")
+		r.NoStarts(time.Minute, "after the rollback")
+		r.do("TAG=2 deploy", exit.Done)
+		r.wantImages("app:2 app:2 app:2")
+	})
+}
+
+func TestDeployEndsWhenItLosesTheLock(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(t *testing.T, r *releaseRig) {
+		var cutOff atomic.Bool
+		a := r.begin(t.Context(), func(ctx context.Context) (net.Conn, error) {
+			if cutOff.Load() {
+				return nil, errors.New("no route")
+			}
+			return r.dials[0](ctx)
+		}, "TAG=slow deploy")
+		time.Sleep(2 * time.Second)
+		cutOff.Store(true)
+		time.Sleep(api.ProjectLockTime)
+		r.Did(r.Nodes[0].Agent.LockProject(t.Context(), "shop", api.LockRequest{Deploy: "otherone", Action: api.LockTake, By: "bob"}))
+		cutOff.Store(false)
+		a().Want(t, exit.Refused, "a deploy by bob has taken over shop")
+		r.wantWords("jobs -q", "shop-migrate")
+	})
+}
+
 func TestUnwatchedReleases(t *testing.T) {
 	withReleases(t, 1, releasedShop, func(_ *testing.T, r *releaseRig) {
 		r.do("TAG=1 deploy -d", exit.Done, "release 1 of shop goes on without being watched")
@@ -262,7 +295,8 @@ func TestTenReleasesAreKept(t *testing.T) {
 		}
 		r.wantWords("history -p shop -q", "11 10 9 8 7 6 5 4 3 2")
 		agent := r.Nodes[0].Agent
-		if got, want := strings.Join(agent.ReleasedImages(), " "), "app:11 app:10 app:9 app:8 app:7 app:6 app:5 app:4 app:3 app:2"; got != want {
+		const want = "app:11 app:10 app:9 app:8 app:7 app:6 app:5 app:4 app:3 app:2"
+		if got := strings.Join(agent.ReleasedImages(), " "); got != want {
 			t.Errorf("got the images %s, want %s", got, want)
 		}
 		r.do("rm -p shop", exit.Done)
@@ -316,5 +350,32 @@ func TestDeployThroughANodeWithoutReleases(t *testing.T) {
 		r.do("TAG=2 deploy --atomic", exit.Usage, "nothing was changed", "keeps no releases")
 		r.do("rollback -p shop", exit.Usage, "keeps no releases")
 		r.wantImages("app:1 app:1 app:1")
+	})
+}
+
+// A prunedEngine has all images but app:1.
+type prunedEngine struct {
+	runtime.Driver
+	otherImageMethods
+}
+
+// otherImageMethods are not called. They lie one level deeper, so that those of the driver win.
+type otherImageMethods struct{ runtime.ImageDriver }
+
+func (prunedEngine) FindImage(_ context.Context, name string) (runtime.Image, error) {
+	if name == "app:1" {
+		return runtime.Image{}, runtime.ErrNoImage
+	}
+	return runtime.Image{}, nil
+}
+
+func TestRollbackAfterImagesWerePruned(t *testing.T) {
+	withReleases(t, 1, releasedShop+"volumes: {}", func(_ *testing.T, r *releaseRig) { // for the tunnel, over which images are found
+		r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Drivers[0] = prunedEngine{Driver: cfg.Drivers[0]} })
+		r.dials[0] = r.Nodes[0].Agent.ServeAPI()
+		r.do("TAG=1 deploy", exit.Done)
+		r.do("TAG=2 deploy", exit.Done)
+		r.do("rollback -p shop", exit.NotFound, "nothing was changed", "needs the image app:1 of web")
+		r.wantWords("history -p shop --format {{.Number}}{{.Missing}}", "2[] 1[app:1]")
 	})
 }

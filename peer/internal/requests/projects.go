@@ -21,7 +21,8 @@ func (rq *Requests) ProjectReleases(ctx context.Context, project string, q api.R
 	if err := w.Ready(); err != nil {
 		return nil, err
 	}
-	all := slices.DeleteFunc(deploys.Of(w, project).List(), func(r api.ProjectRelease) bool { return q.Number != 0 && r.Number != q.Number })
+	unasked := func(r api.ProjectRelease) bool { return q.Number != 0 && r.Number != q.Number }
+	all := slices.DeleteFunc(deploys.Of(w, project).List(), unasked)
 	if q.Check {
 		if err := rq.noteMissingImages(ctx, all); err != nil {
 			return nil, err

@@ -93,7 +93,8 @@ func releasePrinter(env *cli.Env) output.Printer[api.ProjectRelease] {
 		Name: number,
 		Columns: []output.Column[api.ProjectRelease]{
 			{Head: "RELEASE", Key: "number", Cell: number},
-			{Head: "STATE", Key: "state", State: true, Cell: releaseStateText, Value: func(r api.ProjectRelease) string { return string(r.State) }},
+			{Head: "STATE", Key: "state", State: true, Cell: releaseStateText,
+				Value: func(r api.ProjectRelease) string { return string(r.State) }},
 			{Head: "WHEN", Key: "time", Age: true, Cell: func(r api.ProjectRelease) string { return output.Ago(env.Now(), r.Time) },
 				Value: func(r api.ProjectRelease) string { return output.Timestamp(r.Time) }},
 			{Head: "BY", Key: "by", Cell: func(r api.ProjectRelease) string { return cmp.Or(r.By, "-") }},

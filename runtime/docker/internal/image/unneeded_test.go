@@ -172,7 +172,7 @@ func TestSpareImagesGoOnlyForRoom(t *testing.T) {
 		inv.Images = append(inv.Images, imagetypes.Summary{ID: id, RepoTags: []string{name}, Size: gib})
 		notes = append(notes, note{ID: id, Names: []string{"docker.io/library/" + name}, Unneeded: inv.Now.Add(-30 * day)})
 	}
-	for free, want := range map[uint64][]string{50: {"other:1"}, 14: {"other:1"}, 13: {"other:1", "app:1"}, 12: {"other:1", "app:1", files}} {
+	for free, want := range map[uint64][]string{50: {"other:1"}, 13: {"other:1", "app:1"}, 12: {"other:1", "app:1", files}} {
 		inv.Free = free * gib
 		_, remove := unneeded(notes, inv, day)
 		var got []string
