@@ -14,15 +14,16 @@ import (
 func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
 	n := &nodeChange{env: env, verb: "forget"}
 	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
-		volumes, err := c.Volumes(ctx)
-		if err != nil {
-			return api.Node{}, fmt.Errorf("cannot list the volumes: %w", err)
-		}
+		volumes, listErr := c.Volumes(ctx)
 		node, err := c.RemoveNode(ctx, name)
-		if err == nil {
-			preview.RemovedNode(env, volumes, node.ID)
+		if err != nil {
+			return node, err
 		}
-		return node, err
+		if listErr != nil {
+			fmt.Fprintf(env.Stderr, "warning: cannot say which volumes %s had: %v\n", node.Name, listErr)
+		}
+		preview.RemovedNode(env, volumes, node.ID)
+		return node, nil
 	}
 	return n.register(&cobra.Command{
 		Use:   "rm NODE...",
