@@ -33,6 +33,7 @@
 //	go test ./scenarios/datatest -run TestYear -years 200
 //	go test ./scenarios/datatest -run TestYear -seed 17 -shorten    # prints the steps that matter, as a test
 //	go test ./scenarios/datatest -run TestYear -years 50 -ignore stalled,empty
+//	go test ./scenarios/datatest -run TestYear -years 500 -without gate -failfast    # has to fail
 //
 // A step is a line of text:
 //
@@ -46,10 +47,11 @@
 //	save m1                takes a snapshot, for: setback m1
 //	prune m1 va            deletes a volume or a copy behind the back of orch
 //	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
+//	config shop TEXT       writes $SRV/shop/conf, which a service can have as /conf
 //	rename shop prod       moves that directory on m1
 //
 // $SRV is a directory that each machine has. In orch volume, $SRV/shop/data is the volume that stands for that directory. The
-// image "bad" fails to start, the command "sleep N" ends after N seconds, and the volume "local" is for global jobs.
+// image or config "bad" fails to start, the command "sleep N" ends after N seconds, and the volume "local" is for global jobs.
 //
 // A case is a script. All checks run after each step, and again when all faults have ended after the last:
 //
@@ -63,8 +65,8 @@
 //		y.wantOn("a", to)
 //	})
 //
-// The year does not judge data of which both sides of a partition may have their own. Damaged files, missing disks and wrong
-// clocks are drawn only by TestSeeds.
+// The manual's guarantees.md lists what the year does not judge, and whoever loosens a check adds to that list. Damaged files,
+// missing disks and wrong clocks are drawn only by TestSeeds.
 //
 // # Files
 //
@@ -78,4 +80,6 @@
 //   - year, year_draw, year_steps: TestYear, what it draws, and how steps are played
 //   - year_ledger, year_consent: what tasks have written, and what a person has asked for or accepted
 //   - year_check, year_copies, year_exit: what has to be true of data, of copies, and after a command
+//   - year_exit_settings, year_release: the same for commands about nodes and secrets, and for deploys
+//   - found: years that have failed, as scripts
 package datatest

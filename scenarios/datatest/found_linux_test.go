@@ -70,3 +70,16 @@ func TestMoveSetsAsideOldFilesInTheDirectoryOfAVolume(t *testing.T) {
 		y.wantAlert(api.AlertDataSetAside, "on m2")
 	})
 }
+
+func TestJobWithFewerCopiesLowersNoNumberByMountingAVolume(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			orch node drain m3
+			orch run --name b -v vb:/vb --copies 2 --copy-every 10s app:1
+			orch rm b
+			orch run --name a -v va:/va --copies 1 --copy-every 10s app:1
+			orch update a -v vb:/vb
+			orch node resume m3`)
+		y.expect("vb has two copies", func() bool { return len(y.copiesOf("vb")) == 2 })
+	})
+}

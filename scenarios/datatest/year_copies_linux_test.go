@@ -71,7 +71,11 @@ func lasts(since *time.Time, so bool) time.Duration {
 
 // upToDate returns the copies of d whose disks have all writes of that age. One that is away counts: its machine has an alert.
 func (y *year) upToDate(d *data, v view, age time.Duration) []api.VolumeCopy {
-	due := y.asOf(d.newest, time.Now().Add(-age))
+	log := d.newest
+	if d.harmed && len(d.home.partsOf(d.volume)) > 0 { // a home that was set back cannot send more than it has
+		log = y.filesOn(d.home, d.volume)[logFile]
+	}
+	due := y.asOf(log, time.Now().Add(-age))
 	return where(v.entries(d.volume), func(e api.VolumeCopy) bool {
 		m := y.named(e.NodeName)
 		return e.Copy && m != nil && (m.outOfReachSince(time.Now()) || covers(y.logsIn(m.partsOf(d.volume)...), due))

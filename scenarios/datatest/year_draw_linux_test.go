@@ -309,7 +309,7 @@ func (d dice) sideJob() string {
 }
 
 func (d dice) oneOff() string {
-	return d.of(d.up...) + ": orch run --like " + d.anyJob() + d.of(d.of("", " -- sleep 3"), " -- sleep 3", " -- sleep 170 &")
+	return d.of(d.up...) + ": orch run" + d.rarely(" -d --name once") + " --like " + d.anyJob() + d.of(d.of("", " -- sleep 3"), " -- sleep 3", " -- sleep 170 &")
 }
 
 // deploy draws a Compose file and deploys it, always on m1: the same path on another machine is another directory.
@@ -321,6 +321,9 @@ func (d dice) release() string {
 	const hooks = `, post_start: [{command: "true"}], pre_stop: [{command: "true"}]`
 	proxy := fmt.Sprintf(`, proxy: {image: "%s", configs: [conf], depends_on: [db], deploy: {replicas: 2, update_config: {monitor: 2s}}%s}`,
 		d.of("proxy:1", "proxy:1", "proxy:1", "proxy:2", "proxy:2", "bad"), d.of("", "", migration, hooks))
+	if d.IntN(2) == 0 {
+		proxy = strings.Replace(proxy, "configs: [conf]", `volumes: ["./conf:/conf:ro"]`, 1)
+	}
 	return "config " + d.project + d.of(" one", " two", " three", " four", " bad") + "\n" +
 		d.deployWith(d.of("", "", migration, hooks), proxy) + d.of("", "", " --atomic", " --canary 1") + d.rarely(" &")
 }
@@ -339,10 +342,11 @@ func hasCanaries(j api.Job) bool { return j.Update.Canary > 0 }
 
 // deployWith draws a deploy with further keys of the service db, and further services.
 func (d dice) deployWith(keys, others string) string {
+	const watched = "deploy: {update_config: {monitor: 2s}}" // waiting costs the test most
 	source := d.of("./data", "./data", "./data", "store")
-	services := fmt.Sprintf(`db: {image: "db:%s", volumes: ["%s:/data"%s]%s}`, d.of("1", "1", "2"), source,
+	services := fmt.Sprintf(`db: {image: "db:%s", `+watched+`, volumes: ["%s:/data"%s]%s}`, d.of("1", "1", "2"), source,
 		d.rarely(`, "logs:/logs"`), d.of("", ", x-orch-copies: 0", ", x-orch-copies: 1", ", x-orch-copies: 1")+keys)
-	services += d.of("", fmt.Sprintf(`, web: {image: "web:1", volumes: ["%s:/data:ro"]}`, source))
+	services += d.of("", fmt.Sprintf(`, web: {image: "web:1", `+watched+`, volumes: ["%s:/data:ro"]}`, source))
 	file := "{services: {" + services + others + "}, volumes: {store: {}, logs: {}}, configs: {conf: {file: ./conf}}}"
 	return fmt.Sprintf("compose %s %s\nm1: orch deploy $SRV/%[1]s/compose.yaml -p shop%[3]s",
 		d.project, file, d.of("", " --prune")+d.rarely(d.of(" --dry-run", " --without-data")))

@@ -29,7 +29,7 @@ func (y *year) checkExit(c *call) {
 func (c *call) contested() bool {
 	return slices.ContainsFunc(c.beside, func(o *call) bool {
 		ended := !slices.Contains(c.y.calls, o)
-		harmless := o.has("--like") || o.verb == "volume verify" || o.verb == "status" || ended && o.refused()
+		harmless := o.has("--like") && !o.has("-d") || o.verb == "volume verify" || o.verb == "status" || ended && o.refused()
 		return !harmless
 	})
 }

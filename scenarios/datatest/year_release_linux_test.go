@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 
@@ -14,8 +15,8 @@ import (
 // A release is what the files of a project have asked for.
 type release struct {
 	Services map[string]struct {
-		Image   string
-		Configs []any
+		Image            string
+		Configs, Volumes []any
 	}
 	config string
 }
@@ -69,8 +70,9 @@ func (y *year) notReleased(c *call, v view) string {
 			continue
 		}
 		all := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name && !o.on.gone && o.runs() })
+		configured := slices.Contains(want.Configs, "conf") || slices.Contains(want.Volumes, "./conf:/conf:ro")
 		released := where(all, func(o *container) bool {
-			return o.spec.Image == want.Image && (len(want.Configs) == 0 || configOf(o.spec) == c.ships.config)
+			return o.spec.Image == want.Image && (!configured || configOf(o.spec) == c.ships.config)
 		})
 		due := max(len(all), j.Replicas)
 		if hasCanaries(j) {

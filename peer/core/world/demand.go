@@ -24,7 +24,7 @@ func (w *World) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
 	})
 	namedAnew := slices.ContainsFunc(d.Asks, func(a record.Ask) bool {
 		same := func(b record.Ask) bool { return a.Job == b.Job && a.Count == b.Count }
-		return w.Index.Jobs[a.Job].Rollback == nil && !slices.ContainsFunc(kept.AllAsks(), same)
+		return namesNumber(w.Index.Jobs[a.Job], name) && !slices.ContainsFunc(kept.AllAsks(), same)
 	})
 	if kept.Count > d.Count && !lowered && !namedAnew && !w.Bug.ForgetsDemand() {
 		d.Ask = record.Ask{Count: max(d.Count, w.notRemoved(name, kept.Count))}
@@ -33,6 +33,13 @@ func (w *World) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
 	d.MaxPause = cmp.Or(d.MaxPause, kept.MaxPause, replicaDefaults.MaxPause)
 	d.Group = kept.Group
 	return d, lowered
+}
+
+// namesNumber reports whether a user has given j its number of replicas for the named volume. That is not so if j was rolled back, or
+// had the number before it got the volume.
+func namesNumber(j *record.Job, volume string) bool {
+	broughtAlong := j.Previous != nil && j.Previous.Copies == j.Spec.Copies && !j.Previous.Mounts(volume)
+	return j.Rollback == nil && !broughtAlong
 }
 
 // replicaDefaults has the times of a job that names only a number of replicas.
