@@ -69,13 +69,17 @@ func lasts(since *time.Time, so bool) time.Duration {
 	return time.Since(*since)
 }
 
+// logAtHome returns the log that the home of d can send. Between an accepted loss and the next start, that is not the newest.
+func (y *year) logAtHome(d *data) string {
+	if len(d.accepted(d.since, time.Now())) == 0 || len(d.home.partsOf(d.volume)) == 0 {
+		return d.newest
+	}
+	return y.filesOn(d.home, d.volume)[logFile]
+}
+
 // upToDate returns the copies of d whose disks have all writes of that age. One that is away counts: its machine has an alert.
 func (y *year) upToDate(d *data, v view, age time.Duration) []api.VolumeCopy {
-	log := d.newest
-	if d.harmed && len(d.home.partsOf(d.volume)) > 0 { // a home that was set back cannot send more than it has
-		log = y.filesOn(d.home, d.volume)[logFile]
-	}
-	due := y.asOf(log, time.Now().Add(-age))
+	due := y.asOf(y.logAtHome(d), time.Now().Add(-age))
 	return where(v.entries(d.volume), func(e api.VolumeCopy) bool {
 		m := y.named(e.NodeName)
 		return e.Copy && m != nil && (m.outOfReachSince(time.Now()) || covers(y.logsIn(m.partsOf(d.volume)...), due))
@@ -156,7 +160,7 @@ func (y *year) checkRestore(d *data, m *machine, at time.Time) string {
 	}
 	has := y.filesOn(m, name)
 	log := has[logFile]
-	ofThen := strings.HasPrefix(log, y.asOf(d.newest, at.Add(-time.Second))) && y.states[log].since.Before(at.Add(time.Second))
+	ofThen := strings.HasPrefix(log, y.asOf(y.logAtHome(d), at.Add(-time.Second))) && y.states[log].since.Before(at.Add(time.Second))
 	dated := at.After(d.since) && y.calmSince(at) // else it may be of a home that was given up
 	if err != nil || !y.wasWritten(has) || dated && !ofThen {
 		y.report(checkMoment, "the moment %s of %s on %s has %s: %v", at.Format(stamp), d.key, m, lastWrite(log), err)

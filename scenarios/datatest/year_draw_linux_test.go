@@ -72,6 +72,7 @@ var draws = []struct {
 	{ofNodes, 1, func(d dice) string { return "orch node rm " + d.of(d.down...) }},
 	{ofOutages, 12, func(d dice) string { return d.of("crash ", "kill ", "isolate ", "isolate ") + d.spared() }},
 	{ofOutages, 24, func(d dice) string { return d.of("", "wait 90s\n", "wait 90s\n") + "boot " + d.away() }},
+	{ofOutages, 8, dice.failover},
 	{ofOutages, 2, dice.link},
 	{ofOutages, 1, func(d dice) string { return "powercut " + d.of("1m", "20m") }},
 	{ofDisks, 3, func(d dice) string { return "save " + d.victim() + "\nwait 20s" }},
@@ -234,6 +235,22 @@ func (d dice) spared() string {
 }
 
 func (d dice) away() string { return d.of(slices.Concat(d.down, d.cutOff)...) }
+
+// failover draws the loss of a home for longer than its lease, with a write to the job just before, or on that home meanwhile.
+func (d dice) failover() string {
+	name := d.copied()
+	home := d.home(name)
+	if len(d.up) < 3 || !slices.Contains(d.up, home) {
+		return none
+	}
+	job := d.jobWith(func(j api.Job) bool { return j.Mounts(name) && serves(j) })
+	holder := d.copies(name)[0].NodeName
+	late := d.of("update "+job+" -d"+d.copyFlags(), "volume rm "+name+" --node "+holder)
+	return d.of(
+		fmt.Sprintf("%s: orch update %s --constraint node.hostname!=%s\ncrash %[1]s\nwait 75s", home, job, holder),
+		fmt.Sprintf("isolate %s\n%[1]s: orch %s\nwait 75s\nboot %[1]s\norch move %[3]s.0 %[1]s", home, late, job),
+	)
+}
 
 func (d dice) link() string {
 	from := d.victim()

@@ -66,7 +66,7 @@ func (y *year) notReleased(c *call, v view) string {
 		if j.Name == "" {
 			return "there is no service " + name
 		}
-		if c.verb == "rollback" && j.Writes() && c.value("--with-image") != name {
+		if c.verb == "rollback" && c.says(name+" stays as it is") && c.value("--with-image") != name {
 			continue
 		}
 		all := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name && !o.on.gone && o.runs() })

@@ -395,6 +395,9 @@ var plainRefusal = regexp.MustCompile(`error: cannot \w+ \S+: (volume \S+ is use
 
 // refused reports whether the command claims to have changed nothing.
 func (c *call) refused() bool {
+	if c.says("has taken over") { // a deploy that has lost its lock
+		return false
+	}
 	plain := c.code == 1 && plainRefusal.MatchString(c.out.String())
 	return c.code >= 2 && c.code <= 4 || plain || c.has("--dry-run")
 }
