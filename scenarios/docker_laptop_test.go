@@ -56,4 +56,10 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 	laptop.prints(ctx, admin+"logs shop-web", 2, "hello from the laptop") // one task on each node
 	laptop.must("docker image prune --all --force")
 	says(t, "the same without the image", laptop.types(ctx, admin+"deploy -p shop built.yaml").stderr, "has not changed")
+
+	must(t, os.WriteFile(filepath.Join(dir, "pages/index.html"), []byte("hello again"), 0o755))
+	laptop.must(ci + "deploy -p ci steps.yaml")
+	laptop.prints(ctx, ci+"exec ci-web /tiny cat /pages/index.html", 1, "hello again")
+	laptop.must(ci + "rollback -p ci")
+	laptop.prints(ctx, ci+"exec ci-web /tiny cat /pages/index.html", 1, "hello from the laptop")
 }

@@ -52,7 +52,7 @@ func (i *Images) fetchMounted(ctx context.Context, job, image string, progress f
 //
 // With pull "always" a registry has to answer, since only that knows whether there is something newer.
 func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
-	if spec.Image == "" || spec.Pull == "always" || i.cfg.Engine.HasImage(spec.Image) {
+	if spec.Image == "" || spec.Pull == "always" || i.has(ctx, spec.Image) {
 		return nil
 	}
 	nodes := i.cfg.Nodes(job)
@@ -88,6 +88,18 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		err = fmt.Errorf("%w; nor from another node: %w", pullErr, err)
 	}
 	return err
+}
+
+// has reports whether the engine has an image. The driver's list may be older than a docker image prune, so it counts only if the
+// engine does not deny it.
+func (i *Images) has(ctx context.Context, name string) bool {
+	if !i.cfg.Engine.HasImage(name) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	defer cancel()
+	_, err := i.cfg.Engine.FindImage(ctx, name)
+	return !errors.Is(err, runtime.ErrNoImage)
 }
 
 // pull gets the image of spec from a registry. If another node has it too, it does not wait long for a

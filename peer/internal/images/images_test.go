@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
@@ -52,6 +53,9 @@ func (e *engine) build(name string, size int) (id string) {
 	e.has[id], e.names[name] = archive, id
 	return id
 }
+
+// HasImage answers as a driver does whose list is out of date.
+func (e *engine) HasImage(string) bool { return true }
 
 func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error) {
 	e.mu.Lock()
@@ -146,6 +150,7 @@ func newNodes(t *testing.T, n int) []*node {
 		one := &node{engine: newEngine(), host: on.Host, dir: filepath.Join(t.TempDir(), "images")}
 		one.Images = images.Open(images.Config{
 			Dir: one.dir, Arch: "amd64", Engine: one.engine, Tunnel: on.Tunnel, NameOf: peer.ID.String, Log: testkit.Quiet(),
+			Nodes: func(string) []peer.ID { return on.Host.Network().Peers() },
 		})
 		nodes = append(nodes, one)
 	}
@@ -161,6 +166,15 @@ func (n *node) noParts(t *testing.T) {
 }
 
 const size = 3 << 20 // of the images
+
+func TestFetchGetsAnImageThatWasJustPruned(t *testing.T) {
+	n := newNodes(t, 2)
+	want := n[1].build("app:1", size)
+	testkit.Must(t, n[0].Fetch(t.Context(), "app", runtime.Spec{Image: "app:1", Pull: "never"}, func(api.TaskState, string) {}))
+	if got := n[0].named("app:1"); got != want {
+		t.Errorf("got the image %q, want %q", got, want)
+	}
+}
 
 // TestCopy has ten tasks that need an image at the same time. The node gets it once.
 func TestCopy(t *testing.T) {
