@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/gossip/p2p/p2ptest"
 	"github.com/exitae337/orchestergo/gossip/replica"
 )
@@ -49,6 +49,15 @@ func TestMalformedAndLaterRecords(t *testing.T) {
 	a.unhurt(base)
 }
 
+// pushAlone sends a frame on a stream of its own. The time limit is for a whole stream, and busy cores would use it up with many frames.
+func pushAlone(t *testing.T, a *attack, frame string, reply any) {
+	t.Helper()
+	s := a.stream(replica.PushProtocol)
+	_ = s.SetDeadline(time.Now().Add(30 * time.Second))
+	ask(t, s, frame, reply)
+	_ = s.Reset()
+}
+
 // A peer that sends a million records fills the table up to its limit. The records that were there
 // before can still be changed and removed.
 func TestAMillionTinyRecords(t *testing.T) {
@@ -58,12 +67,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 	testkit.Must(t, a.node.Put(t.Context(), job))
 	base := used()
 	const frames, each = 100, 10_000
-	var s *p2p.Stream
 	for f := range frames {
-		if f%10 == 0 { // a stream may stay open only for a limited time
-			s = a.stream(replica.PushProtocol)
-			_ = s.SetDeadline(time.Now().Add(30 * time.Second))
-		}
 		var b strings.Builder
 		fmt.Fprintf(&b, `{"min":1,"max":1,"boot":"%s","records":[`, a.boot)
 		for i := range each {
@@ -77,12 +81,9 @@ func TestAMillionTinyRecords(t *testing.T) {
 			Refused []string
 			Error   string
 		}
-		ask(t, s, b.String(), &reply)
+		pushAlone(t, a, b.String(), &reply)
 		if reply.Error != "" || (f > room/each && len(reply.Refused) != each) {
 			t.Fatalf("frame %d: %d refused, %q; want all %d refused above the limit", f, len(reply.Refused), reply.Error, each)
-		}
-		if f%10 == 9 {
-			_ = s.Reset()
 		}
 	}
 	if n := a.node.Len(); n != room {
@@ -119,20 +120,37 @@ func TestAMillionTinyRecords(t *testing.T) {
 // While OnChange is slow, a limited amount of records is merged.
 func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 	heard := make(chan struct{})
+	var called atomic.Bool
 	a := newAttack(t, func(c *replica.Config) {
-		c.OnChange = func([]gossip.Record, []string) { <-heard }
+		c.OnChange = func([]gossip.Record, []string) {
+			called.Store(true)
+			<-heard
+		}
 	})
 	hear := sync.OnceFunc(func() { close(heard) })
 	defer hear() // else the node would not end after a failure
 	base := used()
 	const streams, each, size = 16, 20, 300 << 10
+	const fit = 16 << 20 / size
+	const most = fit + 1 + streams // each stream may have passed the limit with one record
+	frame := func(name string) []byte {
+		job := jobRecord(name, 7, 1, "e")
+		job.Value = make([]byte, size)
+		return replica.EncodePush(a.boot, false, job)
+	}
+	testkit.Must(t, a.stream(replica.PushProtocol).SendBytes(frame("slow"))) // its answer waits for OnChange
+	testkit.Await(t, "OnChange to be called", called.Load)
+	for i := range fit - 1 {
+		pushAlone(t, a, string(frame(fmt.Sprint("first", i))), new(struct{}))
+	}
+	if n := a.node.Len(); n != fit {
+		t.Fatalf("got %d records below the limit, want %d", n, fit)
+	}
 	for i := range streams {
 		s := a.stream(replica.PushProtocol)
 		go func() {
 			for v := range each {
-				job := jobRecord(fmt.Sprint("job", i, "-", v), 7, 1, "e")
-				job.Value = make([]byte, size)
-				if s.SendBytes(replica.EncodePush(a.boot, false, job)) != nil {
+				if s.SendBytes(frame(fmt.Sprint("job", i, "-", v))) != nil {
 					return
 				}
 				if _, err := s.NextBytes(); err != nil {
@@ -141,8 +159,6 @@ func TestSlowOwnerHoldsPushesBack(t *testing.T) {
 			}
 		}()
 	}
-	const most = 16<<20/size + 1 + streams // each stream may have passed the limit with one record
-	testkit.Await(t, "pushes to be taken", func() bool { return a.node.Len() > most/2 })
 	<-time.After(time.Second)
 	if n := a.node.Len(); n > most {
 		t.Errorf("%d records of %d KiB were merged before OnChange returned, want at most %d", n, size>>10, most)
