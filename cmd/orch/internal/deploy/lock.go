@@ -55,8 +55,7 @@ func (l *projectLock) try(ctx context.Context) (api.ProjectLock, error) {
 // no reason to give up, since the deploy itself waits for it.
 func (l *projectLock) keep(ctx context.Context) error {
 	for {
-		timing.Sleep(ctx, renewEvery)
-		if ctx.Err() != nil {
+		if !timing.Sleep(ctx, renewEvery) {
 			return nil
 		}
 		if lock, err := l.ask(ctx, api.LockRenew, 2*renewEvery); err == nil && !lock.Granted && !lock.Since.IsZero() {

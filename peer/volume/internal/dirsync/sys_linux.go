@@ -59,8 +59,7 @@ func oldStat(f *os.File, base string, flags int) (unix.Statx_t, error) {
 	}
 	return unix.Statx_t{
 		Mode: uint16(st.Mode), Uid: st.Uid, Gid: st.Gid, Ino: st.Ino, Size: uint64(st.Size), Blocks: uint64(st.Blocks),
-		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim),
-		Nlink:     uint32(st.Nlink), //nolint:unconvert // the type differs among systems
+		Mtime: stamp(st.Mtim), Ctime: stamp(st.Ctim), Nlink: uint32(st.Nlink),
 		Dev_major: unix.Major(st.Dev), Dev_minor: unix.Minor(st.Dev), Rdev_major: unix.Major(st.Rdev), Rdev_minor: unix.Minor(st.Rdev),
 	}, err
 }
