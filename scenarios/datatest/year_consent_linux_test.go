@@ -2,7 +2,6 @@ package datatest
 
 import (
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -130,9 +129,8 @@ func (y *year) noteResult(c *call) {
 	numbers := c.values("--copies")
 	switch c.verb {
 	case "deploy":
-		file, _ := os.ReadFile(c.composeFile()) // without it, nothing was deployed
-		for _, match := range copiesKey.FindAllSubmatch(file, -1) {
-			numbers = append(numbers, string(match[1]))
+		for _, match := range copiesKey.FindAllStringSubmatch(c.ships.file, -1) {
+			numbers = append(numbers, match[1])
 		}
 	case "node rm":
 		m := y.named(c.operand(0))

@@ -139,7 +139,8 @@ func (y *year) volumeDiffers(c *call, v view) string {
 			return "the volume is not listed"
 		}
 	case "volume rm":
-		if !c.has("--node") && v.home(c.operand(0)) != "" {
+		old := func(e api.VolumeCopy) bool { return e.Used && e.CreatedAt.Before(c.began) } // a task that has waited makes a new one
+		if !c.has("--node") && slices.ContainsFunc(v.entries(c.operand(0)), old) {
 			return "the volume is still listed"
 		}
 		left := func(e api.VolumeCopy) bool { return e.NodeName == c.value("--node") && e.Used } // a job may ask for a new copy

@@ -18,7 +18,7 @@ type release struct {
 		Image            string
 		Configs, Volumes []any
 	}
-	config string
+	file, config string
 }
 
 // releaseIn reads a Compose file and the config beside it. The result has no services if the file is missing or not valid.
@@ -28,6 +28,7 @@ func releaseIn(path string) (r release) {
 		return release{}
 	}
 	config, _ := os.ReadFile(filepath.Join(filepath.Dir(path), "conf")) // not every project has one
+	r.file = string(file)
 	r.config = string(config)
 	return r
 }

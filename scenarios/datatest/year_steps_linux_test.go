@@ -61,6 +61,9 @@ func (y *year) happen(verb, args string) {
 	case "mend":
 		y.mendLinks()
 	case "compose", "config":
+		for _, c := range y.calls { // a deploy that runs may read either version
+			c.ships.Services = nil
+		}
 		name := map[string]string{"compose": "compose.yaml", "config": "conf"}[verb]
 		dir := filepath.Join(y.mountPoint(), subject)
 		y.must(os.MkdirAll(dir, 0o755))
