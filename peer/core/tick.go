@@ -128,6 +128,7 @@ func (c *Core) localState(w *world.World) *reconcile.State {
 		Unwanted:          c.unwantedHere(w),
 		DrainExpired:      c.drainExpired(w.Now),
 		ClockInDoubt:      !c.trustsDates(w),
+		Bug:               w.Bug,
 		HeadStart:         headStart,
 		ListAge:           w.Now.Sub(c.listing.At),
 		Overcommitted:     !ledger.Used().Fits(ledger.Capacity()),

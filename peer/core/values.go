@@ -114,7 +114,8 @@ func (c *Core) collectValues(w *world.World) {
 	named := c.namedValues()
 	var gone []*record.Deployed
 	for k, d := range c.index.Deployed {
-		if d.Removed || named[k] || c.index.ProjectLocks[k.Project].Held(w.Now) {
+		deploying := c.index.ProjectLocks[k.Project].Held(w.Now) && !w.Bug.CollectsDuringDeploy()
+		if d.Removed || named[k] || deploying {
 			continue
 		}
 		c.unnamed.since[d] = cmp.Or(last.since[d], w.Now)

@@ -82,6 +82,29 @@ func TestValuesStayWhileMembersAreAway(t *testing.T) {
 	}
 }
 
+func TestValuesStayWhileTheirDeployRuns(t *testing.T) {
+	for bug, want := range map[planted.Bug]string{planted.None: "a", planted.CollectsDuringDeploy: ""} {
+		n := nodetest.New(t)
+		n.Plant(core.Faults{Bug: bug})
+		n.Take(sendConf(n, "a")...)
+		got := ""
+		for end := n.Now.Add(65 * time.Minute); n.Now.Before(end); {
+			e := n.EditProject("shop", n.Now)
+			e.Lock(api.LockRequest{Deploy: "slowbuild", Action: api.LockTake})
+			recs, err := e.Records()
+			testkit.Must(t, err)
+			n.Take(recs...)
+			got = confsAfter(n, 20*time.Second)
+		}
+		if got != want {
+			t.Errorf("with bug %d: got the values %q, want %q", bug, got, want)
+		}
+		if got := confsAfter(n, 65*time.Minute); got != "" {
+			t.Errorf("with bug %d: got the values %q an hour after the deploy, want none", bug, got)
+		}
+	}
+}
+
 func TestNoValuesWithEarlierRelease(t *testing.T) {
 	c := nodetest.NewPrimary(t, 0, "4", nil)
 	c.Others[1].Tags["r"], c.Others[2].Tags["r"] = "5", "5"

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -34,7 +35,7 @@ func Events(in Input) []Event {
 		if !isActive(j) {
 			continue
 		}
-		if j.Rollback != nil {
+		if j.Rollback != nil && !deploys.Of(w, j.Spec.Project()).HasConfirmed(j) {
 			message := reason.New(reason.WentBack, name, j.Rollback.From)
 			add(ofJob(api.AlertRolledBack, j, j.UpdatedAt, message, reason.RunHistory), name, j.UpdatedAt)
 		}
@@ -120,7 +121,11 @@ func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
 	if (a.Crashes.Ran || !a.StartedAt.IsZero()) && (a.State.Final() || a.Failures > 0) { // a lost node has no logs to give
 		command = reason.RunLogs
 	}
-	message := reason.New(reason.RunFailed, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
+	code := reason.RunFailed
+	if a.ReasonKind == reason.KindTimeLimit {
+		code = reason.RunTooLong
+	}
+	message := reason.New(code, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
 	alert := ofJob(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
 	alert.Task = a.Key.String()
 	return alert

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -92,6 +93,19 @@ func (n node) wantWhole(want ...int) {
 	}
 }
 
+func TestLockHasOneHolder(t *testing.T) {
+	for bug, want := range map[planted.Bug]bool{planted.None: false, planted.SharesLock: true} {
+		n := newNode(t)
+		n.Bug = bug
+		n.lock("A", api.LockTake, true)
+		for range 3 {
+			n.Now = n.Now.Add(api.ProjectLockTime / 2)
+			n.lock("A", api.LockRenew, true)
+		}
+		n.lock("B", api.LockTake, want)
+	}
+}
+
 func TestLockNeedsNoCommonClock(t *testing.T) {
 	for _, off := range []time.Duration{-time.Hour, time.Hour} {
 		a, b := newNode(t), newNode(t)
@@ -126,6 +140,22 @@ func TestLastGoodReleaseOutlastsFailures(t *testing.T) {
 	if specs != 11 {
 		t.Errorf("got %d specifications, want one of db and ten of web", specs)
 	}
+}
+
+func TestFailedRollbacksKeepTheirTarget(t *testing.T) {
+	n := newNode(t)
+	for i := range api.ProjectReleasesKept {
+		n.deploy(api.DeploySucceeded, fmt.Sprint(i), "web")
+	}
+	n.lock("d", api.LockTake, true)
+	for range 2 {
+		n.edit(func(e *Edit) {
+			_, err := e.Begin(api.ReleaseBegin{Deploy: "d", BackTo: 1})
+			testkit.Must(t, err)
+		})
+		n.edit(func(e *Edit) { e.End(api.ReleaseEnd{Deploy: "d", Outcome: api.DeployFailed}) })
+	}
+	n.wantWhole(12, 11, 10, 9, 8, 7, 6, 5, 4, 1)
 }
 
 func TestReleaseLargerThanARecord(t *testing.T) {

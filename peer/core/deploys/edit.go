@@ -54,7 +54,7 @@ func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
 	case own:
 		next = *old
 		next.Stamp = e.writer.Next(old.Stamp)
-	case r.Action == api.LockTake && !old.Held(e.w.Now):
+	case r.Action == api.LockTake && (!old.Held(e.w.Now) || e.w.Bug.SharesLock()):
 		e.Tend(false) // a project that was just removed begins anew
 		next = record.ProjectLock{Project: e.Name, Deploy: r.Deploy, Deployer: r.By, Since: e.w.Now.UTC()}
 		next.Stamp = e.writer.First(record.NextIncarnation(e.w.Now.UnixMilli(), old))
@@ -101,14 +101,12 @@ func (e *Edit) remove(r *record.ProjectRelease) {
 	e.releases = slices.DeleteFunc(e.releases, func(other *record.ProjectRelease) bool { return other == r })
 }
 
-// prune removes the oldest releases beyond those that are kept, but not the last good one.
-func (e *Edit) prune() {
+// prune removes the oldest releases beyond those that are kept, but neither the last good one nor that with the number target, to which a
+// rollback has yet to get.
+func (e *Edit) prune(target int) {
+	mayGo := func(r *record.ProjectRelease) bool { return r != e.current() && r.Number != target }
 	for len(e.releases) > api.ProjectReleasesKept {
-		oldest := e.releases[0]
-		if oldest == e.current() {
-			oldest = e.releases[1]
-		}
-		e.remove(oldest)
+		e.remove(e.releases[slices.IndexFunc(e.releases, mayGo)])
 	}
 }
 

@@ -21,7 +21,7 @@ func (e *Edit) Begin(b api.ReleaseBegin) (int, error) {
 	}
 	e.settle()
 	e.recordFound(b)
-	e.prune()
+	e.prune(b.BackTo)
 	r := e.newRelease(b.Deploy)
 	r.Deploy, r.Deployer = b.Deploy, e.w.Index.ProjectLocks[e.Name].Deployer
 	r.Commit, r.BackTo = b.Commit, b.BackTo
@@ -169,6 +169,7 @@ func (e *Edit) End(end api.ReleaseEnd) {
 	if r == nil {
 		return
 	}
+	good := e.current()
 	r = e.change(r)
 	r.Outcome = end.Outcome
 	r.Services = slices.DeleteFunc(r.Services, func(s record.ReleasedService) bool {
@@ -177,6 +178,9 @@ func (e *Edit) End(end api.ReleaseEnd) {
 	})
 	if r.Outcome == api.DeploySucceeded {
 		e.complete(r)
+		if r.BackTo == 0 && good != nil && sameVersions(r, good) { // else the next rollback would change nothing
+			r.BackTo = good.Number
+		}
 	}
 	if i := slices.Index(e.releases, r); i > 0 && e.repeats(r, e.releases[i-1]) {
 		if before := e.releases[i-1]; before.Outcome != api.DeploySucceeded {
@@ -184,8 +188,21 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		}
 		e.remove(r)
 	}
-	e.prune()
+	target := 0
+	if end.Outcome != api.DeploySucceeded {
+		target = r.BackTo
+	}
+	e.prune(target)
 	e.removeUnusedSpecs()
+}
+
+// sameVersions reports whether two releases have the same jobs with the same specifications.
+func sameVersions(a, b *record.ProjectRelease) bool {
+	differs := func(s record.ReleasedService) bool {
+		other := serviceIn(b, s.Job)
+		return other == nil || other.SpecID != s.SpecID
+	}
+	return len(a.Services) == len(b.Services) && !slices.ContainsFunc(a.Services, differs)
 }
 
 // complete gives r, whose deploy has succeeded, the jobs that were written through a node which did not note them. While canaries

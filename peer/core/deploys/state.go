@@ -80,6 +80,14 @@ func (p *Project) runsWell(j *record.Job) bool {
 	return !j.Stopped
 }
 
+// HasConfirmed reports whether a deploy or rollback that succeeded has asked for the version that j has.
+func (p *Project) HasConfirmed(j *record.Job) bool {
+	return slices.ContainsFunc(p.releases, func(r *record.ProjectRelease) bool {
+		s := serviceIn(r, j.Spec.Name)
+		return r.Outcome == api.DeploySucceeded && s != nil && !s.Carried && s.ETag == j.ETag
+	})
+}
+
 // List returns the releases as users see them, newest first and with the specifications of their jobs, which must not be changed.
 func (p *Project) List() []api.ProjectRelease {
 	out := []api.ProjectRelease{}

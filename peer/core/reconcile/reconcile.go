@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -60,6 +61,8 @@ type State struct {
 	Overcommitted bool                  // this node's tasks have reserved more resources than it has
 	ClockInDoubt  bool                  // this node's clock may be wrong, so no logs are deleted for their age
 	HeadStart     time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
+
+	Bug planted.Bug // the bug that a test has planted in this node, if any
 }
 
 // Reconcile returns what a node should do about its own tasks: start what it has accepted, report what it sees, and stop

@@ -17,7 +17,7 @@ import (
 func (s *State) isPastTimeLimit(a *record.Assignment, c *action.Container) bool {
 	limit := time.Duration(s.Jobs[a.Key.Job].Spec.TimeLimit)
 	runs := a.State == api.Running && c != nil && c.State == runtime.Running && !c.StartedAt.IsZero()
-	return limit > 0 && runs && s.Now.Sub(c.StartedAt) >= limit
+	return limit > 0 && runs && s.Now.Sub(c.StartedAt) >= limit && !s.Bug.IgnoresTimeLimit()
 }
 
 // stopAtTimeLimit returns the report that has the containers of attempt a stopped.

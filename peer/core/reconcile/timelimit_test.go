@@ -1,0 +1,38 @@
+package reconcile_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+func TestReconcileTimeLimit(t *testing.T) {
+	for _, test := range []struct {
+		ran  time.Duration
+		bug  planted.Bug
+		want string
+	}{
+		{59 * time.Second, planted.None, ""},
+		{time.Minute, planted.None, "report web.0@1 stopping: it ran for longer than its time limit of 1m0s"},
+		{time.Minute, planted.IgnoresTimeLimit, ""},
+	} {
+		w := newLocalWorld()
+		w.Bug = test.bug
+		w.job.Spec.Type, w.job.Spec.TimeLimit = api.BatchJob, api.Duration(time.Minute)
+		w.running(1, "c1")
+		w.held("c1", 1, runtime.Running)
+		w.Containers[0].StartedAt = w.Now.Add(-test.ran)
+		w.Slots[w.job.Slot(0)].StartedAt = w.Now.Add(-test.ran)
+		got := ""
+		for _, a := range reconcile.Reconcile(&w.State) {
+			got += say(a)
+		}
+		if got != test.want {
+			t.Errorf("after %s with bug %d: got %q, want %q", test.ran, test.bug, got, test.want)
+		}
+	}
+}
