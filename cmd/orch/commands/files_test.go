@@ -181,3 +181,16 @@ func TestFilesBeforeAndAfterUpgrade(t *testing.T) {
 		p.has("one", "shop-web")
 	})
 }
+
+func TestRollbackBringsNoFailedValueAgain(t *testing.T) {
+	withFileProject(t, 1, strings.Replace(sharedSecret, "  web:", "# web:", 1), func(t *testing.T, p *fileProject) {
+		p.deploy("one").Want(t, exit.Done)
+		p.deploy("two").Want(t, exit.Done)
+		testkit.Must(t, p.Nodes[0].Agent.SetSecret(t.Context(), "shop_conf", []byte("typo"))) // as a deploy does beside a node of 0.4.0
+		wentBack := func(j api.Job) bool { return j.RolledBack != nil }
+		p.Within(2*time.Minute, "the job goes back", peertest.JobIs(p.Nodes, "shop-proxy", wentBack))
+		p.run("rollback -p shop 1").Want(t, exit.Refused, "with which it has failed")
+		p.run("rollback -p shop 2").Want(t, exit.Done, "proxy has gone back by itself")
+		p.has("two", "shop-proxy")
+	})
+}

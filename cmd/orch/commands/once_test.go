@@ -55,6 +55,9 @@ services:
 		o.Restart(o.OwnerOf("shop-report.0"))
 		o.Pass(time.Until(began.Add(35 * time.Second)))
 		o.orch("ps shop-report --format {{.State}}", exit.Done).WantOut(t, "failed\n")
+		if got := o.orch("status", exit.Failed).Out; !strings.Contains(got, "was stopped at its time limit") {
+			t.Errorf("got\n%swant an alert that names the limit", got)
+		}
 		o.runs("shop-report", "v1")
 		o.WantStarts(began, 1, "the next run")
 	})

@@ -145,6 +145,7 @@ func TestFailedReleaseAndTheWayBack(t *testing.T) {
 		r.WantStarts(since, 1, "the rollback of worker")
 		r.wantImages("app:bad app:2 app:2")
 		r.wantAlert("")
+		r.do("status", exit.Done)
 		r.do("rollback -p shop", exit.Done, "release 5 (back to 1)")
 
 		r.do("update shop-worker --image app:fix", exit.Done)
@@ -195,7 +196,7 @@ func TestInterruptedAndKilledDeploys(t *testing.T) {
 			if took := time.Since(died); took > 30*time.Second || kills != (took > 15*time.Second) {
 				t.Errorf("killed %t: the lock has ended after %s", kills, took)
 			}
-			r.do("rollback -p shop", exit.Done)
+			r.do("rollback -p shop", exit.Done, "waiting for shop-migrate")
 			r.wantImages("app:slow app:1 app:1")
 		}
 		r.wantReleases("5:current 4:interrupted 3:replaced 2:interrupted 1:replaced")
@@ -207,8 +208,88 @@ func TestRollbackEndsAFailingMigration(t *testing.T) {
 		r.do("TAG=1 deploy", exit.Done)
 		r.do("TAG=typo deploy --atomic", exit.Failed, "shop-migrate is stopped", "shop runs release 3 (back to 1)")
 		r.NoStarts(time.Minute, "after the rollback")
+		if got, want := r.do("history -p shop", exit.Done).Out, "web, worker: app:typo (not deployed)"; !strings.Contains(got, want) {
+			t.Errorf("got\n%swant %q in it", got, want)
+		}
 		r.do("TAG=2 deploy", exit.Done)
 		r.wantImages("app:2 app:2 app:2")
+		r.do("TAG=typo deploy --timeout 5s", exit.Waiting)
+		r.do("TAG=2 deploy", exit.Done, "release 6 (back to 4)", "orch rollback -p shop 3 goes back")
+	})
+}
+
+func TestDeployWaitsForAnEarlierMigration(t *testing.T) {
+	withReleases(t, 1, releasedShop, func(t *testing.T, r *releaseRig) {
+		r.do("TAG=slow deploy --timeout 2s", exit.Waiting)
+		r.do("TAG=2 deploy --timeout 2s", exit.Waiting, "shop-migrate has not ended")
+		r.do("TAG=2 deploy", exit.Done, "waiting for shop-migrate")
+		if slices.ContainsFunc(r.History(), func(e peertest.Entry) bool { return e.Event == fake.Stopping }) {
+			t.Error("got a stop of the migration, want none")
+		}
+
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(3*time.Second, cancel)
+		r.begin(ctx, r.dials[0], "TAG=slow deploy")().Want(t, exit.Interrupted, "orch ps shop-migrate · orch history shop-migrate\n")
+		wait := r.begin(t.Context(), r.dials[0], "TAG=3 deploy --timeout 20s")
+		time.Sleep(2 * time.Second)
+		r.do("stop -d shop-migrate", exit.Done)
+		wait().Want(t, exit.Done, "orch stop shop-migrate ends it")
+		r.wantImages("app:3 app:3 app:3")
+	})
+}
+
+func TestPromotionOfAProject(t *testing.T) {
+	const file = `
+name: shop
+services:
+  web: &app {image: "app:${TAG}", x-orch-canary: 1, deploy: {replicas: 2, update_config: {monitor: 2s}}}
+  front: {<<: *app, depends_on: [web]}
+`
+	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.do("TAG=2 deploy", exit.Done, "release 2: front (canaries only), web (canaries only)\n")
+		r.wantWords("run -d --name once --format {{.Image}} --like shop-web report", "app:1")
+		r.do("rm once", exit.Done)
+
+		wait := r.begin(t.Context(), r.dials[0], "TAG=3 deploy")
+		time.Sleep(time.Second)
+		r.do("promote -p shop", exit.Refused, "waiting for the deploy", "other canaries")
+		wait().Want(t, exit.Done)
+
+		r.Play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: s.Image == "app:3", RunFor: time.Second / 2, ExitCode: 1}
+		})
+		r.do("promote -p shop", exit.Failed, "shop-front is left as it is",
+			"release 3 of shop has failed\n  release 3: front (canaries only)\n  release 1: web\n")
+		r.do("promote -p shop web", exit.Refused, "shop-web has no canaries")
+
+		r.do("TAG=4 deploy", exit.Done)
+		r.do("promote -p shop", exit.Done, "shop runs release 4\n  release 4: front, web\n")
+		r.do("TAG=5 deploy", exit.Done)
+		r.do("stop shop-front", exit.Done)
+		r.do("promote -p shop", exit.Done, "release 5: front (stopped), web\n")
+	})
+}
+
+func TestReleasesSpareWhatWasDoneByHand(t *testing.T) {
+	const file = `{name: shop, services: {web: {image: "app:${TAG}", deploy: {replicas: "${N:-1}", update_config: {monitor: 0s}}}}}`
+	withReleases(t, 1, file, func(t *testing.T, r *releaseRig) {
+		r.do("TAG=1 deploy", exit.Done)
+		r.do("TAG=2 N=2 deploy", exit.Done)
+		r.do("rollback -p shop", exit.Done, "web is scaled from 2 back to 1")
+		r.do("scale shop-web=3", exit.Done)
+		r.do("rollback -p shop 1", exit.Done, "web keeps the scale 3")
+
+		r.do("run -d --name other app:1", exit.Done)
+		r.do("run -d --name report --like shop-web report", exit.Done)
+		for _, line := range []string{"TAG=1 deploy", "TAG=1 deploy --prune"} {
+			if got := r.do(line, exit.Done); strings.Contains(got.Out+got.Err, "report") {
+				t.Errorf("%s: got\n%s%swant no word of the one-off command", line, got.Out, got.Err)
+			}
+		}
+		r.wantWords("jobs -q -p shop", "report shop-web")
+		r.do("stop report", exit.Done)
+		r.do("TAG=1 deploy --prune", exit.Done, "report removed")
 	})
 }
 

@@ -42,9 +42,6 @@ const maxRedrawn = 20
 // apply writes the job of each service once the services that it depends on are ready, and waits for its tasks. Services that do not
 // depend on each other start at the same time. If all succeed, domains pass on, and --prune removes the orphans.
 func (d *command) apply(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
-	if err := awaitEarlierSteps(ctx, cli.NewWaiter(d.env, c, time.Duration(d.timeout)), d.jobs); err != nil {
-		return err
-	}
 	orphans := d.orphans()
 	var names []string
 	all := map[string]*rollout{}
@@ -102,6 +99,7 @@ func (d *command) endOrphans(ctx context.Context, c cli.Client, orphans []string
 	if d.target != nil {
 		return d.stopAdded(ctx, c, orphans)
 	}
+	orphans = slices.DeleteFunc(orphans, d.sparesOneOff)
 	if len(orphans) > 0 && !d.prune {
 		d.say("the file does not have %s any more: --prune removes that", strings.Join(orphans, ", "))
 		return nil
@@ -141,11 +139,15 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 	j := &progress.Job{Waiter: w, Name: s.Job.Name, Stable: time.Second, AfterFailure: s.Job.Monitor(), Short: true, Screen: screen,
 		Healthy: awaitedAs(all, s.Name, compose.Healthy), Ended: awaitedAs(all, s.Name, compose.Ended), Runs: func() { close(s.runs) }}
 	j.Monitor = firstMonitor(s.Job, d.jobs[s.Job.Name])
-	old, err := d.writeAfterPreStart(ctx, cmd, c, s, j)
+	write := d.writeAfterPreStart
+	if d.promotes {
+		write = d.promote
+	}
+	old, err := write(ctx, cmd, c, s, j)
 	if err != nil {
 		return err
 	}
-	if s.Job.Schedule != "" || d.detach && !awaitedAs(all, s.Name, "") {
+	if !d.watches(s, all) {
 		j.NotWatched()
 		return nil
 	}
@@ -155,6 +157,12 @@ func (d *command) start(ctx context.Context, cmd *cobra.Command, c cli.Client, s
 			s.Job.Name)
 	}
 	return err
+}
+
+// watches reports whether the command waits for the tasks of s.
+func (d *command) watches(s *rollout, all map[string]*rollout) bool {
+	staysStopped := d.promotes && isStopped(d.jobs[s.Job.Name])
+	return s.Job.Schedule == "" && !staysStopped && (!d.detach || awaitedAs(all, s.Name, ""))
 }
 
 // firstMonitor returns how long deploy itself watches the new tasks of job, which is stored as old or not at all. Nodes monitor only a

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // askForCanaries applies --canary, which overrides x-orch-canary, to the services of the plan.
@@ -43,7 +44,8 @@ func (d *command) showCanaries(ctx context.Context, c cli.Client) error {
 		case job.Update.Canary > 0:
 			waiting = append(waiting, job)
 		case existed && old.Update.Canary == 0 && old.Template != job.Template && job.Type != api.BatchJob:
-			d.say("warning: all tasks of %s get the new version: beside its canaries, it has no working ones to keep", job.Name)
+			d.say("warning: all tasks of %s get the new version, since it has no more than %s",
+				job.Name, output.Count(asked.Update.Canary, "working task"))
 		}
 	}
 	if len(waiting) == 0 {

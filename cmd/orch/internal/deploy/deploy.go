@@ -23,7 +23,10 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
-// A command holds the flags and the state of one run of orch deploy, or of a [Rollback].
+// defaultTimeout is how long a deploy waits for each service.
+const defaultTimeout = 10 * time.Minute
+
+// A command holds the flags and the state of one run of orch deploy, of a [Rollback] or of a [Promotion].
 type command struct {
 	env                         *cli.Env
 	source                      compose.Source
@@ -32,6 +35,7 @@ type command struct {
 	takeOver, rebuild           bool
 	withoutData                 bool
 	canary                      int
+	promotes                    bool
 	atomic                      bool
 	withImage                   []string
 	timeout                     jobspec.Seconds
@@ -58,12 +62,13 @@ type command struct {
 
 	target     *api.ProjectRelease // what a rollback goes back to; nil in a deploy
 	migrations []string            // the jobs that a rollback does not run again
+	keptValues []string            // the jobs that a rollback leaves as they are, since a write would give them a secret that has failed
 	keptImages []string            // the services that a rollback leaves as they are, since they have data
 }
 
 // NewCommand returns the command orch deploy.
 func NewCommand(env *cli.Env) *cobra.Command {
-	d := &command{env: env, timeout: jobspec.Seconds(10 * time.Minute)}
+	d := &command{env: env, timeout: jobspec.Seconds(defaultTimeout)}
 	cmd := &cobra.Command{
 		Use:        "deploy [FILE|SERVICE...]",
 		SuggestFor: []string{"up", "compose", "stack"},
@@ -140,7 +145,7 @@ func (d *command) run(cmd *cobra.Command, args []string) error {
 	}
 	d.describe()
 	return cli.WithClient(d.env, cmd, func(ctx context.Context, c cli.Client) error {
-		defer d.sayWhatRuns()
+		defer d.sayWhatRuns(ctx, c)
 		return d.withLock(ctx, cmd, c, func(ctx context.Context) error { return d.deploy(ctx, cmd, c) })
 	})
 }
@@ -188,7 +193,8 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 
 // printJobs prints the jobs of the project to stdout.
 func (d *command) printJobs(ctx context.Context, c cli.Client) error {
-	l, err := cli.ReadList(ctx, c, "/v1/jobs", func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project })
+	isService := func(job api.Job) bool { return job.Labels[api.LabelProject] == d.plan.Project && !isOneOff(job) }
+	l, err := cli.ReadList(ctx, c, "/v1/jobs", isService)
 	if err != nil {
 		return fmt.Errorf("cannot show %s: %w", d.plan.Project, err)
 	}
@@ -273,6 +279,9 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	if err := d.checkOrigin(); err != nil {
 		return err
 	}
+	if err := d.awaitEarlier(ctx, c, time.Duration(d.timeout)); err != nil {
+		return err
+	}
 	if name := d.plan.Hidden(); name != "" && len(d.jobs) == 0 { // too late for a project that runs already
 		d.say("warning: give the project another name with -p. With this one, no container could reach hosts of the internet such as %s, which means a service", name)
 	}
@@ -306,7 +315,7 @@ func (d *command) readJobs(ctx context.Context, c cli.Client) error {
 	defer cancel()
 	all, err := c.Jobs(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot deploy %s: %w", d.plan.Project, err)
+		return fmt.Errorf("cannot %s %s: %w", d.verb(), d.plan.Project, err)
 	}
 	d.jobs = map[string]api.Job{}
 	for _, job := range all {
@@ -394,7 +403,7 @@ func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Cli
 	for _, name := range d.orphans() {
 		if d.target != nil {
 			what = append(what, "stop "+name)
-		} else if d.prune {
+		} else if d.prune && !d.sparesOneOff(name) {
 			what = append(what, "remove "+name)
 		}
 	}

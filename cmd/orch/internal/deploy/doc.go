@@ -9,7 +9,7 @@
 //  4. apply: each job is written when the services that it depends on are ready, and the command waits for its tasks.
 //
 // From the second step on, it holds the lock of the project, and the cluster records the fourth as a release. A [Rollback] makes its plan
-// of such a release, and goes through the same apply.
+// of such a release, and goes through the same apply, as does a [Promotion].
 //
 // "This machine" is the one on which orch deploy runs. It need not be a node: on a laptop or in CI, the node that answers the
 // requests is another machine.

@@ -270,7 +270,7 @@ func TestPreStartOutlivesItsDeploy(t *testing.T) {
 		}
 
 		h.file(migratesData, "app:2", 0, "10s 0")
-		h.want("deploy --timeout 5s", exit.Waiting, "shop-web stays stopped")
+		h.want("deploy --timeout 5s", exit.Waiting, "shop-web stays stopped", "web (stopped)")
 		h.Pass(45 * time.Second)
 		h.run("status", time.Minute)
 		if want := "shop-web was stopped for its pre_start"; !strings.Contains(h.out.String(), want) {
@@ -279,9 +279,36 @@ func TestPreStartOutlivesItsDeploy(t *testing.T) {
 		h.want("deploy", 0)
 		h.wantWeb(api.JobRunning, "app:2")
 
-		h.file(migratesData, "app:4", 0, "8s 0")
+		h.file(migratesData, "app:4", 0, "15s 0")
 		h.want("deploy --atomic --timeout 5s", exit.Waiting, "which an earlier deploy has started")
 		h.wantWeb(api.JobRunning, "app:2")
+	})
+}
+
+func TestNodeIsLostDuringPreStart(t *testing.T) {
+	withHookCluster(t, 3, func(t *testing.T, h *hookCluster) {
+		h.file(migratesData, "app:1", 2, "1s 0")
+		h.want("deploy", 0)
+		h.Pass(20 * time.Second)
+		home := h.OwnerOf("shop-web.0")
+		h.dial = h.Rest(home)[0].Agent.ServeAPI()
+		h.file(migratesData, "app:2", 2, "1h 0")
+		code := make(chan int)
+		go func() { code <- h.run("deploy --timeout 30s", 5*time.Minute) }()
+		time.Sleep(15 * time.Second)
+		h.Crash(home)
+		since := h.Now()
+		if got := <-code; got != exit.Waiting || !strings.Contains(h.out.String(), "web (stopped)") {
+			t.Errorf("got the exit code %d, want %d and a word that web is stopped", got, exit.Waiting)
+		}
+		h.WantStarts(since, 0, "while the step may still write")
+		h.wantWorks("shop-web-pre-start app:1", "shop-web-pre-start app:2")
+
+		h.want("stop shop-web-pre-start", 0)
+		h.Pass(2 * time.Minute) // until a copy may take over
+		h.file(migratesData, "app:2", 2, "1s 0")
+		h.want("deploy", exit.Waiting, "no node takes", "shop-web starts again") // a copy takes over for the service, not for a step
+		h.wantWeb(api.JobRunning, "app:1")
 	})
 }
 
@@ -336,9 +363,14 @@ jobs:
 		}
 		h.want("run --like migrate", 0)
 		h.wantWorks("shop-tools tools:1", "shop-dump dump:1", "shop-migrate app:1")
+		h.want("run --like tools --time-limit 2s work 1h 0", 137, "its time limit of 2s")
 		h.want("run --like report", 125, "only by its schedule")
 		h.want("run --like nothing", 125, "no job is named")
 		h.want("deploy migrate", exit.Usage, "orch run --like migrate")
 		h.want("deploy", 0, "has not changed")
+		h.want("rm -p shop --volumes", 0)
+		if got, err := h.Nodes[0].Agent.Secrets(t.Context()); err != nil || len(got) > 0 {
+			t.Errorf("got the secrets %v and the error %v after the project was removed, want none", got, err)
+		}
 	})
 }

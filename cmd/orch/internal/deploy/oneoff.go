@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,27 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
+
+// labelOneOff marks a one-off command of a project, which is none of its services.
+const labelOneOff = "orch.one-off"
+
+// MarkOneOff labels job as a one-off command, if it belongs to a project.
+func MarkOneOff(job *api.Job) {
+	if job.Labels[api.LabelProject] != "" {
+		job.Labels = maps.Clone(job.Labels)
+		job.Labels[labelOneOff] = "true"
+	}
+}
+
+func isOneOff(job api.Job) bool { return job.Labels[labelOneOff] != "" }
+
+// sparesOneOff reports whether the named job is a one-off command that stays. Only --prune removes one, once it has ended.
+func (d *command) sparesOneOff(name string) bool {
+	job := d.jobs[name]
+	complete := job.Status != nil && job.Status.State == api.JobComplete
+	mayRun := !complete && !ended(job) && !isStopped(job)
+	return isOneOff(job) && (!d.prune || mayRun)
+}
 
 // oneOffSource returns how the Compose file in this directory is read to run the service or job of that name once.
 func oneOffSource(env *cli.Env, name string) compose.Source {
@@ -145,6 +167,7 @@ func (d *command) runFirst(ctx context.Context, c cli.Client, s compose.Service)
 	job.Domains = nil
 	job.Aliases = nil
 	job.Copies = 0
+	MarkOneOff(&job)
 	w := cli.NewWaiter(d.env, c, 0)
 	tell(w, "%s runs first, as %s", s.Name, job.Name)
 	if _, err := runStep(ctx, w, job); err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -80,7 +81,11 @@ func (d *command) undo(ctx context.Context, cmd *cobra.Command, c cli.Client) er
 	d.say("--atomic: the deploy has failed")
 	back := Rollback{Project: d.plan.Project, Release: good.Number, WithImage: d.withImage, Timeout: d.timeout}.command(d.env)
 	back.lock = d.lock
-	err := back.rollBack(ctx, cmd, c)
+	patience := time.Duration(d.timeout)
+	if patience > 0 { // a migration that has just outlasted it may keep its service stopped
+		patience = max(patience, defaultTimeout)
+	}
+	err := back.rollBack(ctx, cmd, c, patience)
 	if back.releases != nil {
 		d.releases, d.target, d.keptImages = back.releases, back.target, back.keptImages
 	}

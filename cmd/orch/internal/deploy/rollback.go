@@ -37,9 +37,9 @@ func WithImageFlag(cmd *cobra.Command, to *[]string, other string) {
 func (r Rollback) Run(env *cli.Env, cmd *cobra.Command) error {
 	d := r.command(env)
 	return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
-		defer d.sayWhatRuns()
+		defer d.sayWhatRuns(ctx, c)
 		return d.withLock(ctx, cmd, c, func(ctx context.Context) error {
-			if err := d.rollBack(ctx, cmd, c); err != nil || d.dryRun {
+			if err := d.rollBack(ctx, cmd, c, time.Duration(d.timeout)); err != nil || d.dryRun {
 				return err
 			}
 			return d.printJobs(ctx, c)
@@ -59,12 +59,18 @@ func (d *command) verb() string {
 	if d.target != nil {
 		return "roll back"
 	}
+	if d.promotes {
+		return "promote"
+	}
 	return "deploy"
 }
 
-// rollBack checks that the project can go back to d.target, and takes it there.
-func (d *command) rollBack(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
+// rollBack checks that the project can go back to d.target, and takes it there. Patience is how long it waits for a migration that runs.
+func (d *command) rollBack(ctx context.Context, cmd *cobra.Command, c cli.Client, patience time.Duration) error {
 	if err := d.readJobs(ctx, c); err != nil {
+		return err
+	}
+	if err := d.awaitEarlier(ctx, c, patience); err != nil {
 		return err
 	}
 	if err := d.checkRollback(ctx, c); err != nil {
@@ -110,11 +116,66 @@ func (d *command) checkRollback(ctx context.Context, c cli.Client) error {
 	}
 	d.target = &found[0]
 	later := slices.DeleteFunc(all, func(r api.ProjectRelease) bool { return r.Number <= number })
+	if err := d.checkFailedValues(ctx, c); err != nil {
+		return err
+	}
+	if err := d.readScales(ctx, c, later); err != nil {
+		return err
+	}
 	if err := d.planRollback(later); err != nil {
 		return err
 	}
 	return d.checkContents(ctx, c)
 }
+
+// checkFailedValues finds the jobs that have gone back by themselves from the current value of a secret, which the rollback would give them
+// again. It notes those in d.keptValues that are as d.target has them, and fails for any other.
+func (d *command) checkFailedValues(ctx context.Context, c cli.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	for _, s := range d.target.Services {
+		now := d.jobs[s.Service.Job]
+		if now.RolledBack == nil || s.Spec == nil {
+			continue
+		}
+		shared := now
+		shared.Secrets = slices.DeleteFunc(slices.Clone(now.Secrets), func(f api.SecretFile) bool {
+			return !slices.ContainsFunc(s.Spec.Secrets, func(o api.SecretFile) bool { return o.Secret == f.Secret })
+		})
+		notes, err := jobspec.CheckValues(ctx, c, shared)
+		switch {
+		case err != nil:
+			return err
+		case len(notes) == 0:
+		case len(now.Differs(*s.Spec)) == 0 && !isStopped(now):
+			d.keptValues = append(d.keptValues, now.Name)
+			d.say("%s has gone back by itself, and stays as it is; %s", s.Service.Name, notes[0])
+		default:
+			return api.Errorf(api.Stale, "%s would get a file or secret again with which it has failed", s.Service.Name).
+				WithHint("%s, and so does orch deploy for a file of the project", notes[0])
+		}
+	}
+	return nil
+}
+
+// readScales adds the specifications of their jobs to those of the releases in which a deploy has changed a number of tasks.
+func (d *command) readScales(ctx context.Context, c cli.Client, releases []api.ProjectRelease) error {
+	for i, r := range releases {
+		if r.Found || !slices.ContainsFunc(r.Services, isRescaled) {
+			continue
+		}
+		whole, err := Releases(ctx, c, d.plan.Project, api.ReleaseQuery{Number: r.Number})
+		if err != nil {
+			return err
+		}
+		if len(whole) > 0 {
+			releases[i] = whole[0]
+		}
+	}
+	return nil
+}
+
+func isRescaled(s api.ReleasedService) bool { return slices.Contains(s.Changed, "replicas") }
 
 // checkContents fails if an image, a directory or a file of the planned jobs is gone.
 func (d *command) checkContents(ctx context.Context, c cli.Client) error {
@@ -157,7 +218,8 @@ func (d *command) checkAllWrites(ctx context.Context, c cli.Client) error {
 func (d *command) stopFailing(ctx context.Context, c cli.Client) error {
 	for _, name := range d.migrations {
 		s, err := progress.StatusOf(ctx, c, name)
-		if err == nil && s.ShouldRetry() && !ended(s.Job) {
+		triesAgain := slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.MayRun() && t.Restarts > 0 })
+		if err == nil && (s.ShouldRetry() || triesAgain) && !ended(s.Job) {
 			err = d.stop(ctx, c, name, "since it has failed")
 		}
 		if err != nil && api.CodeOf(err) != api.JobNotFound {

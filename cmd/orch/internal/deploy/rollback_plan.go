@@ -19,7 +19,9 @@ func (d *command) planRollback(later []api.ProjectRelease) error {
 			return d.lacks("its version of " + s.Service.Name)
 		}
 		d.described[s.Service.Job] = s.Service
-		d.planService(s, later)
+		if !slices.Contains(d.keptValues, s.Service.Job) {
+			d.planService(s, later)
+		}
 	}
 	for name, job := range d.jobs {
 		_, released := d.described[name]
@@ -49,8 +51,14 @@ func (d *command) planService(s api.ReleasedService, later []api.ProjectRelease)
 	if jobspec.KeepCopies(&job, now) {
 		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", name, job.Name, s.Spec.Copies)
 	}
-	rescaled := hasService(later, job.Name, func(s api.ReleasedService) bool { return slices.Contains(s.Changed, "replicas") })
-	if now.Type == job.Type && now.Replicas != job.Replicas && !rescaled {
+	rescaled := hasService(later, job.Name, func(s api.ReleasedService) bool {
+		return isRescaled(s) && s.Spec != nil && s.Spec.Replicas == now.Replicas
+	})
+	switch {
+	case now.Type != job.Type || now.Replicas == job.Replicas:
+	case rescaled:
+		d.say("%s is scaled from %d back to %d", name, now.Replicas, job.Replicas)
+	default:
 		d.say("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that", name, now.Replicas, job.Name, job.Replicas)
 		job.Replicas = now.Replicas
 	}
@@ -101,9 +109,8 @@ func isMigration(r api.ProjectRelease, s api.ReleasedService, now api.Job) bool 
 	if s.Spec.Type == api.BatchJob {
 		return s.Spec.Schedule == ""
 	}
-	awaits := func(other api.ReleasedService) bool { return other.Service.DependsOn[s.Service.Name] == compose.Ended }
 	complete := now.Status != nil && now.Status.State == api.JobComplete
-	return slices.ContainsFunc(r.Services, awaits) || complete && len(s.Spec.Ports)+len(s.Spec.Domains) == 0
+	return isAwaited(r, s) || complete && len(s.Spec.Ports)+len(s.Spec.Domains) == 0
 }
 
 // hasService reports whether one of the releases has the named job, such that is holds.

@@ -67,13 +67,8 @@ func awaitStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, e
 	err := w.Poll(ctx, watch.poll)
 	name := job.Name
 	switch {
-	case errors.Is(err, progress.ErrTimeout):
-		tell(w, "%s has not ended after %s (%s). It goes on without being watched. orch logs -f %[1]s · orch stop %[1]s ends it",
-			name, w.Timeout, watch.state)
-		return stepMayRun, exit.Status(exit.Waiting)
 	case err != nil:
-		tell(w, "%s goes on without being watched. orch logs -f %[1]s", name)
-		return stepMayRun, err
+		return stepMayRun, leaveRunning(w, name, watch.state, err)
 	case watch.end == stepMayRun:
 		return stepMayRun, api.Errorf(api.Stale, "%s was started again by somebody meanwhile", name).WithHint("deploy again")
 	case watch.end == stepFailed:
@@ -85,6 +80,17 @@ func awaitStep(ctx context.Context, w *progress.Waiter, job api.Job) (stepEnd, e
 		return stepUnplaced, exit.Status(exit.Waiting)
 	}
 	return stepSucceeded, nil
+}
+
+// leaveRunning says that the named job goes on in that state, and returns the command's error for a wait that has ended with err.
+func leaveRunning(w *progress.Waiter, name, state string, err error) error {
+	if !errors.Is(err, progress.ErrTimeout) {
+		tell(w, "%s goes on without being watched. orch logs -f %[1]s", name)
+		return err
+	}
+	tell(w, "%s has not ended after %s (%s). It goes on without being watched. orch logs -f %[1]s · orch stop %[1]s ends it",
+		name, w.Timeout, state)
+	return exit.Status(exit.Waiting)
 }
 
 // A stepWatch decides, poll by poll, how a step ends.
@@ -152,21 +158,6 @@ func (s *stepWatch) count(tasks []api.Task, calledOff bool) (done, active, pendi
 		}
 	}
 	return done, active, pending
-}
-
-// awaitEarlierSteps waits until the steps have ended that earlier deploys of a project have left running. How they end does not matter,
-// since each deploy runs its own.
-func awaitEarlierSteps(ctx context.Context, w *progress.Waiter, jobs map[string]api.Job) error {
-	for _, name := range slices.Sorted(maps.Keys(jobs)) {
-		if job := jobs[name]; job.Labels[api.LabelPreStartOf] == "" || job.Attended || hasEnded(ctx, w, job) {
-			continue
-		}
-		tell(w, "waiting for %s, which an earlier deploy has started", name)
-		if end, err := awaitStep(ctx, w, jobs[name]); end == stepMayRun {
-			return err
-		}
-	}
-	return nil
 }
 
 // hasEnded reports whether the stored step job is known to have ended.

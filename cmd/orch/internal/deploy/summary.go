@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,10 +40,16 @@ func wayBack(all []api.ProjectRelease) int {
 	return 0
 }
 
-// sayWhatRuns prints the last lines of a command that has made a release.
-func (d *command) sayWhatRuns() {
+// sayWhatRuns prints the last lines of a command that has made or promoted a release, also after Ctrl-C.
+func (d *command) sayWhatRuns(ctx context.Context, c cli.Client) {
 	if len(d.releases) == 0 {
 		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		d.say("warning: cannot find out which services are stopped: %v", err)
 	}
 	project, newest := d.plan.Project, d.releases[0]
 	name := fmt.Sprintf("release %d", newest.Number)
@@ -61,22 +68,32 @@ func (d *command) sayWhatRuns() {
 	default:
 		d.say("%s of %s goes on without being watched", name, project)
 	}
-	for _, line := range whoHasWhat(d.releases) {
+	for _, line := range whoHasWhat(d.releases, jobs) {
 		d.say("  %s", line)
 	}
+	d.sayWayBack()
+}
+
+// sayWayBack prints the command that leads back from the newest release, if there is one.
+func (d *command) sayWayBack() {
+	project, newest, good := d.plan.Project, d.releases[0], currentOf(d.releases)
 	switch back := wayBack(d.releases); {
 	case len(d.keptImages) > 0:
 		d.say("warning: not taken back, since an older image may not read newer data: %s. If it does: %s",
 			strings.Join(d.keptImages, ", "), d.withImageCommand())
+	case len(d.followed) > 0:
+		d.say("orch deploy with the earlier files goes back")
+	case newest.State == api.ReleaseFailed && newest.BackTo != 0 && good != nil && good.Number != back:
+		d.say("orch rollback -p %s %d tries again, and orch rollback -p %[1]s %[3]d undoes it", project, back, good.Number)
 	case back != 0:
 		d.say("orch rollback -p %s %d goes back", project, back)
 	}
 }
 
 // whoHasWhat returns a line for each release that services of the newest have, and one for those that have none.
-func whoHasWhat(all []api.ProjectRelease) (lines []string) {
+func whoHasWhat(all []api.ProjectRelease, jobs []api.Job) (lines []string) {
 	left := slices.Clone(all[0].Services)
-	nameOf := func(s api.ReleasedService) string { return s.Service.Name }
+	nameOf := func(s api.ReleasedService) string { return s.Service.Name + remarkOn(s.Service.Job, jobs) }
 	for _, r := range all {
 		var names []string
 		for _, s := range r.Services {
@@ -94,6 +111,20 @@ func whoHasWhat(all []api.ProjectRelease) (lines []string) {
 		lines = append(lines, "no release: "+strings.Join(cli.Texts(left, nameOf), ", "))
 	}
 	return lines
+}
+
+// remarkOn returns what follows the name of a service if its job, one of jobs, does not run its version in all tasks.
+func remarkOn(name string, jobs []api.Job) string {
+	switch i := slices.IndexFunc(jobs, func(j api.Job) bool { return j.Name == name }); {
+	case i < 0:
+	case isStopped(jobs[i]):
+		return " (stopped)"
+	case jobs[i].Status != nil && jobs[i].Status.State == api.JobPending:
+		return " (pending)"
+	case jobs[i].Update.Canary > 0:
+		return " (canaries only)"
+	}
+	return ""
 }
 
 func indexOfJob(services []api.ReleasedService, job string) int {

@@ -61,7 +61,7 @@ With -p and no JOB, it lists the last ten releases of a project, which all nodes
 				})
 		},
 	}
-	releasesFlag(env, cmd, &project, "list the releases of this `PROJECT`")
+	projectFlag(env, cmd, &project, "list the releases of this `PROJECT`")
 	return cli.WithAnyList(cmd, &l, func() error {
 		if project != "" {
 			return cli.CheckFormat[api.ProjectRelease](&l.FormatFlags, env, cmd)

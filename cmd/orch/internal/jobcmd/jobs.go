@@ -10,17 +10,23 @@ import (
 
 // NewJobsCommand returns the command orch jobs.
 func NewJobsCommand(env *cli.Env) *cobra.Command {
-	return cli.ListCommand(env, &cobra.Command{
+	project := ""
+	keep := func(job api.Job, filters map[string][]string) bool {
+		return (project == "" || job.Project() == project) && keepJob(job, filters)
+	}
+	cmd := cli.ListCommand(env, &cobra.Command{
 		Use:     "jobs",
 		Aliases: []string{"ls"},
 		Short:   "List jobs and their status",
 		Example: `  orch jobs
   orch jobs -q -f status=degraded
   orch jobs --format '{{.Name}} {{.Status.Running}}/{{.Status.Wanted}}'`,
-	}, "/v1/jobs", jobview.Printer(env), keepJob,
+	}, "/v1/jobs", jobview.Printer(env), keep,
 		cli.FilterKey{Name: "type", Values: cli.Words(api.ServiceJob, api.BatchJob, api.GlobalJob)},
 		cli.FilterKey{Name: "status", Values: cli.Words(api.JobStates()...)},
 		cli.FilterKey{Name: "project"}, cli.FilterKey{Name: "label"})
+	projectFlag(env, cmd, &project, "show only the jobs of this `PROJECT`")
+	return cmd
 }
 
 // NewJobCommand returns the hidden command orch job, for users who try "orch job ls" because there is "orch node ls".

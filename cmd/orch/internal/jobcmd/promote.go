@@ -2,14 +2,13 @@ package jobcmd
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
@@ -29,7 +28,10 @@ func NewPromoteCommand(env *cli.Env) *cobra.Command {
 		Long: `Go on with an update that waits at its canaries, and wait until all tasks are replaced.
 
 If a new task fails, the job goes back to the version before the canaries, and promote ends
-with exit code 6. A job or project without canaries is an error: they may have been rolled back.`,
+with exit code 6. A job or project without canaries is an error: they may have been rolled back.
+
+With -p, promote waits for a deploy of the project that still runs, and then follows the
+order of depends_on.`,
 		Example: `  orch update web --image shop:1.8 --canary 1 && orch promote web
   orch promote -p shop`,
 		RunE: p.promoteAll,
@@ -39,41 +41,17 @@ with exit code 6. A job or project without canaries is an error: they may have b
 }
 
 func (p *promoteCommand) promoteAll(cmd *cobra.Command, names []string) error {
-	if p.project != "" {
-		err := cli.WithTimeout(p.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
-			names, err = p.inProject(ctx, c, names)
-			return err
-		})
-		if err != nil {
+	if p.project == "" {
+		if err := cli.JobNames(cmd, names); err != nil {
 			return err
 		}
+		return p.run(cmd, names)
 	}
-	if err := cli.JobNames(cmd, names); err != nil {
+	if err := cli.CheckFormat[api.Job](&p.FormatFlags, p.env, cmd); err != nil {
 		return err
 	}
-	return p.run(cmd, names)
-}
-
-// inProject returns the jobs of the named services of the project or, without names, all of its jobs that have canaries.
-func (p *promoteCommand) inProject(ctx context.Context, c cli.Client, services []string) (waiting []string, _ error) {
-	names, err := cli.InProject(ctx, c, p.project, services)
-	if err != nil || len(services) > 0 {
-		return names, err
-	}
-	jobs, err := c.Jobs(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("cannot find the canaries of %s: %w", p.project, err)
-	}
-	for _, job := range jobs {
-		if job.Update.Canary > 0 && slices.Contains(names, job.Name) {
-			waiting = append(waiting, job.Name)
-		}
-	}
-	if len(waiting) == 0 {
-		return nil, api.Errorf(api.Stale, "the project %s has no canaries", p.project).
-			WithHint("orch ps -o wide -p %s shows what runs", p.project)
-	}
-	return waiting, nil
+	all := deploy.Promotion{Project: p.project, Services: names, Format: p.FormatFlags, Timeout: p.timeout, Detach: p.detach}
+	return all.Run(p.env, cmd)
 }
 
 // promote lets the update of the named job go on beyond its canaries.
@@ -85,8 +63,7 @@ func promote(ctx context.Context, c cli.Client, name string) (api.Written, error
 	if job.Update.Canary == 0 {
 		return api.Written{}, api.Errorf(api.Stale, "it has no canaries").WithHint("orch history %s shows which version it has", name)
 	}
-	job.Update.Canary, job.Update.Paused = 0, false
-	return c.Put(ctx, job, api.WriteOptions{IfMatch: job.ETag, KeepDigest: true})
+	return deploy.Promote(ctx, c, job)
 }
 
 func untilPromoted(ctx context.Context, j *progress.Job, before progress.Status) error {

@@ -18,8 +18,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-// releasesFlag adds to cmd the flag --project, with which it is about the releases of a project.
-func releasesFlag(env *cli.Env, cmd *cobra.Command, to *string, usage string) {
+// projectFlag adds to cmd the flag --project, with a help text of its own.
+func projectFlag(env *cli.Env, cmd *cobra.Command, to *string, usage string) {
 	cli.ProjectFlag(env, cmd, to)
 	cmd.Flags().Lookup("project").Usage = usage
 }
@@ -27,7 +27,7 @@ func releasesFlag(env *cli.Env, cmd *cobra.Command, to *string, usage string) {
 // withProjectRollback adds -p to cmd, the command orch rollback, whose other flags are those of ch.
 func withProjectRollback(ch *jobChange, cmd *cobra.Command) *cobra.Command {
 	var r deploy.Rollback
-	releasesFlag(ch.env, cmd, &r.Project, "take all jobs of this `PROJECT` back to its last good release, or to that of a number")
+	projectFlag(ch.env, cmd, &r.Project, "take all jobs of this `PROJECT` back to its last good release, or to that of a number")
 	deploy.WithImageFlag(cmd, &r.WithImage, "-p")
 	ofJob := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -131,6 +131,9 @@ func releaseChangesText(r api.ProjectRelease) string {
 	names := map[string][]string{}
 	for _, s := range r.Services {
 		what := serviceChangesText(s)
+		if s.ETag == "" && r.State != api.ReleaseDeploying {
+			what = strings.TrimSpace(s.Service.Image + " (not deployed)")
+		}
 		if what != "" && names[what] == nil {
 			order = append(order, what)
 		}

@@ -48,16 +48,41 @@ func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name str
 // removeValues removes the secrets and configs that orch deploy has made for a removed job. Their names
 // begin with that of the project. Those that other jobs use stay.
 func removeValues(ctx context.Context, c cli.Client, job api.Job) error {
+	if job.Project() == "" {
+		return nil
+	}
+	names, err := leftValues(ctx, c, job.Project())
+	if err != nil {
+		return fmt.Errorf("the job is removed, but not its secrets: %w", err)
+	}
 	for _, s := range job.Secrets {
-		if job.Project() == "" || !strings.HasPrefix(s.Secret, job.Project()+"_") {
+		names = append(names, s.Secret)
+	}
+	for _, name := range names {
+		if !strings.HasPrefix(name, job.Project()+"_") {
 			continue
 		}
-		_, err := c.RemoveSecret(ctx, s.Secret)
+		_, err := c.RemoveSecret(ctx, name)
 		if code := api.CodeOf(err); err != nil && code != api.SecretInUse && code != api.SecretNotFound {
-			return fmt.Errorf("the job is removed, but not its secret %s: %w", s.Secret, err)
+			return fmt.Errorf("the job is removed, but not its secret %s: %w", name, err)
 		}
 	}
 	return nil
+}
+
+// leftValues returns the secrets that only the project has sent, once it has no job any more. Among them are the files of one-off commands.
+func leftValues(ctx context.Context, c cli.Client, project string) (names []string, _ error) {
+	if _, err := cli.InProject(ctx, c, project, nil); api.CodeOf(err) != api.JobNotFound {
+		return nil, err
+	}
+	all, err := c.Secrets(ctx)
+	foreign := func(v api.DeployedValue) bool { return v.Project != project || v.Overridden }
+	for _, s := range all {
+		if len(s.Values) > 0 && !slices.ContainsFunc(s.Values, foreign) {
+			names = append(names, s.Name)
+		}
+	}
+	return names, err
 }
 
 // tellWhatStays prints the data that outlive the named volume of a removed job: the host directory that backed it, and the volumes

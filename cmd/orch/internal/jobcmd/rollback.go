@@ -71,23 +71,7 @@ func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which stri
 	if err != nil {
 		return api.Written{}, err
 	}
-	if which == "" {
-		all, err := c.History(ctx, name)
-		if err != nil {
-			return api.Written{}, err
-		}
-		for _, g := range all {
-			if g.State == "replaced" && !g.Unproven {
-				which = strconv.FormatUint(g.Generation, 10)
-				break
-			}
-		}
-	}
-	if which == "" {
-		return api.Written{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it that has worked").
-			WithHint("orch history %s lists those it knows; other nodes may know more", name)
-	}
-	old, err := c.Generation(ctx, name, which)
+	old, err := earlierVersion(ctx, c, name, which)
 	if err != nil {
 		return api.Written{}, err
 	}
@@ -104,6 +88,24 @@ func rollBack(ctx context.Context, ch *jobChange, c cli.Client, name, which stri
 		noteKeptCopies(ch.env, now, old.Copies)
 	}
 	return w, err
+}
+
+// earlierVersion returns the version which of the named job or, for "", the last good one before the current.
+func earlierVersion(ctx context.Context, c cli.Client, name, which string) (api.Job, error) {
+	if which != "" {
+		return c.Generation(ctx, name, which)
+	}
+	all, err := c.History(ctx, name)
+	if err != nil {
+		return api.Job{}, err
+	}
+	for _, g := range all {
+		if g.State == "replaced" && !g.Unproven {
+			return c.Generation(ctx, name, strconv.FormatUint(g.Generation, 10))
+		}
+	}
+	return api.Job{}, api.Errorf(api.JobNotFound, "the node that answers knows no earlier version of it that has worked").
+		WithHint("orch history %s lists those it knows; other nodes may know more", name)
 }
 
 // checkReturn says what a rollback of the job now to its version old does not bring back. It fails if a file of old is gone, or if the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -173,8 +174,29 @@ func (r *runCommand) attend(cmd *cobra.Command, job api.Job) error {
 		if err := j.UntilAttended(ctx); err != nil {
 			return err
 		}
-		return e.inTask(ctx, c, job.Name)
+		err := e.inTask(ctx, c, job.Name)
+		if why := pastTimeLimit(ctx, c, job); why != "" {
+			fmt.Fprintf(r.env.Stderr, "error: %s was stopped: %s\n", job.Name, output.Clean(why))
+			if err == nil { // the program has caught the signal
+				return exit.Status(exit.NoExec)
+			}
+		}
+		return err
 	})
+}
+
+// pastTimeLimit returns the reason of the task of job if it is known to have been stopped at its time limit, or else "".
+func pastTimeLimit(ctx context.Context, c cli.Client, job api.Job) string {
+	if job.TimeLimit == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	t, err := c.Task(ctx, api.TaskID{Job: job.Name}.Slot())
+	if err != nil || !strings.Contains(t.Reason, "its time limit") { // the API has no code for this reason
+		return ""
+	}
+	return t.Reason
 }
 
 // discard removes the job of an attached orch run, even if ctx was cancelled by Ctrl-C. A failure is only a warning.

@@ -18,7 +18,7 @@ func (r *runCommand) findLike(cmd *cobra.Command) (job api.Job, err error) {
 	badName := cli.CheckJobName(name) // a service can have a name that no job can
 	if badName == nil {
 		err = cli.WithTimeout(r.env, cmd, func(ctx context.Context, c cli.Client) (err error) {
-			job, err = c.Job(ctx, name)
+			job, err = r.stableVersion(ctx, c, name)
 			return err
 		})
 	}
@@ -39,5 +39,21 @@ func (r *runCommand) findLike(cmd *cobra.Command) (job api.Job, err error) {
 	}
 	job.PostStart, job.PreStop = nil, nil // they expect the program of the service
 	delete(job.Labels, api.LabelPreStartOf)
+	deploy.MarkOneOff(&job)
 	return job, nil
+}
+
+// stableVersion returns the named job or, while it has canaries, the version of its other tasks.
+func (r *runCommand) stableVersion(ctx context.Context, c cli.Client, name string) (api.Job, error) {
+	job, err := c.Job(ctx, name)
+	if err != nil || job.Update.Canary == 0 {
+		return job, err
+	}
+	stable, err := earlierVersion(ctx, c, name, "")
+	if err != nil {
+		return job, err
+	}
+	fmt.Fprintf(r.env.Stderr, "%s waits at its canaries, so this runs the version of its old tasks\n", name)
+	stable.Status = job.Status
+	return stable, nil
 }

@@ -74,8 +74,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	}
 	switch {
 	case ctx.Err() != nil:
-		j.clear()
-		j.say("%s goes on without being watched. orch ps %s · orch rm %s", name, name, name)
+		j.endInterrupted()
 		return ctx.Err()
 	case errors.Is(err, ErrTimeout) && s.Job.Type == api.BatchJob:
 		j.end(s, "Not complete after %s; the job goes on without being watched. orch ps %s · orch wait --for complete --timeout 0 %s",
@@ -116,6 +115,16 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		j.say("warning: %s: %s", s.Tasks[i].ID, s.Tasks[i].HealthReport)
 	}
 	return nil
+}
+
+// endInterrupted ends the wait after Ctrl-C. It offers to remove only a job that the command has created.
+func (j *Job) endInterrupted() {
+	command := "history"
+	if j.Before == 0 {
+		command = "rm"
+	}
+	j.clear()
+	j.say("%s goes on without being watched. orch ps %[1]s · orch %s %[1]s", j.Name, command)
 }
 
 // endFailed ends the wait for a job whose tasks fail, and says what becomes of it.
