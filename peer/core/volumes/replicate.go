@@ -20,6 +20,7 @@ const (
 	replaceAfter       = 10 * time.Minute // a node that is away for longer has its replica replaced, and gets no new one
 	refusedFor         = 2 * time.Minute  // how long a node that has refused a replica is not asked again
 	firstSnapshotPause = 10 * time.Second // between two tries to send a replica its first snapshot
+	divergedPause      = time.Minute      // the longest that an old primary waits for its first update, whatever the interval
 	staleGrace         = time.Minute      // a replica may miss one update, and be this much later, before users are told
 )
 
@@ -73,6 +74,9 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 			continue
 		}
 		t := m.ensureReplication(g, w.Now)
+		if soon := w.Now.Add(divergedPause); t.due.After(soon) && m.hasUntriedDiverged(w, t) {
+			t.due = soon
+		}
 		if next := policyOf(w, g); next != t.policy || !w.Now.Before(t.due) {
 			t.VolumeGroup, t.policy = g, next
 			out = append(out, action.Replicate{VolumeGroup: g})
@@ -80,6 +84,16 @@ func (m *Manager) dueReplications(w *world.World) (out []action.Action) {
 	}
 	maps.DeleteFunc(m.replications, func(name string, t *replication) bool { return !kept[name] && t.flow == nil })
 	return out
+}
+
+// hasUntriedDiverged reports whether an old primary in reach has become a replica of a group, and no update was sent to it yet.
+func (m *Manager) hasUntriedDiverged(w *world.World, t *replication) bool {
+	return slices.ContainsFunc(t.Volumes, func(name string) bool {
+		return slices.ContainsFunc(m.index.Volumes[name], func(v *record.Volume) bool {
+			_, tried := t.failures[v.Key.Engine]
+			return v.Role() == record.RoleDiverged && !tried && w.IsReachable(v)
+		})
+	})
 }
 
 // isMigrating reports whether a try to migrate the named volume is due or under way. Between tries replication goes on,
@@ -242,12 +256,17 @@ func (m *Manager) whyNotReplicated(w *world.World, t *replication, lacks *reason
 		return reason.New(reason.FewReplicas, usable, t.count, lacks)
 	}
 	late := w.Now.Add(-2*t.every - staleGrace)
-	for _, engine := range engines[:min(len(engines), t.count)] {
+	for i, engine := range engines {
 		n, at := w.NodeOfEngine(engine), t.snapshotTimes[engine]
 		if n == nil || at.After(late) || t.began.After(late) {
 			continue
 		}
-		why := cmp.Or(t.failures[engine], "it has not answered")
+		keepsFailing := t.failures[engine] != "" && staysUp(n) && w.Now.Sub(n.Since) > staleGrace
+		if i >= t.count && !keepsFailing { // a surplus replica may be away, but tasks can read one that is not
+			continue
+		}
+		_, obstacle := m.blocksGroup(w, t, n)
+		why := cmp.Or(obstacle.String(), t.failures[engine], "it has not answered")
 		if !n.Up() {
 			why = reason.New(reason.ReplicaNodeAway, n.AbsentSince.UTC().Format(time.RFC3339)).String()
 		}

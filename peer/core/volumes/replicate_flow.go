@@ -146,19 +146,34 @@ func (f *volumeFlow) addReplicas(t *replication) *reason.Reason {
 }
 
 // replicasToComplete lists the nodes that have replicas of a volume group, and are to get those of any volume that it has gained:
-// a node takes no update until it has all. Nodes that could not run the tasks are among them while there are too few others.
+// a node takes no update until it has all. That goes for surplus replicas too, such as an old primary, which sets its late writes
+// aside only with an update.
 func (m *Manager) replicasToComplete(w *world.World, t *replication) (on []*world.Node) {
 	engines, usable := m.replicaEngines(w, t)
-	for i, engine := range engines[:min(len(engines), t.count)] {
-		blocked := slices.ContainsFunc(t.Volumes, func(name string) bool {
-			blocks, _ := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: engine}), "")
-			return blocks
-		})
-		if n := w.NodeOfEngine(engine); i < usable || n != nil && n.Up() && n.State != world.StateLeaving && !blocked {
+	for i, engine := range engines {
+		n := w.NodeOfEngine(engine)
+		if n == nil {
+			continue
+		}
+		needed := i < min(usable, t.count)
+		if blocked, _ := m.blocksGroup(w, t, n); needed || staysUp(n) && !blocked {
 			on = append(on, n)
 		}
 	}
 	return on
+}
+
+// staysUp reports whether n is up, and does not leave the cluster.
+func staysUp(n *world.Node) bool { return n.Up() && n.State != world.StateLeaving }
+
+// blocksGroup is [blocksReplica] for the first volume of a group of which n cannot get a replica.
+func (m *Manager) blocksGroup(w *world.World, t *replication, n *world.Node) (blocks bool, why *reason.Reason) {
+	for _, name := range t.Volumes {
+		if blocks, why := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}), w.NameOf(n.ID)); blocks {
+			return true, why
+		}
+	}
+	return false, nil
 }
 
 // assignReplicas stores that the nodes have a replica of each volume of a group. It returns why it could not, or nil.
@@ -236,11 +251,7 @@ func (m *Manager) replicaLot(w *world.World, t *replication, nodes []api.NodeID,
 func (m *Manager) replicaCandidates(w *world.World, t *replication, have []string) (nodes []api.NodeID, why *reason.Reason) {
 	why = reason.New(reason.NoTarget)
 	for _, n := range byAge(w) {
-		blocked := func(name string) bool {
-			blocks, obstacle := blocksReplica(m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}), w.NameOf(n.ID))
-			why = cmp.Or(obstacle, why)
-			return blocks
-		}
+		blocked, obstacle := m.blocksGroup(w, t, n)
 		switch {
 		case n.Engine() == "", !n.Up(), n.Engine() == m.engine, slices.Contains(have, n.Engine()):
 		case !n.CanMigrate():
@@ -249,7 +260,9 @@ func (m *Manager) replicaCandidates(w *world.World, t *replication, have []strin
 			why = cmp.Or(w.WhyCannotRead(n, w.FailoverSlots(t.VolumeGroup)...), why)
 		case w.Now.Before(t.refusedUntil[n.Engine()]):
 			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
-		case !slices.ContainsFunc(t.Volumes, blocked):
+		case blocked:
+			why = cmp.Or(obstacle, why)
+		default:
 			nodes = append(nodes, n.ID)
 		}
 	}

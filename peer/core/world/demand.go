@@ -143,14 +143,19 @@ func (w *World) replicatesWell(primary *record.Volume, d record.ReplicaDemand) b
 // WhyTooOld says that no task may read this node's replica of the named volume, which has that snapshot time, or returns
 // nil. While the primary is away or has lost the volume, there are no newer data to be had.
 func (w *World) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
-	primary := w.PrimaryOf(name)
-	if primary == nil || primary.Lost || w.LacksPrimary(name) || !w.IsReachable(primary) {
+	if !w.CanUpdateReplicas(name) {
 		return nil
 	}
 	d, _ := w.DemandOf(name)
 	late := w.Now.Sub(snapshot) - d.Patience()
-	if late <= 0 || late <= slowUpdate && w.replicatesWell(primary, d) {
+	if late <= 0 || late <= slowUpdate && w.replicatesWell(w.PrimaryOf(name), d) {
 		return nil
 	}
 	return reason.New(reason.CopyStale, name, w.NameOf(w.Self), snapshot.UTC().Format(time.RFC3339))
+}
+
+// CanUpdateReplicas reports whether the named volume has a primary that is in reach, and has not lost its data.
+func (w *World) CanUpdateReplicas(name string) bool {
+	primary := w.PrimaryOf(name)
+	return primary != nil && !primary.Lost && !w.LacksPrimary(name) && w.IsReachable(primary)
 }

@@ -55,7 +55,7 @@ func (m *Manager) missingReplica(ctx context.Context, call bidding.Call) (name s
 			if !m.canCopy {
 				return volume
 			}
-			if at, err := m.replicator.SnapshotTime(ctx, []string{volume}); err != nil || at.IsZero() {
+			if !m.isReplica(ctx, volume) || m.checkFollows(ctx, volume) != nil {
 				name = volume
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -80,8 +81,21 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 		if why := m.state.View().WhyTooOld(name, at); why != nil && !at.IsZero() {
 			return why.Err()
 		}
+		if err := m.checkFollows(ctx, name); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// checkFollows fails if this node's replica of a volume is an old primary that the new one has yet to update. However recent its
+// data are, tasks have not gone on with them.
+func (m *Manager) checkFollows(ctx context.Context, name string) error {
+	unproven, err := m.replicator.IsUnproven(ctx, name)
+	if unproven && m.state.View().CanUpdateReplicas(name) {
+		return reason.New(reason.ReplicaNotWhole, name).Err()
+	}
+	return err
 }
 
 // watchViews removes the snapshots of replicas that no task reads any more, until ctx ends.

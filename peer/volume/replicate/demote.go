@@ -93,6 +93,17 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 	return demoted, nil
 }
 
+// IsUnproven reports whether the replica of a volume was made from what tasks have left here, and has had no update since. It may
+// then show writes that the primary never had.
+func (rep *Replicator) IsUnproven(ctx context.Context, volume string) (bool, error) {
+	var f following
+	err := rep.withParent(ctx, volume, func(p *paths.Parent) error {
+		_, err := p.LoadMeta(paths.ReplicaStateFile, &f)
+		return err
+	})
+	return f.Unproven, err
+}
+
 // adopt turns the data of a volume into a replica with the snapshot time at, and leaves the volume empty. sent says that the data are
 // exactly those that this node has sent as that snapshot. Data without a timeline descend from no snapshot, and are set aside instead.
 func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
@@ -113,7 +124,7 @@ func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, 
 	case err != nil, len(ancestry) == 0 && p.IsEmpty(p.Data):
 		return err
 	case len(ancestry) == 0:
-		return rep.cfg.Aside.Move(ctx, name, p, p.Data, "what this node had in "+name+" before it got a copy of that")
+		return rep.setLeftoverAside(ctx, name, p)
 	}
 	if now := rep.now(); !sent && at.After(now) { // at comes from another node, whose clock is ahead
 		at = now
@@ -140,6 +151,19 @@ func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, 
 		return err
 	}
 	return rep.endAdoption(ctx, name, p, f)
+}
+
+// setLeftoverAside sets aside the data of a volume that is to have a replica, and tells users whether they were written to after a move.
+func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, p *paths.Parent) error {
+	has, err := p.Content()
+	if err != nil {
+		return err
+	}
+	why := "what this node had in " + name + " before it got a copy of that"
+	if has == paths.Transferred {
+		why += ": an earlier state, unchanged since a move copied all of it"
+	}
+	return rep.cfg.Aside.Move(ctx, name, p, p.Data, why)
 }
 
 // emptyLinked empties a volume by atomically moving its data directory to [paths.SpareDir]. It fails if the new replica lacks one of the

@@ -1,0 +1,53 @@
+package datatest
+
+import (
+	"testing"
+
+	"github.com/exitae337/orchestergo/api"
+)
+
+// growAfterFailover cuts off m1, the home of the job a, which then gets the volume vb and a copy on the third machine.
+func (y *year) growAfterFailover() {
+	to := y.runCopied(y.named("m1"))
+	y.do("isolate m1")
+	y.wantOn("a", to)
+	y.do("orch update a -v va:/va -v vb:/vb").want(0)
+	y.wantCopies("vb", 1)
+}
+
+func TestOldHomeFollowsAGroupThatHasGrown(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.growAfterFailover()
+		y.do("boot m1")
+		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantCopies("va", 2)
+	})
+}
+
+func TestOldHomeThatCannotFollowHasAnAlertAndNoReader(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.growAfterFailover()
+		y.named("m1").Volumes.Outsiders.Store("vb", "shell")
+		y.do("boot m1")
+		y.expect("m1 is a copy", func() bool { return len(y.copiesOf("va")) == 2 })
+		y.do("orch run --name backup --type batch --constraint node.hostname==m1 -v va@copy:/in:ro --timeout 10s backup:1 sleep 1").
+			want(5, "no whole copy")
+		y.wantAlert(api.AlertCopyMissing, "container shell uses volume vb")
+		y.named("m1").Volumes.Outsiders.Clear()
+		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.do("orch wait --for complete backup").want(0)
+	})
+}
+
+func TestOldHomeDoesNotWaitForALongInterval(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		to := y.runCopied(y.named("m1"))
+		y.do("isolate m1")
+		y.wantOn("a", to)
+		y.play(`
+			orch update a --copy-every 1h
+			wait 20s
+			boot m1`)
+		y.wantAlert(api.AlertDataSetAside, "on m1")
+	})
+}
