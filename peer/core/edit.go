@@ -63,9 +63,14 @@ func (c *Core) DryRun(ch change.Change, now time.Time) (api.Job, bidding.Lot, er
 		job.ETag = old.ETag
 	}
 	a := action.Auction{Job: ch.Name, Incarnation: next.Incarnation(), Reason: "dry run"}
-	for _, s := range plan.Slots {
-		if s.Action == "create" || s.Action == "move" {
-			id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the id
+	for i, s := range plan.Slots {
+		if s.Action != "create" && s.Action != "move" {
+			continue
+		}
+		id, _ := api.ParseTaskID(s.Task) // status.PlannedSlots made the id
+		if why := status.WhyDataApart(w, next, next.Slot(id.Index)); why != nil {
+			plan.Slots[i].Reason = why.String()
+		} else {
 			a.Slots = append(a.Slots, id.Index)
 		}
 	}

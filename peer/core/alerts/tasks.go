@@ -230,6 +230,15 @@ func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind)
 	case !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
 		return reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), tasks
 	}
+	return describeWaiting(in, j, k)
+}
+
+// describeWaiting is [describeTask] for a slot that no node runs.
+func describeWaiting(in Input, j *record.Job, k record.SlotKey) (*reason.Reason, string) {
+	w, tasks := in.World, fmt.Sprintf(reason.RunTasks, k.Job)
+	if j.Lifecycle().AtMostOnce && w.Condition(j, k) == world.Spent {
+		return reason.New(reason.TaskWaits, k, reason.New(reason.NotRepeated, k.Job)), tasks
+	}
 	waits := reason.New(reason.TaskWaits, k, whyUnserved(in, j, k))
 	if w.Awaited(j, k) != nil {
 		return waits, tasks
@@ -249,7 +258,7 @@ func isHeld(w *world.World, j *record.Job, k record.SlotKey) bool {
 // whatFollows says what becomes of slot k of j while its owner stays away.
 func whatFollows(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	switch {
-	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil:
+	case w.AbsentHolders(j, k) != nil && w.BoundNodes(j, k) != nil && !j.Lifecycle().AtMostOnce:
 		return cmp.Or(status.WhyNoFailoverYet(w, j, k), reason.New(reason.StaysWithData))
 	case j.Lifecycle().AtMostOnce:
 		return reason.New(reason.StaysPut)

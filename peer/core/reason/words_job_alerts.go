@@ -22,6 +22,7 @@ const (
 // Why a task does not run, or what becomes of it.
 const (
 	NoRoom        Code = "no node that may run it has room for it"
+	NotRepeated   Code = "it was cut short, and runs at most once: orch restart %s runs it anew, and orch rm %[1]s removes it"
 	NoneTakes     Code = "no node takes it"
 	LastFailed    Code = "its last attempt has failed"
 	HolderAway    Code = "%s, and is away"

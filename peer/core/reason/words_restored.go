@@ -18,7 +18,8 @@ const (
 		"or go where they are with orch move %s NODE --without-data; orch move %[3]s %s --without-data starts empty"
 	StillFilled Code = "waits until job %s has filled its volume %s: orch ps --all %[1]s says how that goes, " +
 		"and orch restart --timeout 0 %[1]s tries again if it has failed"
-	HalfFilled Code = "waits for its volume %s, since job %s was removed before it had filled that: run it again, with --name %[2]s; " +
+	BeingFilled Code = "waits while job %s fills its volume %s; to look at what is there so far, mount that with :ro"
+	HalfFilled  Code = "waits for its volume %s, since job %s was removed before it had filled that: run it again, with --name %[2]s; " +
 		"or orch move %s %s --without-data starts it with what is there"
 	FilledApart  Code = "%s also needs volume %s, which is on %s: run orch volume create %s --node %[3]s"
 	TakenOlder   Code = "%s has newer data under that name: to go on with those, run orch move TASK %[1]s"

@@ -74,6 +74,8 @@ const (
 		"orch volume rm %s --node %s removes this entry"
 	AsideGone Code = "gone: Docker does not have it any more, as after docker volume prune; " +
 		"orch volume rm %s --node %s removes this entry"
+	InDirectory Code = "its files are in the directory %s" // orch volume rm looks for these words
+	MountedBy   Code = "%s, mounted by %s"
 	OnlyScratch Code = "scratch: a task that starts on another node does not find these data"
 	VolumeFault Code = "volume %s on %s: %s"
 )

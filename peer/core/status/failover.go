@@ -13,7 +13,7 @@ func FailsOver(w *world.World, j *record.Job, k record.SlotKey) bool {
 	if h := w.AbsentHolders(j, k); h != nil && h.DataOf != (record.SlotKey{}) {
 		j, k = w.Job(h.DataOf.Job), h.DataOf
 	}
-	return WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
+	return !j.Lifecycle().AtMostOnce && WhyNoFailoverYet(w, j, k).Is(reason.FailsOver)
 }
 
 // whyAllRefuse says that no node with a usable replica of the named volume can run slot k, or returns nil.

@@ -38,8 +38,10 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if j.Spec.Update.Paused && outdated && w.Wants(j, k.Slot) {
 		return reason.New(reason.UpdatePaused, j.Spec.Name)
 	}
-	if why := w.WhyNoSecret(j); why != nil && outdated && j.Wants(k.Slot) {
-		return reason.New(reason.NotReplaced, why)
+	if outdated && j.Wants(k.Slot) {
+		if why := cmp.Or(w.WhyNoSecret(j), WhyDataApart(w, j, k)); why != nil {
+			return reason.New(reason.NotReplaced, why)
+		}
 	}
 	if s.Why == "" || !stayHolds(w, j, a, s) {
 		return nil
@@ -48,6 +50,14 @@ func whyStays(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.CannotReplace, s.Why)
 	}
 	return reason.New(reason.CannotMove, s.Why)
+}
+
+// WhyDataApart says that the data of slot k of j lie on several nodes, so that none can take it, or returns nil.
+func WhyDataApart(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	if h := w.DataHolders(j, k); h != nil && len(h.Nodes) == 0 && h.Why.Is(reason.Both) {
+		return reason.New(reason.DataApart, h.Why, k)
+	}
+	return nil
 }
 
 // whyReplacedSoon says what another node is doing before it replaces the task of slot k of j, such as pulling the image. It

@@ -148,6 +148,43 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	}
 }
 
+// NameDirectories ends the reason of each entry of a list that a user could remove with the directory for which it stands, if any,
+// and the jobs that have that by its path. The directory outlasts the volume.
+func NameDirectories(w *world.World, all []api.VolumeCopy) {
+	for i, shown := range all {
+		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
+		if !v.IsOriginal() || v.Awaited() || shown.Used && len(shown.Jobs) > 0 {
+			continue
+		}
+		dir := api.Volume{Type: "volume", Options: v.Options}.Directory()
+		if dir == "" {
+			continue
+		}
+		where := reason.New(reason.InDirectory, dir)
+		if jobs := jobsPinnedTo(w, shown.Node, dir); len(jobs) > 0 {
+			where = reason.New(reason.MountedBy, where, jobs)
+		}
+		all[i].Reason = reason.Join(shown.Reason, where.String())
+	}
+}
+
+// jobsPinnedTo lists the jobs with a slot that a directory ties to that node, sorted.
+func jobsPinnedTo(w *world.World, node api.NodeID, dir string) (jobs reason.List) {
+	for name, j := range w.Index.Jobs {
+		if j.Removed || !slices.Contains(j.Spec.Data(), dir) {
+			continue
+		}
+		for i := range j.Spec.Replicas {
+			if pin := w.Pin(j, j.Slot(i)); pin != nil && pin.Node == node {
+				jobs = append(jobs, name)
+				break
+			}
+		}
+	}
+	slices.Sort(jobs)
+	return jobs
+}
+
 // IsAside reports whether an entry of a list of volumes is one that orch created to keep diverged data.
 func IsAside(w *world.World, shown api.VolumeCopy) bool {
 	v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})

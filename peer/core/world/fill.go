@@ -17,7 +17,12 @@ func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume)
 		return nil
 	}
 	cameLater := !slices.Contains(v.FillFor, k.Job)
-	if cameLater && (runsOnce(j) || w.wasPlaced(j)) { // it may fill the volume or look into it, or has begun to use it before
+	switch {
+	case cameLater && w.wasPlaced(j): // it has begun to use the volume before
+		return nil
+	case Fills(j, v): // it may be the next try of a job that has failed
+		return w.whyBeingFilled(j, v)
+	case cameLater && runsOnce(j): // it only looks into the volume
 		return nil
 	}
 	abandoned := v.Filler != ""
@@ -33,6 +38,16 @@ func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume)
 	}
 	if abandoned {
 		return reason.New(reason.HalfFilled, v.Key.Name, v.Filler, k, v.NodeName)
+	}
+	return nil
+}
+
+// whyBeingFilled says that a job other than j has a task that fills the volume v now, or returns nil.
+func (w *World) whyBeingFilled(j *record.Job, v *record.Volume) *reason.Reason {
+	for _, k := range w.Index.SlotsMounting(v.Key.Name) {
+		if a := w.Slots(k); k.Job != j.Spec.Name && a != nil && a.State.Live() && Fills(w.Index.Jobs[k.Job], v) {
+			return reason.New(reason.BeingFilled, k.Job, v.Key.Name)
+		}
 	}
 	return nil
 }

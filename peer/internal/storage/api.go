@@ -43,6 +43,7 @@ func (m *Manager) volumes(ctx context.Context, name string) ([]api.VolumeCopy, e
 	m.checkDiverged(ctx, named)
 	m.noteGone(ctx, named)
 	status.AdviseOnVolumes(m.state.View(), named)
+	status.NameDirectories(m.state.View(), named)
 	if name != "" {
 		m.addSnapshots(ctx, name, named)
 	}

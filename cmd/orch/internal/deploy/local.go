@@ -52,8 +52,32 @@ func (d *command) placeLocal(ctx context.Context, c cli.Client) (err error) {
 		d.plan.MountLive(s)
 		d.needs = append(d.needs, s.Job.Access().Needs()...)
 		s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(d.self.ID))
-		d.say("%s runs only on %s: %s", s.Name, d.self.Name, why)
+		if err := d.sayWhere(ctx, c, s, why); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// sayWhere tells the user on which node s runs, which is constrained to this machine for that reason. A task that was moved with
+// its directory stays there, whatever its constraints say.
+func (d *command) sayWhere(ctx context.Context, c cli.Client, s *compose.Service, why string) error {
+	kept := func(v api.Volume) bool { return slices.Contains(s.Job.Data(), cmp.Or(v.Directory(), v.Source)) }
+	if old := d.jobs[s.Job.Name]; old.Type != api.GlobalJob && slices.ContainsFunc(old.Volumes, kept) {
+		t, err := c.Task(ctx, api.TaskID{Job: old.Name}.Slot())
+		if err != nil && api.CodeOf(err) != api.TaskNotFound {
+			return fmt.Errorf("cannot find out which node has the data of %s: %w", s.Name, err)
+		}
+		if t.Home != "" && t.Home != d.self.ID {
+			home := t.Home.Short()
+			if t.Node == t.Home {
+				home = t.NodeName
+			}
+			d.say("%s has its data on %s, not on this machine: %s", s.Name, home, why)
+			return nil
+		}
+	}
+	d.say("%s runs only on %s: %s", s.Name, d.self.Name, why)
 	return nil
 }
 

@@ -89,11 +89,19 @@ func sayRemoved(env *cli.Env, v api.VolumeCopy) {
 	switch {
 	case v.Copy:
 		say(env, "dry run: %s is deleted with its history", describe(v))
+	case DirectoryOf(v) != "":
+		say(env, "dry run: %s is removed, but its files stay in %s", describe(v), DirectoryOf(v))
 	case v.Adopted:
 		say(env, "dry run: %s is forgotten; orch did not make it, and leaves its data", describe(v))
 	default:
 		say(env, "dry run: %s is deleted", describe(v))
 	}
+}
+
+// DirectoryOf describes the directory that stays when v is removed, or returns "" if the node names none.
+func DirectoryOf(v api.VolumeCopy) string {
+	_, dir, _ := strings.Cut(v.Reason, "its files are in the directory ") // the API has no field for that
+	return dir
 }
 
 func describe(v api.VolumeCopy) string {
