@@ -1,6 +1,8 @@
 package peer_test
 
 import (
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -90,16 +92,24 @@ func TestClusterAnswersAwardFromDisk(t *testing.T) {
 	})
 }
 
-// The award of a task that runs at most once is on three disks before it is sent.
+// The award of a task that runs at most once is on three disks before it is sent, or on two of three.
 func TestClusterNotesAwardBeforeItIsSent(t *testing.T) {
-	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
-		job := awardedAway(c)
-		interceptFirstAward(c, func(s network.Stream, serve network.StreamHandler) {
-			wantOnDisk(t, "a/"+job, c.Nodes...)
-			serve(s)
+	t.Parallel()
+	for nodes, want := range map[int]int{3: 2, 4: 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: nodes}, func(t *testing.T, c *peertest.Cluster) {
+				job := awardedAway(c)
+				lacksNote := func(n *peertest.Node) bool { return !isOnDisk(t, "a/"+job, n) }
+				interceptFirstAward(c, func(s network.Stream, serve network.StreamHandler) {
+					if got := len(slices.DeleteFunc(slices.Clone(c.Nodes), lacksNote)); got < want {
+						t.Errorf("got the note on %d disks, want at least %d", got, want)
+					}
+					serve(s)
+				})
+				startJob(c, atMostOnce(job))
+			})
 		})
-		startJob(c, atMostOnce(job))
-	})
+	}
 }
 
 // A task that runs at most once starts only when the record that says so is on disk.

@@ -36,11 +36,20 @@ func hasRecords(want bool, prefix string, nodes ...*peertest.Node) func() string
 func wantOnDisk(t *testing.T, key string, nodes ...*peertest.Node) {
 	t.Helper()
 	for _, n := range nodes {
-		table, err := os.ReadFile(filepath.Join(n.DataDir, "table.db"))
-		if !bytes.Contains(table, []byte(key)) {
-			t.Errorf("%s is not on the disk of %s (error: %v)", key, n.Name, err)
+		if !isOnDisk(t, key, n) {
+			t.Errorf("%s is not on the disk of %s", key, n.Name)
 		}
 	}
+}
+
+// isOnDisk reports whether the file with the table of n contains key. Any goroutine may call it.
+func isOnDisk(t *testing.T, key string, n *peertest.Node) bool {
+	t.Helper()
+	table, err := os.ReadFile(filepath.Join(n.DataDir, "table.db"))
+	if err != nil {
+		t.Error(err)
+	}
+	return bytes.Contains(table, []byte(key))
 }
 
 // putRecord has n write a record that means nothing to any node, dated at, and returns its key.
