@@ -116,7 +116,7 @@ func (h *hookCluster) wantWorks(want ...string) {
 func (h *hookCluster) wantWeb(state api.JobState, image string) {
 	h.T.Helper()
 	h.Within(time.Minute, "shop-web is "+string(state)+" with "+image,
-		peertest.JobIs(h.Nodes[:1], "shop-web", func(j api.Job) bool { return j.Image == image && j.Status.State == state }))
+		peertest.JobIs(h.Live()[:1], "shop-web", func(j api.Job) bool { return j.Image == image && j.Status.State == state }))
 }
 
 // events returns what has happened since a time to the containers of a job.
