@@ -78,6 +78,9 @@ func scheduleRetry(v *world.Vacancy, left bidding.UnplacedSlot, auction string, 
 	if back, some := sitsOut(left); some && now.Add(back).Before(v.RetryAt) {
 		v.RetryAt = now.Add(back)
 	}
+	if soon := now.Add(dataPause); awaitsFill(left) && soon.Before(v.RetryAt) {
+		v.RetryAt = soon
+	}
 	v.WaitsForRoom = waitsForRoom(left)
 	v.RoomAt = time.Time{}
 	v.HeardAt = time.Time{}
@@ -100,6 +103,14 @@ func sitsOut(left bidding.UnplacedSlot) (least time.Duration, some bool) {
 		}
 	}
 	return least, some
+}
+
+// awaitsFill reports whether a node refuses the slot until its volume is filled. No record need say when that is, so the pause between
+// auctions must not grow with the length of a restore.
+func awaitsFill(left bidding.UnplacedSlot) bool {
+	return slices.ContainsFunc(left.Refusals, func(r bidding.NodeRefusal) bool {
+		return r.Refusal.Code == bidding.CodeDataLost && r.Refusal.Retry == bidding.RetryAfter
+	})
 }
 
 // lacksRoom reports whether the nodes that could take the slot all lack room for it. If some node still seems to have room, another try

@@ -7,12 +7,10 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -57,7 +55,7 @@ func (y *year) takeEmpty() {
 
 // wantHeld ends the year unless db waits for that reason, with an alert.
 func (y *year) wantHeld(why string) {
-	y.do("wait %s", bidding.BackoffMax+5*time.Second) // orch ps has the reason of the last auction
+	y.do("wait 20s")
 	y.do("orch ps --no-trunc db").want(0, why)
 	y.wantAlert(api.AlertTaskUnserved, "db.0")
 	if got := y.named("m1").running("db"); len(got) > 0 {
@@ -80,7 +78,7 @@ func TestGateHoldsATaskUntilItsVolumeIsFilled(t *testing.T) {
 		y.do("orch move db.0 m1").want(0)
 		y.do("orch restart db -d")
 		y.wantHeld("had data before, and is empty")
-		y.do("orch run --name fetch --type batch -v va:/va -d fetch sleep 90")
+		y.do("orch run --name fetch --type batch -v va:/va -d fetch sleep 60")
 		y.wantHeld("waits until job fetch has filled")
 		y.wantAlert(api.AlertTaskUnserved, "job fetch")
 		y.wantOn("db", y.named("m1"))
@@ -107,6 +105,7 @@ func TestGateHoldsATaskAfterAFailedFill(t *testing.T) {
 				y.do("orch restart db -d")
 				y.wantHeld("before it had filled")
 				y.do("orch move db.0 m1").want(4, "before it had filled")
+				y.do("wait 5m") // the pause between auctions must not have grown
 				fails.Store(false)
 				y.do("%s", tt.mends).want(0)
 				y.wantOn("db", y.named("m1"))
