@@ -1,6 +1,7 @@
 package tunnel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -20,7 +21,22 @@ type Conn interface {
 // bytes it has copied to b and to a. When one end stops to write, the other end sees that, and can
 // still answer. When one end is reset, or ctx ends, both are reset.
 func Join(ctx context.Context, a, b Conn) (toB, toA int64) {
-	toB, toA, _ = join(ctx, a, b)
+	return JoinWatched(ctx, a, b, nil, nil)
+}
+
+// A Watcher is told what comes from one end of a connection, before the other end sees it: nil for the first bytes, and at last io.EOF,
+// or the error that has ended the copying.
+type Watcher func(error)
+
+func (w Watcher) tell(err error) {
+	if w != nil {
+		w(err)
+	}
+}
+
+// JoinWatched is [Join] with a Watcher for each end, which may be nil.
+func JoinWatched(ctx context.Context, a, b Conn, fromA, fromB Watcher) (toB, toA int64) {
+	toB, toA, _ = joinWatched(ctx, a, b, fromA, fromB)
 	return toB, toA
 }
 
@@ -29,6 +45,10 @@ var errReset = errors.New("the connection was reset")
 
 // join is Join, and returns errReset if it has reset a and b. A stream is reset in the background, so the caller must not close it then.
 func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
+	return joinWatched(ctx, a, b, nil, nil)
+}
+
+func joinWatched(ctx context.Context, a, b Conn, fromA, fromB Watcher) (toB, toA int64, err error) {
 	var aborted atomic.Bool
 	abort := func() {
 		if !aborted.Swap(true) {
@@ -38,8 +58,8 @@ func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 	}
 	defer context.AfterFunc(ctx, abort)()
 	var back sync.WaitGroup
-	back.Go(func() { toA = forward(a, b, abort) })
-	toB = forward(b, a, abort)
+	back.Go(func() { toA = forward(a, b, fromB, abort) })
+	toB = forward(b, a, fromA, abort)
 	back.Wait()
 	if aborted.Load() { // closing a connection that is being reset could look like an orderly end
 		return toB, toA, errReset
@@ -50,15 +70,16 @@ func join(ctx context.Context, a, b Conn) (toB, toA int64, err error) {
 
 // forward copies from one connection to the other until EOF, and then half-closes to. It calls abort after an
 // error.
-func forward(to, from Conn, abort func()) (n int64) {
+func forward(to, from Conn, watch Watcher, abort func()) (n int64) {
 	_, toTCP := to.(*net.TCPConn)
 	_, fromTCP := from.(*net.TCPConn)
 	var err error
 	if toTCP && fromTCP {
-		n, err = io.Copy(to, from) // the kernel copies
+		n, err = splice(to, from, watch)
 	} else {
-		n, err = copyAll(to, from)
+		n, err = copyAll(to, &watchedReader{from, watch})
 	}
+	watch.tell(cmp.Or(err, io.EOF))
 	if err == nil {
 		err = to.CloseWrite()
 	}
@@ -66,6 +87,40 @@ func forward(to, from Conn, abort func()) (n int64) {
 		abort()
 	}
 	return n
+}
+
+// splice has the kernel copy between two sockets, apart from the first bytes, which watch has to learn of.
+func splice(to io.Writer, from io.Reader, watch Watcher) (int64, error) {
+	first := make([]byte, smallBuffer)
+	n, err := from.Read(first)
+	if errors.Is(err, io.EOF) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	watch.tell(nil)
+	n, err = to.Write(first[:n])
+	if err != nil {
+		return int64(n), err
+	}
+	rest, err := io.Copy(to, from)
+	return int64(n) + rest, err
+}
+
+// A watchedReader tells a Watcher of its first bytes.
+type watchedReader struct {
+	io.Reader
+	watch Watcher // nil once it was told
+}
+
+func (r *watchedReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if n > 0 {
+		r.watch.tell(nil)
+		r.watch = nil
+	}
+	return n, err
 }
 
 // Most connections are idle most of the time, so each direction waits with a small buffer. While
