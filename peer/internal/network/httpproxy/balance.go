@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	lb "github.com/exitae337/orchestergo/peer/internal/network/balancer"
 )
 
 const (
@@ -19,7 +20,6 @@ const (
 	keepIdle = time.Second
 
 	redialAfter = 100 * time.Millisecond // the pause before a request dials a task again
-	shunFor     = 2 * time.Second        // for which other tasks come first after one has failed
 )
 
 // An exchange is the state of one request on its way to a task.
@@ -29,9 +29,8 @@ type exchange struct {
 	route      *route
 	body       *body // nil if the request has none
 	began      time.Time
-	backend    *backend   // for which it counts as open, or nil
-	chosenFrom *route     // the route, as it was when backend was chosen
-	failed     []*backend // those that have failed for it
+	use        *lb.Use    // its part in the load of a task, or nil
+	failed     []*backend // those that have failed for it since its last pause
 	counted    bool
 }
 
@@ -41,9 +40,9 @@ func exchangeOf(r *http.Request) *exchange { return r.Context().Value(exchangeKe
 
 // release ends the request's part in the load of its task.
 func (x *exchange) release() {
-	if x.backend != nil {
-		x.backend.open.Add(-1)
-		x.backend = nil
+	if x.use != nil {
+		x.use.End()
+		x.use = nil
 	}
 }
 
@@ -67,23 +66,13 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Body = x.body                // the reverse proxy has wrapped it in one that a transport can close
 	}
 	for {
-		b, err := p.await(r.Context(), x, until)
+		to, backends, err := p.await(r.Context(), x, until)
 		if err != nil {
 			return nil, err
 		}
-		b.open.Add(1)
-		x.backend = b
-		resp, err := b.transport.RoundTrip(r)
-		if r.Context().Err() == nil { // else the client has left
-			x.chosenFrom.countTry(b, err != nil || resp.StatusCode >= http.StatusInternalServerError)
-		}
+		resp, err := x.try(r, to, backends)
 		if err == nil || r.Context().Err() != nil {
 			return resp, err
-		}
-		x.release()
-		b.failedAt.Store(int64(time.Since(epoch)))
-		if !slices.Contains(x.failed, b) {
-			x.failed = append(x.failed, b)
 		}
 		unsent := errors.As(err, new(dialError)) && (x.body == nil || !x.body.begun.Load())
 		switch {
@@ -96,68 +85,104 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// await returns the task that is to get the request, and waits for one until that time. After it, only a task counts that has not failed
-// lately, since dials to a dead machine may have taken all the time.
-func (p *Proxy) await(ctx context.Context, x *exchange, until time.Time) (*backend, error) {
+// try sends the request to the best of backends: on a connection from its pool, or else to the first that a dial reaches.
+func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.Response, error) {
+	choice := lb.Choose(backends, lb.FewestOpen)
+	resp, err := x.send(r, to, choice.First(), choice.First().Begin())
+	if !errors.Is(err, errNoConnection) || x.body != nil && x.body.begun.Load() {
+		return resp, err
+	}
+	link, errs := lb.Dial(r.Context(), choice, func(ctx context.Context, b *backend) (io.ReadWriteCloser, error) {
+		c, err := b.dial(ctx)
+		if err != nil && ctx.Err() == nil {
+			to.countTry(b, true)
+		}
+		return c, err
+	})
+	if link == nil {
+		x.failed = append(x.failed, backends...)
+		return nil, dialError{errors.Join(append(errs, r.Context().Err())...)}
+	}
+	fresh := make(dialed, 1)
+	fresh <- link.Conn
+	defer func() {
+		if c := fresh.take(); c != nil { // the pool has had one meanwhile
+			_ = c.Close()
+		}
+	}()
+	return x.send(r.WithContext(context.WithValue(r.Context(), dialedKey{}, fresh)), to, link.Task, link.Use)
+}
+
+// send sends the request to b, and tells use how that went.
+func (x *exchange) send(r *http.Request, to *route, b *backend, use *lb.Use) (*http.Response, error) {
+	x.use = use
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { use.Ask() }}
+	resp, err := b.transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	if err == nil {
+		use.Answer()
+		to.countTry(b, resp.StatusCode >= http.StatusInternalServerError)
+		return resp, nil
+	}
+	if r.Context().Err() == nil && !errors.Is(err, errNoConnection) {
+		use.Fail()
+		to.countTry(b, true)
+		x.failed = append(x.failed, b)
+	}
+	x.release()
+	return nil, err
+}
+
+// await returns the request's route, and those of its tasks that have not failed for the request. It waits for one until that time, and
+// after each pause all tasks count again.
+func (p *Proxy) await(ctx context.Context, x *exchange, until time.Time) (*route, []*backend, error) {
 	for {
 		table := p.routing.Load()
 		r := table.sites[x.site].route(x.path)
-		left := time.Until(until)
 		if r == nil {
-			return nil, errNoTask
+			return nil, nil, errNoTask
 		}
-		if b := choose(r.backends, x.failed); b != nil && (left > 0 || !slices.Contains(x.failed, b) && !b.isShunned()) {
-			x.chosenFrom = r
-			return b, nil
+		backends := r.backends
+		if len(x.failed) > 0 {
+			backends = slices.DeleteFunc(slices.Clone(backends), func(b *backend) bool { return slices.Contains(x.failed, b) })
 		}
+		if len(backends) > 0 {
+			return r, backends, nil
+		}
+		left := time.Until(until)
 		if !r.runs || left <= 0 {
-			return nil, errNoTask
+			return nil, nil, errNoTask
 		}
 		if len(r.backends) > 0 {
 			left = min(left, redialAfter)
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		case <-table.outdated:
 		case <-time.After(left):
+			x.failed = nil
 		}
 	}
 }
 
-// epoch is the origin of backend.failedAt, which follows the monotonic clock.
-var epoch = time.Now()
+// dialed holds a new connection for a transport, which finds it in the context of the request. A transport does not dial by itself, since
+// a dial may end at another task.
+type dialed chan io.ReadWriteCloser
 
-// isShunned reports whether b has failed within shunFor.
-func (b *backend) isShunned() bool {
-	failed := b.failedAt.Load()
-	return failed != 0 && time.Since(epoch)-time.Duration(failed) < shunFor
-}
+type dialedKey struct{}
 
-// choose returns the backend with the fewest open requests, or nil. One that has just failed, or is among those that have failed for this
-// request, counts only if all are like that, and not before redialAfter. Chance decides among equals.
-func choose(all, failed []*backend) (best *backend) {
-	if len(all) == 0 {
+// take returns the connection to its first caller, and else nil. The channel may be nil.
+func (d dialed) take() io.ReadWriteCloser {
+	select {
+	case c := <-d:
+		return c
+	default:
 		return nil
 	}
-	now, first := time.Since(epoch), rand.IntN(len(all))
-	var bestLoad int64
-	for i := range all {
-		b := all[(first+i)%len(all)]
-		load := b.open.Load()
-		if at := b.failedAt.Load(); at != 0 {
-			if ago := now - time.Duration(at); ago < redialAfter {
-				continue
-			} else if ago < shunFor || slices.Contains(failed, b) {
-				load += 1 << 32
-			}
-		}
-		if best == nil || load < bestLoad {
-			best, bestLoad = b, load
-		}
-	}
-	return best
 }
+
+// errNoConnection says that a transport has no connection for a request.
+var errNoConnection = dialError{errors.New("no connection to the task is free")}
 
 type backendKey struct {
 	Task
@@ -166,9 +191,9 @@ type backendKey struct {
 
 // A backend is the pool of connections to one port of a task.
 type backend struct {
+	lb.Backend
 	transport *http.Transport
-	open      atomic.Int64 // requests
-	failedAt  atomic.Int64 // since epoch; 0 if it has not failed
+	dial      func(context.Context) (io.ReadWriteCloser, error)
 
 	mu    sync.Mutex
 	conns map[*taskConn]bool
@@ -179,13 +204,15 @@ type dialError struct{ error }
 
 func newBackend(key backendKey, dial func(context.Context, Task) (io.ReadWriteCloser, error)) *backend {
 	b := &backend{conns: map[*taskConn]bool{}}
+	b.dial = func(ctx context.Context) (io.ReadWriteCloser, error) { return dial(ctx, key.Task) }
 	b.transport = &http.Transport{
 		MaxIdleConnsPerHost: 256, IdleConnTimeout: keepIdle, DisableCompression: true, ExpectContinueTimeout: time.Second,
 		MaxResponseHeaderBytes: 1 << 20,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			stream, err := dial(ctx, key.Task)
-			if err != nil {
-				return nil, dialError{err}
+			fresh, _ := ctx.Value(dialedKey{}).(dialed)
+			stream := fresh.take()
+			if stream == nil {
+				return nil, errNoConnection
 			}
 			c := &taskConn{stream, b}
 			b.mu.Lock()

@@ -299,7 +299,7 @@ func TestRequestOutlastsDialsToADeadMachine(t *testing.T) {
 		r.ready("silent1", "silent2", "web")
 		for range 20 { // chance decides on the order
 			r.is("POST", <-r.later("POST", ""), "200 web")
-			time.Sleep(shunFor)
+			time.Sleep(holdTime) // the failures are forgotten
 		}
 	})
 }

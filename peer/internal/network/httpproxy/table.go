@@ -100,7 +100,7 @@ func (p *Proxy) Set(t Table) {
 			return true
 		}
 		b.transport.CloseIdleConnections()
-		return b.open.Load() == 0 // else its node may still die
+		return b.Open() == 0 // else its node may still die
 	})
 }
 

@@ -1,0 +1,139 @@
+// Package balancer chooses the task for a connection or a request: at domains, names of services and ingress ports alike.
+//
+//	choice := balancer.Choose(backends, policy)
+//	link, errs := balancer.Dial(ctx, choice, dial) // or choice.First().Begin(), if a connection is at hand
+//	link.Use.Ask()                                 // the client waits for the task
+//	link.Use.Answer()                              // or Fail
+//	link.Use.End()
+//
+// It sends no probes, and learns from the traffic of this node alone. It only orders the tasks and never excludes one, so a single
+// replica gets all clients, whatever it does.
+//
+// No timeout says that a task hangs, since a long poll and a log sink look the same. A task hangs if it leaves several clients in a row
+// without an answer, while another task answers a later one.
+package balancer
+
+import (
+	"sync"
+	"time"
+)
+
+// A Backend is what this node has seen of one port of a task. Callers embed it in their type for that. The zero value is ready to use,
+// and is safe for concurrent use.
+type Backend struct {
+	Local bool // the task runs on this node; it must not change
+
+	mu sync.Mutex
+	history
+}
+
+// A Candidate is a pointer to a type that embeds a [Backend].
+type Candidate interface{ backend() *Backend }
+
+func (b *Backend) backend() *Backend { return b }
+
+type history struct {
+	open       int // uses that have not ended
+	waiting    int // those of them that wait for their first answer
+	unanswered int // uses that have asked since the last answer, ended or not
+
+	usedAt       time.Time // when the last use began
+	failedAt     time.Time
+	quietSince   time.Time     // when unanswered reached quietAfter; zero while it is less
+	answeredUpTo time.Time     // when the latest use that has an answer asked for it
+	dialTime     time.Duration // of the last dial that succeeded
+	speaksFirst  bool          // the last answer came unasked, as the greeting of MySQL or SMTP does
+}
+
+func (b *Backend) snapshot() history {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.history
+}
+
+// Open returns how many uses of b have not ended.
+func (b *Backend) Open() int { return b.snapshot().open }
+
+// A Use is one connection to a task, or one request. Its methods may be called repeatedly, and from any goroutine.
+type Use struct {
+	of      *Backend // whose lock guards the other fields
+	phase   phase
+	askedAt time.Time
+}
+
+type phase int
+
+const (
+	idle phase = iota // the task owes no answer yet
+	asked
+	answered
+	ended
+)
+
+// Begin counts a use of b as open, until its End.
+func (b *Backend) Begin() *Use {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.open++
+	b.usedAt = time.Now()
+	return &Use{of: b}
+}
+
+// Ask notes that the client has sent something, and may wait for an answer.
+func (u *Use) Ask() {
+	b := u.of
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if u.phase != idle {
+		return
+	}
+	u.phase = asked
+	u.askedAt = time.Now()
+	b.waiting++
+	b.unanswered++
+	if b.unanswered == quietAfter {
+		b.quietSince = u.askedAt
+	}
+}
+
+// Answer notes that the task has begun to answer.
+func (u *Use) Answer() {
+	b := u.of
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch u.phase {
+	case idle:
+		u.askedAt = time.Now()
+	case asked:
+		b.waiting--
+	case answered, ended:
+		return
+	}
+	u.phase = answered
+	b.unanswered = 0
+	b.quietSince = time.Time{}
+	if u.askedAt.After(b.answeredUpTo) {
+		b.answeredUpTo = u.askedAt
+	}
+}
+
+// Fail notes that the task could not be reached, or has dropped the connection without an answer. It does not end u.
+func (u *Use) Fail() {
+	u.of.mu.Lock()
+	defer u.of.mu.Unlock()
+	u.of.failedAt = time.Now()
+}
+
+// End ends the part of u in the load of its task.
+func (u *Use) End() {
+	b := u.of
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if u.phase == asked {
+		b.waiting--
+	}
+	if u.phase != ended {
+		b.open--
+	}
+	u.phase = ended
+}
