@@ -108,7 +108,7 @@ func (e *Edit) jobsOutside(r *record.ProjectRelease) (out []*record.Job) {
 		if e.job(name) == nil || j.Stopped || serviceIn(r, name) != nil {
 			continue
 		}
-		if oneOff := j.Spec.Attended || runsOnce(j) && serviceIn(e.newest(), name) == nil; !oneOff {
+		if oneOff := j.Spec.Attended || j.Lifecycle().HasOneRun() && serviceIn(e.newest(), name) == nil; !oneOff {
 			out = append(out, j)
 		}
 	}

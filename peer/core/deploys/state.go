@@ -160,10 +160,8 @@ func (p *Project) Split() *Split {
 // isMigration reports whether the existing job of s, a service of r, runs once for a release.
 func (p *Project) isMigration(r *record.ProjectRelease, s record.ReleasedService) bool {
 	awaits := func(other record.ReleasedService) bool { return other.DependsOn[s.Name] == completed }
-	return runsOnce(p.job(s.Job)) || slices.ContainsFunc(r.Services, awaits)
+	return p.job(s.Job).Lifecycle().HasOneRun() || slices.ContainsFunc(r.Services, awaits)
 }
-
-func runsOnce(j *record.Job) bool { return j.Lifecycle().Batch && !j.Lifecycle().Scheduled }
 
 // isEmpty reports whether no deploy of the project runs, and none of the jobs of its releases exists.
 func (p *Project) isEmpty() bool {

@@ -14,6 +14,9 @@ type Lifecycle struct {
 	AtMostOnce bool
 }
 
+// HasOneRun reports whether l is that of a batch job without a schedule.
+func (l Lifecycle) HasOneRun() bool { return l.Batch && !l.Scheduled }
+
 // LifecycleOf returns the lifecycle that a specification asks for. AtMostOnce is false, since only a record can tell.
 func LifecycleOf(spec *api.Job) Lifecycle {
 	return Lifecycle{Global: spec.Type == api.GlobalJob, Batch: spec.Type == api.BatchJob, Scheduled: spec.Schedule != ""}

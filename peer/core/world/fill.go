@@ -22,7 +22,7 @@ func (w *World) whyHalfFilled(j *record.Job, k record.SlotKey, v *record.Volume)
 		return nil
 	case Fills(j, v): // it may be the next try of a job that has failed
 		return w.whyBeingFilled(j, v)
-	case cameLater && runsOnce(j): // it only looks into the volume
+	case cameLater && j.Lifecycle().HasOneRun(): // it only looks into the volume
 		return nil
 	}
 	abandoned := v.Filler != ""
@@ -52,13 +52,10 @@ func (w *World) whyBeingFilled(j *record.Job, v *record.Volume) *reason.Reason {
 	return nil
 }
 
-// runsOnce reports whether j is a batch job without a schedule.
-func runsOnce(j *record.Job) bool { return j.Lifecycle().Batch && !j.Lifecycle().Scheduled }
-
 // Fills reports whether j is a job that fills the volume v for others.
 func Fills(j *record.Job, v *record.Volume) bool {
 	forOthers := len(v.FillFor) > 0 && !slices.Contains(v.FillFor, j.Spec.Name)
-	return runsOnce(j) && forOthers && api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(v.Key.Name)
+	return j.Lifecycle().HasOneRun() && forOthers && api.Job{Volumes: j.Spec.WrittenVolumes()}.Mounts(v.Key.Name)
 }
 
 // hasSucceeded reports whether all tasks of the batch job j are complete.
