@@ -51,3 +51,17 @@ func TestOldHomeDoesNotWaitForALongInterval(t *testing.T) {
 		y.wantAlert(api.AlertDataSetAside, "on m1")
 	})
 }
+
+func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.growAfterFailover()
+		y.do("m1: orch volume create vb").want(0)
+		y.do("boot m1")
+		y.wantAlert(api.AlertCopyMissing, "orch volume rm vb --node m1")
+		y.do("orch volume ls").want(0, "may have writes that the new home lacks")
+		y.do("orch volume rm vb --node m1").want(0)
+		y.wantAlert(api.AlertDataSetAside, "on m1")
+		y.wantCopies("vb", 2)
+		y.do("orch volume ls").want(0, "orch volume rm va --node m2 removes it")
+	})
+}

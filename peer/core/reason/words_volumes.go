@@ -31,6 +31,7 @@ const (
 	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
 		"orch volume rm %[2]s --node %[1]s makes way for a copy"
 	ReplicaNodeAway Code = "that node has been away since %s"
+	LateWrites      Code = "may have writes that the new home lacks, which its first update sets aside"
 )
 
 // Why a primary sends nothing to its replicas, and what a user can do if it has lost its data or its node is lost.

@@ -104,6 +104,15 @@ func whySpare(w *world.World, v *record.Volume, shown api.VolumeCopy, list []api
 	return nil
 }
 
+// whyIrreplaceable says that the replica v, whose snapshot time may be nil, is an old primary that has had no update since its
+// failover. It returns nil for any other record.
+func whyIrreplaceable(v *record.Volume, snapshot *time.Time) *reason.Reason {
+	if v.Role() != record.RoleDiverged || snapshot == nil || snapshot.After(v.LeftAt) {
+		return nil
+	}
+	return reason.New(reason.LateWrites)
+}
+
 // countBetter counts the intact replicas in a list of volumes that are in reach, were made before v, and are not behind
 // its snapshot time, which may be nil.
 func countBetter(w *world.World, v *record.Volume, snapshot *time.Time, list []api.VolumeCopy) (count int) {

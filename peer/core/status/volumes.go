@@ -132,7 +132,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 	return out
 }
 
-// AdviseOnVolumes adds advice to the reasons of those entries of a list whose volumes have replicas: that a replica can be removed,
+// AdviseOnVolumes adds advice to the reasons of those entries of a list whose volumes have replicas: whether a replica can be removed,
 // or that a node should be upgraded.
 func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	for i := range all {
@@ -141,7 +141,8 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 		if v == nil || v.Removed || !slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {
 			continue
 		}
-		shown.Reason = reason.Join(shown.Reason, whySpare(w, v, *shown, all).String())
+		advice := cmp.Or(whyIrreplaceable(v, shown.Shows), whySpare(w, v, *shown, all))
+		shown.Reason = reason.Join(shown.Reason, advice.String())
 		if n := w.Node(shown.Node); n.Up() && !n.SetsAside && (shown.Used || shown.Copy) {
 			shown.Reason = reason.Join(shown.Reason, reason.New(reason.UpgradeNode, shown.NodeName).String())
 		}
