@@ -12,10 +12,15 @@ import (
 )
 
 func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
+	var dryRun bool
 	n := &nodeChange{env: env, verb: "forget"}
 	n.write = func(c cli.Client, ctx context.Context, name string) (api.Node, error) {
+		remove := c.RemoveNode
+		if dryRun {
+			remove = func(ctx context.Context, name string) (api.Node, error) { return findDead(ctx, c, name) }
+		}
 		volumes, listErr := c.Volumes(ctx)
-		node, err := c.RemoveNode(ctx, name)
+		node, err := remove(ctx, name)
 		if err != nil {
 			return node, err
 		}
@@ -25,7 +30,7 @@ func newNodeRemoveCommand(env *cli.Env) *cobra.Command {
 		preview.RemovedNode(env, volumes, node.ID)
 		return node, nil
 	}
-	return n.register(&cobra.Command{
+	cmd := n.register(&cobra.Command{
 		Use:   "rm NODE...",
 		Short: "Forget dead nodes",
 		Long: `Forget dead nodes. Until then, a small cluster reports each change as stored on too few
@@ -36,4 +41,16 @@ machine was installed anew under its old name, the name stands for the dead node
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
 	})
+	preview.DryRunFlag(cmd, &dryRun)
+	return cmd
+}
+
+// findDead returns the named node, or an error if it is alive.
+func findDead(ctx context.Context, c cli.Client, name string) (api.Node, error) {
+	n, err := c.Node(ctx, name)
+	if err != nil || n.Status == api.NodeFailed || n.Status == api.NodeLeft {
+		return n, err
+	}
+	return n, api.Errorf(api.NodeAlive, "node %s is %s: only a failed node can be forgotten", n.Name, n.Status).
+		WithHint("if a dead node has the same name, a dry run needs its short id, which orch nodes shows")
 }
