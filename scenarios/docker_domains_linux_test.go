@@ -78,18 +78,17 @@ func TestDockerDomainTraffic(t *testing.T) {
 	}
 	n.noneFails(ctx, "during the move of a task with a volume", 20, "https://wiki.lan/", all, func() { a.must("orch move wiki.0 b") })
 
-	var atIngress []error
+	var atIngress []string
 	failed := n.under(ctx, 20, false, shopURL+"?wait=20ms", all, func() {
 		atIngress = n.under(ctx, 20, false, "http://wiki.lan:8081/", all, func() {
 			for _, m := range all {
 				n.restart(ctx, m)
 			}
-		})
-	})
-	for _, err := range append(failed, atIngress...) {
-		t.Logf("during a restart: %v", err)
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("a connection was refused while an agent restarted: %v", err)
+		}).Failed
+	}).Failed
+	for _, failure := range append(failed, atIngress...) {
+		if strings.Contains(failure, syscall.ECONNREFUSED.Error()) {
+			t.Errorf("a connection was refused while an agent restarted: %s", failure)
 		}
 	}
 

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
 )
 
 var pebbleBinary = sync.OnceValues(func() (string, error) { return build("pebble", "./internal/pebble") })
@@ -175,48 +176,37 @@ func (n *internet) awaitCertificate(ctx context.Context, url, old string, machin
 	return serial
 }
 
-// under calls do while clients send requests for url to the machines in turn, and returns the errors of those that have failed.
-func (n *internet) under(ctx context.Context, perSecond int, reuse bool, url string, to []*machine, do func()) (failed []error) {
+// under calls do while clients send requests for url to the machines in turn, and returns how these have ended.
+func (n *internet) under(ctx context.Context, perSecond int, reuse bool, url string, to []*machine, do func()) (r loadgen.Result) {
 	var clients []*http.Client
 	for _, m := range to {
 		clients = append(clients, n.client(m, reuse))
 	}
-	var mu sync.Mutex
+	sending, stop := context.WithCancel(ctx)
 	var requests sync.WaitGroup
-	stop, sent := make(chan struct{}), 0
 	requests.Go(func() {
-		tick := time.NewTicker(time.Second / time.Duration(perSecond))
-		defer tick.Stop()
-		for ; ; sent++ {
-			at := sent % len(to)
-			requests.Go(func() {
-				if _, _, err := browse(ctx, clients[at], url); err != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					failed = append(failed, fmt.Errorf("at %s: %w", to[at].name, err))
-				}
-			})
-			select {
-			case <-stop:
-				return
-			case <-tick.C:
+		r = loadgen.Run(sending, perSecond, func(number int) error {
+			at := number % len(to)
+			if _, _, err := browse(ctx, clients[at], url); err != nil {
+				return fmt.Errorf("at %s: %w", to[at].name, err)
 			}
-		}
+			return nil
+		})
 	})
 	func() {
 		defer requests.Wait() // also if do ends the test
-		defer close(stop)
+		defer stop()
 		do()
 	}()
-	n.t.Logf("%d of %d requests have failed", len(failed), sent+1)
-	return failed
+	n.t.Log(r)
+	return r
 }
 
 // noneFails is under, and fails the test if a request does.
 func (n *internet) noneFails(ctx context.Context, when string, perSecond int, url string, to []*machine, do func()) {
 	n.t.Helper()
-	if failed := n.under(ctx, perSecond, perSecond > 50, url, to, do); len(failed) > 0 {
-		n.t.Errorf("%s: %d requests have failed, the first %v", when, len(failed), failed[0])
+	if got := n.under(ctx, perSecond, perSecond > 50, url, to, do); len(got.Failed) > 0 {
+		n.t.Errorf("%s, no request should fail, but %v", when, got)
 	}
 }
 

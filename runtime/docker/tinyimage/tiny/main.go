@@ -27,7 +27,7 @@
 //	who PORT     answer each TCP connection with the name of its task, until it is ended
 //	repeat PORT  answer each TCP connection with the first line that it sends, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
-//	site PORT    serve a web application, which names its task and client; /page opens a WebSocket
+//	site PORT    serve a web application, which names its task and client; /page opens a WebSocket, /bytes/N has N bytes
 //	lookup NAME  write the addresses that the name has to standard output
 //	ping HOST    send an echo request as programs without capabilities do, and write whether it is answered
 //	rawping HOST  the same with a raw socket, as busybox does
@@ -39,6 +39,7 @@
 //	measure ADDRESS  do that many times, and write how long it took
 //	pour PORT    write to each TCP connection without end, until it is ended
 //	take ADDRESS read that for some seconds, and write how fast it came
+//	load URL     send 50 requests a second until standard input ends, and write how many have failed or were slow
 //
 // As "tiny gateway SOCKET ADDRESSES" it is the gateway of a network of tasks, as orch gateway is.
 //
@@ -263,6 +264,8 @@ func doClient(step, word string) error {
 		return err
 	case "measure":
 		return measure(word)
+	case "load":
+		return sendLoad(word)
 	case "take":
 		return take(word)
 	default:

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strconv"
 	"syscall"
 	"time"
 
@@ -19,6 +20,18 @@ socket.onopen = () => socket.send("hello");
 socket.onmessage = event => document.title = "got " + event.data;
 </script>`
 
+var zeros [256 << 10]byte
+
+// serveBytes answers with as many bytes as the path says.
+func serveBytes(w http.ResponseWriter, r *http.Request) {
+	left, err := strconv.Atoi(r.PathValue("size"))
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Length", strconv.Itoa(left))
+	for ; left > 0 && err == nil; left -= len(zeros) {
+		_, err = w.Write(zeros[:min(left, len(zeros))])
+	}
+}
+
 // site serves HTTP on a port as a web application does: on SIGTERM it answers the requests that it has, and ends.
 func site(port string) error {
 	mux := http.NewServeMux()
@@ -28,6 +41,7 @@ func site(port string) error {
 		w.Header().Set("Content-Type", "text/plain")
 		fmt.Fprintln(w, os.Getenv("ORCH_TASK"), r.Header.Get("X-Real-Ip"), r.Header.Get("X-Forwarded-Proto"))
 	})
+	mux.HandleFunc("/bytes/{size}", serveBytes)
 	mux.HandleFunc("/page", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, page) })
 	mux.HandleFunc("/socket", func(w http.ResponseWriter, r *http.Request) {
 		c, err := websocket.Accept(w, r, nil)
