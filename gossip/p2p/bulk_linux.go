@@ -6,7 +6,6 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"golang.org/x/sys/unix"
 )
 
@@ -17,23 +16,13 @@ const bulkPriority = 2
 // Linux hands up to 64 KiB at a time to a network device, which sends them in one burst. On a slow link, control
 // messages between nodes would wait behind it. So a bulk connection writes smaller chunks.
 const (
-	chunksPerSecond = 2000     // a chunk is what the link sends in 1/chunksPerSecond of a second
-	maxChunk        = 64 << 10 // bytes
+	chunksPerSecond = 2000      // a chunk is what the link sends in 1/chunksPerSecond of a second
+	maxChunk        = 256 << 10 // bytes; the rate is looked up again after that many
 )
 
 // noiseReadAhead is the size in bytes of the buffered reads of the Noise transport, which can use a partial
 // result. A larger read asks for the rest of one message, which is of no use before it is complete.
 const noiseReadAhead = 4096
-
-// makeBulk marks c as bulk traffic: its packets get the lowest priority, and it writes in small chunks.
-func (s *sockets) makeBulk(c network.Conn) {
-	socket := s.of(c)
-	if socket == nil {
-		return
-	}
-	SetBulkPriority(socket)
-	socket.bulk.Store(true)
-}
 
 // SetBulkPriority gives the packets of a socket the lowest priority. It does nothing if the socket is closed.
 func SetBulkPriority(c syscall.Conn) {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -20,3 +21,6 @@ func IsData(id peer.ID) bool {
 	key, err := id.ExtractPublicKey()
 	return err == nil && key.Type() == crypto.Secp256k1
 }
+
+// isDataConn reports whether one end of c is a data host.
+func isDataConn(c network.ConnSecurity) bool { return IsData(c.LocalPeer()) || IsData(c.RemotePeer()) }

@@ -10,7 +10,8 @@
 //
 // Noise encrypts the connections and proves the ID of the peer, so a message never has to say who
 // sent it. The key of the private network is derived from the cluster's secret, and without it a
-// connection fails before the handshake.
+// connection fails before the handshake. The private network encrypts everything a second time. A data connection drops
+// that cipher after the handshake, and both ends prove within Noise that they have its key.
 //
 // # Streams
 //
@@ -29,7 +30,8 @@
 //   - filter.go: private addresses, to which a machine on the internet sends nothing
 //   - window.go: how much of a stream may be in flight
 //   - data.go: how a node's data host, which carries data between tasks, is told from a member
-//   - bulk_linux.go, sockets_linux.go: how that data lets other packets go first
+//   - bulk_linux.go, sockets.go: how that data lets other packets go first
+//   - handshake.go, batch.go: how it gets by with one cipher, and with few system calls
 //   - stream.go, client.go: streams that carry frames
 //   - serve.go, streamlimit.go: handlers of streams, and how many are open at once
 package p2p

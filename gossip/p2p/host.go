@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/connmgr"
@@ -135,28 +136,30 @@ func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 
 // addTransport adds TCP to the swarm, and circuits if there are any.
 func (cfg *Config) addTransport(s *swarm.Swarm) error {
-	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: newMuxer(func() int { return len(s.Peers()) })}}
-	var security sec.SecureTransport = insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
-	if cfg.Transport == nil {
-		var err error
-		security, err = noise.New(noise.ID, cfg.Key, muxers)
+	muxer := newMuxer(func() int { return len(s.Peers()) })
+	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: muxer}}
+	if cfg.Transport != nil {
+		plain := insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)
+		up, err := upgrader.New([]sec.SecureTransport{plain}, muxers, cfg.Network, cfg.Limits, nil)
 		if err != nil {
 			return err
 		}
+		return s.AddTransport(cfg.Transport(up, cfg.Limits))
 	}
-	up, err := upgrader.New([]sec.SecureTransport{security}, muxers, cfg.Network, cfg.Limits, nil)
+	muxers = append(muxers, upgrader.StreamMuxer{ID: noiseOnly, Muxer: muxer})
+	if IsData(s.LocalPeer()) {
+		slices.Reverse(muxers) // the order of the host that dials decides
+	}
+	security, err := noise.New(noise.ID, cfg.Key, muxers)
 	if err != nil {
 		return err
 	}
-	if cfg.Transport != nil {
-		return s.AddTransport(cfg.Transport(up, cfg.Limits))
+	sockets := &sockets{open: map[string]*socket{}}
+	handshake := handshaker{security, sockets, cfg.Network}
+	sockets.Upgrader, err = upgrader.New([]sec.SecureTransport{handshake}, muxers, cfg.Network, cfg.Limits, nil)
+	if err != nil {
+		return err
 	}
-	sockets := newSockets(up)
-	s.Notify(&network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
-		if IsData(c.LocalPeer()) || IsData(c.RemotePeer()) {
-			sockets.makeBulk(c)
-		}
-	}})
 	// With SO_REUSEPORT, two programs could listen on the same port without an error.
 	t, err := tcp.NewTCPTransport(sockets, cfg.Limits, nil, tcp.DisableReuseport())
 	if err != nil {

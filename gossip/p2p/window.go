@@ -30,10 +30,14 @@ type muxer struct {
 func newMuxer(peers func() int) *muxer {
 	y := *yamux.DefaultTransport
 	y.MaxStreamWindowSize = maxWindow
+	y.MaxMessageSize = maxFrame
 	return &muxer{&y, peers, semaphore.NewWeighted(maxGrowth)}
 }
 
 func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (network.MuxedConn, error) {
+	if secure, ok := c.(network.ConnSecurity); ok && isDataConn(secure) {
+		c = newBatchConn(c)
+	}
 	return spacePings(*m.yamux, m.peers(), isServer).NewConn(c, isServer, growthScope{scope, m.growth})
 }
 

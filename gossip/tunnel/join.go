@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/exitae337/orchestergo/gossip/p2p"
 )
 
 // Conn is what a TCP connection and a connection to a task of another node have in common.
@@ -127,7 +129,7 @@ func (r *watchedReader) Read(p []byte) (int, error) {
 // much arrives at once, it takes a large one from the pool.
 const (
 	smallBuffer = 4 << 10
-	largeBuffer = 64 << 10
+	largeBuffer = p2p.WriteSize
 )
 
 var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}

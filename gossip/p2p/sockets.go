@@ -2,6 +2,7 @@ package p2p
 
 import (
 	"context"
+	"net"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,10 +20,6 @@ type sockets struct {
 	transport.Upgrader
 	mu   sync.Mutex
 	open map[string]*socket // by local and remote address
-}
-
-func newSockets(u transport.Upgrader) *sockets {
-	return &sockets{Upgrader: u, open: map[string]*socket{}}
 }
 
 // Upgrade is called for each socket that this host has opened.
@@ -88,14 +85,20 @@ func (s *sockets) add(c manet.Conn) manet.Conn {
 }
 
 // of returns the socket below a connection, or nil if it is closed.
-func (s *sockets) of(c network.Conn) *socket {
+func (s *sockets) of(c net.Conn) *socket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.open[addresses(c)]
 }
 
-func addresses(c network.ConnMultiaddrs) string {
-	return c.LocalMultiaddr().String() + " " + c.RemoteMultiaddr().String()
+func addresses(c net.Conn) string {
+	return c.LocalAddr().String() + " " + c.RemoteAddr().String()
+}
+
+// makeBulk marks s as bulk traffic. On Linux its packets get the lowest priority, and it writes in small chunks.
+func (s *socket) makeBulk() {
+	SetBulkPriority(s)
+	s.bulk.Store(true)
 }
 
 func (s *socket) Close() error {
