@@ -69,6 +69,7 @@ func (n *Network) proxyConfig() httpproxy.Config {
 		Certificate:    n.certifier.Certificate,
 		Challenge:      n.certifier.Challenge,
 		MaxConnections: mesh.MaxConnections() / 2,
+		Log:            n.log,
 		Dial: func(ctx context.Context, t httpproxy.Task) (io.ReadWriteCloser, error) {
 			return n.mesh.DialTask(ctx, "the domains", t.Node, t.Attempt, uint16(t.Port))
 		},

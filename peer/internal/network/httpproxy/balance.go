@@ -4,22 +4,16 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
-	"sync"
 	"time"
 
-	lb "github.com/exitae337/orchestergo/peer/internal/network/balancer"
+	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
 )
 
 const (
-	// keepIdle is how long a connection to a task waits for the next request. Servers wait two seconds at least, so none closes one just as
-	// a request is sent.
-	keepIdle = time.Second
-
 	redialAfter = 100 * time.Millisecond // the pause before a request dials a task again
+	maxRefusals = 5                      // how often tasks may refuse the stream of a request
 )
 
 // An exchange is the state of one request on its way to a task.
@@ -27,11 +21,19 @@ type exchange struct {
 	client     client
 	site, path string
 	route      *route
-	body       *body // nil if the request has none
+	body       *body   // nil if the request has none
+	replay     *replay // of body; nil until a task with h2c gets it
+	writer     http.ResponseWriter
 	began      time.Time
-	use        *lb.Use    // its part in the load of a task, or nil
-	failed     []*backend // those that have failed for it since its last pause
+	use        *balancer.Use // its part in the load of a task, or nil
+	failed     []*backend    // those that have failed for it since its last pause
 	counted    bool
+	upgraded   bool // the task has switched protocols
+
+	repeated bool  // it is sent again, though a task may have processed it
+	refusals int   // how often a task has said that it has not processed it
+	lastTask Task  // that it was sent to, or dialed for
+	lastErr  error // of the last try that the client has waited for
 }
 
 type exchangeKey struct{}
@@ -54,17 +56,21 @@ func (x *exchange) count(status int) {
 	}
 }
 
-// balancer is the http.RoundTripper that chooses a task for each request.
-type balancer struct{ *Proxy }
+// isBodyWhole reports whether a task can still get the body from its beginning.
+func (x *exchange) isBodyWhole() bool {
+	if x.replay != nil {
+		return x.replay.isWhole()
+	}
+	return x.body == nil || !x.body.begun.Load()
+}
 
-func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
+// A dispatcher is the http.RoundTripper that chooses a task for each request. It alone decides whether a request is sent again.
+type dispatcher struct{ *Proxy }
+
+func (p dispatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := exchangeOf(r)
 	until := x.began.Add(holdTime)
-	mayRepeat := x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
-	if x.body != nil {
-		r = r.WithContext(r.Context()) // a shallow copy
-		r.Body = x.body                // the reverse proxy has wrapped it in one that a transport can close
-	}
+	onlyReads := x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 	for {
 		to, backends, err := p.await(r.Context(), x, until)
 		if err != nil {
@@ -74,11 +80,15 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err == nil || r.Context().Err() != nil {
 			return resp, err
 		}
-		unsent := errors.As(err, new(dialError)) && (x.body == nil || !x.body.begun.Load())
+		x.lastErr = err
 		switch {
-		case unsent:
-		case mayRepeat:
-			mayRepeat, until = false, time.Now().Add(holdTime) // it may have waited long for a node that has died
+		case !x.isBodyWhole():
+			return nil, err
+		case errors.As(err, new(dialError)):
+		case errors.Is(err, errRefused) && x.refusals < maxRefusals:
+		case onlyReads && !x.repeated:
+			x.repeated = true
+			until = time.Now().Add(holdTime) // it may have waited long for a node that has died
 		default:
 			return nil, err
 		}
@@ -87,12 +97,12 @@ func (p balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // try sends the request to the best of backends: on a connection from its pool, or else to the first that a dial reaches.
 func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.Response, error) {
-	choice := lb.Choose(backends, lb.FewestOpen)
-	resp, err := x.send(r, to, choice.First(), choice.First().Begin())
-	if !errors.Is(err, errNoConnection) || x.body != nil && x.body.begun.Load() {
+	choice := balancer.Choose(backends, balancer.FewestOpen)
+	resp, err := x.send(r, to, choice.First(), choice.First().Begin(), nil)
+	if !errors.Is(err, errNoConnection) || !x.isBodyWhole() {
 		return resp, err
 	}
-	link, errs := lb.Dial(r.Context(), choice, func(ctx context.Context, b *backend) (io.ReadWriteCloser, error) {
+	link, errs := balancer.Dial(r.Context(), choice, func(ctx context.Context, b *backend) (io.ReadWriteCloser, error) {
 		c, err := b.dial(ctx)
 		if err != nil && ctx.Err() == nil {
 			to.countTry(b, true)
@@ -110,26 +120,57 @@ func (x *exchange) try(r *http.Request, to *route, backends []*backend) (*http.R
 			_ = c.Close()
 		}
 	}()
-	return x.send(r.WithContext(context.WithValue(r.Context(), dialedKey{}, fresh)), to, link.Task, link.Use)
+	resp, err = x.send(r, to, link.Task, link.Use, fresh)
+	if errors.Is(err, errNoConnection) { // without a pause, a task that closes each connection would be dialed in a loop
+		x.failed = append(x.failed, link.Task)
+	}
+	return resp, err
 }
 
-// send sends the request to b, and tells use how that went.
-func (x *exchange) send(r *http.Request, to *route, b *backend, use *lb.Use) (*http.Response, error) {
+// send sends the request to b, and tells use how that went. Without a fresh connection it needs one from the pool.
+func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Use, fresh dialed) (*http.Response, error) {
 	x.use = use
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { use.Ask() }}
-	resp, err := b.transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	x.lastTask = b.key.Task
+	resp, err := b.roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
 	if err == nil {
 		use.Answer()
 		to.countTry(b, resp.StatusCode >= http.StatusInternalServerError)
 		return resp, nil
 	}
-	if r.Context().Err() == nil && !errors.Is(err, errNoConnection) {
+	defer x.release()
+	if errors.Is(err, errRefused) {
+		x.refusals++
+	}
+	switch status, _ := x.verdict(r.Context(), err); {
+	case errors.Is(err, errNoConnection), errors.Is(err, errRefused) && x.refusals < maxRefusals:
+	case status == http.StatusGatewayTimeout:
+		to.countTry(b, true)
+	case status != http.StatusBadGateway: // the task is not to blame
+	case errors.Is(err, errStale):
+		b.reuse.noteLost()
+		to.countTry(b, true)
+		if len(to.backends) > 1 { // the only task is dialed again without a pause
+			x.failed = append(x.failed, b)
+		}
+	default:
 		use.Fail()
 		to.countTry(b, true)
 		x.failed = append(x.failed, b)
 	}
-	x.release()
 	return nil, err
+}
+
+// bodyFor returns the body for one try at b, or nil.
+func (x *exchange) bodyFor(b *backend) io.ReadCloser {
+	switch {
+	case x.body == nil:
+		return nil
+	case x.replay == nil && !b.key.h2c:
+		return x.body
+	case x.replay == nil:
+		x.replay = &replay{source: x.body}
+	}
+	return x.replay.open()
 }
 
 // await returns the request's route, and those of its tasks that have not failed for the request. It waits for one until that time, and
@@ -163,112 +204,4 @@ func (p *Proxy) await(ctx context.Context, x *exchange, until time.Time) (*route
 			x.failed = nil
 		}
 	}
-}
-
-// dialed holds a new connection for a transport, which finds it in the context of the request. A transport does not dial by itself, since
-// a dial may end at another task.
-type dialed chan io.ReadWriteCloser
-
-type dialedKey struct{}
-
-// take returns the connection to its first caller, and else nil. The channel may be nil.
-func (d dialed) take() io.ReadWriteCloser {
-	select {
-	case c := <-d:
-		return c
-	default:
-		return nil
-	}
-}
-
-// errNoConnection says that a transport has no connection for a request.
-var errNoConnection = dialError{errors.New("no connection to the task is free")}
-
-type backendKey struct {
-	Task
-	h2c bool
-}
-
-// A backend is the pool of connections to one port of a task.
-type backend struct {
-	lb.Backend
-	transport *http.Transport
-	dial      func(context.Context) (io.ReadWriteCloser, error)
-
-	mu    sync.Mutex
-	conns map[*taskConn]bool
-}
-
-// A dialError says that nothing has reached the task.
-type dialError struct{ error }
-
-func newBackend(key backendKey, dial func(context.Context, Task) (io.ReadWriteCloser, error)) *backend {
-	b := &backend{conns: map[*taskConn]bool{}}
-	b.dial = func(ctx context.Context) (io.ReadWriteCloser, error) { return dial(ctx, key.Task) }
-	b.transport = &http.Transport{
-		MaxIdleConnsPerHost: 256, IdleConnTimeout: keepIdle, DisableCompression: true, ExpectContinueTimeout: time.Second,
-		MaxResponseHeaderBytes: 1 << 20,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			fresh, _ := ctx.Value(dialedKey{}).(dialed)
-			stream := fresh.take()
-			if stream == nil {
-				return nil, errNoConnection
-			}
-			c := &taskConn{stream, b}
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.conns[c] = true
-			return c, nil
-		},
-	}
-	if key.h2c {
-		b.transport.Protocols = new(http.Protocols)
-		b.transport.Protocols.SetUnencryptedHTTP2(true)
-	}
-	return b
-}
-
-// disconnect closes all connections to the task, also those with requests.
-func (b *backend) disconnect() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for c := range b.conns {
-		go abort(c) // it may wait for a node that does not answer
-	}
-}
-
-// abort closes c without waiting for the other side.
-func abort(c *taskConn) {
-	if s, ok := c.ReadWriteCloser.(interface{ Reset() error }); ok {
-		_ = s.Reset() // it may be closed already
-	}
-	_ = c.Close()
-}
-
-// A taskConn is a connection to a task as a net.Conn, of which http.Transport needs neither the addresses nor the deadlines.
-type taskConn struct {
-	io.ReadWriteCloser
-	of *backend
-}
-
-func (c *taskConn) Close() error {
-	c.of.mu.Lock()
-	delete(c.of.conns, c)
-	c.of.mu.Unlock()
-	return c.ReadWriteCloser.Close()
-}
-
-func (c *taskConn) CloseWrite() error                { return closeWrite(c.ReadWriteCloser) }
-func (c *taskConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
-func (c *taskConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
-func (c *taskConn) SetDeadline(time.Time) error      { return nil }
-func (c *taskConn) SetReadDeadline(time.Time) error  { return nil }
-func (c *taskConn) SetWriteDeadline(time.Time) error { return nil }
-
-// closeWrite ends the writing to c if that can be done by itself, and else closes it.
-func closeWrite(c io.Closer) error {
-	if half, ok := c.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return c.Close()
 }

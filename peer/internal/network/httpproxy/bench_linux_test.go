@@ -44,7 +44,7 @@ func beProxy(address, upstream, dir string) error {
 		return err
 	}
 	p := New(Config{
-		MaxConnections: 1000, Certificate: func(string) *tls.Certificate { return &cert },
+		MaxConnections: 1000, Log: testkit.Quiet(), Certificate: func(string) *tls.Certificate { return &cert },
 		Challenge: func(_, _ string) (string, bool) { return "", false },
 		Dial:      func(context.Context, Task) (io.ReadWriteCloser, error) { return net.Dial("tcp", upstream) },
 	})

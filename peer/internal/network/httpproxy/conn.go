@@ -2,12 +2,9 @@ package httpproxy
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/timing"
@@ -109,50 +106,3 @@ func (c *clientConn) Close() error {
 }
 
 func (c *clientConn) CloseWrite() error { return closeWrite(c.Conn) }
-
-// A body is that of a client's request. It stays open when a transport closes it, so that another task can get it after a failed dial.
-type body struct {
-	io.ReadCloser
-	control  *http.ResponseController
-	patient  bool        // the client may pause for any time, as in a stream of gRPC
-	begun    atomic.Bool // some of it may have been sent
-	finished atomic.Bool // the handler has returned
-
-	mu    sync.Mutex // guards ended, and is held while control is used
-	ended bool       // all was read, or the handler has returned
-}
-
-func (b *body) Read(p []byte) (int, error) {
-	if b.finished.Load() {
-		return 0, http.ErrBodyReadAfterClose
-	}
-	b.begun.Store(true)
-	if !b.patient {
-		b.setDeadline(time.Now().Add(stallTime), false)
-	}
-	n, err := b.ReadCloser.Read(p)
-	if err == nil || errors.Is(err, io.EOF) { // the task may take any time for what it has got
-		b.setDeadline(time.Time{}, err != nil)
-	} else {
-		b.setDeadline(time.Now(), true)
-	}
-	return n, err
-}
-
-func (b *body) Close() error { return nil }
-
-// finish bounds the time for which the server waits for the rest of the body, once the request is answered.
-func (b *body) finish() {
-	b.finished.Store(true)
-	b.setDeadline(time.Now().Add(headerTime), true)
-}
-
-// setDeadline sets the deadline for reading, unless an earlier call was the last.
-func (b *body) setDeadline(t time.Time, last bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.ended {
-		_ = b.control.SetReadDeadline(t) // it fails only if the client has gone
-	}
-	b.ended = b.ended || last
-}

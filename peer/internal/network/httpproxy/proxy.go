@@ -6,8 +6,8 @@
 //	p.Shutdown(ctx)
 //
 // Each request goes to the ready task with the fewest open requests. Connections are pooled by task, so one that is no longer ready gets
-// no request. While no task is ready, a request waits. After a failed dial it goes to another task. Once it was sent, only a GET or
-// HEAD without a body is repeated, once.
+// no request. While no task is ready, a request waits. After a failed dial it goes to another task. So it does if the task
+// says that it has not processed it. Otherwise only a GET or HEAD without a body is repeated, once.
 //
 // Nothing is buffered, and neither the size nor the time of a request is limited. What a stranger can hold is: headers, handshakes,
 // connections and requests are bounded, and so is the time for which nothing moves.
@@ -16,7 +16,6 @@ package httpproxy
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"io"
 	"log"
 	"net"
@@ -28,6 +27,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
@@ -55,6 +55,8 @@ type Config struct {
 	Challenge func(site, path string) (answer string, ok bool)
 	// MaxConnections limits those of clients. Twice as many requests can be open. Beyond that, the client with the most loses.
 	MaxConnections int
+	// Log is told why requests have failed.
+	Log logrus.FieldLogger
 }
 
 // A Task is a port of one attempt at a task.
@@ -78,7 +80,9 @@ type Proxy struct {
 	connections, requests *fairlimit.Limit
 	handshakes            *rate.Limiter
 
-	routing atomic.Pointer[routing] // never nil
+	routing  atomic.Pointer[routing] // never nil
+	closing  atomic.Bool             // each answer closes its connection
+	upgraded sync.WaitGroup          // counts the connections that have switched protocols, which the server forgets
 
 	mu       sync.Mutex // guards the maps below, and is held by Set
 	backends map[backendKey]*backend
@@ -104,14 +108,14 @@ func New(cfg Config) *Proxy {
 	p.server = &http.Server{
 		Handler: http.HandlerFunc(p.handle), TLSConfig: p.tls.Clone(), ErrorLog: quiet,
 		ReadHeaderTimeout: headerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader, DisableGeneralOptionsHandler: true,
-		HTTP2: &http.HTTP2Config{SendPingTimeout: stallTime}, ConnState: p.accept.noteState,
+		HTTP2: &http.HTTP2Config{SendPingTimeout: stallTime}, ConnState: p.accept.noteState, Protocols: new(http.Protocols),
 	}
+	p.server.Protocols.SetHTTP1(true)
+	p.server.Protocols.SetHTTP2(true)
+	p.server.Protocols.SetUnencryptedHTTP2(true)
 	p.reverse = &httputil.ReverseProxy{
-		Rewrite: rewrite, Transport: balancer{p}, BufferPool: &buffers{}, ErrorLog: quiet, ErrorHandler: failed,
-		ModifyResponse: func(resp *http.Response) error {
-			exchangeOf(resp.Request).count(resp.StatusCode)
-			return nil
-		},
+		Rewrite: rewrite, Transport: dispatcher{p}, BufferPool: &buffers, ErrorLog: quiet, ErrorHandler: p.fail,
+		ModifyResponse: p.beginAnswer,
 	}
 	return p
 }
@@ -132,10 +136,29 @@ func (p *Proxy) Serve(c net.Conn, secure bool) {
 	p.accept.hand(c)
 }
 
-// Shutdown takes no more connections, and waits for the open requests until ctx ends. Then it closes all connections.
+// CloseAfterAnswers has each further answer tell its client to connect anew. Idle connections stay open, since a client may be about to
+// use one.
+func (p *Proxy) CloseAfterAnswers() { p.closing.Store(true) }
+
+// announceClose makes an answer the last of its connection, after CloseAfterAnswers. With HTTP/2, the server sends GOAWAY for it.
+func (p *Proxy) announceClose(w http.ResponseWriter) {
+	if p.closing.Load() {
+		w.Header().Set("Connection", "close")
+	}
+}
+
+// Shutdown takes no more connections, and waits for the open requests and WebSockets until ctx ends. Then it closes all connections.
 func (p *Proxy) Shutdown(ctx context.Context) {
 	p.accept.awaitFirstRequests(ctx)
-	_ = p.server.Shutdown(ctx) // what is left is closed now
+	if p.server.Shutdown(ctx) == nil {
+		stop := context.AfterFunc(ctx, p.stop)
+		defer stop()
+		go func() {
+			p.upgraded.Wait()
+			p.stop()
+		}()
+		<-p.ctx.Done()
+	}
 	_ = p.accept.Close()
 	p.stop()
 	p.mu.Lock()
@@ -145,16 +168,26 @@ func (p *Proxy) Shutdown(ctx context.Context) {
 	}
 }
 
-// certificate returns the certificate for the name that a client asks for.
+// certificate returns the certificate for the name that a client asks for. A trusted proxy that asks for none, as nginx does by default,
+// gets that of the first site.
 func (p *Proxy) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if s := p.routing.Load().site(hello.ServerName); s != nil && !s.plain {
+	table := p.routing.Load()
+	if s := table.site(hello.ServerName); s != nil && !s.plain {
 		return p.cfg.Certificate(s.name), nil
+	}
+	if hello.ServerName == "" && isIn(table.trusted, addressOf(hello.Conn.RemoteAddr().String())) {
+		for _, name := range table.secure {
+			if cert := p.cfg.Certificate(name); cert != nil {
+				return cert, nil
+			}
+		}
 	}
 	return nil, nil // the client gets the alert unrecognized_name
 }
 
 // handle answers a request itself, or passes it to a task.
 func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
+	p.announceClose(w)
 	table := p.routing.Load()
 	s := table.site(r.Host)
 	switch {
@@ -191,42 +224,21 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, x *exchange) {
 	defer end()
 	defer x.release()
 	r = r.WithContext(ctx)
-	control := http.NewResponseController(w)
 	if r.ContentLength != 0 {
+		control := http.NewResponseController(w)
 		_ = control.EnableFullDuplex() // HTTP/2 is so anyway
 		x.body = &body{ReadCloser: r.Body, control: control, patient: x.route.h2c}
 		r.Body = x.body
 		defer x.body.finish()
 	}
-	w.Header()["Content-Type"] = nil // else the server would guess one that the task has not sent
+	defer func() {
+		if x.upgraded {
+			p.upgraded.Done()
+		}
+	}()
+	x.writer = w
 	p.reverse.ServeHTTP(w, r)
 }
-
-// errNoTask is the error of a request for which no task was ready in time.
-var errNoTask = errors.New("no task is ready")
-
-// failed answers a request that no task has answered.
-func failed(w http.ResponseWriter, r *http.Request, err error) {
-	status, why := http.StatusBadGateway, "the task has not answered"
-	cause := context.Cause(r.Context())
-	switch {
-	case errors.Is(cause, fairlimit.ErrOverLimit):
-		status, why = http.StatusServiceUnavailable, "too many requests are open"
-	case cause != nil:
-		status = statusClientGone
-	case errors.Is(err, errNoTask):
-		status, why = http.StatusServiceUnavailable, err.Error()
-	}
-	x := exchangeOf(r)
-	x.count(status)
-	if x.body != nil && r.ProtoMajor == 1 {
-		w.Header().Set("Connection", "close") // the rest of the body must not pass for the next request
-	}
-	http.Error(w, why, status)
-}
-
-// statusClientGone is counted for a request whose client has not waited for the answer, as nginx does.
-const statusClientGone = 499
 
 // refuse answers a request with an error. The text tells strangers nothing of the cluster.
 func refuse(w http.ResponseWriter, r *http.Request, status int, why string) {
@@ -251,17 +263,3 @@ func limitBody(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(headerTime)) // it fails only if the client has gone
 	}
 }
-
-// buffers is an httputil.BufferPool.
-type buffers struct{ pool sync.Pool }
-
-const bufferSize = 32 << 10
-
-func (b *buffers) Get() []byte {
-	if p, ok := b.pool.Get().(*[bufferSize]byte); ok {
-		return p[:]
-	}
-	return make([]byte, bufferSize)
-}
-
-func (b *buffers) Put(p []byte) { b.pool.Put((*[bufferSize]byte)(p)) }

@@ -20,6 +20,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/certs"
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -28,8 +31,9 @@ import (
 // A rig is a proxy with tasks and clients, all in memory.
 type rig struct {
 	*Proxy
-	t     testing.TB
-	roots *x509.CertPool
+	t      testing.TB
+	roots  *x509.CertPool
+	logged *logtest.Hook
 
 	mu    sync.Mutex
 	tasks map[string]*listener // by attempt; others refuse
@@ -41,14 +45,21 @@ func newRig(t testing.TB, connections int) *rig {
 	testkit.Must(t, err)
 	r := &rig{t: t, roots: x509.NewCertPool(), tasks: map[string]*listener{}}
 	r.roots.AppendCertsFromPEM(issuer.Root())
+	log := testkit.Quiet()
+	log.SetLevel(logrus.InfoLevel)
+	r.logged = logtest.NewLocal(log)
 	r.Proxy = New(Config{
 		MaxConnections: connections,
+		Log:            log,
 		Challenge:      func(_, path string) (string, bool) { return "answer", path == "/challenge" },
 		Certificate: func(site string) *tls.Certificate {
 			c, _ := issuer.Certificate(&tls.ClientHelloInfo{ServerName: site})
 			return c
 		},
 		Dial: func(_ context.Context, task Task) (io.ReadWriteCloser, error) {
+			if strings.HasPrefix(task.Attempt, "127.0.0.1:") { // a real server
+				return net.Dial("tcp", task.Attempt)
+			}
 			if strings.HasPrefix(task.Attempt, "silent") {
 				time.Sleep(holdTime * 2 / 3)
 			}
@@ -126,7 +137,7 @@ func (r *rig) client(from string) *http.Client {
 		Transport: &http.Transport{
 			TLSClientConfig: &tls.Config{RootCAs: r.roots}, ForceAttemptHTTP2: true,
 			DialContext: func(_ context.Context, _, at string) (net.Conn, error) {
-				return r.dial(from, strings.HasSuffix(at, ":443")), nil
+				return r.dial(from, strings.HasSuffix(at, "443")), nil
 			},
 		},
 	}
@@ -232,7 +243,8 @@ func TestClientsForgeNoHeaders(t *testing.T) {
 			"200 shop.test /a?b;c map[X-Forwarded-For:[192.0.2.1]"+rest+" X-Real-Ip:[192.0.2.1]]")
 		r.is("a stranger without TLS", r.send(stranger, "GET", shop, nil, forged...), "308")
 		r.is("a trusted proxy", r.send("10.0.0.1", "GET", shop, nil, forged...),
-			"map[X-Forwarded-For:[198.51.100.7, 10.0.0.2, 10.0.0.1]"+rest+" X-Forwarded-User:[admin] X-Real-Ip:[198.51.100.7]]")
+			"map[X-Forwarded-For:[198.51.100.7, 10.0.0.2, 10.0.0.1]"+strings.Replace(rest, "443", "1", 1)+
+				" X-Forwarded-User:[admin] X-Real-Ip:[198.51.100.7]]")
 	})
 }
 
@@ -241,7 +253,7 @@ func FuzzClient(f *testing.F) {
 	trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	table := routing{sites: map[string]*site{"*.test": {routes: []*route{{path: "/api"}}}}}
 	f.Fuzz(func(t *testing.T, chain, proto, host, path string) {
-		r := &http.Request{RemoteAddr: "192.0.2.1:1", Header: http.Header{"X-Forwarded-For": {chain}, "X-Forwarded-Proto": {proto}}}
+		r := &http.Request{RemoteAddr: "192.0.2.1:1", Header: http.Header{"X-Forwarded-For": {chain}, "X-Forwarded-Proto": {proto}, "Forwarded": {proto}}}
 		if c := clientOf(r, trusted); c.chain != stranger || c.https {
 			t.Errorf("a stranger is believed: %+v", c)
 		}
@@ -399,6 +411,8 @@ func TestStrangersHoldNothingForLong(t *testing.T) {
 		within time.Duration
 	}{
 		"no handshake":     {true, "", headerTime},
+		"no request":       {false, "", headerTime},
+		"half a preface":   {false, "PRI * HTTP/2.0\r\n", headerTime},
 		"half a header":    {false, "GET / HTTP/1.1\r\nHost:", headerTime},
 		"a huge header":    {false, "GET / HTTP/1.1\r\nHost: " + strings.Repeat("x", 2*maxHeader), 0},
 		"no next request":  {false, "GET / HTTP/1.1\r\nHost: shop.test\r\n\r\n", idleTime},

@@ -41,6 +41,7 @@ type Route struct {
 // routing is a Table in the form that requests need. It is immutable.
 type routing struct {
 	sites    map[string]*site
+	secure   []string // the names of the sites with TLS, in the order of the Table
 	trusted  []netip.Prefix
 	outdated chan struct{} // closed when the next one is there
 }
@@ -70,7 +71,7 @@ func (p *Proxy) Set(t Table) {
 		made := &site{name: s.Name, plain: s.Plain}
 		for _, r := range s.Routes {
 			if counters[r.Job] == nil {
-				counters[r.Job] = cmp.Or(p.counters[r.Job], new(counter))
+				counters[r.Job] = cmp.Or(p.counters[r.Job], newCounter(r.Job))
 			}
 			to := &route{path: r.Path, redirect: r.Redirect, runs: r.Runs, h2c: r.H2C, counter: counters[r.Job]}
 			to.trial = to.counter.trialFor(r)
@@ -88,6 +89,9 @@ func (p *Proxy) Set(t Table) {
 		}
 		slices.SortFunc(made.routes, func(a, b *route) int { return len(b.path) - len(a.path) })
 		next.sites[s.Name] = made
+		if !s.Plain {
+			next.secure = append(next.secure, s.Name)
+		}
 	}
 	p.counters = counters
 	close(p.routing.Swap(next).outdated)
@@ -99,7 +103,7 @@ func (p *Proxy) Set(t Table) {
 			b.disconnect()
 			return true
 		}
-		b.transport.CloseIdleConnections()
+		b.pooled.CloseIdleConnections()
 		return b.Open() == 0 // else its node may still die
 	})
 }

@@ -1,0 +1,91 @@
+package httpproxy
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// lingerTime is how long the error of a write to a task is held back, for an answer that the task has sent before it closed.
+const lingerTime = time.Second
+
+// A taskConn is a connection to a task as a net.Conn, of which http.Transport needs neither the addresses nor the deadlines.
+type taskConn struct {
+	io.ReadWriteCloser
+	of     *backend
+	closed chan struct{}
+
+	// These are for HTTP/1, with its one request at a time.
+	requests atomic.Int64 // that it was chosen for
+	wrote    atomic.Bool  // some of the latest has been sent
+	kept     atomic.Bool  // nothing has come since an answer that left it open
+}
+
+func (c *taskConn) Read(p []byte) (int, error) {
+	n, err := c.ReadWriteCloser.Read(p)
+	if n > 0 {
+		c.kept.Store(false)
+	} else if errors.Is(err, io.EOF) && c.kept.Load() && !c.isClosed() {
+		c.of.reuse.noteClosed()
+	}
+	return n, err
+}
+
+// Write delays its error, which would make the transport drop an early answer, such as a 413 to an upload.
+func (c *taskConn) Write(p []byte) (int, error) {
+	n, err := c.ReadWriteCloser.Write(p)
+	if n > 0 {
+		c.wrote.Store(true)
+	}
+	if err != nil && !c.of.key.h2c {
+		select {
+		case <-c.closed:
+		case <-time.After(lingerTime):
+		}
+	}
+	return n, err
+}
+
+func (c *taskConn) isClosed() bool {
+	select {
+	case <-c.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *taskConn) Close() error {
+	c.of.mu.Lock()
+	if !c.isClosed() {
+		close(c.closed)
+	}
+	delete(c.of.conns, c)
+	c.of.mu.Unlock()
+	return c.ReadWriteCloser.Close()
+}
+
+func (c *taskConn) CloseWrite() error                { return closeWrite(c.ReadWriteCloser) }
+func (c *taskConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
+func (c *taskConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (c *taskConn) SetDeadline(time.Time) error      { return nil }
+func (c *taskConn) SetReadDeadline(time.Time) error  { return nil }
+func (c *taskConn) SetWriteDeadline(time.Time) error { return nil }
+
+// closeWrite ends the writing to c if that can be done by itself, and else closes it.
+func closeWrite(c io.Closer) error {
+	if half, ok := c.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return c.Close()
+}
+
+// abort closes c without waiting for the other side.
+func abort(c *taskConn) {
+	if s, ok := c.ReadWriteCloser.(interface{ Reset() error }); ok {
+		_ = s.Reset() // it may be closed already
+	}
+	_ = c.Close()
+}
