@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -51,11 +52,26 @@ func (n *Network) followServices(ctx context.Context) {
 		updates.SetLimit(rate.Every(min(max(time.Duration(len(w.Nodes))*servicesPerNode, minServicesEvery), maxServicesEvery)))
 		services := status.Services(w)
 		n.mesh.SetDomainPorts(n.setDomains(w, services))
+		n.mesh.SetCanaries(jobsWithCanaries(w))
 		n.mesh.Set(services, slices.Collect(maps.Keys(projects)))
 		if timing.Sleep(ctx, serviceWait+serviceShare*time.Since(began)+n.state.CrowdPause()) {
 			n.state.Revisions.Next(ctx, "", seen)
 		}
 	}
+}
+
+func jobsWithCanaries(w *world.World) (jobs []string) {
+	for name, j := range w.Index.Jobs {
+		if j.HasCanaries() {
+			jobs = append(jobs, name)
+		}
+	}
+	return jobs
+}
+
+// joinConns is mesh.Config.Join.
+func joinConns(ctx context.Context, a, b mesh.Conn, fromA, fromB func(error)) (toB, toA int64) {
+	return tunnel.JoinWatched(ctx, a, b, fromA, fromB)
 }
 
 // SetTasks tells the mesh the addresses of this node's running containers, by which it knows which task a client is.

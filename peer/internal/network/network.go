@@ -83,7 +83,7 @@ func (n *Network) meshConfig() mesh.Config {
 		PublishOn:   n.cfg.PublishOn,
 		Dial:        n.dialTask,
 		DialSession: n.dialSession,
-		Join:        func(ctx context.Context, a, b mesh.Conn) (int64, int64) { return tunnel.Join(ctx, a, b) },
+		Join:        joinConns,
 		Domains:     func(c net.Conn, port int) { n.proxy.Serve(c, port == api.HTTPSPort) },
 		Log:         n.log,
 	}

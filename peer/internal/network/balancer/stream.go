@@ -58,9 +58,9 @@ func (s *Stream) FromTask(err error) {
 		s.use.of.setSpeaksFirst(s.askedAt.IsZero())
 		s.use.Answer()
 	case isBroken(s.clientEnd): // which has broken the task's side too
-	case isBroken(err):
-		s.use.Fail()
-	case s.clientEnd == nil && !wasIdle: // it has turned the client away
+	case wasIdle:
+	case isBroken(err), s.clientEnd == nil: // it has turned the client away, perhaps before that could ask
+		s.use.Ask()
 		s.use.Fail()
 	case time.Since(s.askedAt) < promptClose:
 		s.use.Answer()

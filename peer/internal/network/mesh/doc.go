@@ -1,6 +1,6 @@
 // Package mesh lets tasks reach the services of the cluster by name, on any node. It runs on each node: it gives
 // every service an address in the network of this node's tasks, answers their DNS queries with it, and proxies the
-// connections that come there to a ready task of the service.
+// connections that come there to a ready task of the service, which package balancer chooses.
 //
 // A node has one [Mesh], which works as follows:
 //

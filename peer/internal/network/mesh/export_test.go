@@ -9,9 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/fairlimit"
 )
 
-// Order is order, for tests.
-var Order = orderTasks
-
 // AskAll is askAll, for tests.
 var AskAll = askAll
 

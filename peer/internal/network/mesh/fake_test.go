@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 )
 
@@ -213,16 +214,6 @@ func (f *fleet) Dial(ctx context.Context, client mesh.Client, _ api.NodeID, task
 	return c.(*net.TCPConn), nil
 }
 
-func join(ctx context.Context, a, b mesh.Conn) (toB, toA int64) {
-	defer context.AfterFunc(ctx, func() { _, _ = a.Close(), b.Close() })()
-	var back sync.WaitGroup
-	back.Go(func() {
-		toA, _ = io.Copy(a, b)
-		_ = a.CloseWrite()
-	})
-	toB, _ = io.Copy(b, a)
-	_ = b.CloseWrite()
-	back.Wait()
-	_, _ = a.Close(), b.Close()
-	return toB, toA
+func join(ctx context.Context, a, b mesh.Conn, fromA, fromB func(error)) (toB, toA int64) {
+	return tunnel.JoinWatched(ctx, a, b, fromA, fromB)
 }

@@ -56,8 +56,9 @@ type Config struct {
 	// DialSession opens a UDP session with a port of a task on this node or another.
 	DialSession func(ctx context.Context, node api.NodeID, task string, port uint16) (Session, error)
 	// Join copies between a and b until both directions have ended, and closes both. It returns how
-	// many bytes went to b and to a. When ctx ends, it resets both.
-	Join func(ctx context.Context, a, b Conn) (toB, toA int64)
+	// many bytes went to b and to a. When ctx ends, it resets both. It tells fromA and fromB what comes from each,
+	// as a balancer.Stream needs it.
+	Join func(ctx context.Context, a, b Conn, fromA, fromB func(error)) (toB, toA int64)
 	// Domains takes over a connection to a port that [Mesh.SetDomainPorts] has named. It is needed only with that.
 	Domains func(c net.Conn, port int)
 	Log     logrus.FieldLogger
@@ -75,6 +76,7 @@ type Mesh struct {
 	tasks       atomic.Pointer[tasks] // the last ones from SetTasks; never nil
 	serving     sync.WaitGroup        // goroutines that serve listeners and connections
 	traffic     traffic
+	backends    backends
 	connections *fairlimit.Limit                   // connections to services, with those that wait for a task to answer
 	sessions    *fairlimit.Limit                   // UDP sessions
 	sockets     chan struct{}                      // semaphore for calls of DialPacket that use the gateway
@@ -85,6 +87,7 @@ type Mesh struct {
 	unopened    atomic.Pointer[listenErrorsByName] // what the last call of listen could not open; never nil
 
 	domainPorts    atomic.Pointer[map[int]string] // the last ones from SetDomainPorts; never nil
+	canaries       atomic.Pointer[[]string]       // the last ones from SetCanaries; never nil
 	inheritedAt    atomic.Pointer[time.Time]      // when a socket was last inherited from the gateway, or nil
 	openedAt       time.Time                      // when Open was called
 	forwardTimeout time.Duration                  // for how long a query waits for servers outside the cluster
@@ -118,6 +121,8 @@ func Open(cfg Config) *Mesh {
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
+	m.backends.all = map[backendKey]*backend{}
+	m.SetCanaries(nil)
 	m.SetTasks(nil)
 	m.SetDomainPorts(nil)
 	m.openedAt = time.Now()
@@ -315,6 +320,7 @@ func (m *Mesh) apply() {
 	p.addDomainPorts(*m.domainPorts.Load(), m.cfg.PublishOn)
 	m.plan.Store(p)
 	m.traffic.forget(p.jobs, now)
+	m.backends.forget(p.jobs)
 	m.listen(p)
 }
 

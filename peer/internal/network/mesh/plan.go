@@ -143,13 +143,3 @@ func (p *plan) nameOf(t target) string {
 	}
 	return t.need.name + "." + t.need.project
 }
-
-// orderTasks returns the tasks to try for a connection to a port, the best first: those of this node, and
-// then the others. Within both groups, shuffle decides.
-func orderTasks(tasks []api.ServiceTask, port int, node api.NodeID, shuffle func(m int, swap func(i, j int))) []api.ServiceTask {
-	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return !t.Ready || !slices.Contains(t.Ports, port) })
-	shuffle(len(tasks), func(i, j int) { tasks[i], tasks[j] = tasks[j], tasks[i] })
-	own := slices.DeleteFunc(slices.Clone(tasks), func(t api.ServiceTask) bool { return t.Node != node })
-	others := slices.DeleteFunc(tasks, func(t api.ServiceTask) bool { return t.Node == node })
-	return append(own, others...)
-}

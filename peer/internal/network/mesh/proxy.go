@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
 	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
@@ -30,6 +30,9 @@ type Conn interface {
 	io.ReadWriteCloser
 	CloseWrite() error // ends the writing, and leaves the reading open
 }
+
+// A link is a new connection to the task that the balancer has chosen.
+type link = balancer.Link[*backend, Conn]
 
 // proxy connects a client that was accepted at p to a task, and returns when the connection has ended. When ctx
 // ends, so does the connection.
@@ -61,12 +64,12 @@ func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 // join connects a client to a task and copies between them. It returns when the connection has ended, or why there
 // was none. Then the client is still open.
 func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target, name string) error {
+	from, ok := client.(Conn)
+	if !ok {
+		return fmt.Errorf("a connection of type %T cannot be carried", client)
+	}
 	stop := context.AfterFunc(ctx, func() { reset(client) })
 	task, err := m.connect(ctx, client, user, t)
-	from, ok := client.(Conn)
-	if err == nil && !ok {
-		err = errors.Join(fmt.Errorf("a connection of type %T cannot be carried", client), task.Close())
-	}
 	if err != nil {
 		return err
 	}
@@ -76,7 +79,9 @@ func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target,
 		s.Open++
 		s.Recovered = s.Recovered || s.refused == t
 	})
-	sent, received := m.cfg.Join(ctx, from, task)
+	stream := task.Use.Stream()
+	sent, received := m.cfg.Join(ctx, from, task.Conn, stream.FromClient, stream.FromTask)
+	task.Use.End()
 	m.traffic.add(name, func(s *Stats) { s.Open--; s.Sent += sent; s.Received += received })
 	return nil
 }
@@ -112,7 +117,7 @@ func (m *Mesh) userOf(from netip.Addr, p endpoint, t target) string {
 
 // dialService connects to the first task of a service that accepts. It retries for up to serviceDialTimeout while
 // the nodes of ready tasks do not respond, or while the service briefly has no ready task.
-func (m *Mesh) dialService(ctx context.Context, client Client, t target) (Conn, error) {
+func (m *Mesh) dialService(ctx context.Context, client Client, t target) (*link, error) {
 	ctx, cancel := context.WithTimeout(ctx, serviceDialTimeout)
 	defer cancel()
 	for {
@@ -123,9 +128,9 @@ func (m *Mesh) dialService(ctx context.Context, client Client, t target) (Conn, 
 	}
 }
 
-// tryTasks dials the ready tasks of a service in turn, and returns the first connection. again reports whether a
+// tryTasks dials the ready tasks of a service, the best first, and returns the first connection. again reports whether a
 // retry may succeed.
-func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (c Conn, again bool, err error) {
+func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (c *link, again bool, err error) {
 	s, port, err := p.service(t)
 	if err != nil {
 		return nil, false, err
@@ -134,18 +139,21 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 	if !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready }) {
 		err = fmt.Errorf("no task of %s is ready: %s", s.Job, cmp.Or(s.Reason, "none listens on a port"))
 	}
-	tasks := orderTasks(s.Tasks, port, m.cfg.Node, rand.Shuffle)
+	tasks := m.backends.ready(s.Tasks, servicePort{job: s.Job, port: port}, m.cfg.Node)
 	again = len(tasks) == 0 && (slices.Contains(s.Ports, port) || m.isLearning()) // one was ready a moment ago, or may be
-	for _, task := range tasks {
-		if ctx.Err() != nil {
-			break
+	c, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(s.Job)), func(ctx context.Context, b *backend) (Conn, error) {
+		conn, err := m.dial(ctx, client, b.task, port)
+		if err != nil {
+			return nil, fmt.Errorf("%s on %s does not answer on port %d: %w", b.task.Task, b.task.NodeName, port, err)
 		}
-		c, fault := m.dial(ctx, client, task, port)
-		if fault == nil {
-			return c, false, nil
-		}
+		return conn, nil
+	})
+	if c != nil {
+		return c, false, nil
+	}
+	for _, fault := range faults {
 		again = again || !errors.Is(fault, ErrClosed)
-		err = fmt.Errorf("%s on %s does not answer on port %d: %w", task.Task, task.NodeName, port, fault)
+		err = fault
 	}
 	return nil, again, err
 }

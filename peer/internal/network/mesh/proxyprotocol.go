@@ -11,7 +11,7 @@ import (
 
 // connect connects a client to a task. The task sees the client's address as the source (SNAT) or, if the job asks
 // for that, reads it from a PROXY protocol header.
-func (m *Mesh) connect(ctx context.Context, client net.Conn, user string, t target) (Conn, error) {
+func (m *Mesh) connect(ctx context.Context, client net.Conn, user string, t target) (*link, error) {
 	from, _ := client.RemoteAddr().(*net.TCPAddr)
 	if !t.proxyHeader {
 		return m.dialService(ctx, Client{user, from.AddrPort()}, t)
@@ -21,8 +21,10 @@ func (m *Mesh) connect(ctx context.Context, client net.Conn, user string, t targ
 		return nil, err
 	}
 	to, _ := client.LocalAddr().(*net.TCPAddr)
-	if _, err := io.WriteString(task, proxyHeader(from.AddrPort(), to.AddrPort())); err != nil {
-		return nil, errors.Join(err, task.Close())
+	if _, err := io.WriteString(task.Conn, proxyHeader(from.AddrPort(), to.AddrPort())); err != nil {
+		task.Use.Fail()
+		task.Use.End()
+		return nil, errors.Join(err, task.Conn.Close())
 	}
 	return task, nil
 }

@@ -1,10 +1,8 @@
 package mesh_test
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -137,32 +135,6 @@ func TestNoAliasHidesAServiceOfAProject(t *testing.T) {
 		if got := mesh.Find(services, mesh.Task{Project: project, Networks: []string{"proxy"}}, "api.ledger"); got != "ledger-api" {
 			t.Errorf("to a task of %s, api.ledger is %q, want ledger-api", project, got)
 		}
-	}
-}
-
-func TestOrder(t *testing.T) {
-	task := func(name string, node api.NodeID, ready bool, ports ...int) api.ServiceTask {
-		return api.ServiceTask{Task: name, Node: node, Ready: ready, Ports: ports}
-	}
-	tasks := []api.ServiceTask{
-		task("far1", "n2", true, 80), task("near1", "n1", true, 80), task("far2", "n3", true, 80, 81), task("near2", "n1", true, 80),
-		task("stopping", "n1", false, 80), task("other port", "n1", true, 81),
-	}
-	first := map[string]int{}
-	for seed := range uint64(200) {
-		var got []string
-		for _, t := range mesh.Order(tasks, 80, "n1", rand.New(rand.NewPCG(seed, 0)).Shuffle) {
-			got = append(got, t.Task)
-		}
-		first[got[0]]++
-		slices.Sort(got[:2])
-		slices.Sort(got[2:])
-		if want := []string{"near1", "near2", "far1", "far2"}; !slices.Equal(got, want) {
-			t.Fatalf("seed %d: got %q, want %q in some order, and those of this node first", seed, got, want)
-		}
-	}
-	if first["near1"] < 70 || first["near2"] < 70 {
-		t.Errorf("each of two tasks should be the first about 100 times: %v", first)
 	}
 }
 

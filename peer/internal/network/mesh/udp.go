@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/network/balancer"
 	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
@@ -223,38 +222,42 @@ func (s *udpProxy) openSession(one *sender, t target) (Session, error) {
 	}
 }
 
-// try opens a session with the first ready task that can be reached, those of this node before others.
+// try opens a session with the best ready task that can be reached. It counts as open until the sender ends.
 func (s *udpProxy) try(ctx context.Context, one *sender, p *plan, t target) (Session, error) {
 	to, port, err := p.service(t)
 	if err != nil {
 		return nil, err
 	}
-	tasks := slices.Clone(to.Tasks)
-	for i := range tasks {
-		tasks[i].Ports = tasks[i].UDPPorts
+	m := s.mesh
+	tasks := m.backends.ready(to.Tasks, servicePort{job: to.Job, port: port, udp: true}, m.cfg.Node)
+	opened, faults := balancer.Dial(ctx, balancer.Choose(tasks, m.policyFor(to.Job)), func(ctx context.Context, b *backend) (Session, error) {
+		return s.dial(ctx, b, port)
+	})
+	switch {
+	case len(faults) > 0:
+		return nil, faults[len(faults)-1]
+	case opened == nil:
+		return nil, fmt.Errorf("no task of %s is ready", to.Job)
 	}
-	err = fmt.Errorf("no task of %s is ready", to.Job)
-	for _, task := range orderTasks(tasks, port, s.mesh.cfg.Node, rand.Shuffle) {
-		f, fault := s.dial(ctx, task, port)
-		if fault == nil {
-			s.mu.Lock()
-			one.task = task.Task
-			s.opening--
-			s.mu.Unlock()
-			if now := s.mesh.plan.Load(); now != p { // the new plan has skipped this sender, which had no task yet
-				s.dropUnready(now)
-			}
-			return f, nil
-		}
-		err = fmt.Errorf("%s on %s cannot be reached: %w", task.Task, task.NodeName, fault)
+	context.AfterFunc(one.ctx, opened.Use.End)
+	s.mu.Lock()
+	one.task = opened.Task.task.Task
+	s.opening--
+	s.mu.Unlock()
+	if now := m.plan.Load(); now != p { // the new plan has skipped this sender, which had no task yet
+		s.dropUnready(now)
 	}
-	return nil, err
+	return opened.Conn, nil
 }
 
-func (s *udpProxy) dial(ctx context.Context, t api.ServiceTask, port int) (Session, error) {
+func (s *udpProxy) dial(ctx context.Context, b *backend, port int) (Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, taskDialTimeout)
 	defer cancel()
-	return s.mesh.cfg.DialSession(ctx, t.Node, t.Task, uint16(port))
+	session, err := s.mesh.cfg.DialSession(ctx, b.task.Node, b.task.Task, uint16(port))
+	if err != nil {
+		return nil, fmt.Errorf("%s on %s cannot be reached: %w", b.task.Task, b.task.NodeName, err)
+	}
+	return session, nil
 }
 
 // proxyReplies sends a task's replies back to the sender, until the session ends.

@@ -1,0 +1,308 @@
+package mesh
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/tunnel"
+)
+
+// A pipeEnd is one end of a TCP connection in memory. Writes do not wait for the reader.
+type pipeEnd struct {
+	net.Conn
+	in, out chan byte // 0 ends the stream
+	closed  chan struct{}
+	closing sync.Once
+}
+
+func pipe() (a, b *pipeEnd) {
+	there, back := make(chan byte, 8), make(chan byte, 8)
+	return &pipeEnd{in: back, out: there, closed: make(chan struct{})}, &pipeEnd{in: there, out: back, closed: make(chan struct{})}
+}
+
+func (e *pipeEnd) Read(p []byte) (int, error) {
+	select {
+	case p[0] = <-e.in:
+		if p[0] == 0 {
+			return 0, io.EOF
+		}
+		return 1, nil
+	case <-e.closed:
+		return 0, net.ErrClosed
+	}
+}
+
+func (e *pipeEnd) Write(p []byte) (int, error) { e.out <- p[0]; return 1, nil }
+func (e *pipeEnd) CloseWrite() error           { e.out <- 0; return nil }
+func (e *pipeEnd) RemoteAddr() net.Addr        { return &net.TCPAddr{} }
+
+func (e *pipeEnd) Close() error {
+	e.closing.Do(func() { close(e.closed) })
+	return e.CloseWrite()
+}
+
+// What a client sends.
+const (
+	nothing  = 0
+	request  = 'r'
+	longPoll = 'p' // answered after a minute
+	logLine  = 'l' // never answered
+)
+
+// A replica is a task on a node of its own.
+type replica struct {
+	greets, hangs, drops atomic.Bool
+	dialTime, answerTime atomic.Int64
+	dials, messages      atomic.Int64
+}
+
+func (r *replica) serve(ctx context.Context, c *pipeEnd) {
+	defer c.Close()
+	for r.hangs.Load() && ctx.Err() == nil {
+		time.Sleep(time.Second)
+	}
+	if r.drops.Load() {
+		return
+	}
+	if r.greets.Load() {
+		c.out <- '!'
+	}
+	for message := <-c.in; message != nothing; message = <-c.in {
+		r.messages.Add(1)
+		switch message {
+		case request:
+			time.Sleep(5*time.Millisecond + time.Duration(r.answerTime.Load()))
+			c.out <- '!'
+		case longPoll:
+			time.Sleep(time.Minute)
+			c.out <- '!'
+		}
+	}
+}
+
+// A balanced is a mesh with one service, whose replicas run on the nodes a and b.
+type balanced struct {
+	*Mesh
+	t    *testing.T
+	a, b replica
+}
+
+// balance runs a test in virtual time, once for clients on each of the nodes.
+func balance(t *testing.T, nodes []api.NodeID, test func(*balanced)) {
+	for _, node := range nodes {
+		t.Run("from "+string(node), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { time.Sleep(time.Hour) }) // for the last goroutines
+				s := &balanced{t: t}
+				s.Mesh = Open(Config{
+					Node: node, File: filepath.Join(t.TempDir(), "addresses.json"), Log: testkit.Quiet(), Dial: s.dialReplica,
+					Join: func(ctx context.Context, a, b Conn, fromA, fromB func(error)) (int64, int64) {
+						return tunnel.JoinWatched(ctx, a, b, fromA, fromB)
+					},
+				})
+				s.runOn("a", "b")
+				test(s)
+			})
+		})
+	}
+}
+
+var besideA, elsewhere, anywhere = []api.NodeID{"a"}, []api.NodeID{"c"}, []api.NodeID{"a", "c"}
+
+func (s *balanced) runOn(nodes ...api.NodeID) {
+	web := api.NamedService{Job: "web", Tasks: []api.ServiceTask{
+		{Task: "stopping", Node: "c", Ports: []int{80}}, {Task: "other port", Node: "c", Ports: []int{81}, Ready: true},
+	}}
+	for _, node := range nodes {
+		web.Tasks = append(web.Tasks, api.ServiceTask{Task: string(node), Node: node, Ports: []int{80}, Ready: true})
+	}
+	p := newPlan([]api.NamedService{web}, s.book, netip.Addr{}, time.Now())
+	p.endpoints[endpoint{}] = target{job: "web", port: 80}
+	s.plan.Store(p)
+	s.backends.forget(p.jobs)
+}
+
+func (s *balanced) dialReplica(ctx context.Context, _ Client, _ api.NodeID, task string, _ uint16) (Conn, error) {
+	r := map[string]*replica{"a": &s.a, "b": &s.b}[task]
+	r.dials.Add(1)
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(time.Millisecond + time.Duration(r.dialTime.Load())):
+	}
+	near, far := pipe()
+	go r.serve(s.t.Context(), far)
+	return near, nil
+}
+
+// hold opens n connections, 50 a second, sends a message on each, and leaves them open.
+func (s *balanced) hold(n int, message byte) {
+	for range n {
+		s.open(message)
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+func (s *balanced) open(message byte) *pipeEnd {
+	near, far := pipe()
+	go s.proxy(s.t.Context(), far, endpoint{})
+	if message != nothing {
+		near.out <- message
+	}
+	return near
+}
+
+// A tally counts clients: those without an answer, those that have waited for over a second, and the dials of each replica.
+type tally struct{ failed, slow, a, b int64 }
+
+// load has n clients connect, 50 a second. Each sends the message, and waits five seconds for an answer.
+func (s *balanced) load(n int, message byte) tally {
+	s.a.dials.Store(0)
+	s.b.dials.Store(0)
+	var failed, slow atomic.Int64
+	var clients sync.WaitGroup
+	for range n {
+		clients.Go(func() {
+			c, began := s.open(message), time.Now()
+			defer c.Close()
+			var answer byte
+			select {
+			case answer = <-c.in:
+			case <-time.After(5 * time.Second):
+			}
+			if answer == nothing {
+				failed.Add(1)
+			} else if time.Since(began) > time.Second {
+				slow.Add(1)
+			}
+		})
+		time.Sleep(20 * time.Millisecond)
+	}
+	clients.Wait()
+	return tally{failed.Load(), slow.Load(), s.a.dials.Load(), s.b.dials.Load()}
+}
+
+func (s *balanced) want(what string, got, least, most int64) {
+	s.t.Helper()
+	if got < least || got > most {
+		s.t.Errorf("%s: got %d, want %d to %d", what, got, least, most)
+	}
+}
+
+func TestReplicaHangsAndRecovers(t *testing.T) {
+	for name, message := range map[string]byte{"the client speaks first": request, "the server speaks first": nothing} {
+		t.Run(name, func(t *testing.T) {
+			balance(t, anywhere, func(s *balanced) {
+				s.a.greets.Store(message == nothing)
+				s.b.greets.Store(message == nothing)
+				s.load(50, message)
+				s.a.hangs.Store(true)
+				s.want("failures in a minute", s.load(3000, message).failed, 1, 6)
+				s.a.hangs.Store(false)
+				time.Sleep(2 * time.Second)
+				s.want("its clients when it has recovered", s.load(200, message).a, 50, 200)
+			})
+		})
+	}
+}
+
+func TestReplicaHangsBesideAnIdlePool(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		s.runOn("b")
+		s.hold(100, nothing)
+		s.runOn("a", "b")
+		s.a.hangs.Store(true)
+		s.want("failures in a minute", s.load(3000, request).failed, 1, 10)
+	})
+}
+
+func TestReplicaDropsItsClients(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		s.a.drops.Store(true)
+		s.want("failures in a minute", s.load(3000, request).failed, 1, 10)
+		s.a.drops.Store(false)
+		time.Sleep(time.Minute)
+		s.want("its clients when it has recovered", s.load(200, request).a, 50, 200)
+	})
+}
+
+func TestPlugIsPulled(t *testing.T) {
+	balance(t, elsewhere, func(s *balanced) {
+		s.load(50, request)
+		s.a.dialTime.Store(int64(time.Hour))
+		got := s.load(750, request)
+		s.want("failed or slow clients", got.failed+got.slow, 0, 0)
+		s.want("dials of the dead machine", got.a, 1, 10)
+	})
+}
+
+func TestSecondDialDeliversOnce(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.a.dialTime.Store(int64(time.Second))
+		got := s.load(1, request)
+		time.Sleep(time.Minute)
+		s.want("dials", got.a+got.b, 2, 2)
+		s.want("requests that have arrived", s.a.messages.Load()+s.b.messages.Load(), 1, 1)
+	})
+}
+
+func TestSingleReplicaGetsAllClients(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		s.runOn("a")
+		s.a.hangs.Store(true)
+		s.want("its clients while it hangs", s.load(20, request).a, 20, 20)
+		s.a.hangs.Store(false)
+		s.a.dialTime.Store(int64(time.Second))
+		s.want("failures while it is slow", s.load(20, request).failed, 0, 0)
+	})
+}
+
+func TestConnectionsWithoutAnswersAreSpread(t *testing.T) {
+	for name, message := range map[string]byte{"a log sink": logLine, "long polls": longPoll, "an idle pool": nothing} {
+		t.Run(name, func(t *testing.T) {
+			balance(t, elsewhere, func(s *balanced) {
+				s.hold(100, message)
+				s.want("connections of one replica", s.a.dials.Load(), 49, 51)
+				time.Sleep(15 * time.Second)
+				s.want("its requests beside them", s.load(200, request).a, 50, 150)
+			})
+		})
+	}
+}
+
+func TestLocalReplicaComesFirstWhileItKeepsUp(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.hold(50, nothing)
+		s.hold(50, request)
+		for range 6 {
+			s.open(request)
+		}
+		s.hold(1, longPoll)
+		s.want("connections of the other replica", s.b.dials.Load(), 0, 0)
+		s.want("its requests", s.load(100, request).b, 0, 0)
+		s.a.answerTime.Store(int64(time.Second))
+		s.want("its requests when the local one is slow", s.load(200, request).b, 150, 199)
+	})
+}
+
+func TestCanaryGetsItsShare(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		s.runOn("a")
+		s.hold(20, nothing)
+		s.runOn("a", "b")
+		s.SetCanaries([]string{"web"})
+		s.want("its clients", s.load(1000, request).b, 400, 600)
+		s.b.hangs.Store(true)
+		s.want("failures when it hangs", s.load(1000, request).failed, 1, 10)
+	})
+}
