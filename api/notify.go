@@ -19,7 +19,7 @@ const (
 	ReceiverDiscord   ReceiverFormat = "discord"   // a message for a webhook of Discord
 	ReceiverGotify    ReceiverFormat = "gotify"    // a message for an application of Gotify
 	ReceiverJSON      ReceiverFormat = "json"      // the alerts as JSON, for programs
-	ReceiverHeartbeat ReceiverFormat = "heartbeat" // no messages, but a GET each minute for as long as any node lives
+	ReceiverHeartbeat ReceiverFormat = "heartbeat" // no messages, but a GET each minute while a node lives and messages get out
 )
 
 // Limits of receivers.
@@ -40,7 +40,9 @@ type Receiver struct {
 	Waiting   int            `json:"waiting"`           // of how many alerts it has yet to be told
 	// FailingSince is when the first of the attempts failed that have all failed since. Orch goes on trying.
 	FailingSince *time.Time `json:"failing_since,omitempty"`
-	Error        string     `json:"error,omitempty"` // why the last attempt failed
+	Error        string     `json:"error,omitempty"` // why the last attempt failed, or why a heartbeat has stopped
+	// ClusterName is what its messages call the cluster. Without one, they have the id.
+	ClusterName string `json:"cluster_name,omitempty"`
 }
 
 // A ReceiverRequest adds a receiver.
@@ -48,6 +50,8 @@ type ReceiverRequest struct {
 	URL    string         `json:"url"`              // http or https; a user and password in it are sent as basic authentication
 	Name   string         `json:"name,omitempty"`   // "" is the format, with a number if that name is taken
 	Format ReceiverFormat `json:"format,omitempty"` // "" is what the URL tells, or else json
+	// ClusterName is what its messages call the cluster. "" keeps the name that the receiver has.
+	ClusterName string `json:"cluster_name,omitempty"`
 }
 
 // Validate returns an Invalid error with all that is wrong with r. The error has no part of the URL.
@@ -66,8 +70,12 @@ func (r ReceiverRequest) Validate() error {
 			bad.add("url", "its port must be from 1 to 65535")
 		}
 	}
+	const nameRule = "use up to 64 letters, digits, _ . or -, with a letter or digit at both ends"
 	if r.Name != "" && !ValidReceiverName(r.Name) {
-		bad.add("name", "use up to 64 letters, digits, _ . or -, with a letter or digit at both ends")
+		bad.add("name", nameRule)
+	}
+	if r.ClusterName != "" && !ValidReceiverName(r.ClusterName) {
+		bad.add("cluster_name", nameRule)
 	}
 	switch r.Format {
 	case "", ReceiverNtfy, ReceiverSlack, ReceiverDiscord, ReceiverGotify, ReceiverJSON, ReceiverHeartbeat:
@@ -91,8 +99,8 @@ type ReceiverTest struct {
 type Notifier interface {
 	// Receivers lists the receivers by name.
 	Receivers(ctx context.Context) ([]Receiver, error)
-	// AddReceiver adds a receiver. If one has that URL already, and r names no other, that one is turned on and gets the format of r,
-	// if r has one. It fails with Invalid if the name is that of a receiver with another URL.
+	// AddReceiver adds a receiver. If one has that URL already, and r names no other, that one is turned on and gets the format and
+	// the cluster name that r has, if any. It fails with Invalid if the name is that of a receiver with another URL.
 	AddReceiver(ctx context.Context, r ReceiverRequest) (Receiver, error)
 	// RemoveReceiver removes a receiver and returns it, or fails with ReceiverNotFound.
 	RemoveReceiver(ctx context.Context, name string) (Receiver, error)

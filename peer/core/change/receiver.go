@@ -39,7 +39,7 @@ func (e *Editor) EditReceiver(name string, edit func(*record.Receiver), now time
 	}
 	next := *old
 	edit(&next)
-	if next.Off == old.Off && next.Format == old.Format && bytes.Equal(next.URL, old.URL) {
+	if next.Off == old.Off && next.Format == old.Format && next.ClusterName == old.ClusterName && bytes.Equal(next.URL, old.URL) {
 		return nil, nil
 	}
 	next.Stamp = e.Writer.Next(old.Stamp)

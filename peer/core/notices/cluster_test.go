@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/notices"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -48,6 +49,10 @@ type node struct {
 	doomed bool          // it dies as soon as the receiver has taken a message from it
 	clock  time.Duration // how far its clock is ahead
 	boots  int
+
+	stale   bool        // its view may be old
+	offline bool        // it does not reach the receiver
+	extra   []api.Alert // only it sees these
 }
 
 type message struct {
@@ -122,6 +127,9 @@ func (c *cluster) world(n *node) *world.World {
 	for i, o := range c.nodes {
 		w.Nodes[o.id] = &world.Node{ID: o.id, Name: fmt.Sprint("n", i), Member: true, Alive: n.reaches(o), State: world.StateReady}
 	}
+	if n.stale {
+		w.Stale = &reason.Reason{}
+	}
 	return w
 }
 
@@ -159,14 +167,21 @@ func (c *cluster) poll(rank int, n *node) {
 	if n.blind && !c.receiver.Off {
 		n.sender.Look(w, nil)
 	} else if !c.receiver.Off {
-		n.sender.Look(w, c.alerts)
+		n.sender.Look(w, slices.Concat(c.alerts, n.extra))
 	}
 	sends := n.sender.Step(w, first)
 	c.push(n)
 	for _, send := range sends {
 		c.calls++
+		for _, item := range send.Items {
+			seen := slices.ContainsFunc(slices.Concat(c.alerts, n.extra), func(a api.Alert) bool { return a.ID == item.Alert.ID })
+			if ofSender := item.Alert.ID == "more" || item.Alert.ID == "rejected"; seen == item.Over && !ofSender && !n.blind {
+				c.t.Errorf("at %s, n%d sees %s: %t, but says %+v", c.now.Sub(start), rank, item.Alert.ID, seen, item)
+			}
+		}
 		result := notices.Result{Node: fmt.Sprint("n", rank), Error: "it is down"}
 		switch {
+		case n.offline:
 		case c.down:
 			result.Pause = c.pause
 		case c.rejects != nil && c.rejects(send.Items):

@@ -9,12 +9,17 @@
 //
 // # Rules
 //
-//   - An alert is said when it has lasted for Hold without a break. It waits for those that began up to Gather later. The crash of
-//     an agent is said at once.
-//   - It is over when it has been missing for Clear. The node must have watched for Hold, since one that has just started may not
-//     know of it yet. It is not over while the node that would report it is away, nor while another alert about the same thing
-//     is too young to be said: the fault may only have changed its kind. An unhealthy task has to pass a check.
-//   - The beginning of an alert is said once in Quiet. If it has begun again meanwhile, that is said when Quiet has passed.
+//   - An alert is said when it has lasted for Hold without a break; package alerts keeps one listed that comes and goes. It waits for
+//     those that began up to Gather later. The crash of an agent is said at once.
+//   - A node whose view may be old yields to any other. It tells only of crashes, which stay true, and sends heartbeats.
+//   - A sender says that an alert lasts only while it sees that alert. One that ends unsaid is told as past, or dropped if only a
+//     node that was cut off has seen it.
+//   - An alert is over when it has been missing for Clear. The node must have watched for Hold, since one that has just started may
+//     not know of it yet. It is not over while it is out of sight, nor while another alert about the same thing is too young to be
+//     said: the fault may only have changed its kind.
+//   - Each relapse is said. To keep the messages few, an alert has to be missing for Memory after its third.
+//   - What lasts is said again after each Remind, and from the seventh time on after seven times as long.
+//   - Heartbeats stop while all receivers of messages fail.
 //   - If two senders have spoken, as in a partition, and their last words differ, the present state is said again.
 //   - No sender calls a receiver during a pause that it has asked for.
 //   - A message that a receiver rejects waits until it has taken another one. Then it is sent in ever smaller parts, and an alert that
@@ -29,7 +34,8 @@ type Times struct {
 	Hold      time.Duration // how long an alert lasts before it is said
 	Gather    time.Duration // alerts that begin or end within this time are said together; less than Clear
 	Clear     time.Duration // how long an alert is missing before it is over
-	Quiet     time.Duration // between two messages that the same alert has begun
+	Memory    time.Duration // an alert that begins so soon after its end has come back
+	Remind    time.Duration // between the first reminders
 	Heartbeat time.Duration // between two heartbeats
 	Retry     time.Duration // the longest pause between two attempts at a message
 }
@@ -38,7 +44,8 @@ type Times struct {
 func DefaultTimes(speedup int) Times {
 	second := time.Second / time.Duration(speedup)
 	return Times{
-		Poll: 10 * second, Hold: 120 * second, Gather: 30 * second, Clear: 60 * second, Quiet: 3600 * second,
+		Poll: 10 * second, Hold: 120 * second, Gather: 30 * second, Clear: 60 * second,
+		Memory: 3600 * second, Remind: 86400 * second,
 		Heartbeat: 60 * second, Retry: 300 * second,
 	}
 }

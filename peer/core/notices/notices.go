@@ -1,7 +1,6 @@
 package notices
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"time"
@@ -24,68 +23,6 @@ var tooMany = api.Alert{
 	ID: "more", Kind: "more", About: "the cluster", Message: "there are more alerts than messages can follow", Command: "orch status",
 }
 
-// merge returns what a receiver was told by the senders that have written the records all. The caller owns the result.
-func merge(all []*record.Delivery) (out record.Delivery) {
-	var ids []string // of the alerts, in the order in which they first appear
-	versions := map[string][]record.Notice{}
-	for i, d := range all {
-		if i == 0 || d.WrittenAt.After(out.WrittenAt) {
-			out.WrittenAt = d.WrittenAt
-			out.Sender = d.Sender
-			out.FailingSince = d.FailingSince
-			out.Error = d.Error
-		}
-		out.SentAt = later(out.SentAt, d.SentAt)
-		out.PausedUntil = later(out.PausedUntil, d.PausedUntil)
-		for _, n := range d.Notices {
-			id := n.Alert.ID
-			if versions[id] == nil {
-				ids = append(ids, id)
-			}
-			versions[id] = append(versions[id], n)
-		}
-	}
-	for _, id := range ids {
-		out.Notices = append(out.Notices, mergeNotice(versions[id], len(all)))
-	}
-	return out
-}
-
-// mergeNotice joins the versions of one notice. Senders counts all senders, also those that have no version of it.
-//
-// The result is open if any version is, and told if any is. Where the senders disagree, it is unsure what the receiver
-// has heard last: a sender for which the alert is over may have announced its end.
-func mergeNotice(versions []record.Notice, senders int) record.Notice {
-	merged := versions[0]
-	var open, told int
-	for _, n := range versions {
-		if n.Open {
-			open++
-		}
-		if n.Told {
-			told++
-		}
-		merged.Unsure = merged.Unsure || n.Unsure
-		merged.Times = max(merged.Times, n.Times)
-		merged.SaidAt = later(merged.SaidAt, n.SaidAt)
-	}
-	merged.Open = open > 0
-	merged.Told = told > 0
-	partlyOpen := merged.Open && open < len(versions)
-	partlyTold := merged.Told && told < senders
-	if partlyOpen || partlyTold {
-		merged.Unsure = true
-	}
-	return merged
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
 // update returns the notices brought up to date with what the node has seen. It changes the given ones.
 func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice {
 	for i := range notices {
@@ -103,7 +40,10 @@ func (v *watch) update(w *world.World, notices []record.Notice) []record.Notice 
 	}
 	notices, overflows := v.begin(w, notices)
 	v.end(w, notices, overflows)
-	return slices.DeleteFunc(notices, func(n record.Notice) bool { return settled(n) && !v.times.quiet(n, w.Now) })
+	return slices.DeleteFunc(notices, func(n record.Notice) bool {
+		mayRelapse := !n.SaidAt.IsZero() && w.Now.Sub(later(n.SaidAt, n.EndedAt)).Abs() < v.times.Memory
+		return settled(n) && !mayRelapse
+	})
 }
 
 // begin opens the notices of the alerts that have begun, and reports whether some of these have no room.
@@ -136,7 +76,8 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 		n.Alert = a
 		n.SeenBy = w.Self
 		n.Open = true
-		n.Times = n.Times + 1
+		n.CutOff = v.cutOff != "" && v.cutOff != a.ID && (n.CutOff || n.Times == 0)
+		n.Times++
 		return true
 	}
 	for _, a := range alerts {
@@ -156,23 +97,41 @@ func (v *watch) begin(w *world.World, notices []record.Notice) (_ []record.Notic
 
 // end closes the notices of the alerts that are over, and with them those that have been missing for nearly as long.
 func (v *watch) end(w *world.World, notices []record.Notice, overflows bool) {
-	var ending []int
-	longest := time.Duration(0)
+	ending := map[int]time.Time{} // by the index of the notice: when its alert has ended
+	anyOver := false
 	unsaid := v.young(openIDs(notices))
 	for i, n := range notices {
 		if !n.Open || unsaid[n.Alert.About] || overflows && n.Alert.ID == tooMany.ID {
 			continue
 		}
-		if missing := v.missingFor(w, n); missing >= v.times.Clear-v.times.Gather {
-			ending, longest = append(ending, i), max(longest, missing)
+		needed := v.times.clearOf(n)
+		if missing := v.missingFor(w, n); missing >= needed-v.times.Gather {
+			ending[i] = w.Now.Add(-min(missing, needed)) // before that it was out of sight
+			anyOver = anyOver || missing >= needed
 		}
 	}
-	if longest < v.times.Clear {
+	if !anyOver || w.Bug.NeverEndsAlerts() {
 		return
 	}
-	for _, i := range ending {
-		notices[i].Open = false
+	for i, at := range ending {
+		n := &notices[i]
+		n.Open = false
+		n.EndedAt = wall(at)
+		if n.CutOff || n.Told && n.Times == 1 { // it was never true, or another sender has said it
+			n.Times = 0
+		}
 	}
+}
+
+// maxRelapses is the relapse after which an alert has to stay away for Memory, so that it has no further one.
+const maxRelapses = 3
+
+// clearOf returns for how long the alert of n has to be missing to be over.
+func (t Times) clearOf(n record.Notice) time.Duration {
+	if n.Relapses >= maxRelapses {
+		return t.Memory
+	}
+	return t.Clear
 }
 
 func openIDs(notices []record.Notice) map[string]bool {
@@ -196,73 +155,3 @@ func wall(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // settled reports whether the alert of n is over, and nothing about it is left to say.
 func settled(n record.Notice) bool { return !n.Open && !n.Told && n.Times == 0 }
-
-// quiet reports whether it is too early to say again that the alert of n has begun.
-func (t Times) quiet(n record.Notice, now time.Time) bool {
-	return !n.SaidAt.IsZero() && now.Sub(n.SaidAt) < t.Quiet
-}
-
-// An Item is what a message says of one alert. Its JSON goes over the wire.
-type Item struct {
-	Alert api.Alert `json:"alert"`
-	Over  bool      `json:"over,omitempty"`
-	Times int       `json:"times,omitempty"` // how often it has begun since the last message; 0 in the all-clear for one that was said
-	Again bool      `json:"again,omitempty"` // an earlier message has said that it had begun
-}
-
-// due returns what a receiver with these notices has to be told now: first what lasts, and of that first nodes, then data, then jobs.
-func (t Times) due(notices []record.Notice, now time.Time) (items []Item) {
-	for _, n := range notices {
-		item := Item{Alert: n.Alert, Over: !n.Open, Again: !n.SaidAt.IsZero()}
-		switch {
-		case (n.Times > 0 || n.Open && !n.Told) && !t.quiet(n, now):
-			item.Times = max(n.Times, 1)
-		case n.Open || !n.Told:
-			continue
-		}
-		items = append(items, item)
-	}
-	order := func(i Item) int {
-		if i.Over {
-			return section(i.Alert) + aboutJobs + 1
-		}
-		return section(i.Alert)
-	}
-	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(order(a), order(b)) })
-	return items
-}
-
-// The sections of a message.
-const (
-	aboutNodes = iota
-	aboutData
-	aboutJobs
-)
-
-func section(a api.Alert) int {
-	switch {
-	case a.Volume != "":
-		return aboutData
-	case a.Job != "":
-		return aboutJobs
-	}
-	return aboutNodes
-}
-
-// said returns the notices after the receiver has taken a message with these items. It changes the given ones.
-func said(notices []record.Notice, items []Item, now time.Time) []record.Notice {
-	for _, item := range items {
-		i := slices.IndexFunc(notices, func(n record.Notice) bool { return n.Alert.ID == item.Alert.ID })
-		if i < 0 { // another sender has been at work meanwhile
-			i, notices = len(notices), append(notices, record.Notice{Alert: item.Alert})
-		}
-		n := &notices[i]
-		n.Told = !item.Over
-		n.Unsure = false
-		n.Times = max(n.Times-item.Times, 0)
-		if item.Times > 0 {
-			n.SaidAt = wall(now)
-		}
-	}
-	return notices
-}

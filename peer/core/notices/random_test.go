@@ -28,7 +28,7 @@ func (c *cluster) lastWords() []string {
 }
 
 // Alerts come and go, the receiver fails, and in every other run nodes die and are cut off. Nothing is said that has not lasted, nothing
-// that has lasted is lost, and the last word is true. Without faults of nodes, no beginning is said twice in an hour.
+// that has lasted is lost, and the last word is true. Without faults of nodes, no end is said without its beginning.
 func TestRandom(t *testing.T) {
 	for seed := range 2 * *seeds {
 		faults := seed%2 == 1
@@ -76,7 +76,7 @@ func TestRandom(t *testing.T) {
 				lasted[id] = at.Add(times.Hold).Sub(start)
 			}
 		}
-		c.pass(times.Quiet + 15*minute)
+		c.pass(times.Memory + 15*minute)
 
 		fail := func(format string, args ...any) {
 			t.Errorf(format, args...)
@@ -85,23 +85,17 @@ func TestRandom(t *testing.T) {
 		if got, want := c.lastWords(), slices.Sorted(maps.Keys(since)); !slices.Equal(got, want) {
 			fail("the last word is that %q last, want %q", got, want)
 		}
-		began, told, mentioned := map[string]time.Duration{}, map[string]bool{}, map[string]time.Duration{}
+		told, mentioned := map[string]bool{}, map[string]time.Duration{}
 		for _, m := range c.heard {
 			for _, item := range m.items {
 				id := item.Alert.ID
 				if lasted[id] == 0 || m.at < lasted[id] {
 					fail("%s is said at %s, before it has lasted", id, m.at)
 				}
-				if !faults && item.Times > 0 && began[id] > 0 && m.at-began[id] < times.Quiet {
-					fail("%s has begun at %s and at %s", id, began[id], m.at)
-				}
 				if !faults && item.Times == 0 && !told[id] {
 					fail("%s is over at %s without having begun", id, m.at)
 				}
 				told[id], mentioned[id] = !item.Over, m.at
-				if item.Times > 0 {
-					began[id] = m.at
-				}
 			}
 		}
 		for id, at := range owed {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -14,7 +13,7 @@ type Readiness int
 // The degrees of readiness. A node that does not answer, or runs a release without notifications, is Idle.
 const (
 	Idle Readiness = iota // the node does not watch the alerts
-	Cold                  // it has watched for less than Hold, so it only sends heartbeats and tells of crashes
+	Cold                  // it has watched for less than Hold, or may have an old view: it sends only heartbeats and crashes
 	Warm                  // it knows which alerts have lasted, and which are over
 )
 
@@ -36,15 +35,19 @@ func IsFirst(self api.NodeID, own Readiness, ranks []api.NodeID, ask func(api.No
 	return own == Warm || !slices.ContainsFunc(ranks[at+1:], func(id api.NodeID) bool { return ask(id) > own })
 }
 
-// Route lists the nodes from which to call r, in the order in which they try: the one that last reached it, this one, and then the
-// others by rank. Each failure in a row moves the next of those others to the front, so that all get a turn with few tries each time.
-func Route(w *world.World, r *record.Receiver, failures int) []api.NodeID {
+// Route lists the nodes from which to make send, in the order in which they try: the one that last reached the receiver, this one, and
+// then the others by rank. Each failure in a row moves the next of those others to the front, so that all get a turn with few tries
+// each time. No node tries after one that gets no answer, so every second attempt at such a receiver begins with another node.
+func Route(w *world.World, send Send) []api.NodeID {
 	others := slices.DeleteFunc(Ranks(w), func(id api.NodeID) bool { return id == w.Self })
 	if len(others) > 0 {
-		k := failures % len(others)
+		k := send.Failures % len(others)
 		others = slices.Concat(others[k:], others[:k])
 	}
-	d := merge(onlyOf(r, sorted(w.Index.Deliveries)))
+	if send.unanswered%2 == 1 {
+		return append(others, w.Self)
+	}
+	d := merge(inTable(w, send.Receiver))
 	if i := slices.IndexFunc(others, func(id api.NodeID) bool { return w.NameOf(id) == d.Sender }); i >= 0 && d.Error == "" {
 		return slices.Concat(others[i:i+1], []api.NodeID{w.Self}, others[:i], others[i+1:])
 	}

@@ -2,8 +2,6 @@ package notices
 
 import (
 	"cmp"
-	"maps"
-	"reflect"
 	"slices"
 	"time"
 
@@ -20,6 +18,7 @@ type Sender struct {
 	writer  record.Writer
 	watch   watch
 	first   bool                // it was up to this node to send at the last step
+	alive   int                 // how many members were up at the last step
 	version uint64              // the Minor of the last record that this boot has written for itself
 	calls   map[string]*attempt // by receiver
 
@@ -30,11 +29,12 @@ type Sender struct {
 
 // An attempt is what a sender remembers of its calls of one receiver.
 type attempt struct {
-	of        uint64    // the incarnation of the receiver
-	busy      bool      // a Send is under way
-	next      time.Time // no Send begins before this
-	failures  int       // in a row
-	rejection rejection
+	of         uint64    // the incarnation of the receiver
+	busy       bool      // a Send is under way
+	next       time.Time // no Send begins before this
+	failures   int       // in a row
+	unanswered int       // how many of these failures were calls without an answer
+	rejection  rejection
 }
 
 // A Send asks for one call of a receiver.
@@ -43,15 +43,19 @@ type Send struct {
 	Items    []Item // nil for a heartbeat
 	Others   int    // how many alerts go on besides those of Items
 	Failures int    // how many calls before it have failed in a row
-	began    time.Time
+
+	began      time.Time
+	unanswered int           // see [attempt]
+	rest       time.Duration // how long the next Send waits if this one is taken
 }
 
 // A Result says what became of a Send.
 type Result struct {
-	Node     string        // the name of the node from which the receiver took it, or else of the first that tried
-	Error    string        // why it failed; it must have no part of the URL
-	Rejected bool          // the receiver objects to this message, and may take others
-	Pause    time.Duration // for how long it wants no call; may be 0
+	Node       string        // the name of the node from which the receiver took it, or else of the first that tried
+	Error      string        // why it failed; it must have no part of the URL
+	Rejected   bool          // the receiver objects to this message, and may take others
+	Pause      time.Duration // for how long it wants no call; may be 0
+	Unanswered bool          // it has not answered in time, and may have the message all the same
 }
 
 // maxPause is the longest pause that a receiver can ask for.
@@ -80,63 +84,104 @@ func (s *Sender) Step(w *world.World, first bool) (sends []Send) {
 	acts := first && s.first
 	s.first = first
 	s.tidy(w)
+	s.noteReturns(w)
 	var opens []map[string]bool
 	for _, r := range w.Index.SortedReceivers() {
 		if r.Off {
 			continue
 		}
-		var items []Item
-		others := 0
 		a := s.attempt(r)
-		all := s.deliveries(w, r)
-		d := merge(all)
-		if r.Format != api.ReceiverHeartbeat {
-			switch {
-			case !acts || !s.watch.looked.Equal(w.Now):
-			case s.Readiness(w.Now) == Warm:
-				d.Notices = s.watch.update(w, d.Notices)
-				s.write(w, r, all, d)
-				items = a.rejection.choose(s.times.due(d.Notices, w.Now), w.Now)
-			case s.watch.seesUrgent():
-				d.Notices, _ = s.watch.begin(w, d.Notices)
-				s.write(w, r, all, d)
-				items = slices.DeleteFunc(s.times.due(d.Notices, w.Now), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
+		send := Send{Receiver: r, Failures: a.failures, began: w.Now, unanswered: a.unanswered}
+		d := merge(s.deliveries(w, r))
+		var wanted bool
+		if r.Format == api.ReceiverHeartbeat {
+			wanted = !s.times.allFail(w, s.deliveries)
+		} else {
+			if acts && s.watch.looked.Equal(w.Now) {
+				s.compose(w, &d, &send)
 			}
-			open := openIDs(d.Notices)
-			opens = append(opens, open)
-			if len(items) == 0 {
-				continue
-			}
-			others = len(open)
-			for _, item := range items {
-				if open[item.Alert.ID] {
-					others--
-				}
-			}
+			opens = append(opens, openIDs(d.Notices))
+			wanted = len(send.Items) > 0
 		}
-		if acts && !a.busy && !w.Now.Before(a.next) && !isPaused(d, w.Now) {
+		if wanted && acts && !a.busy && !w.Now.Before(a.next) && !isPaused(d, w.Now) {
 			a.busy = true
-			sends = append(sends, Send{Receiver: r, Items: s.current(items), Others: others, Failures: a.failures, began: w.Now})
+			sends = append(sends, send)
 		}
 	}
 	s.watch.noteOpen(opens)
 	return sends
 }
 
+// noteReturns shortens the pauses after failed calls when a member has come back, since the fault may have been this node's line.
+func (s *Sender) noteReturns(w *world.World) {
+	alive, _ := w.MembersAlive()
+	soon := w.Now.Add(s.times.Gather) // the other members are back by then
+	for _, a := range s.calls {
+		if alive > s.alive && a.failures > a.unanswered && a.next.After(soon) {
+			a.next = soon
+		}
+	}
+	s.alive = alive
+}
+
+// compose brings d, the delivery of the receiver of send, up to date. It puts into send what there is to say.
+func (s *Sender) compose(w *world.World, d *record.Delivery, send *Send) {
+	r := send.Receiver
+	var items []Item
+	switch {
+	case s.Readiness(w.Now) == Warm:
+		d.Notices = s.watch.update(w, d.Notices)
+		items = append(due(w, d.Notices), s.watch.reminders(d.Notices)...)
+		items = slices.DeleteFunc(items, func(i Item) bool { return saysDown(i, r) })
+		if len(items) == 0 { // no call would ever end the failure
+			d.FailingSince = time.Time{}
+			d.Error = ""
+		}
+		items = s.attempt(r).rejection.choose(ordered(s.watch.confirmed(items)), w.Now)
+	case s.watch.seesUrgent():
+		d.Notices, _ = s.watch.begin(w, d.Notices)
+		items = slices.DeleteFunc(s.watch.confirmed(due(w, d.Notices)), func(i Item) bool { return i.Over || !isUrgent(i.Alert) })
+	default:
+		return
+	}
+	s.write(w, r, s.deliveries(w, r), *d)
+
+	// A line that returns may reach the receiver before the members. They get time to show that they are well.
+	if at := slices.IndexFunc(items, func(i Item) bool { return i.Alert.ID == s.watch.cutOff }); at >= 0 && send.Failures > 0 {
+		items = items[at : at+1]
+		send.rest = s.times.Clear
+	}
+	others := openIDs(d.Notices)
+	for _, item := range items {
+		delete(others, item.Alert.ID)
+	}
+	send.Items = items
+	send.Others = len(others)
+}
+
+// saysDown reports whether item says that r takes no messages, which is wrong if r ever reads it.
+func saysDown(item Item, r *record.Receiver) bool {
+	return !item.Over && item.Alert.Kind == api.AlertReceiverDown && item.Alert.About == "receiver "+r.Name
+}
+
+// allFail reports whether some receivers of messages are on, and each of them has failed for Heartbeat, by the records that of returns.
+func (t Times) allFail(w *world.World, of func(*world.World, *record.Receiver) []*record.Delivery) (fail bool) {
+	for _, r := range w.Index.SortedReceivers() {
+		if r.Off || r.Format == api.ReceiverHeartbeat {
+			continue
+		}
+		if since := merge(of(w, r)).FailingSince; since.IsZero() || w.Now.Sub(since).Abs() < t.Heartbeat {
+			return false
+		}
+		fail = true
+	}
+	return fail
+}
+
 // isPaused reports whether the receiver of d wants no call now. A pause beyond maxPause was written by a clock that was ahead.
 func isPaused(d record.Delivery, now time.Time) bool {
 	left := d.PausedUntil.Sub(now)
 	return left > 0 && left <= maxPause+record.ClockLimit
-}
-
-// current gives the items of alerts that last their present sentence and command, since a message may have waited for long.
-func (s *Sender) current(items []Item) []Item {
-	for i := range items {
-		if seen := s.watch.present(items[i].Alert.ID); seen != nil && size(seen.alert) <= 2*size(items[i].Alert) {
-			items[i].Alert = seen.alert
-		}
-	}
-	return items
 }
 
 // attempt returns what this node remembers of its calls of r.
@@ -170,13 +215,18 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	if result.Pause > 0 {
 		d.PausedUntil = w.Now.Add(min(result.Pause, maxPause)).UTC()
 	}
-	var wait time.Duration
+	wait := send.rest
 	if result.Error != "" {
 		wait = timing.Backoff{Min: s.times.Poll, Max: s.times.Retry}.At(a.failures)
 		d.FailingSince = cmp.Or(d.FailingSince, wall(w.Now))
 		a.failures = a.failures + 1
 	} else {
 		d.FailingSince, a.failures = time.Time{}, 0
+		a.unanswered = 0
+	}
+	if result.Unanswered { // each further call may be one more copy of the message
+		wait = s.times.Retry
+		a.unanswered++
 	}
 	switch {
 	case send.Items == nil && result.Error == "":
@@ -191,92 +241,20 @@ func (s *Sender) Done(w *world.World, send Send, result Result) {
 	s.write(w, r, all, d)
 }
 
-// known returns the records of all deliveries as they will be once the table has those of this boot, in the order of their keys.
-func (s *Sender) known(w *world.World) []*record.Delivery {
-	maps.DeleteFunc(s.written, func(k record.DeliveryKey, d *record.Delivery) bool {
-		stored := w.Index.Deliveries[k]
-		return stored == nil && d.Removed || stored != nil && stored.Stamp.Compare(d.Stamp) >= 0
-	})
-	all := maps.Clone(w.Index.Deliveries)
-	maps.Copy(all, s.written)
-	return sorted(all)
-}
-
-func sorted(all map[record.DeliveryKey]*record.Delivery) []*record.Delivery {
-	return slices.SortedFunc(maps.Values(all), func(a, b *record.Delivery) int {
-		return cmp.Or(cmp.Compare(a.Key.Receiver, b.Key.Receiver), cmp.Compare(a.Key.Writer, b.Key.Writer))
-	})
-}
-
-// deliveries returns the records of what r was told.
-func (s *Sender) deliveries(w *world.World, r *record.Receiver) []*record.Delivery {
-	return onlyOf(r, s.known(w))
-}
-
-// onlyOf deletes from all the records that are removed, or not about that incarnation of a receiver.
-func onlyOf(r *record.Receiver, all []*record.Delivery) []*record.Delivery {
-	return slices.DeleteFunc(all, func(d *record.Delivery) bool {
-		return d.Removed || d.Key.Receiver != r.Name || d.Stamp.Major != r.Stamp.Major
-	})
-}
-
-// write makes d this boot's record for r, in place of the records all from which it was made. It does nothing if that changes nothing.
-func (s *Sender) write(w *world.World, r *record.Receiver, all []*record.Delivery, d record.Delivery) {
-	if len(d.Notices) == 0 {
-		d.Notices = nil
-	}
-	if len(all) <= 1 && reflect.DeepEqual(d, merge(all)) {
-		return
-	}
-	for _, old := range all {
-		s.remove(w, old)
-	}
-	s.version += 2
-	d.Key, d.WrittenAt = record.DeliveryKey{Receiver: r.Name, Writer: s.writer}, w.Now
-	d.Stamp = s.writer.First(r.Stamp.Major)
-	d.Stamp.Minor = s.version
-	s.written[d.Key] = &d
-}
-
-// remove writes the tombstone of d, which loses to the next write of the boot that d belongs to.
-func (s *Sender) remove(w *world.World, d *record.Delivery) {
-	s.written[d.Key] = &record.Delivery{Key: d.Key, Stamp: s.writer.Next(d.Stamp), Removed: true, WrittenAt: w.Now}
-}
-
-// tidy removes the records of receivers that are gone.
-func (s *Sender) tidy(w *world.World) {
-	for _, d := range s.known(w) {
-		if !d.Removed && s.receiverIsGone(w, d) {
-			s.remove(w, d)
-		}
-	}
-	maps.DeleteFunc(s.calls, func(name string, _ *attempt) bool { return w.Index.Receiver(name) == nil })
-}
-
-// receiverIsGone reports whether the receiver of d was removed, or replaced by another of the same name.
-func (s *Sender) receiverIsGone(w *world.World, d *record.Delivery) bool {
-	r := w.Index.Receivers[d.Key.Receiver]
-	if r == nil { // its record may still be on its way
-		return w.Now.Sub(d.WrittenAt).Abs() > s.times.Quiet
-	}
-	return r.Stamp.Major > d.Stamp.Major || r.Stamp.Major == d.Stamp.Major && r.Removed
-}
-
-// Unstored returns the records that the table lacked at the last call of Step or Done. The caller puts all of them into the table or
-// none, and must not change them. If that fails, they are returned again.
-func (s *Sender) Unstored() []*record.Delivery { return sorted(s.written) }
-
 // FailingSince returns since when all calls of r have failed, or the zero time if the last one has not.
 func FailingSince(w *world.World, r *record.Receiver) time.Time {
-	return merge(onlyOf(r, sorted(w.Index.Deliveries))).FailingSince
+	return merge(inTable(w, r)).FailingSince
 }
 
 // Show returns the receiver r as users see it.
 func Show(w *world.World, r *record.Receiver, times Times) api.Receiver {
-	d := merge(onlyOf(r, sorted(w.Index.Deliveries)))
+	d := merge(inTable(w, r))
+	if r.Format == api.ReceiverHeartbeat && !r.Off && times.allFail(w, inTable) {
+		d.Error = "it is not called while no receiver takes messages"
+	}
 	return api.Receiver{
 		Name: r.Name, Format: r.Format, Host: r.Host, Off: r.Off, CreatedAt: time.UnixMilli(int64(r.Stamp.Major)).UTC(),
-		SentAt: record.TimeOrNil(d.SentAt), Sender: d.Sender, Waiting: len(times.due(d.Notices, w.Now)),
-		FailingSince: record.TimeOrNil(d.FailingSince), Error: d.Error,
+		SentAt: record.TimeOrNil(d.SentAt), Sender: d.Sender, Waiting: len(due(w, d.Notices)),
+		FailingSince: record.TimeOrNil(d.FailingSince), Error: d.Error, ClusterName: r.ClusterName,
 	}
 }

@@ -20,6 +20,21 @@ func (c *cluster) lasts(d time.Duration, ids ...string) {
 	c.pass(d)
 }
 
+// loseLine cuts the node of that rank off from the others and from the receiver.
+func (c *cluster) loseLine(rank int) *node {
+	n := c.nodes[rank]
+	n.side = 1
+	n.offline = true
+	n.extra = []api.Alert{{ID: "server", Kind: api.AlertNodeAway}, {ID: "cut", Kind: api.AlertNodeCutOff, Node: fmt.Sprint("n", rank)}}
+	return n
+}
+
+// rejoin has a node that had lost its line see the others again.
+func (n *node) rejoin() {
+	n.side = 0
+	n.extra = nil
+}
+
 func TestMessages(t *testing.T) {
 	for _, tc := range []struct {
 		name string
@@ -36,6 +51,53 @@ func TestMessages(t *testing.T) {
 				c.lasts(10 * second)
 			}
 		}, ""},
+		{"a reboot, and then death", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			c.lasts(3 * minute)
+			c.set("a")
+		}, "2m0s n0 +a; 3m50s n0 -a; 8m0s n0 +a"},
+		{"a line returns, and then a server dies", func(c *cluster) {
+			home := c.loseLine(2)
+			c.pass(5 * minute)
+			home.offline = false
+			home.rejoin()
+			c.pass(5 * minute)
+			c.lasts(3*minute, "server")
+			c.set()
+		}, "6m0s n0 ~cut; 12m0s n0 +server; 13m50s n0 -server"},
+		{"a line reaches the receiver before the members", func(c *cluster) {
+			home := c.loseLine(0)
+			c.pass(7 * minute)
+			home.offline = false
+			c.pass(50 * second)
+			home.rejoin()
+		}, "7m10s n0 +cut; 8m40s n0 -cut"},
+		{"a lone survivor reaches the receiver late", func(c *cluster) {
+			home := c.loseLine(2)
+			c.pass(7 * minute)
+			home.offline = false
+		}, "7m10s n2 +cut; 8m10s n2 +server"},
+		{"a receiver is not told that it is down", func(c *cluster) {
+			c.down = true
+			c.alerts = []api.Alert{{ID: "a"}, {ID: "r", Kind: api.AlertReceiverDown, About: "receiver r"}}
+			c.pass(7 * minute)
+			c.down = false
+			c.pass(20 * second)
+			c.set("a")
+		}, "7m10s n0 +a; 8m10s n0 ~r"},
+		{"the sender may have an old view", func(c *cluster) {
+			c.nodes[0].stale = true
+			c.set("a")
+		}, "2m0s n1 +a"},
+		{"all may have an old view", func(c *cluster) {
+			c.lasts(3*minute, "a")
+			for _, n := range c.nodes {
+				n.stale = true
+			}
+			c.lasts(5*minute, "b", "c")
+			c.nodes[0].stale = false
+			c.set("c")
+		}, "2m0s n0 +a; 8m0s n0 +c; 8m50s n0 -a"},
 		{"a short break is no end", func(c *cluster) {
 			c.lasts(3*minute, "a")
 			c.lasts(50 * second)
@@ -55,7 +117,7 @@ func TestMessages(t *testing.T) {
 			c.lasts(30*second, "a")
 			c.lasts(100*second, "a", "b")
 			c.set("b")
-		}, "2m30s n0 +b +a; 3m0s n0 -a"},
+		}, "2m30s n0 +b; 3m0s n0 ~a"},
 		{"a short one is not said with another", func(c *cluster) {
 			c.lasts(30*second, "a")
 			c.lasts(110*second, "a", "b")
@@ -72,19 +134,19 @@ func TestMessages(t *testing.T) {
 				c.lasts(3 * minute)
 			}
 			c.set("a")
-		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n0 +a"},
+		}, "2m0s n0 +a; 3m50s n0 -a; 8m0s n0 +a; 9m50s n0 -a; 14m0s n0 +a; 15m50s n0 -a; 20m0s n0 +a"},
 		{"it flaps, and ends", func(c *cluster) {
 			for range 5 {
 				c.lasts(3*minute, "a")
 				c.lasts(3 * minute)
 			}
-		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n0 ~a"},
+		}, "2m0s n0 +a; 3m50s n0 -a; 8m0s n0 +a; 9m50s n0 -a; 14m0s n0 +a; 15m50s n0 -a; 20m0s n0 +a; 1h26m50s n0 -a"},
 		{"the sender dies before it sends", func(c *cluster) {
 			c.lasts(2*minute, "a")
 			c.nodes[0].kill()
 			c.lasts(10*second, "a")
 			c.set()
-		}, "2m10s n1 +a; 3m0s n1 -a"},
+		}, "3m0s n1 ~a"},
 		{"the sender dies as it sends", func(c *cluster) {
 			c.nodes[0].doomed = true
 			c.lasts(5*minute, "a")
@@ -101,7 +163,7 @@ func TestMessages(t *testing.T) {
 			c.nodes[0].doomed = true
 			c.lasts(minute)
 			c.set("a")
-		}, "2m0s n0 +a; 3m50s n0 -a; 1h2m0s n1 +a"},
+		}, "2m0s n0 +a; 3m50s n0 -a; 6m0s n1 +a"},
 		{"a rolling restart repeats nothing", func(c *cluster) {
 			c.lasts(3*minute, "a")
 			for _, n := range c.nodes {
@@ -159,7 +221,7 @@ func TestMessages(t *testing.T) {
 			c.nodes[2].side, c.nodes[2].blind = 1, true
 			c.pass(5 * minute)
 			c.nodes[2].side = 0
-		}, "2m0s n0 +a; 3m50s n2 -a; 1h2m0s n0 +a"},
+		}, "2m0s n0 +a; 3m50s n2 -a; 8m0s n0 +a"},
 		{"one side has said that it is over, and has forgotten it", func(c *cluster) {
 			c.lasts(3*minute, "a")
 			c.nodes[2].side, c.nodes[2].blind = 1, true
@@ -172,7 +234,7 @@ func TestMessages(t *testing.T) {
 			c.lasts(5 * minute)
 			c.nodes[0].kill()
 			c.set("a")
-		}, "2m10s n0 +a; 5m50s n0 -a; 1h10m10s n1 +a"},
+		}, "2m10s n0 +a; 5m50s n0 -a; 12m0s n1 +a"},
 		{"off and on", func(c *cluster) {
 			c.lasts(3*minute, "a", "b")
 			c.receiver.Off = true
@@ -199,6 +261,41 @@ func TestMessages(t *testing.T) {
 				t.Errorf("the table has %q, want one record at most", got)
 			}
 		})
+	}
+}
+
+// Two alerts that began hours apart share their reminders, and a new sender goes on counting them.
+func TestRemindersAreDailyAndThenWeekly(t *testing.T) {
+	const day = 24 * hour
+	c := newCluster(t, 1, api.ReceiverJSON)
+	c.lasts(3*hour, "a")
+	c.lasts(5*minute, "a", "b")
+	for i := range time.Duration(22) {
+		c.now = start.Add((i+1)*day - 5*minute)
+		c.nodes[0].boot()
+		c.pass(10 * minute)
+	}
+	var days []int
+	for _, m := range c.heard[2:] {
+		days = append(days, int(m.at/day))
+		if len(m.items) != 2 || !m.items[0].Reminder {
+			t.Errorf("got %+v, want reminders of both alerts", m.items)
+		}
+	}
+	if want := []int{1, 2, 3, 4, 5, 6, 7, 14, 21}; !slices.Equal(days, want) {
+		t.Errorf("got reminders on the days %v, want %v", days, want)
+	}
+}
+
+func TestEndOfOneAlertIsNoAllClearForItsSubject(t *testing.T) {
+	c := newCluster(t, 1, api.ReceiverJSON)
+	c.alerts = []api.Alert{{ID: "a", About: "job web"}, {ID: "b", About: "job web"}}
+	c.pass(3 * minute)
+	c.alerts = c.alerts[1:]
+	c.pass(3 * minute)
+	c.lasts(3 * minute)
+	if c.told() != "+a +b -a -b" || !c.heard[1].items[0].Partly || c.heard[2].items[0].Partly {
+		t.Errorf("got %s, want two ends of which only the first is partial", c.transcript())
 	}
 }
 
@@ -319,7 +416,7 @@ func TestRoute(t *testing.T) {
 	c := newCluster(t, 4, api.ReceiverJSON)
 	route := func(failures int) (names string) {
 		w := c.world(c.nodes[1])
-		for _, id := range notices.Route(w, &c.receiver, failures) {
+		for _, id := range notices.Route(w, notices.Send{Receiver: &c.receiver, Failures: failures}) {
 			names += w.NameOf(id)
 		}
 		return names

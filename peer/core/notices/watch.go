@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -17,10 +16,12 @@ type watch struct {
 	times  Times
 	began  time.Time            // the first look of those that have followed each other without a gap
 	looked time.Time            // the last look
+	stale  time.Time            // the last look at which the view of this node was not current
 	seen   map[string]*sighting // by the id of the alert; also of those that have ended lately
 	listed []*sighting          // those of seen, in the order of the list of alerts, and then those that have ended
 	awayAt map[string]time.Time // by name: when a member was last away or starting
 	openAt map[string]time.Time // by the id of the alert: since when this node has known of an open notice
+	cutOff string               // the id of the alert that this node misses most members, or ""
 }
 
 // A sighting is what a node has seen of one alert.
@@ -38,6 +39,9 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	if v.readiness(now) == Idle {
 		*v = watch{times: v.times, began: now, seen: map[string]*sighting{}, awayAt: map[string]time.Time{}}
 	}
+	if !w.IsCurrent() {
+		v.stale = now
+	}
 	listed := make([]*sighting, 0, len(v.listed))
 	for _, a := range alerts {
 		s := v.seen[a.ID]
@@ -53,22 +57,36 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 		s.alert = a
 		s.last = now
 		listed = append(listed, s)
-		if v.ripe(s) {
+		if isUrgent(a) || v.ripe(s) && w.IsCurrent() || w.Bug.SaysAlertsAtOnce() {
 			s.lasted = s.since
 		}
 	}
 	for _, s := range v.listed {
 		if now.Sub(s.last) > v.times.Hold+v.times.Clear { // by now this node would have taken over from a dead sender
+			s.lasted = time.Time{}
+		}
+		if now.Sub(s.last) > v.times.Memory {
 			delete(v.seen, s.alert.ID)
 		} else if !s.last.Equal(now) {
 			listed = append(listed, s)
 		}
 	}
 	v.looked, v.listed = now, listed
-	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return now.Sub(at) > v.times.Clear })
+	v.noteMembers(w, alerts)
+}
+
+// noteMembers notes which members are away, and whether this node is cut off from most of them.
+func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
+	v.cutOff = ""
+	for _, a := range alerts {
+		if a.Kind == api.AlertNodeCutOff && a.Node == w.NameOf(w.Self) && !w.SeesHalf() {
+			v.cutOff = a.ID
+		}
+	}
+	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return w.Now.Sub(at) > v.times.Memory })
 	for id, n := range w.Nodes {
 		if n.IsMember() && (!n.Up() || n.State == world.StateStarting) {
-			v.awayAt[w.NameOf(id)] = now
+			v.awayAt[w.NameOf(id)] = w.Now
 		}
 	}
 }
@@ -94,7 +112,7 @@ func (v *watch) readiness(now time.Time) Readiness {
 	switch {
 	case v.looked.IsZero() || now.Sub(v.looked) > v.times.Clear:
 		return Idle
-	case now.Sub(v.began) < v.times.Hold:
+	case now.Sub(v.began) < v.times.Hold, v.stale.Equal(v.looked):
 		return Cold
 	}
 	return Warm
@@ -153,45 +171,4 @@ func (v *watch) young(open map[string]bool) map[string]bool {
 		}
 	}
 	return about
-}
-
-// missingFor returns for how long the alert of n has been missing although this node would have seen it.
-func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
-	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
-		return 0 // neither node can ask the other, so both send, and that one may still see the alert
-	}
-	if isUnproven(w, n.Alert) {
-		return 0
-	}
-	var missing time.Duration
-	if s := v.seen[n.Alert.ID]; s != nil {
-		missing = v.looked.Sub(s.last)
-	} else if at, ok := v.openAt[n.Alert.ID]; ok { // until then the other side of a partition may have seen it
-		missing = v.looked.Sub(at)
-	}
-	if at, ok := v.awayAt[n.Alert.Node]; ok && needsItsNode(n.Alert) {
-		missing = min(missing, v.looked.Sub(at))
-	}
-	return missing
-}
-
-// isUnproven reports whether a is about a task that was unhealthy, is still wanted, and has not passed a check since it started again.
-func isUnproven(w *world.World, a api.Alert) bool {
-	id, err := api.ParseTaskID(a.Task)
-	if a.Kind != api.AlertTaskUnhealthy || err != nil {
-		return false
-	}
-	j := w.Job(id.Job)
-	if j == nil || j.Removed || !w.Wants(j, id.Index) {
-		return false
-	}
-	attempt := w.Slots(j.Slot(id.Index))
-	return attempt != nil && !attempt.IsOver(j) && (attempt.State != api.Running || attempt.WhyUnhealthy() != nil)
-}
-
-// needsItsNode reports whether the end of a can only be told while its node is up. Other alerts about jobs and data also end when
-// another node takes the place of theirs.
-func needsItsNode(a api.Alert) bool {
-	ofCopy := a.Kind == api.AlertCopyDamaged || a.Kind == api.AlertCopyBlocked
-	return section(a) == aboutNodes || a.Kind == api.AlertPortClosed || ofCopy
 }

@@ -67,7 +67,13 @@ type Notice struct {
 	Told   bool       `json:"told,omitempty"`   // the receiver's last word is that it lasts
 	Unsure bool       `json:"unsure,omitempty"` // there were several senders, and Told may be wrong
 	Times  int        `json:"times,omitempty"`  // how often it has begun without the receiver being told
-	SaidAt time.Time  `json:"said_at,omitzero"` // when the receiver was last told that it had begun
+	SaidAt time.Time  `json:"said_at,omitzero"` // when the receiver was last told that it lasts
+
+	// A sender of 0.4.0 drops the fields below.
+	EndedAt   time.Time `json:"ended_at,omitzero"`   // when it last ended
+	CutOff    bool      `json:"cut_off,omitempty"`   // only a node that was cut off has seen it, so it may never have been true
+	Relapses  int       `json:"relapses,omitempty"`  // how often the receiver was told that it is back
+	Reminders int       `json:"reminders,omitempty"` // how often the receiver was told that it still lasts
 }
 
 // Record encodes the delivery for the table.

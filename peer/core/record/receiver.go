@@ -20,6 +20,8 @@ type Receiver struct {
 	URL    []byte             `json:"url"`           // sealed as the value of a secret with the name [ReceiverSeal] is
 	Off    bool               `json:"off,omitempty"` // nothing is sent to it
 
+	ClusterName string `json:"cluster_name,omitempty"` // what its messages call the cluster; may be ""
+
 	Name    string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"` // Major is when the receiver was added, in Unix ms
 	Removed bool         `json:"-"`

@@ -147,7 +147,11 @@ func TestClusterNotificationsInPartition(t *testing.T) {
 		c.Heal()
 		time.Sleep(5 * time.Minute)
 		all := strings.Join(h.all(), "; ")
-		t.Log(all)
+		for _, n := range ranked[1:] {
+			if strings.Contains(all, "node "+n.Name) {
+				t.Errorf("the receiver has heard %q, want nothing about %s, which was well", all, n.Name)
+			}
+		}
 		for _, about := range []string{"node n0", "node n1", "node n2", "job web", "job api", "job db"} {
 			if strings.LastIndex(all, "+"+about) > strings.LastIndex(all, "-"+about) {
 				t.Errorf("the receiver has heard %q, want that the alert about %s is over", all, about)

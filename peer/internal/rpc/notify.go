@@ -29,8 +29,9 @@ type CallReceiverRequest struct {
 
 // CallReceiverResponse is the response to CallReceiver.
 type CallReceiverResponse struct {
-	Failure  string        `json:"failure,omitempty"`  // why the receiver has not taken the message
-	TooMany  bool          `json:"too_many,omitempty"` // a call from another node would be one too many
-	Rejected bool          `json:"rejected,omitempty"` // see [notices.Result]
-	Pause    time.Duration `json:"pause,omitempty"`    // see [notices.Result]
+	Failure    string        `json:"failure,omitempty"`    // why the receiver has not taken the message
+	TooMany    bool          `json:"too_many,omitempty"`   // a call from another node would be one too many
+	Rejected   bool          `json:"rejected,omitempty"`   // see [notices.Result]
+	Pause      time.Duration `json:"pause,omitempty"`      // see [notices.Result]
+	Unanswered bool          `json:"unanswered,omitempty"` // see [notices.Result]
 }

@@ -34,7 +34,7 @@ Only admins may do this. Nobody can read a URL back through orch: it is kept as 
 }
 
 func newNotifyAddCommand(env *cli.Env) *cobra.Command {
-	var name, format, heartbeat string
+	var name, format, heartbeat, clusterName string
 	cmd := &cobra.Command{
 		Use:   "add [URL|-]",
 		Short: "Add a webhook of ntfy, Slack, Discord or Gotify, or one that takes JSON",
@@ -45,14 +45,15 @@ The URL tells the format for ntfy (a host that begins with ntfy.), Slack, Discor
 Any other gets JSON, unless --format says otherwise. Adding a URL again turns its receiver on.
 
 --heartbeat adds a URL that is called each minute, for a service that raises the alarm when
-the calls stop: when all machines are gone, none can send a message.`,
+the calls stop: when all machines are gone, or no receiver takes messages.`,
 		Example: `  orch notify add https://ntfy.sh/TOPIC
-  orch notify add --format ntfy --name phone < url.txt
+  orch notify add --format ntfy --name phone --cluster-name home < url.txt
   orch notify add --heartbeat https://hc-ping.com/UUID`,
 	}
 	cmd.Flags().StringVar(&name, "name", "", "call the receiver `NAME` (default its format)")
 	cmd.Flags().StringVar(&format, "format", "", "send in this `FORMAT`: ntfy, slack, discord, gotify or json (default what the URL tells)")
 	cmd.Flags().StringVar(&heartbeat, "heartbeat", "", "call this `URL` each minute; - reads it from standard input")
+	cmd.Flags().StringVar(&clusterName, "cluster-name", "", "call the cluster `NAME` in the messages (default its id)")
 	cli.CompleteFlag(cmd, "format", "ntfy", "slack", "discord", "gotify", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var all []api.ReceiverRequest
@@ -66,11 +67,14 @@ the calls stop: when all machines are gone, none can send a message.`,
 			all = append(all, api.ReceiverRequest{URL: "-", Format: api.ReceiverFormat(format)})
 		case format != "":
 			return exit.Usagef("a heartbeat has no format: leave out --format")
+		case clusterName != "":
+			return exit.Usagef("a heartbeat gets no messages: leave out --cluster-name")
 		}
 		if beats {
 			all = append(all, api.ReceiverRequest{URL: heartbeat, Format: api.ReceiverHeartbeat})
 		}
 		all[0].Name = name
+		all[0].ClusterName = clusterName
 		if err := completeReceivers(env, all); err != nil {
 			return err
 		}
@@ -126,6 +130,10 @@ func addReceivers(ctx context.Context, env *cli.Env, n api.Notifier, all []api.R
 		cancel()
 		if err != nil {
 			return fmt.Errorf("cannot add the receiver: %w", err)
+		}
+		if req.ClusterName != "" && r.ClusterName != req.ClusterName {
+			return api.Errorf(api.NotSupported, "receiver %s is added without the name of the cluster: the node runs an older orch", r.Name).
+				WithHint("upgrade it, and add the URL again")
 		}
 		gets := "gets messages in the format " + string(r.Format)
 		switch {

@@ -24,7 +24,9 @@ import (
 
 const (
 	fastSpeedup = 6 // by how much the profile fast divides the times
-	maxCallers  = 3 // how many nodes call a receiver in one attempt; all together take less time than a client waits for a test
+	maxCallers  = 3 // how many nodes call a receiver in one attempt
+
+	testLimit = webhook.Timeout + 2*time.Second // for all callers of a test together; less than a client waits
 )
 
 // A Notifier tells receivers of the alerts of one node.
@@ -158,7 +160,7 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notices.Send) 
 		Receiver: send.Receiver.Name, Incarnation: send.Receiver.Stamp.Major, Items: send.Items, Others: send.Others,
 	}
 	callers := 0
-	for _, id := range notices.Route(w, send.Receiver, send.Failures) {
+	for _, id := range notices.Route(w, send) {
 		resp, err := rpc.CallReceiver.Allow(webhook.Timeout).Call(ctx, n.state.RPC, id, req)
 		if err != nil && id != w.Self {
 			continue // it is gone, or runs an earlier release
@@ -169,7 +171,7 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notices.Send) 
 			return notices.Result{Node: w.NameOf(id)}
 		}
 		if resp.TooMany {
-			return notices.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause}
+			return notices.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause, Unanswered: resp.Unanswered}
 		}
 		callers++
 		if callers == 1 {
@@ -191,7 +193,7 @@ func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (
 	url, err := n.state.ReceiverURL(r)
 	if err == nil {
 		cfg := &n.state.Config
-		m := webhook.Message{Cluster: cfg.Secret.ClusterID(), Node: cfg.Name, Items: req.Items, Others: req.Others}
+		m := webhook.Message{Cluster: cfg.Secret.ClusterID(), ClusterName: r.ClusterName, Node: cfg.Name, Items: req.Items, Others: req.Others}
 		err = n.client.Send(ctx, url, r.Format, m)
 	}
 	if err != nil {
@@ -201,6 +203,7 @@ func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (
 		resp.TooMany = true
 		resp.Rejected = final.Rejected
 		resp.Pause = final.Pause
+		resp.Unanswered = final.Unanswered
 	}
 	return resp, nil
 }

@@ -90,6 +90,7 @@ func (n *Notifier) AddReceiver(ctx context.Context, req api.ReceiverRequest) (ap
 				name = r.Name
 				return e.EditReceiver(name, func(r *record.Receiver) {
 					r.Off = false
+					r.ClusterName = cmp.Or(req.ClusterName, r.ClusterName)
 					if stored != nativeURL {
 						r.URL = sealedURL()
 					}
@@ -101,7 +102,8 @@ func (n *Notifier) AddReceiver(ctx context.Context, req api.ReceiverRequest) (ap
 		for i := 2; req.Name == "" && e.Index.Receiver(name) != nil; i++ {
 			name = fmt.Sprintf("%s-%d", format, i)
 		}
-		return e.AddReceiver(record.Receiver{Name: name, Format: nativeFormat, Host: webhook.ShownHost(u), URL: sealedURL()}, now)
+		r := record.Receiver{Name: name, Format: nativeFormat, Host: webhook.ShownHost(u), URL: sealedURL(), ClusterName: req.ClusterName}
+		return e.AddReceiver(r, now)
 	})
 	if err != nil {
 		return api.Receiver{}, err
@@ -135,6 +137,8 @@ func (n *Notifier) TestReceiver(ctx context.Context, name string) (api.ReceiverT
 	if err != nil {
 		return api.ReceiverTest{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, testLimit)
+	defer cancel()
 	result := n.call(ctx, w, notices.Send{Receiver: r})
 	if result.Error != "" {
 		return api.ReceiverTest{Name: name, Error: result.Error}, nil

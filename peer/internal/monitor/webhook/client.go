@@ -15,8 +15,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Timeout is how long a receiver has to answer.
-const Timeout = 8 * time.Second
+const (
+	// Timeout is how long a call of a receiver may take.
+	Timeout = 25 * time.Second
+	// connectTimeout limits the dial, and the handshake of TLS. So a call that runs into Timeout has had a connection.
+	connectTimeout = 8 * time.Second
+)
 
 // A Client calls webhooks. It is safe for concurrent use.
 type Client struct {
@@ -28,7 +32,10 @@ type Client struct {
 // environment names.
 func NewClient(version string, transport http.RoundTripper) *Client {
 	if transport == nil {
-		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}
+		transport = &http.Transport{
+			Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
+			DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout, ForceAttemptHTTP2: true,
+		}
 	}
 	// After a redirect, a POST would be a GET without the message, and another host would learn the URL.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -46,6 +53,9 @@ func (c *Client) Send(ctx context.Context, rawURL string, format api.ReceiverFor
 	}
 	req.Header.Set("User-Agent", c.agent)
 	res, err := c.http.Do(req)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return &FinalError{text: fmt.Sprintf("it did not answer within %s", Timeout), Unanswered: true}
+	}
 	if err != nil {
 		return withoutURL(err)
 	}
@@ -67,7 +77,7 @@ func withoutURL(err error) error {
 	timeout, ok := errors.AsType[net.Error](err)
 	switch {
 	case ok && timeout.Timeout():
-		return fmt.Errorf("it did not answer within %s", Timeout)
+		return fmt.Errorf("it cannot be reached within %s", connectTimeout)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return errors.New("it answers without TLS, but its URL begins with https")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

@@ -25,14 +25,15 @@ var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
 // jsonBody is the body of the format json. Its lists are never null.
 type jsonBody struct {
-	Cluster  string      `json:"cluster"`
-	Node     string      `json:"node"`
-	Title    string      `json:"title"`
-	Message  string      `json:"message"`
-	Firing   []api.Alert `json:"firing"`
-	Resolved []api.Alert `json:"resolved"`
-	Others   int         `json:"others"`
-	Test     bool        `json:"test"`
+	Cluster     string      `json:"cluster"`
+	ClusterName string      `json:"cluster_name,omitempty"`
+	Node        string      `json:"node"`
+	Title       string      `json:"title"`
+	Message     string      `json:"message"`
+	Firing      []api.Alert `json:"firing"`
+	Resolved    []api.Alert `json:"resolved"`
+	Others      int         `json:"others"`
+	Test        bool        `json:"test"`
 }
 
 // newRequest returns the request that tells the receiver at rawURL of m.
@@ -93,7 +94,7 @@ func jsonValue(format api.ReceiverFormat, m Message) any {
 		return object{"title": m.title(), "message": m.text(maxText), "priority": priority, "extras": plain}
 	case api.ReceiverJSON:
 		b := jsonBody{
-			Cluster: m.Cluster, Node: m.Node, Title: m.title(), Message: m.text(maxText),
+			Cluster: m.Cluster, ClusterName: m.ClusterName, Node: m.Node, Title: m.title(), Message: m.text(maxText),
 			Firing: []api.Alert{}, Resolved: []api.Alert{}, Others: m.Others, Test: len(m.Items) == 0,
 		}
 		for _, item := range m.Items {

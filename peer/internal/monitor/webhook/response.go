@@ -19,11 +19,12 @@ const (
 	gonePause   = time.Hour // between two calls of a webhook that was deleted; Discord bans addresses that keep calling one
 )
 
-// A FinalError is a response that another node would get too, so that none should try at once.
+// A FinalError is a failure after which no other node should try at once: it would get the same response, or repeat the message.
 type FinalError struct {
-	Rejected bool          // the receiver objects to this message, and may take others
-	Pause    time.Duration // for how long it wants no call; may be 0
-	text     string
+	Rejected   bool          // the receiver objects to this message, and may take others
+	Pause      time.Duration // for how long it wants no call; may be 0
+	Unanswered bool          // it has not answered in time, and may have the message all the same
+	text       string
 }
 
 func (e *FinalError) Error() string { return e.text }

@@ -1,10 +1,13 @@
 package webhook
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"time"
 	"unicode"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/notices"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
@@ -18,10 +21,11 @@ const (
 
 // A Message is what a receiver is told. One without items is a test.
 type Message struct {
-	Cluster string // the id of the cluster
-	Node    string // the name of the node that sends
-	Items   []notices.Item
-	Others  int // how many alerts go on besides those of Items
+	Cluster     string // the id of the cluster
+	ClusterName string // what the user calls it; may be ""
+	Node        string // the name of the node that sends
+	Items       []notices.Item
+	Others      int // how many alerts go on besides those of Items
 }
 
 // lasting returns how many alerts of m are not over.
@@ -34,8 +38,16 @@ func (m Message) lasting() (n int) {
 	return n
 }
 
-// title returns a line that counts the alerts. It has nothing that users wrote, so it is safe in a header and in markup.
+// title returns a line that counts the alerts. Of what users wrote it has only a valid name, so it is safe in a header and in markup.
 func (m Message) title() string {
+	if api.ValidReceiverName(m.ClusterName) {
+		return "orch " + m.ClusterName + ": " + m.summary()
+	}
+	return "orch: " + m.summary()
+}
+
+// summary counts the alerts of m in words.
+func (m Message) summary() string {
 	alerts := func(n int) string {
 		if n == 1 {
 			return "1 alert"
@@ -45,15 +57,15 @@ func (m Message) title() string {
 	lasting, over := m.lasting(), len(m.Items)-m.lasting()
 	switch {
 	case len(m.Items) == 0:
-		return "orch: test"
+		return "test"
 	case lasting == 0 && m.Others > 0:
-		return fmt.Sprintf("orch: %s over, %d left", alerts(over), m.Others)
+		return fmt.Sprintf("%s over, %d left", alerts(over), m.Others)
 	case over == 0:
-		return "orch: " + alerts(lasting)
+		return alerts(lasting)
 	case lasting == 0:
-		return "orch: " + alerts(over) + " over"
+		return alerts(over) + " over"
 	default:
-		return fmt.Sprintf("orch: %s, and %d over", alerts(lasting), over)
+		return fmt.Sprintf("%s, and %d over", alerts(lasting), over)
 	}
 }
 
@@ -62,7 +74,7 @@ func (m Message) text(limit int) string { return m.escapedText(limit, strings.Ne
 
 // escapedText is like text, with the replacements of escaper, which count toward the limit.
 func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
-	footer := escaper.Replace(fmt.Sprintf("From node %s of cluster %s", oneLine(m.Node, 64), oneLine(m.Cluster, 16)))
+	footer := escaper.Replace(fmt.Sprintf("From node %s of cluster %s", oneLine(m.Node, 64), oneLine(cmp.Or(m.ClusterName, m.Cluster), 64)))
 	if len(m.Items) == 0 {
 		return "This is a test. Alerts will arrive here.\n" + footer
 	}
@@ -84,26 +96,61 @@ func (m Message) escapedText(limit int, escaper *strings.Replacer) string {
 
 // describe returns the lines about one alert.
 func describe(item notices.Item) string {
-	sentence := oneLine(item.Alert.Message, maxSentence)
-	flaps := item.Again || item.Times > 1
-	since := item.Alert.Since.UTC().Format("Jan 2 15:04 MST")
-	over := fmt.Sprintf("OVER for %s. It was: %s", oneLine(item.Alert.About, maxAbout), sentence)
-	switch {
-	case item.Over && item.Times == 0:
-		return over + "\n"
-	case item.Over && flaps:
-		return fmt.Sprintf("%s (comes and goes, last began %s)\n", over, since)
-	case item.Over:
-		return fmt.Sprintf("%s (began %s, and ended before this could be sent)\n", over, since)
+	if item.Over {
+		return describeEnd(item)
 	}
-	command, label := item.Alert.Command, "ALERT"
+	command := item.Alert.Command
 	if command == "" || len(command) > maxCommand { // a part of a command may do something else
 		command = "orch status"
 	}
-	if flaps {
+	label := "ALERT"
+	switch {
+	case item.Reminder:
+		label = "REMINDER"
+	case item.Again, item.Times > 1:
 		label = "ALERT AGAIN"
 	}
-	return fmt.Sprintf("%s: %s (since %s)\n  try: %s\n", label, sentence, since, oneLine(command, maxCommand))
+	sentence := oneLine(item.Alert.Message, maxSentence)
+	return fmt.Sprintf("%s: %s (since %s)\n  try: %s\n", label, sentence, beginning(item), oneLine(command, maxCommand))
+}
+
+// describeEnd returns the line about an alert that is over.
+func describeEnd(item notices.Item) string {
+	about := oneLine(item.Alert.About, maxAbout)
+	line := "OVER for " + about
+	if item.Partly {
+		line = "CHANGED for " + about + ", which still has an alert. One has ended"
+	}
+	if item.Lasted > 0 {
+		line += " after " + span(item.Lasted)
+	}
+	line += ". It was: " + oneLine(item.Alert.Message, maxSentence)
+	if item.Times == 0 {
+		return line + "\n"
+	}
+	began := "began " + beginning(item)
+	if item.SeenBy != "" {
+		began += " as seen from node " + oneLine(item.SeenBy, 64)
+	}
+	if item.Times > 1 {
+		return fmt.Sprintf("%s (came and went, last %s)\n", line, began)
+	}
+	return fmt.Sprintf("%s (%s, and ended before this could be sent)\n", line, began)
+}
+
+func beginning(item notices.Item) string { return item.Alert.Since.UTC().Format("Jan 2 15:04 MST") }
+
+// span returns d in its two largest units, such as "3h 5m", and at least a minute.
+func span(d time.Duration) string {
+	minutes := max(int(d.Round(time.Minute).Minutes()), 1)
+	hours := minutes / 60
+	switch {
+	case hours == 0:
+		return fmt.Sprintf("%dm", minutes)
+	case hours < 24:
+		return fmt.Sprintf("%dh %dm", hours, minutes%60)
+	}
+	return fmt.Sprintf("%dd %dh", hours/24, hours%24)
 }
 
 // oneLine returns s in at most limit bytes, with spaces in place of all that is not printed, such as line breaks and marks that

@@ -86,6 +86,29 @@ func TestFormats(t *testing.T) {
 	}
 }
 
+func TestLines(t *testing.T) {
+	const past = "OVER for job web after 1m. It was: it fails "
+	for want, item := range map[string]notices.Item{
+		"ALERT AGAIN: it fails (since Jan 2 12:00 UTC)":  {Times: 1, Again: true},
+		"REMINDER: it fails (since Jan 2 12:00 UTC)":     {Again: true, Reminder: true},
+		"OVER for job web after 3h 5m. It was: it fails": {Over: true, Lasted: 185 * time.Minute},
+		"OVER for job web after 2d 1h. It was: it fails": {Over: true, Lasted: 49 * time.Hour},
+
+		"CHANGED for job web, which still has an alert. One has ended. It was: it fails": {Over: true, Partly: true},
+
+		past + "(came and went, last began Jan 2 12:00 UTC)": {Over: true, Times: 2, Lasted: time.Second},
+		past + "(began Jan 2 12:00 UTC as seen from node n2, and ended before this could be sent)": {
+			Over: true, Times: 1, Lasted: time.Minute, SeenBy: "n2",
+		},
+	} {
+		item.Alert = api.Alert{About: "job web", Message: "it fails", Since: noon}
+		_, body := sent(t, api.ReceiverNtfy, item)
+		if got, _, _ := strings.Cut(body, "\n"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAllClearOnlyIfNothingIsLeft(t *testing.T) {
 	for others, want := range map[int]string{0: "orch: 1 alert over white_check_mark false", 10: "orch: 1 alert over, 10 left  true"} {
 		got := ""
@@ -200,7 +223,7 @@ func TestErrorsHaveNoURL(t *testing.T) {
 func TestSilentAndUnknownHosts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for want, fail := range map[string]func(context.Context) error{
-			"it did not answer within 8s":             func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
+			"it did not answer within 25s":            func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 			"the name of its host cannot be resolved": func(context.Context) error { return &net.DNSError{Name: "hunter2.example"} },
 		} {
 			c := webhook.NewClient("", transport(func(r *http.Request) (*http.Response, error) { return nil, fail(r.Context()) }))
