@@ -47,6 +47,10 @@ const (
 	AlertImageMissing  AlertKind = "image_missing"  // no node and no registry has the image of a job
 
 	AlertConnectionsRefused AlertKind = "connections_refused" // nodes keep refusing connections to a service
+
+	AlertServiceDown AlertKind = "service_down" // a service has had no ready task for minutes, or time and again
+	AlertTaskTwice   AlertKind = "task_twice"   // a task goes on beside the one that has replaced it
+	AlertRunSlow     AlertKind = "run_slow"     // a scheduled run takes far longer than those before
 )
 
 // Kinds of alerts about data.
@@ -66,6 +70,7 @@ const (
 	AlertCertificateMissing AlertKind = "certificate_missing" // a domain of a running job has no valid certificate
 	AlertCertificateLate    AlertKind = "certificate_late"    // a certificate is not renewed in time
 	AlertCertificateStaging AlertKind = "certificate_staging" // a certificate, or the next one, is from an authority for tests
+	AlertDomainFailing      AlertKind = "domain_failing"      // most requests at the domains of a job have failed for minutes
 )
 
 // An Alert is something that needs a person's attention.

@@ -67,6 +67,8 @@ type Node struct {
 	// EmptySince is since when the node has taken tasks and had none, other than those of global and batch jobs. The node that answers
 	// looks once a minute, and forgets it when it restarts.
 	EmptySince time.Time `json:"empty_since,omitzero"`
+	// OnlyRelayFor has the names of the members that can meet through this node only. Only the answer to a drain has it.
+	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
 	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
 }

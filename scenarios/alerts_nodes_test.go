@@ -101,7 +101,8 @@ func TestAlertsOfDiskAndDeadNode(t *testing.T) {
 		}
 		return nil
 	})
-	user.follows(ctx, api.AlertNodeAway, 0, "gone for good") // the command itself ends the alert
+	user.follows(ctx, api.AlertNodeAway, 0, "its machine is on")
+	typist(ctx, t, l, n1)(0, "node", "rm", n3.Name)
 	user.awaits(ctx)
 	onlookerAt(t, l.Nodes()[1]).awaits(ctx)
 }

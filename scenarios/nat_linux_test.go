@@ -119,6 +119,8 @@ func TestNATOneRelay(t *testing.T) {
 		return err
 	})
 	says(t, "the refusal", typist(ctx, t, l, server)(4, "leave").Stderr, "only relay between n2, n3", "--force")
+	says(t, "the warning", typist(ctx, t, l, server)(0, "node", "drain", "-d", "self").Stderr, "only relay between n2, n3")
+	typist(ctx, t, l, server)(0, "node", "resume", "self")
 }
 
 // TestNATWithoutUDP has homes whose routers pass only TCP.

@@ -27,7 +27,7 @@ func (d domain) Link() string {
 
 // Bad reports whether the certificate of d needs a person.
 func (d domain) Bad() bool {
-	return d.State == api.DomainUncertified || d.State == api.DomainExpiring || d.State == api.DomainStaging
+	return d.State == api.DomainUncertified || d.State == api.DomainExpiring || d.State == api.DomainStaging || d.State == api.DomainFailing
 }
 
 // domainsOf returns the domains of a job, or none if the node does not tell them in time.

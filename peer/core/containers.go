@@ -56,6 +56,15 @@ func (c *Core) containerIn(k record.SlotKey, epoch uint64) string {
 	return c.listing.Containers[i].ID
 }
 
+// listedContainer returns this node's container with that id, or nil.
+func (c *Core) listedContainer(id string) *runtime.Container {
+	i := slices.IndexFunc(c.listing.Containers, func(h action.Container) bool { return h.ID == id })
+	if i < 0 {
+		return nil
+	}
+	return &c.listing.Containers[i].Container
+}
+
 // noteStopAsked notes when a container was first told to stop, so that its exit does not count as a failure.
 func (c *Core) noteStopAsked(id string, now time.Time) {
 	if _, ok := c.stopAsked[id]; !ok {

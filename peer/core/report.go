@@ -17,7 +17,7 @@ func (c *Core) noteStarting(s action.Start, now time.Time) {
 	delete(c.stopAsked, c.containerIn(s.Key, s.Epoch))
 	c.updateSlot(s.Key, s.Epoch, now, func(a *record.Assignment) {
 		if s.Crashed && !a.RestartPending() && (a.State == api.Running || a.Restarts != s.Restarts) { // else it was counted before
-			a.NoteCrash(now)
+			a.NoteCrash(now, c.listedContainer(a.ContainerID))
 		}
 		if s.Restarts > a.Restarts && c.cfg.Restarted != nil {
 			c.cfg.Restarted(s.Key.Job)
@@ -127,7 +127,7 @@ func noteEnd(a *record.Assignment, r action.Report, crashed bool, now time.Time)
 		}
 	}
 	if crashed {
-		a.NoteCrash(now)
+		a.NoteCrash(now, r.Container)
 	}
 	if r.State.Final() && a.FinishedAt.IsZero() {
 		a.FinishedAt = now

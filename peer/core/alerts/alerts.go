@@ -4,6 +4,8 @@
 // and gossip say. What only one node can see, such as a port that it cannot open, is a [Condition] in that node's report. Reports do
 // not go through the table, since the disk of their node may be full.
 //
+// A [History] adds what only time shows: that an alert comes and goes, or that a service stays down for no known cause.
+//
 // The alarms of the API and the alarm events come from the same detection as their alerts: see [Alarm].
 //
 // Nothing here does I/O or reads a clock.
@@ -34,10 +36,19 @@ type Input struct {
 // List returns what needs attention, in the order of [api.Alerter], and never nil. An alert that is also in in.Before keeps the Since that
 // it has there. One whose beginning nobody knows begins now.
 func List(in Input) []api.Alert {
-	away := awayNodes(in.World)
+	return arrange(in, present(in, awayNodes(in), Events(in)))
+}
+
+// present returns the alerts that this instant shows, in any order, and never nil.
+func present(in Input, away absences, events []Event) []api.Alert {
 	all := append([]api.Alert{}, aboutNodes(in, away)...)
 	all = append(all, slices.Concat(aboutReceivers(in.World), aboutDomains(in), aboutProjects(in.World))...)
-	all = append(all, slices.DeleteFunc(aboutJobsAndData(in), func(a api.Alert) bool { return away.covers(in.World, a) })...)
+	ofJobs := withFailingRequests(in, aboutJobsAndData(in, events))
+	return append(all, slices.DeleteFunc(ofJobs, func(a api.Alert) bool { return away.covers(in.World, a) })...)
+}
+
+// arrange gives each of all its beginning, and sorts them.
+func arrange(in Input, all []api.Alert) []api.Alert {
 	began := make(map[string]time.Time, len(in.Before))
 	for _, a := range in.Before {
 		began[a.ID] = a.Since
@@ -71,7 +82,8 @@ func section(kind api.AlertKind) int {
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
-		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting:
+		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting,
+		api.AlertServiceDown, api.AlertDomainFailing, api.AlertTaskTwice, api.AlertRunSlow:
 		return 2
 	}
 	return 0

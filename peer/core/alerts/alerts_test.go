@@ -64,6 +64,7 @@ func BenchmarkAlerts5000(b *testing.B) {
 			}
 			f.Now = f.Now.Add(time.Minute)
 			var links alerts.Links
+			var history alerts.History
 			before := testkit.CPUTime(b)
 			for b.Loop() {
 				w := f.World(f.Now)
@@ -71,7 +72,7 @@ func BenchmarkAlerts5000(b *testing.B) {
 				alerts.VariedSince(w, time.Time{})
 				alerts.ImagesToSearch(w, "fake")
 				in.World = f.World(f.Now)
-				in.Before = alerts.List(in)
+				in.Before = history.List(in)
 			}
 			b.ReportMetric(100*(testkit.CPUTime(b)-before).Seconds()/float64(b.N)/every.Seconds(), "%core")
 			if got := len(in.Before) - 1; got != c.want { // every fleet has the job web, which is never placed

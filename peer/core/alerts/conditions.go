@@ -46,6 +46,12 @@ type (
 
 	// UnlimitedMemory names, in words, the jobs whose limits of memory the engine drops.
 	UnlimitedMemory struct{ Jobs string }
+
+	// SecondInstance says that the node still runs a container of a task that has long run in another one.
+	SecondInstance struct {
+		Job  string
+		Slot int
+	}
 )
 
 // Facts about the network and the other nodes.
@@ -86,6 +92,12 @@ type (
 
 	// RefusedConnections says that connections to a service fail. The reason is not sent, since it may quote a task.
 	RefusedConnections struct{ Service string }
+
+	// FailingRequests says that most requests which the node passes on for the domains of a job fail.
+	FailingRequests struct{ Job string }
+
+	// HasClients says that requests for domains have lately come to the node, so that it is missed even if it has no tasks.
+	HasClients struct{}
 )
 
 // Facts about data and images.

@@ -44,6 +44,8 @@ func Events(in Input) []Event {
 		}
 		if failed := failedTask(w, j); failed != nil {
 			add(ofFailedRun(j, failed), name, time.UnixMilli(failed.Key.Incarnation))
+		} else if at := unfinishedRun(w, j); !at.IsZero() {
+			add(ofJob(api.AlertRunFailed, j, at, reason.New(reason.RunsUnfinished, name), reason.RunTasks), name, at)
 		}
 		if a, at := missedRun(w, j); !at.IsZero() {
 			add(a, name, at)
@@ -126,6 +128,9 @@ func ofFailedRun(j *record.Job, a *record.Assignment) api.Alert {
 		code = reason.RunTooLong
 	}
 	message := reason.New(code, j.Spec.Name, timestamp(time.UnixMilli(a.Key.Incarnation)))
+	if code == reason.RunFailed {
+		message = withExit(message, a.Crashes)
+	}
 	alert := ofJob(api.AlertRunFailed, j, cmp.Or(a.Crashes.First, a.FinishedAt), message, command)
 	alert.Task = a.Key.String()
 	return alert

@@ -13,17 +13,17 @@ import (
 // The sentences about jobs are made of names, states and times alone. The reasons in records are left to the commands that the alerts
 // name, since they may quote what a task or its health check has written.
 
-// aboutJobsAndData returns the alerts about jobs and data, and of all events, that nobody has dismissed, in any order.
-func aboutJobsAndData(in Input) []api.Alert {
-	out := slices.Concat(aboutCopies(in), aboutStuckData(in), aboutImages(in), aboutServices(in), aboutPreStart(in.World))
-	for _, e := range Events(in) {
+// aboutJobsAndData returns the alerts about jobs and data, and those of the events, in any order.
+func aboutJobsAndData(in Input, events []Event) []api.Alert {
+	out := slices.Concat(aboutCopies(in), aboutStuckData(in), aboutImages(in), aboutServices(in), aboutOverlaps(in), aboutPreStart(in.World))
+	for _, e := range events {
 		out = append(out, e.Alert)
 	}
 	for _, j := range in.World.Index.Jobs {
 		if isActive(j) {
 			ofTasks := aboutTasks(in, j)
 			if len(ofTasks) == 0 { // else they say why
-				ofTasks = aboutUpdate(in.World, j)
+				ofTasks = slices.Concat(aboutUpdate(in.World, j), aboutSlowRun(in.World, j))
 			}
 			out = append(out, ofTasks...)
 			out = append(out, aboutCanaries(in.World, j)...)

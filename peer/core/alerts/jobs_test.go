@@ -67,3 +67,37 @@ func TestAlertOfMissedRuns(t *testing.T) {
 	beginRun(c, false)
 	c.Wants("when one takes place")
 }
+
+func TestAlertOfARunThatHangs(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 3 * * *" })
+	run := func(d time.Duration) {
+		beginRun(c, false)
+		c.AcceptApp()
+		c.Runs("")
+		c.Wait(d)
+	}
+	run(20 * time.Minute)
+	c.Wants("during the first run")
+	c.Tell(action.Report{State: api.Complete})
+	run(59 * time.Minute)
+	c.Wants("while the second takes longer")
+	c.Wait(time.Minute)
+	c.Says(c.Wants("when it takes three times as long", "run_slow/app"), "took at most 20m0s", "orch logs app")
+	beginRun(c, true)
+	c.Wants("when the next is skipped", "run_missed/app")
+}
+
+func TestAlertOfRunsThatAreCutShort(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(j *api.Job) { j.Type, j.Schedule = api.BatchJob, "0 3 * * *" })
+	for range 4 {
+		c.Wants("after up to two")
+		beginRun(c, false)
+		c.AcceptApp()
+		c.Runs("")
+	}
+	c.Says(c.Wants("after three", "run_failed/app"), "has come to its end", "orch ps --all --no-trunc app")
+	c.Tell(action.Report{State: api.Complete})
+	c.Wants("after a good one")
+}

@@ -2,21 +2,20 @@ package alerts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// isAway reports whether n gets an alert for being away. A node that restarts gets none while the others wait for it. Nor does one that
-// was drained and has no tasks: it is off on purpose.
-func isAway(w *world.World, n *world.Node) bool {
-	return n.IsMember() && n.PresenceAt(w.Now, 0) == world.Gone && !drained(n)
+// isAway reports whether n gets an alert for being away. A node that restarts gets none while the others wait for it.
+func isAway(in Input, n *world.Node) bool {
+	return n.IsMember() && n.PresenceAt(in.World.Now, 0) == world.Gone && !isOffOnPurpose(in, n)
 }
-
-func drained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
 
 // Ready returns nil if w is complete enough for a list, and otherwise a NotReady error. A node that has just started may not have seen
 // all members yet, and cannot tell whether these are away.
@@ -39,16 +38,20 @@ type stranded struct {
 	failOver int         // their volumes are about to fail over
 	tied     int         // they start nowhere else unless a user says so
 	free     int         // any node with room may take them
+
+	waiting []string       // the jobs with a task that no node has, and that only this one can take; sorted
+	needed  *reason.Reason // who else misses the node, or nil
 }
 
 // absences has the nodes that are away.
 type absences map[api.NodeID]*stranded
 
-func awayNodes(w *world.World) absences {
+func awayNodes(in Input) absences {
+	w := in.World
 	away := absences{}
 	for id, n := range w.Nodes {
-		if isAway(w, n) {
-			away[id] = &stranded{}
+		if isAway(in, n) {
+			away[id] = &stranded{needed: whyNeeded(in, n)}
 		}
 	}
 	if len(away) > 0 {
@@ -62,6 +65,9 @@ const fewJobs = 3
 
 // covers reports whether a, an alert about a job, only repeats what that about an absent node says.
 func (away absences) covers(w *world.World, a api.Alert) bool {
+	if (a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertRunMissed) && away.holdsUpRun(w, a.Job) {
+		return true
+	}
 	if len(away) == 0 || a.Kind != api.AlertTaskUnserved {
 		return false
 	}
@@ -71,6 +77,26 @@ func (away absences) covers(w *world.World, a api.Alert) bool {
 	}
 	attempt := w.Slots(w.Job(a.Job).Slot(id.Index))
 	return attempt != nil && !attempt.State.Final() && away[attempt.Owner()] != nil && len(away[attempt.Owner()].jobs) > fewJobs
+}
+
+// holdsUpRun reports whether the named job has a schedule, and its run waits for an absent node.
+func (away absences) holdsUpRun(w *world.World, job string) bool {
+	for _, s := range away {
+		if slices.Contains(s.waiting, job) {
+			return w.Job(job).Lifecycle().Scheduled
+		}
+	}
+	return false
+}
+
+// names reports whether the alert about an absent node counts tasks of the named job.
+func (away absences) names(job string) bool {
+	for _, s := range away {
+		if slices.Contains(s.jobs, job) {
+			return true
+		}
+	}
+	return false
 }
 
 // alerts returns an alert for each node.
@@ -83,12 +109,18 @@ func (away absences) alerts(w *world.World) (out []api.Alert) {
 		case len(s.jobs) > 0:
 			message = reason.New(reason.AwayWithTasks, a.Node, s)
 			a.Command = reason.ShowTasksOn + argument(w, n)
-		case w.SeesHalf():
+		case s.needed != nil:
+			message = s.needed
+			a.Command = reason.ShowNodes
+		case w.SeesHalf() && len(s.waiting) == 0:
 			message = reason.New(reason.AwayIdle, a.Node)
-			a.Command = reason.ForgetNode + argument(w, n)
+			a.Command = reason.ShowNode + argument(w, n)
 		default: // it may be this node that is cut off
 			message = reason.New(reason.AwayBare, a.Node)
 			a.Command = reason.ShowNodes
+		}
+		if len(s.waiting) > 0 {
+			message = reason.New(reason.WithWaiting, message, inWords(s.waiting))
 		}
 		a.Since, a.Message = n.AbsentSince, message.String()
 		out = append(out, a)
@@ -102,7 +134,11 @@ func (away absences) count(w *world.World) {
 		for i := range w.Wanted(j) {
 			k := j.Slot(i)
 			a := w.Slots(k)
-			if a == nil || a.State.Final() || away[a.Owner()] == nil {
+			if a == nil || a.State.Final() {
+				away.noteWaiting(w, j, k)
+				continue
+			}
+			if away[a.Owner()] == nil {
 				continue
 			}
 			s := away[a.Owner()]
@@ -119,6 +155,17 @@ func (away absences) count(w *world.World) {
 				s.free++
 			}
 		}
+	}
+}
+
+// noteWaiting notes j at the absent node for which its slot k waits, if there is one. No node has that slot.
+func (away absences) noteWaiting(w *world.World, j *record.Job, k record.SlotKey) {
+	if a := w.Slots(k); j.Lifecycle().Global || a != nil && (a.State == api.Complete || a.IsOver(j)) {
+		return
+	}
+	if n := awaitedNode(w, j, k); n != nil && away[n.ID] != nil {
+		s := away[n.ID]
+		s.waiting = slices.Compact(append(s.waiting, j.Spec.Name))
 	}
 }
 

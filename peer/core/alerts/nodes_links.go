@@ -67,7 +67,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 				}
 			}
 		}
-		if len(names) == 0 || id == w.Self && inMinority(w) {
+		if len(names) == 0 || id == w.Self && inMinority(in) {
 			continue
 		}
 		slices.Sort(names)
@@ -76,7 +76,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		a.Since, a.Command = since, reason.ShowNodes
 		out = append(out, a)
 	}
-	if inMinority(w) {
+	if inMinority(in) {
 		alive, all := w.MembersAlive()
 		a := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
 		a.Message = reason.New(reason.InMinority, a.Node, alive-1, all-1).String()
@@ -87,10 +87,11 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 }
 
 // inMinority reports whether more than half of the members are away.
-func inMinority(w *world.World) bool {
+func inMinority(in Input) bool {
+	w := in.World
 	away := 0
 	for _, n := range w.Nodes {
-		if isAway(w, n) {
+		if isAway(in, n) {
 			away++
 		}
 	}

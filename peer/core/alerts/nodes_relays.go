@@ -119,9 +119,9 @@ func onlyRelays(in Input) (out []Event) {
 	return out
 }
 
-// OnlyRelayOf returns the sorted names of the members that meet through this node only, by the latest reports, settled or not.
-func OnlyRelayOf(in Input) reason.List {
-	return namesOf(in.World, dependentsOfRelays(in)[in.World.Nodes[in.World.Self]])
+// OnlyRelayOf returns the sorted names of the members that meet through the relay only, by the latest reports, settled or not.
+func OnlyRelayOf(in Input, relay api.NodeID) reason.List {
+	return namesOf(in.World, dependentsOfRelays(in)[in.World.Nodes[relay]])
 }
 
 // namesOf returns the sorted names of nodes.

@@ -18,6 +18,7 @@ const (
 	placeGrace  = 15 * time.Second // how long a task may be without a node: an auction, also one for which a lower rank steps in
 	listenGrace = time.Minute      // how long a task without health checks may run before it listens
 	minCrashes  = 3                // the crashes in a series from which on a task counts as crashing
+	minRelapses = 3                // likewise for a task that runs steadily between its crashes
 	minCalm     = 30 * time.Second // a task that has crashed counts as crashing for at least this long after the last time
 )
 
@@ -137,7 +138,8 @@ func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 // isCrashing reports whether the task of the attempt a ends again and again.
 //
 // A task that runs again has to outlast twice the time for which it has crashed, within limits. So one that crashes every few minutes
-// stays alerted, and one that only had to wait for its database is soon forgotten.
+// stays alerted, and one that only had to wait for its database is soon forgotten. One that crashes a few times a day has to
+// outlast twice the longest time between two crashes.
 func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 	c := a.Crashes
 	switch {
@@ -145,6 +147,8 @@ func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 		return false
 	case c.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version: // an earlier release records no crashes
 		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)
+	case c.Relapses >= minRelapses && !hasLasted(w, c.Last, 2*c.LongestGap):
+		return true
 	case c.Count < minCrashes:
 		return false
 	}
@@ -209,10 +213,7 @@ func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind)
 	switch {
 	case a == nil:
 	case kind == api.AlertTaskCrashing:
-		if a.Crashes.Ran || !a.StartedAt.IsZero() {
-			return reason.New(reason.TaskCrashes, k), logs
-		}
-		return reason.New(reason.TaskNeverStarts, k), tasks
+		return describeCrashes(a)
 	case kind == api.AlertTaskUnhealthy: // only the task itself has the output of the check
 		return reason.New(reason.TaskUnhealthy, k), fmt.Sprintf(reason.RunInspect, k)
 	case isUnseen(w, j, a):
@@ -226,11 +227,34 @@ func describeTask(in Input, j *record.Job, k record.SlotKey, kind api.AlertKind)
 		d := deadDomain(j, a)
 		return reason.New(reason.TaskDeafToDomain, k, cmp.Or(d.Port, api.HTTPPort), d.Name+d.Path), reason.RunServices
 	case a.IsOver(j):
-		return reason.New(reason.TaskOver, k, k.Job), logs
+		return withExit(reason.New(reason.TaskOver, k, k.Job), a.Crashes), logs
 	case !a.State.Final() && !w.Node(a.Owner()).Up() && isHeld(w, j, k):
 		return reason.New(reason.TaskAway, k, w.NameOf(a.Owner()), whatFollows(w, j, k)), tasks
 	}
 	return describeWaiting(in, j, k)
+}
+
+// describeCrashes is [describeTask] for the attempt a, whose task is crashing.
+func describeCrashes(a *record.Assignment) (*reason.Reason, string) {
+	c, logs := a.Crashes, fmt.Sprintf(reason.RunLogs, a.Key.Job)
+	switch {
+	case !c.Ran && a.StartedAt.IsZero():
+		return reason.New(reason.TaskNeverStarts, a.Key), fmt.Sprintf(reason.RunTasks, a.Key.Job)
+	case c.Count < minCrashes && c.Relapses >= minRelapses:
+		return withExit(reason.New(reason.TaskRelapses, a.Key, wholeMinutes(c.LongestGap)), c), logs
+	}
+	return withExit(reason.New(reason.TaskCrashes, a.Key), c), logs
+}
+
+// withExit adds to a sentence how the last of the crashes has ended, if that is known.
+func withExit(message *reason.Reason, c record.Crashes) *reason.Reason {
+	switch {
+	case c.OOM:
+		return reason.New(reason.WithOOM, message, c.ExitCode)
+	case c.ExitCode != 0:
+		return reason.New(reason.WithExitCode, message, c.ExitCode)
+	}
+	return message
 }
 
 // describeWaiting is [describeTask] for a slot that no node runs.
@@ -295,6 +319,9 @@ func whyUnserved(in Input, j *record.Job, k record.SlotKey) *reason.Reason {
 		return reason.New(reason.LastFailed)
 	case lacksRoom(w, j, k):
 		return reason.New(reason.NoRoom)
+	}
+	if n := awaitedNode(w, j, k); n != nil {
+		return reason.New(reason.AwaitsNode, w.NameOf(n.ID))
 	}
 	return reason.New(reason.NoneTakes)
 }

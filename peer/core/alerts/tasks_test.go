@@ -137,3 +137,41 @@ func TestAlertOfADomainThatLeadsNowhere(t *testing.T) {
 	c.Tell(action.Report{State: api.Running, Container: container})
 	c.Wants("when it listens there")
 }
+
+func TestAlertOfRareCrashes(t *testing.T) {
+	for name, tt := range map[string]struct {
+		every time.Duration
+		end   runtime.Container
+		want  string
+	}{
+		"out of memory": {16 * time.Minute, runtime.Container{ExitCode: 137, OOM: true}, "16m each time (out of memory, exit code 137)"},
+		"four a day":    {6 * time.Hour, runtime.Container{ExitCode: 2}, "6h0m each time (exit code 2)"},
+		"one a day":     {24 * time.Hour, runtime.Container{ExitCode: 2}, ""},
+		"ends well":     {time.Hour, runtime.Container{}, ""},
+		"reboots":       {time.Hour, runtime.Container{ExitCode: 255, Interrupted: true}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := nodetest.NewWatched(t, 0)
+			c.AddApp(func(*api.Job) {})
+			c.AcceptApp()
+			c.Runs("")
+			tt.end.State = runtime.Exited
+			for range 4 {
+				c.Wants("after up to three")
+				c.Wait(tt.every)
+				a := *c.Slot(c.Job("app").Slot(0))
+				a.NoteCrash(c.Now, &tt.end)
+				a.Stamp.Major++
+				r, err := a.Record(c.Now)
+				testkit.Must(t, err)
+				c.Take(r)
+			}
+			if tt.want != "" {
+				c.Wait(tt.every)
+				c.Says(c.Wants("when the fifth is due", "task_crashing/app"), tt.want, "orch logs app")
+				c.Wait(tt.every)
+			}
+			c.Wants("in the end")
+		})
+	}
+}

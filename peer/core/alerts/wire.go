@@ -117,6 +117,18 @@ func (f RefusedConnections) encode() Encoded {
 	return Encoded{Kind: api.AlertConnectionsRefused, Subject: f.Service}
 }
 
+func (f FailingRequests) encode() Encoded {
+	return Encoded{Kind: api.AlertDomainFailing, Subject: f.Job}
+}
+
+func (HasClients) encode() Encoded {
+	return Encoded{Kind: api.AlertNodeAway}
+}
+
+func (f SecondInstance) encode() Encoded {
+	return Encoded{Kind: api.AlertTaskTwice, Subject: f.Job + "/" + strconv.Itoa(f.Slot)}
+}
+
 // wholeMinutes formats d as in "1h2m".
 func wholeMinutes(d time.Duration) string {
 	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
@@ -146,6 +158,13 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertJobsUnreadable:     func(e Encoded) Fact { return UnreadableJobs{e.Detail} },
 	api.AlertOtherSecret:        func(Encoded) Fact { return OtherSecret{} },
 	api.AlertConnectionsRefused: func(e Encoded) Fact { return RefusedConnections{e.Subject} },
+	api.AlertDomainFailing:      func(e Encoded) Fact { return FailingRequests{e.Subject} },
+	api.AlertNodeAway:           func(Encoded) Fact { return HasClients{} },
+	api.AlertTaskTwice: func(e Encoded) Fact {
+		job, number, _ := strings.Cut(e.Subject, "/")
+		slot, _ := strconv.Atoi(number)
+		return SecondInstance{job, slot}
+	},
 	api.AlertClockOff: func(e Encoded) Fact {
 		off, _ := time.ParseDuration(e.Detail)
 		return WrongClock{off}

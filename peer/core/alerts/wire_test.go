@@ -26,10 +26,12 @@ const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/tra
 {"kind":"data_found","subject":"b","detail":"8 false 0"}
 {"kind":"data_left","subject":"a","detail":"db 7 1 1767268800000 \"/my data\""}
 {"kind":"disk_low","subject":"data","detail":"992/102400/b"}
+{"kind":"domain_failing","subject":"web"}
 {"kind":"image_missing","subject":"db:1"}
 {"kind":"jobs_set_aside","detail":"a, b, c and 1 more"}
 {"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"no_memory_limit","detail":"a, b"}
+{"kind":"node_away"}
 {"kind":"node_cut_off","subject":"id","detail":"boot"}
 {"kind":"only_relay","subject":"dialable a2zzzzzz v1zzzzzz"}
 {"kind":"only_relay","subject":"relayed b1zzzzzz"}
@@ -37,6 +39,7 @@ const pinned = `{"kind":"agent_crashed","subject":"1767268740000","detail":"/tra
 {"kind":"other_secret"}
 {"kind":"port_closed","subject":"web/80","detail":"taken"}
 {"kind":"table_full"}
+{"kind":"task_twice","subject":"web/2"}
 {"kind":"version_conflict","subject":"id","detail":"too old"}
 {"kind":"versions_vary","age":172800}
 `
@@ -56,6 +59,9 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.DamagedReplica{Volume: "a"}},
 			{Fact: alerts.BlockedReplica{Volume: "a", Container: "shell"}},
 			{Fact: alerts.LeftData{Volume: "a", Slot: record.SlotKey{Job: "db", Incarnation: 7, Slot: 1}, Path: "/my data", Made: noon}},
+			{Fact: alerts.FailingRequests{Job: "web"}},
+			{Fact: alerts.HasClients{}},
+			{Fact: alerts.SecondInstance{Job: "web", Slot: 2}},
 			{Fact: alerts.LostVolume{Volume: "a"}},
 			{Fact: alerts.OldReplica{Volume: "a", Snapshot: noon}},
 			{Fact: alerts.OldReplica{Volume: "b"}},

@@ -6,7 +6,7 @@ package reason
 // What is wrong with a node. The first fact is its name.
 const (
 	AwayBare      Code = "node %s does not answer"
-	AwayIdle      Code = "node %s does not answer, and no task waits for it: start it, or remove it if it is gone for good"
+	AwayIdle      Code = "node %s does not answer, and no task waits for it: see whether its machine is on, and has a network"
 	AwayWithTasks Code = "node %s does not answer, and has %s"
 	LinksBroken   Code = "node %s lives, and has no connection to %s: open the ports of orch between these machines"
 	InMinority    Code = "node %s reaches %d of the %d other members: it is cut off, or they are down"
@@ -85,7 +85,6 @@ const (
 	ShowJobs      = "orch jobs"
 	ShowJoining   = "orch join --help"
 	ShowRefusals  = "orch events --filter type=alarm.service"
-	ForgetNode    = "orch node rm "
 	ShowTrace     = "head -n 40 "
 	ShowKernelLog = "journalctl --dmesg --priority err"
 	SetClock      = "timedatectl set-ntp true"

@@ -12,10 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// exitKilled is the exit code of a process that got SIGKILL, as from the kernel when memory runs out. It is checked along
-// with the engine's out-of-memory flag, which is also set when only a child process was killed.
-const exitKilled = 128 + 9
-
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the
 // restart policy.
 func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
@@ -71,7 +67,7 @@ func describeExit(c *action.Container) string {
 	if why == "" {
 		why = fmt.Sprintf("exited with code %d", c.ExitCode)
 	}
-	if c.OOM && c.ExitCode == exitKilled && !strings.Contains(why, "out of memory") {
+	if record.KilledForMemory(&c.Container) && !strings.Contains(why, "out of memory") {
 		why = "out of memory (" + why + ")"
 	}
 	return why

@@ -105,8 +105,10 @@ func (m *Monitor) RelayedBy(w *world.World) map[api.NodeID][]string {
 	return alerts.RelayedBy(w, m.reports.all(w.Now))
 }
 
-// OnlyRelayOf returns the names of the members that meet through this node only.
-func (m *Monitor) OnlyRelayOf() reason.List { return alerts.OnlyRelayOf(m.Input()) }
+// OnlyRelayOf returns the names of the members that meet through the relay only.
+func (m *Monitor) OnlyRelayOf(relay api.NodeID) reason.List {
+	return alerts.OnlyRelayOf(m.Input(), relay)
+}
 
 // ClusterAlarms returns the alarms of [api.Cluster], also while this node is not ready, and never nil.
 func (m *Monitor) ClusterAlarms(w *world.World, v api.View) []api.Alarm {
@@ -130,7 +132,7 @@ func (m *Monitor) current(keep time.Duration) ([]api.Alert, error) {
 		if err := alerts.Ready(in.World); err != nil {
 			return nil, err
 		}
-		m.list, m.made = alerts.List(in), in.World.Now
+		m.list, m.made = m.history.List(in), in.World.Now
 	}
 	return slices.Clone(m.list), nil
 }

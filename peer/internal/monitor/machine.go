@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/crash"
@@ -29,28 +30,35 @@ const dirsEvery = time.Minute
 type machine struct {
 	state    *state.State
 	services state.Services
+	counts   func() map[string]alerts.RequestCount
 	sources  []func() []alerts.Condition // of the other parts of the node
 
-	last   []alerts.Condition // the result of the last look
-	links  alerts.Links
-	dirs   []string  // of the driver
-	dirsAt time.Time // when the driver named them
-	varied time.Time // since when the members have run different versions, or zero
-	stored time.Time // what variedFile says
+	last     []alerts.Condition // the result of the last look
+	links    alerts.Links
+	requests alerts.Requests
+	overlaps alerts.Overlaps
+	dirs     []string  // of the driver
+	dirsAt   time.Time // when the driver named them
+	varied   time.Time // since when the members have run different versions, or zero
+	stored   time.Time // what variedFile says
 }
 
 // look returns the conditions that this node has now. Nobody may change the result.
 func (m *machine) look(w *world.World) []alerts.Condition {
 	var data world.Disk
 	var local alerts.Local
-	m.state.Read(func(c *core.Core) { data, local = c.Disk(), m.state.Local(c, m.services) })
+	var listing action.Listing
+	m.state.Read(func(c *core.Core) {
+		data, listing = c.Disk(), c.Listing()
+		local = m.state.Local(c, m.services)
+	})
 	m.noteVersions(w)
 	found := local.Conditions(w)
 	for _, source := range m.sources {
 		found = append(found, source()...)
 	}
 	found = slices.Concat(found, m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected),
-		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w))
+		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w), m.requests.Observe(w, m.counts()), m.overlaps.Observe(w, listing))
 	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
 		found = append(found, alerts.Crashed(c.At, c.Trace, w.Now)...)
 	}

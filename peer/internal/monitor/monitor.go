@@ -43,9 +43,10 @@ type Monitor struct {
 	reports  *reports
 	informed chan struct{} // closed when the node has looked at its machine, and has heard the others or waited in vain
 
-	mu   sync.Mutex // guards the fields below, and is held while the list is made
-	list []api.Alert
-	made time.Time // when list was made; zero if it must not be used again
+	mu      sync.Mutex // guards the fields below, and is held while the list is made
+	history alerts.History
+	list    []api.Alert
+	made    time.Time // when list was made; zero if it must not be used again
 }
 
 // New returns the monitor of the node with these parts, and registers its RPC handlers.
@@ -70,6 +71,7 @@ func (m *Monitor) Run(ctx context.Context, volumes func() []alerts.Condition) er
 	own := &machine{
 		state:    m.state,
 		services: m.network,
+		counts:   m.network.RequestCounts,
 		sources:  []func() []alerts.Condition{m.quarantine.Conditions, volumes, m.images.found.Conditions, m.network.Conditions},
 	}
 	work, ctx := errgroup.WithContext(ctx)

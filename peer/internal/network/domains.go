@@ -16,15 +16,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
-var _ api.DomainServer = (*Network)(nil) // the server of the API looks for it
-
 // Certificates returns the sites of w with the state of their certificates. It asks no other node.
 func (n *Network) Certificates(w *world.World) []api.DomainStatus {
 	return n.certifier.Statuses(w, domains.Sites(w))
 }
 
-// Domains lists the names that jobs have as domains, see api.DomainServer.
-func (n *Network) Domains(ctx context.Context) ([]api.DomainStatus, error) {
+// DomainStatuses lists the names that jobs have as domains. The monitor adds at which of them requests fail.
+func (n *Network) DomainStatuses(ctx context.Context) ([]api.DomainStatus, error) {
 	if err := n.state.Ready(); err != nil {
 		return nil, err
 	}

@@ -23,6 +23,19 @@ func (n *Network) ServiceStats() map[string]mesh.Stats { return n.mesh.Stats() }
 // RequestStats returns the counts of the requests at domains that this node has served.
 func (n *Network) RequestStats() map[string]httpproxy.Requests { return n.proxy.Stats() }
 
+// RequestCounts returns how many requests at domains this node has passed on for each job, and how many of them have failed.
+func (n *Network) RequestCounts() map[string]alerts.RequestCount {
+	out := map[string]alerts.RequestCount{}
+	for job, r := range n.proxy.Stats() {
+		count := alerts.RequestCount{Failed: r.ByClass[4]}
+		for _, requests := range r.ByClass {
+			count.All += requests
+		}
+		out[job] = count
+	}
+	return out
+}
+
 // ServiceFaults returns the services for which this node cannot listen, or has refused a connection. It never waits.
 func (n *Network) ServiceFaults() (out []alerts.Service) {
 	for name, s := range n.mesh.Stats() {

@@ -11,7 +11,7 @@ import (
 // last has gone elsewhere. With force it stops them, and does not wait until they run elsewhere. Without force, the only relay of some members is
 // refused.
 func (rq *Requests) Leave(_ context.Context, force bool) (err error) {
-	if names := rq.parts.Monitor.OnlyRelayOf(); len(names) > 0 && !force {
+	if names := rq.parts.Monitor.OnlyRelayOf(rq.state.ID); len(names) > 0 && !force {
 		return api.Errorf(api.RelayInUse, "node %s is the only relay between %s, which would be partitioned for good, and run tasks twice",
 			rq.cfg.Name, names).
 			WithHint("first join another machine that they can all dial, or have the machines of all homes but one leave; " +

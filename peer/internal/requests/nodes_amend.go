@@ -27,6 +27,7 @@ func (rq *Requests) DrainNode(ctx context.Context, id string, d api.Draining) (a
 	if _, err = rpc.Drain.Call(ctx, rq.state.RPC, n.ID,
 		rpc.DrainRequest{Drain: true, Draining: d, By: api.CallerOf(ctx).Name}); err == nil {
 		n.Status = api.NodeDraining
+		n.OnlyRelayFor = rq.parts.Monitor.OnlyRelayOf(n.ID)
 	}
 	return n, err
 }

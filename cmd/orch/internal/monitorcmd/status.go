@@ -156,9 +156,28 @@ func (s *statusCommand) printScreen(ctx context.Context, c cli.Client, alerts []
 	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", overview.Nodes(nodes), overview.Jobs(jobs),
 		strings.Join(overview.Alerts(s.env.Now(), alerts, limit), "\n"))
 	if err == nil {
-		_, err = fmt.Fprint(s.env.Stdout, suggestRebalance(ctx, c, nodes))
+		_, err = fmt.Fprint(s.env.Stdout, receiversOff(ctx, c), suggestRebalance(ctx, c, nodes))
 	}
 	return err
+}
+
+// receiversOff returns a line that names the receivers which are off, or "". That is no alert, since a user has asked for it.
+func receiversOff(ctx context.Context, c cli.Client) string {
+	notifier, err := cli.As[api.Notifier](c)
+	if err != nil {
+		return ""
+	}
+	receivers, _ := notifier.Receivers(ctx) // only admins may list them
+	var off []string
+	for _, r := range receivers {
+		if r.Off {
+			off = append(off, r.Name)
+		}
+	}
+	if len(off) == 0 {
+		return ""
+	}
+	return "Notifications are off for " + output.Clean(strings.Join(off, ", ")) + ": orch notify on turns them on.\n"
 }
 
 // newerThanSelf returns the name of a live node with a later release than the one that has listed the nodes, or "".

@@ -95,7 +95,7 @@ func TestStatusFitsAScreen(t *testing.T) {
 		a.list = append(a.list, api.Alert{Kind: api.AlertTaskUnserved, About: "job " + name, Command: "orch explain " + name})
 	}
 	got := a.run(t, "status").Out
-	if want := "and 498 more (498 task_unserved)"; strings.Count(got, "\n") > 24-monitorcmd.ScreenAlerts || !strings.Contains(got, want) {
+	if want := "and 498 more (1 disk_low, 1 rolled_back, 1 run_failed, 495 task_unserved)"; strings.Count(got, "\n") > 24-monitorcmd.ScreenAlerts || !strings.Contains(got, want) {
 		t.Errorf("got\n%swant one screen with %q", got, want)
 	}
 	if got := strings.Count(a.run(t, "status --all").Out, "orch explain"); got != 500 {
@@ -152,5 +152,32 @@ func TestStatusSuggestsRebalance(t *testing.T) {
 			t.Errorf("%s: got\n%swant a suggestion: %t", name, got, tt.want)
 		}
 		a.run(t, "status -o json").Want(t, exit.Done).WantOut(t, "[]\n")
+	}
+}
+
+// A muted is a fake cluster with two receivers, one of which is off.
+type muted struct {
+	*alerting
+	api.Notifier
+}
+
+func (muted) Receivers(context.Context) ([]api.Receiver, error) {
+	return []api.Receiver{{Name: "ntfy", Off: true}, {Name: "slack"}}, nil
+}
+
+func TestStatusNamesReceiversThatAreOff(t *testing.T) {
+	a := troubled()
+	a.list = nil
+	got := clitest.Call(muted{alerting: a}, clitest.Setup{Ctx: t.Context(), Args: []string{"status"}}).Want(t, exit.Done).Out
+	if want := "Notifications are off for ntfy: orch notify on"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
+	}
+}
+
+func TestStatusShowsTheWorstFirst(t *testing.T) {
+	a := troubled()
+	a.list = append(slices.Repeat(a.list, 3), api.Alert{Kind: api.AlertServiceDown, About: "job zoo"})
+	if got, want := a.run(t, "status").Out, "Needs attention:\n  job zoo"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
 	}
 }

@@ -2,12 +2,15 @@ package nodecmd
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 func newDrainCommand(env *cli.Env) *cobra.Command {
@@ -43,7 +46,13 @@ self is the node that is asked.`,
 				*d.Timeout = api.Duration(timeout)
 			}
 		}
-		return c.DrainNode(ctx, name, d)
+		node, err := c.DrainNode(ctx, name, d)
+		if len(node.OnlyRelayFor) > 0 {
+			fmt.Fprintf(env.Stderr, "warning: node %s is the only relay between %s. It goes on relaying, but once it is off they are "+
+				"partitioned, and run tasks twice: first join another machine that they can all dial\n",
+				output.Clean(node.Name), output.Clean(strings.Join(node.OnlyRelayFor, ", ")))
+		}
+		return node, err
 	}
 	n.wait = func(ctx context.Context, c cli.Client, node api.Node) error {
 		if detach {

@@ -46,3 +46,9 @@ func TestNodesAreChangedTogether(t *testing.T) {
 		t.Errorf("got %s, want what the API says: %s", got.Text(), raw)
 	}
 }
+
+func TestDrainWarnsOfTheOnlyRelay(t *testing.T) {
+	f := clitest.ExampleCluster()
+	f.NodeList[0].OnlyRelayFor = []string{"home", "old"}
+	clitest.Orch(f, "node", "drain", "-d", f.NodeList[0].Name).Want(t, exit.Done, "is the only relay between home, old")
+}

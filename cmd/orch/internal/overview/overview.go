@@ -3,6 +3,7 @@
 package overview
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -65,12 +66,35 @@ func tally(names map[string][]string, usual ...string) string {
 	return output.Clean(strings.Join(parts, ", "))
 }
 
-// Alerts returns the lines for a list of alerts: a headline, and for each alert its subject, age, sentence and command. Beyond the
-// first limit alerts, it only counts them by kind. It leaves out none about found data, since a user has to choose among all of these.
+// urgency returns the place of an alert on the screen: first what takes whole nodes out, and so explains other alerts, then what users
+// feel, then danger to data, then the rest, and last what is past or may be as intended.
+func urgency(a api.Alert) int {
+	switch a.Kind {
+	case api.AlertOtherSecret, api.AlertNodeCutOff, api.AlertTableLost:
+		return 0
+	case api.AlertNodeAway, api.AlertEngineDown:
+		return 1
+	case api.AlertServiceDown, api.AlertDomainFailing, api.AlertTaskUnserved, api.AlertTaskCrashing, api.AlertTaskUnhealthy,
+		api.AlertTaskTwice, api.AlertCertificateMissing, api.AlertConnectionsRefused, api.AlertPortClosed:
+		return 2
+	case api.AlertDiskLow, api.AlertCopyMissing, api.AlertCopyDamaged, api.AlertCopyOld, api.AlertCopyBlocked, api.AlertRunFailed,
+		api.AlertRunMissed:
+		return 3
+	}
+	if !a.Dismissible {
+		return 4
+	}
+	return 5
+}
+
+// Alerts returns the lines for a list of alerts: a headline, and for each alert its subject, age, sentence and command, the worst first.
+// Beyond the first limit alerts, it only counts them by kind. It leaves out none about found data, since a user has to choose among all
+// of these.
 func Alerts(now time.Time, alerts []api.Alert, limit int) []string {
 	if len(alerts) == 0 {
 		return []string{"Nothing needs attention."}
 	}
+	alerts = slices.SortedStableFunc(slices.Values(alerts), func(a, b api.Alert) int { return cmp.Compare(urgency(a), urgency(b)) })
 	var rest []api.Alert
 	lines := []string{"Needs attention:"}
 	for i, a := range alerts {

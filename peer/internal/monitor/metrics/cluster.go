@@ -34,6 +34,9 @@ func (c Cluster) Series() *Set {
 	s := new(Set)
 	s.add(alerts, float64(len(c.Alerts)))
 	for _, a := range c.Alerts {
+		if a.Task != "" {
+			a.Node = "" // a task that fails goes from node to node, and its alert has to stay one series
+		}
 		s.add(alert, 1, string(a.Kind), a.About, a.Node, a.Project, a.Job, a.Volume)
 	}
 	for name, alive := range c.Nodes {

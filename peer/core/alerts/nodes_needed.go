@@ -1,0 +1,86 @@
+package alerts
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// isOffOnPurpose reports whether the absent node n was drained and shut down properly, and nobody needs it. A node that has started
+// since has heard no goodbye, and assumes one.
+func isOffOnPurpose(in Input, n *world.Node) bool {
+	saidGoodbye := n.Contact.GoodbyeBoot == n.Boot || !n.Contact.Seen
+	return drained(n) && saidGoodbye && whyNeeded(in, n) == nil
+}
+
+func drained(n *world.Node) bool { return n.Record != nil && n.Record.Draining && n.Tasks == 0 }
+
+// whyNeeded says who misses the absent node n, apart from tasks, or returns nil.
+func whyNeeded(in Input, n *world.Node) *reason.Reason {
+	w := in.World
+	hadClients := slices.ContainsFunc(in.Reports[n.ID], func(c Condition) bool { return c.Fact == HasClients{} })
+	if (hadClients || isLastPublic(w, n)) && takesClients(w) {
+		return reason.New(reason.AwayEntry, w.NameOf(n.ID))
+	}
+	var behind []string
+	for id, other := range w.Nodes {
+		if other.Via == n.ID && other.IsMember() && !other.Alive && !drained(other) {
+			behind = append(behind, w.NameOf(id))
+		}
+	}
+	if len(behind) > 0 {
+		return reason.New(reason.AwayRelay, w.NameOf(n.ID), inWords(behind))
+	}
+	return nil
+}
+
+// isLastPublic reports whether n has a public address, and no live node has.
+func isLastPublic(w *world.World, n *world.Node) bool {
+	for _, other := range w.Nodes {
+		if other.Alive && isPublic(other) {
+			return false
+		}
+	}
+	return isPublic(n)
+}
+
+func isPublic(n *world.Node) bool {
+	address, err := netip.ParseAddrPort(n.GossipAddress())
+	return err == nil && address.Addr().IsGlobalUnicast() && !address.Addr().IsPrivate()
+}
+
+// takesClients reports whether a job that should run has a domain or an ingress port.
+func takesClients(w *world.World) bool {
+	for _, j := range w.Index.Jobs {
+		if isActive(j) && (len(j.Spec.Domains) > 0 || slices.ContainsFunc(j.Spec.Ports, api.Port.Ingress)) {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitedNode returns the absent member without which slot k of j cannot run, since no live node has its data, meets its constraints,
+// or is in service. Of several it returns the first by id, and nil if there is none.
+func awaitedNode(w *world.World, j *record.Job, k record.SlotKey) (first *world.Node) {
+	holders := w.Holders(j, k)
+	suits := func(n *world.Node) bool {
+		if holders != nil {
+			return slices.Contains(holders.Nodes, n.ID)
+		}
+		return !drained(n) && !n.Cordoned() && w.WhyMisfit(j, n) == nil && w.LacksReplicas(j, k, n.ID) == nil
+	}
+	for _, n := range w.Nodes {
+		switch {
+		case !n.IsMember() || !suits(n):
+		case n.Up():
+			return nil
+		case first == nil || n.ID < first.ID:
+			first = n
+		}
+	}
+	return first
+}

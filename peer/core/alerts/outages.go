@@ -1,0 +1,168 @@
+package alerts
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// outageGrace is how long a service may be without a ready task, at a stretch or in sum, unless its job allows a longer start.
+const outageGrace = 5 * time.Minute
+
+// A downtime has the times at which a service was without a ready task.
+type downtime struct {
+	spells
+	hash   string // the template hash of the job
+	listed bool   // the last list had its alert
+}
+
+// withOutages notes which services have no ready task, and returns all with the alerts about these.
+//
+// An outage is one alert. If that of a cause comes first, it stands for the outage. One that comes later lends its sentence, so that
+// causes which take turns do not keep ending each other's alerts.
+func (h *History) withOutages(in Input, away absences, all []api.Alert) []api.Alert {
+	w := in.World
+	h.noteOutages(w, away)
+	causes := map[string]api.Alert{} // by job
+	for _, a := range all {
+		if explainsOutage(a) {
+			causes[a.Job] = a
+		}
+	}
+	replaced := map[string]bool{} // by id
+	for name, o := range h.outages {
+		j := w.Index.Jobs[name]
+		cause, explained := causes[name]
+		why := whyDown(w, j)
+		o.listed = o.isDue(w, j) && (o.listed || !explained)
+		if !o.listed {
+			if explained && why == nil && o.isDue(w, j) {
+				delete(h.outages, name) // or its alert would follow that of the cause
+			}
+			continue
+		}
+		a := o.alert(j, why)
+		if explained {
+			a.Message, a.Command = reason.Join(a.Message, cause.Message), cause.Command
+			replaced[cause.ID] = true
+		}
+		all = append(all, a)
+	}
+	return slices.DeleteFunc(all, func(a api.Alert) bool { return replaced[a.ID] })
+}
+
+// alert returns the alert about j, which is down now for that reason, or up for the moment if why is nil.
+func (o *downtime) alert(j *record.Job, why *reason.Reason) api.Alert {
+	if why == nil {
+		return ofJob(api.AlertServiceDown, j, o.spells[0].first, reason.New(reason.ServiceFlaps, j.Spec.Name, len(o.spells)), reason.RunTasks)
+	}
+	return ofJob(api.AlertServiceDown, j, o.latest().first, reason.New(reason.ServiceDown, j.Spec.Name, why), reason.RunTasks)
+}
+
+// explainsOutage reports whether a says why tasks of its job are not ready.
+func explainsOutage(a api.Alert) bool {
+	return a.Kind == api.AlertTaskUnserved || a.Kind == api.AlertTaskUnhealthy || a.Kind == api.AlertTaskCrashing
+}
+
+// noteOutages brings h.outages up to date. It begins none that the alert about an absent node tells of.
+func (h *History) noteOutages(w *world.World, away absences) {
+	maps.DeleteFunc(h.outages, func(name string, o *downtime) bool {
+		j := w.Index.Jobs[name]
+		if j == nil || !isActive(j) {
+			return true
+		}
+		if j.Hash != o.hash { // the pauses of several updates do not add up
+			o.hash = j.Hash
+			o.spells = slices.DeleteFunc(o.spells, func(s spell) bool { return !s.last.Equal(h.looked) })
+		}
+		o.expire(w.Now)
+		return len(o.spells) == 0
+	})
+	for name, j := range w.Index.Jobs {
+		if whyDown(w, j) == nil {
+			continue
+		}
+		o := cmp.Or(h.outages[name], &downtime{hash: j.Hash})
+		if !o.listed && away.names(name) {
+			continue
+		}
+		h.outages[name] = o
+		o.note(h.looked, w.Now)
+		if h.looked.IsZero() {
+			o.latest().first = startingSince(w, j)
+		}
+	}
+}
+
+// isDue reports whether the outage of j has lasted for too long, or keeps coming back.
+func (o *downtime) isDue(w *world.World, j *record.Job) bool {
+	grace := max(outageGrace, time.Duration(j.Spec.StartTimeout), time.Duration(j.Spec.Healthcheck.StartPeriod))
+	s := o.latest()
+	return s.last.Equal(w.Now) && s.last.Sub(s.first) >= grace || o.flaps(w.Now, grace)
+}
+
+// whyDown says why the first task of the service j is not ready, if none is. It returns nil if one is, or none should be.
+func whyDown(w *world.World, j *record.Job) (first *reason.Reason) {
+	if !isActive(j) || j.Lifecycle().Batch {
+		return nil
+	}
+	for i := range w.Wanted(j) {
+		k := j.Slot(i)
+		if a := w.Slots(k); a != nil && a.IsOver(j) && a.State != api.Failed {
+			continue
+		}
+		why := whyUnready(w, j, k)
+		if why == nil {
+			return nil
+		}
+		if first == nil && !waitsInOrder(w, j, k) {
+			first = why
+		}
+	}
+	return first
+}
+
+// whyUnready says why no instance of slot k of j is ready, or returns nil. A task need not listen, since many are only clients.
+func whyUnready(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
+	if e := w.Earlier(j, k); e != nil && w.Node(e.Node).Up() {
+		return nil
+	}
+	a := w.Slots(k)
+	switch {
+	case a == nil || !a.Accepted() || a.State.Final():
+		return reason.New(reason.UnreadyUnplaced, k)
+	case !w.Node(a.Owner()).Up():
+		return reason.New(reason.UnreadyAway, k, w.NameOf(a.Owner()))
+	case a.State != api.Running:
+		return reason.New(reason.UnreadyState, k, a.State, w.NameOf(a.Owner()))
+	case a.Paused():
+		return reason.New(reason.TaskPaused, k, w.NameOf(a.Owner()))
+	case a.WhyUnhealthy() != nil:
+		return reason.New(reason.UnreadyHealth, k)
+	}
+	return nil
+}
+
+// startingSince returns since when all tasks of j have been starting by their records, or now if these do not tell. With it, the
+// restart of an agent does not end an alert.
+func startingSince(w *world.World, j *record.Job) (since time.Time) {
+	for i := range w.Wanted(j) {
+		a := w.Slots(j.Slot(i))
+		if a == nil || !a.State.Live() || !w.Node(a.Owner()).Up() || a.AcceptedAt.After(w.Now) {
+			return w.Now
+		}
+		awaitsHealth := a.Health == runtime.HealthStarting && a.HealthyAt.IsZero()
+		if !a.StartedAt.IsZero() && !awaitsHealth {
+			return w.Now
+		}
+		since = latest(since, a.AcceptedAt, a.StartedAt)
+	}
+	return since
+}

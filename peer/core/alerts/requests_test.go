@@ -1,0 +1,73 @@
+package alerts_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// newShop returns a node on which the job app serves shop.lan.
+func newShop(t *testing.T) *nodetest.Watched {
+	c := nodetest.NewWatched(t, 0)
+	for _, m := range c.Others {
+		m.Tags["r"] = "4"
+	}
+	c.Pass(1)
+	c.AddApp(func(j *api.Job) { j.Domains = []api.Domain{{Name: "shop.lan"}} })
+	c.AcceptApp()
+	container := &runtime.Container{ID: "w", State: runtime.Running, StartedAt: c.Now, Listens: []uint16{80}}
+	c.Tell(action.Report{State: api.Running, Container: container})
+	return c
+}
+
+func TestAlertOfFailingRequests(t *testing.T) {
+	// Each letter of a case is a minute. In what is wanted, ! is a minute after which the domain fails.
+	letters := map[rune]alerts.RequestCount{
+		'g': {All: 60}, 's': {All: 60, Failed: 20}, 'B': {All: 9000, Failed: 8000}, '1': {All: 1, Failed: 1}, '-': {},
+	}
+	for name, tt := range map[string]struct{ minutes, want string }{
+		"for good":       {"gBBBBBggg", "...!!!!!."},
+		"a burst":        {"gBBgggg", "......."},
+		"some errors":    {"ssssss", "......"},
+		"comes and goes": {"BgBgBgBggg", "....!!!!!."},
+		"few visitors":   {"1-1-1-1-1-----g", "........!!!!!!."},
+		"nobody returns": {"BBB" + strings.Repeat("-", 61), ".." + strings.Repeat("!", 61) + "."},
+	} {
+		c := newShop(t)
+		var requests alerts.Requests
+		var total alerts.RequestCount
+		got := ""
+		for _, letter := range "-" + tt.minutes {
+			total.All += letters[letter].All
+			total.Failed += letters[letter].Failed
+			c.Wait(time.Minute)
+			w := c.World(c.Now)
+			c.Reports = map[api.NodeID][]alerts.Condition{w.Self: requests.Observe(w, map[string]alerts.RequestCount{"app": total})}
+			site := api.DomainStatus{State: api.DomainReady, Routes: []api.DomainRoute{{Job: "app"}}}
+			alerts.MarkFailing(&site, alerts.List(alerts.Input{World: w, Reports: c.Reports}))
+			if site.State == api.DomainReady {
+				got += "."
+				continue
+			}
+			got += "!"
+			c.Says(c.Wants(name, "domain_failing/app"), "for app at shop.lan have failed on n1", "orch logs app")
+		}
+		if got[1:] != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got[1:], tt.want)
+		}
+	}
+}
+
+func TestFailingRequestsWithACauseAreOneAlert(t *testing.T) {
+	c := newShop(t)
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {{Fact: alerts.FailingRequests{Job: "app"}}}}
+	c.Wants("while the task seems well", "domain_failing/app")
+	c.Runs(runtime.Unhealthy)
+	c.Wants("when it does not", "task_unhealthy/app")
+}

@@ -1,0 +1,138 @@
+package monitor_test
+
+import (
+	"encoding/json"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+// A drained node that has said no goodbye is missed, and the advice loses nothing.
+func TestClusterAlertOfUnpluggedDrainedNode(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+		c.Did(c.Nodes[0].Agent.DrainNode(t.Context(), "n2", api.Draining{}))
+		c.Pass(10 * time.Second)
+		c.Crash(c.Nodes[2])
+		c.Within(time.Minute, "the others name it", listOnly(c.Live(), "node_away node n2: node n2 does not answer, "+
+			"and no task waits for it: see whether its machine is on, and has a network [orch node inspect n2]"))
+	})
+}
+
+func TestClusterAlertOfRunThatWaitsForADeadNode(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+		backup, web := peertest.Batch("backup", 1), peertest.Service("web", 1)
+		backup.Schedule = "* * * * *"
+		backup.Constraints = []string{"node.name==n2"}
+		web.Constraints = backup.Constraints
+		c.Crash(c.Nodes[2])
+		c.Within(time.Minute, "the others miss it", listOnly(c.Live(), "node_away"))
+		c.Did(c.Nodes[0].Agent.Put(t.Context(), backup, api.WriteOptions{}))
+		one := listOnly(c.Live(), "node_away node n2: node n2 does not answer; backup cannot run without it [orch nodes]")
+		c.Within(2*time.Minute, "the others name the node and the job", one)
+		keeps(c, 150*time.Second, "it stays one alert", one)
+		c.Did(c.Nodes[0].Agent.Put(t.Context(), web, api.WriteOptions{}))
+		c.Within(time.Minute, "a service names the node",
+			listOnly(c.Live(), "node_away", "task_unserved job web: web.0 does not run: node n2 is away"))
+	})
+}
+
+func TestClusterAlertOfALineThatComesAndGoes(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(_ *testing.T, c *peertest.Cluster) {
+		home, rest := c.Nodes[2:], c.Nodes[:2]
+		for range 3 {
+			c.Within(time.Minute, "all is well", listOnly(c.Nodes))
+			c.Split(home)
+			c.Pass(100 * time.Second)
+			c.Heal()
+			c.Pass(25 * time.Second)
+		}
+		trace := peertest.AllOf(listOnly(rest, "node_away node n2: this comes and goes (3 times"),
+			listOnly(home, "node_cut_off node n2: this comes and goes (3 times"))
+		c.Within(time.Minute, "both sides name the home", trace)
+		c.Pass(3 * time.Minute)
+		c.Holds("they still do", trace)
+		c.Within(2*time.Minute, "all is well", listOnly(c.Nodes))
+	})
+}
+
+func TestClusterAlertOfATaskThatRunsTwice(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+		c.Script(fake.Behaviour{HangStop: true})
+		c.Run(time.Minute, peertest.Service("web", 1))
+		old := c.OwnerOf("web.0")
+		c.Script(fake.Behaviour{})
+		c.Did(old.Agent.DrainNode(t.Context(), old.Name, api.Draining{}))
+		keeps(c, 2*time.Minute, "it may be stopping", listOnly(c.Nodes))
+		c.Within(time.Minute, "all name it", listOnly(c.Nodes, "task_twice job web: web.0 runs twice: node "+old.Name+" has not stopped"))
+		c.Crash(old)
+		old.Start()
+		c.Within(time.Minute, "a reboot has ended it", listOnly(c.Nodes))
+	})
+}
+
+// The shipped rule fires on the series of a crash loop, and goes on firing while the task moves from node to node.
+func TestClusterCrashLoopFiresTheRule(t *testing.T) {
+	const every, scrapes = 15 * time.Second, 32
+	values := map[string][]string{} // by series
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+		clear(values)
+		c.Script(fake.Behaviour{Ends: true, RunFor: 2 * time.Second, ExitCode: 3})
+		c.Submit(c.Nodes[0], peertest.Service("web", 1))
+		owners := map[string]bool{}
+		for i := range scrapes {
+			c.Pass(every)
+			text, err := c.Nodes[0].Agent.ClusterMetrics(t.Context())
+			testkit.Must(t, err)
+			for line := range strings.Lines(string(text)) {
+				if series, ok := strings.CutSuffix(line, " 1\n"); ok && strings.HasPrefix(series, "orch_alert{") {
+					if values[series] == nil {
+						values[series] = slices.Repeat([]string{"stale"}, scrapes)
+					}
+					values[series][i] = "1"
+				}
+			}
+			for _, a := range attention(c.Nodes[0]) {
+				owners[a.Node] = true
+			}
+		}
+		if len(owners) < 2 {
+			t.Errorf("the alert has named the nodes %v, want several", owners)
+		}
+		c.Holds("it is one alert", listOnly(c.Nodes, "task_crashing job web: web.0 ends again and again (exit code 3)"))
+	})
+
+	type object = map[string]any
+	var input, checks []object
+	for series, all := range values {
+		input = append(input, object{"series": series, "values": strings.Join(all, " ")})
+	}
+	for at := 3 * time.Minute; at < scrapes*every; at += every {
+		checks = append(checks, object{
+			"expr":      `count(ALERTS{alertname="OrchNeedsAttention",alertstate="firing",job_name="web"})`,
+			"eval_time": at.String(), "exp_samples": []object{{"value": 1}},
+		})
+	}
+	rules, err := filepath.Abs("../../../api/monitoring/rules.yml")
+	testkit.Must(t, err)
+	text, err := json.Marshal(object{
+		"rule_files": []string{rules}, "evaluation_interval": every.String(),
+		"tests": []object{{"interval": every.String(), "input_series": input, "promql_expr_test": checks}},
+	})
+	testkit.Must(t, err)
+	file := filepath.Join(t.TempDir(), "loop.yml") // JSON is YAML
+	testkit.Write(t, file, string(text))
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("needs promtool, of Debian's package prometheus")
+	}
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", file).CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s\nthe series: %v", err, out, values)
+	}
+}
