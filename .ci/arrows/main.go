@@ -26,6 +26,9 @@ var impure = []string{"context", "io", "math/rand", "math/rand/v2", "net",
 var transport = []string{"github.com/docker/docker", "github.com/hashicorp/memberlist",
 	"github.com/hashicorp/serf", "github.com/libp2p", "go.etcd.io/bbolt"}
 
+// grpc is only for the tests of the proxy. It would add megabytes to the program.
+const grpc = "google.golang.org/grpc"
+
 // topLevel is all that lies at the root, beside dot files and what is built.
 var topLevel = []string{
 	"api", "bidding", "cmd", "gossip", "peer", "runtime", "scenarios",
@@ -123,6 +126,9 @@ func check(p pkg) (faults []string) {
 		case self == "api" && !allowedInAPI(path):
 			faults = append(faults, fmt.Sprintf("api must not import %s: it has only types, and parsers for them", path))
 		}
+	}
+	if self == "cmd/orch" && slices.Contains(p.Deps, grpc) {
+		faults = append(faults, fmt.Sprintf("%s must not depend on %s: it is only for tests", self, grpc))
 	}
 	if !core.mayImport(own) {
 		return faults

@@ -32,6 +32,7 @@ func TestCheck(t *testing.T) {
 		"a lock beside it":   {pkg: "peer", imp: []string{"sync", "peer/core"}},
 		"libp2p far below": {pkg: "peer/core", deps: []string{"!github.com/libp2p/go-libp2p/core/peer"},
 			want: "peer/core must not depend on github.com/libp2p/go-libp2p/core/peer"},
+		"grpc in orch":    {pkg: "cmd/orch", deps: []string{"!" + grpc}, want: "only for tests"},
 		"a log below":     {pkg: "peer/core", deps: []string{"!github.com/sirupsen/logrus"}},
 		"unknown package": {pkg: "util", want: "util is in no layer"},
 	}

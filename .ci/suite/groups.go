@@ -63,6 +63,10 @@ var groups = []group{
 		owns: func(t test) bool { return t.is("peer/volume/replicate", "TestPrograms") },
 	},
 	{
+		name: "servers", target: "test-all", about: "the proxy of domains with uWSGI, gunicorn and nginx",
+		owns: func(t test) bool { return t.in("peer/internal/network/httpproxy") && t.uses["startServer"] },
+	},
+	{
 		name: "page", target: "test-all",
 		about: "the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
 		owns:  func(t test) bool { return t.in("scenarios/e2e") },
