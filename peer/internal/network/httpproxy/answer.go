@@ -17,7 +17,6 @@ func (p *Proxy) beginAnswer(resp *http.Response) error {
 	x := exchangeOf(resp.Request)
 	x.count(resp.StatusCode)
 	if resp.StatusCode == http.StatusSwitchingProtocols {
-		x.writer.Header().Del("Connection") // that of announceClose
 		x.upgraded = true
 		p.upgraded.Add(1)
 		return nil
@@ -27,7 +26,9 @@ func (p *Proxy) beginAnswer(resp *http.Response) error {
 	if resp.ContentLength == 0 || isEventStream(resp.Header) {
 		return nil
 	}
-	resp.Body = &answer{ReadCloser: resp.Body, to: x.writer, length: resp.ContentLength}
+	conn := tripOf(resp.Request.Context()).conn
+	begun := resp.ContentLength > 0 && conn != nil && conn.midBody.Load()
+	resp.Body = &answer{ReadCloser: resp.Body, to: x.writer, length: resp.ContentLength, begun: begun}
 	resp.ContentLength = 0 // at -1, the reverse proxy would flush as well; the client is told the length by the header
 	return nil
 }
@@ -44,6 +45,7 @@ type answer struct {
 	io.ReadCloser
 	to     http.ResponseWriter
 	length int64 // -1 if unknown
+	begun  bool  // some of it has come with the header, which saves a timer
 	read   int64
 	err    error // for the next Read
 
@@ -55,9 +57,9 @@ func (a *answer) Read(p []byte) (n int, err error) {
 	case a.err != nil:
 		a.flush() // a client that got nothing at all might send the request again
 		return 0, a.err
-	case a.read == 0:
+	case a.read == 0 && !a.begun:
 		n, err = a.readFirst(p)
-	case a.read == a.length:
+	case a.read == 0 || a.read == a.length:
 		n, err = a.ReadCloser.Read(p)
 	default:
 		a.flush()

@@ -81,7 +81,7 @@ http {
 	client_body_temp_path %[3]s; proxy_temp_path %[3]s; fastcgi_temp_path %[3]s; uwsgi_temp_path %[3]s; scgi_temp_path %[3]s;
 	upstream web { server %[2]s; keepalive 64; keepalive_requests 1000000; }
 	server {
-		listen 127.0.0.1:%[1]d ssl; ssl_protocols TLSv1.3; ssl_certificate %[3]s/site.pem; ssl_certificate_key %[3]s/site.pem;
+		listen 127.0.0.1:%[1]d ssl http2; ssl_protocols TLSv1.3; ssl_certificate %[3]s/site.pem; ssl_certificate_key %[3]s/site.pem;
 		location / {
 			proxy_pass http://web; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host;
 			proxy_set_header X-Forwarded-For $remote_addr; proxy_set_header X-Forwarded-Proto $scheme;
@@ -94,6 +94,11 @@ http {
 // BenchmarkRequestCPU measures the CPU time that a proxy takes for one request over HTTPS, with an answer of 1 KiB and 32 clients. It
 // compares it with that of caddy and nginx, if these are installed.
 func BenchmarkRequestCPU(b *testing.B) {
+	b.Run("HTTP1", func(b *testing.B) { requestCPU(b, false) })
+	b.Run("HTTP2", func(b *testing.B) { requestCPU(b, true) })
+}
+
+func requestCPU(b *testing.B, http2 bool) {
 	dir, answer := b.TempDir(), bytes.Repeat([]byte("x"), 1024)
 	task := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(answer) }))
 	defer task.Close()
@@ -106,7 +111,7 @@ func BenchmarkRequestCPU(b *testing.B) {
 		cmd.Env = []string{"HOME=" + dir, asProxy + "=" + address + " " + upstream + " " + dir}
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		testkit.Must(b, cmd.Start())
-		count := load(b, address, roots)
+		count := load(b, address, roots, http2)
 		testkit.Must(b, cmd.Process.Kill())
 		_ = cmd.Wait() // it was killed
 		return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()) / time.Duration(count)
@@ -139,10 +144,10 @@ func writeCertificate(b *testing.B, dir string) *x509.CertPool {
 }
 
 // load sends requests to the proxy at address once that answers, and returns how many.
-func load(b *testing.B, address string, roots *x509.CertPool) int {
+func load(b *testing.B, address string, roots *x509.CertPool, http2 bool) int {
 	const clients, each = 32, 2000
 	c := &http.Client{Transport: &http.Transport{
-		TLSClientConfig: &tls.Config{RootCAs: roots}, MaxIdleConnsPerHost: clients,
+		TLSClientConfig: &tls.Config{RootCAs: roots}, MaxIdleConnsPerHost: clients, ForceAttemptHTTP2: http2,
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", address) },
 	}}
 	defer c.CloseIdleConnections()

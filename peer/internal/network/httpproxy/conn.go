@@ -2,8 +2,10 @@ package httpproxy
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
@@ -81,7 +83,10 @@ func (l *listener) Close() error {
 
 func (l *listener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// A clientConn is the connection of a client. It ends when the client takes nothing for stallTime.
+// minProgress is how many bytes of a write a client has to take in each stallTime.
+const minProgress = 16 << 10
+
+// A clientConn is the connection of a client. It ends when a write stalls.
 type clientConn struct {
 	net.Conn
 	end func() // gives back its place in the limit
@@ -93,11 +98,17 @@ func newClientConn(ctx context.Context, c net.Conn, end func()) *clientConn {
 	return &clientConn{c, sync.OnceFunc(func() { stop(); end() })}
 }
 
-func (c *clientConn) Write(p []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(stallTime)); err != nil {
-		return 0, err
+func (c *clientConn) Write(p []byte) (written int, err error) {
+	for {
+		if err := c.SetWriteDeadline(time.Now().Add(stallTime)); err != nil {
+			return written, err
+		}
+		n, err := c.Conn.Write(p[written:])
+		written += n
+		if n < minProgress || !errors.Is(err, os.ErrDeadlineExceeded) { // else the client is only slow
+			return written, err
+		}
 	}
-	return c.Conn.Write(p)
 }
 
 func (c *clientConn) Close() error {

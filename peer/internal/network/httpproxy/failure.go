@@ -60,6 +60,7 @@ func (p *Proxy) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if status >= http.StatusInternalServerError && x.route.counter.logged.Allow() {
 		p.cfg.Log.WithFields(x.logFields(status, err)).Warn("a request has failed: " + why)
 	}
+	p.announceClose(w)
 	if x.body != nil && r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close") // the rest of the body must not pass for the next request
 	}

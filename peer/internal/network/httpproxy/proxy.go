@@ -22,6 +22,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -101,6 +102,7 @@ func New(cfg Config) *Proxy {
 	quiet := log.New(io.Discard, "", 0) // strangers must not fill the log
 	p.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}, GetCertificate: p.certificate}
 	p.tls.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		hello.Conn.(*batchConn).http2 = slices.Contains(hello.SupportedProtos, "h2")
 		ctx, cancel := context.WithTimeout(hello.Context(), headerTime/2)
 		defer cancel()
 		return nil, p.handshakes.Wait(ctx)
@@ -128,9 +130,10 @@ func (p *Proxy) Serve(c net.Conn, secure bool) {
 		_ = c.Close()
 		return
 	}
-	c = newClientConn(ctx, c, end)
+	conn := newClientConn(ctx, c, end)
+	c = conn
 	if secure {
-		c = tls.Server(c, p.tls)
+		c = tls.Server(newBatchConn(conn), p.tls)
 	}
 	p.start.Do(func() { go p.server.Serve(p.accept) }) //nolint:errcheck // it fails only because of Shutdown
 	p.accept.hand(c)
@@ -149,10 +152,10 @@ func (p *Proxy) announceClose(w http.ResponseWriter) {
 
 // Shutdown takes no more connections, and waits for the open requests and WebSockets until ctx ends. Then it closes all connections.
 func (p *Proxy) Shutdown(ctx context.Context) {
+	stop := context.AfterFunc(ctx, p.stop)
+	defer stop()
 	p.accept.awaitFirstRequests(ctx)
 	if p.server.Shutdown(ctx) == nil {
-		stop := context.AfterFunc(ctx, p.stop)
-		defer stop()
 		go func() {
 			p.upgraded.Wait()
 			p.stop()
@@ -236,6 +239,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, x *exchange) {
 			p.upgraded.Done()
 		}
 	}()
+	w.Header().Del("Connection") // that of announceClose is only for a final answer
 	x.writer = w
 	p.reverse.ServeHTTP(w, r)
 }

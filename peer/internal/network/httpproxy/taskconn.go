@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -21,16 +22,22 @@ type taskConn struct {
 	requests atomic.Int64 // that it was chosen for
 	wrote    atomic.Bool  // some of the latest has been sent
 	kept     atomic.Bool  // nothing has come since an answer that left it open
+	midBody  atomic.Bool  // the last read has not ended with an empty line, as a header does
 }
 
 func (c *taskConn) Read(p []byte) (int, error) {
 	n, err := c.ReadWriteCloser.Read(p)
 	if n > 0 {
 		c.kept.Store(false)
+		c.midBody.Store(!mayEndHeader(p[:n]))
 	} else if errors.Is(err, io.EOF) && c.kept.Load() && !c.isClosed() {
 		c.of.reuse.noteClosed()
 	}
 	return n, err
+}
+
+func mayEndHeader(p []byte) bool {
+	return len(p) < 3 || bytes.HasSuffix(p, []byte("\n\r\n")) || bytes.HasSuffix(p, []byte("\n\n"))
 }
 
 // Write delays its error, which would make the transport drop an early answer, such as a 413 to an upload.
