@@ -3,9 +3,6 @@ package core
 import (
 	"cmp"
 	"maps"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -93,14 +90,12 @@ func (c *Core) acceptedRecord(
 	}
 	if !j.Spec.StopFirst() {
 		a.OwnsNetwork = len(c.index.Sidecars[k.Job]) > 0
-		if !a.OwnsNetwork {
-			a.RequiredPorts = requiredPorts(j, old)
-		}
 		if !stopFirst {
 			a.Earlier = w.EarlierOf(old)
 		}
 	}
-	a.Replaces = replaces(j, old, a.RequiredPorts)
+	inheritPorts(w, j, a, old)
+	a.Replaces = replaces(j, old, a.RequiredPorts != "" || a.RequiredTargets != "")
 	if a.AuctionKind == reason.KindRebalanced && !w.Bug.RebalancesUnproven() {
 		a.Replaces = j.Hash // the old instance can stay, so nothing speaks against a trial
 	}
@@ -108,10 +103,10 @@ func (c *Core) acceptedRecord(
 }
 
 // replaces returns Assignment.Replaces for a new attempt at a slot of j: the template hash that last worked there, if the attempt has to
-// prove itself against that, or else "". Old is the record of the slot, or nil, and ports is the attempt's RequiredPorts. After a
+// prove itself against that, or else "". Old is the record of the slot, or nil, and owesPorts says that it has to open some. After a
 // rollback, the earlier version has to prove itself again.
-func replaces(j *record.Job, old *record.Assignment, ports string) string {
-	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && ports == "" {
+func replaces(j *record.Job, old *record.Assignment, owesPorts bool) string {
+	if old == nil || j.Lifecycle().Batch || j.Spec.Monitor() == 0 && !owesPorts {
 		return ""
 	}
 	last := old.LastGood()
@@ -266,28 +261,6 @@ func AwardRecords(aw bidding.Award, zones record.Zones) ([]gossip.Record, *api.R
 		}
 	}
 	return recs, nil
-}
-
-// requiredPorts returns Assignment.RequiredPorts for a new attempt at a slot of j: the published TCP ports, separated by spaces, on which
-// the old instance was listening, and on which the new one has to listen too. Old is the record of the slot, or nil.
-func requiredPorts(j *record.Job, old *record.Assignment) string {
-	if old == nil {
-		return ""
-	}
-	hash, listens := old.Hash, old.Listens
-	if e := old.Earlier; e != nil {
-		hash, listens = e.Hash, e.Listens
-	} else if old.State != api.Running || old.Replaces != "" {
-		return old.RequiredPorts
-	}
-	var out []string
-	open := record.ParsePorts(listens)
-	for _, p := range cmp.Or(j.SpecOf(hash), &j.Spec).Ports {
-		if record.IsTCP(p) && slices.Contains(open, record.TargetOf(p)) {
-			out = append(out, strconv.Itoa(p.Published))
-		}
-	}
-	return strings.Join(out, " ")
 }
 
 // caller is an auctioneer that has called for bids for a job whose tasks must not run twice.

@@ -55,6 +55,9 @@ func (c *Core) report(r action.Report, now time.Time) {
 		if r.State == api.Stopping && c.index.AwaitsPreStart(r.Key.Job) {
 			a.Replaces = a.LastGood() // the next version is an update, which can be rolled back
 		}
+		if j := c.index.Jobs[r.Key.Job]; j != nil && r.State == api.Stopping && a.Good() && a.Hash != j.Hash {
+			a.KeepDomainPort(j.SpecFor(a), a.Listens) // its ports are gone when the next attempt is accepted
+		}
 
 		a.State = r.State
 		if r.Container != nil {
@@ -65,7 +68,7 @@ func (c *Core) report(r action.Report, now time.Time) {
 		a.Over = a.Over || r.Over
 		if r.Proven {
 			a.Replaces = ""
-			a.RequiredPorts = ""
+			a.RequiredPorts, a.RequiredTargets = "", ""
 			a.Earlier = nil
 		}
 		switch {
@@ -105,7 +108,7 @@ func (c *Core) noteContainer(a *record.Assignment, h *runtime.Container, now tim
 	if h.Labels.Epoch != a.Ran() {
 		a.ReusedContainer = h.ID
 	}
-	a.Listens = a.ListensOn(h)
+	a.Listens = a.ListensOn(c.index.Jobs[a.Key.Job], h)
 	a.AnonymousVolumes = a.AnonymousVolumesOf(h)
 	a.ContainerID = h.ID
 	a.PID = h.PID
@@ -187,7 +190,8 @@ func (c *Core) updateSlot(k record.SlotKey, epoch uint64, now time.Time, change 
 	a := *old
 	change(&a)
 	if a.Good() || a.State == api.Complete {
-		a.RequiredPorts, a.Earlier = "", nil // the old instance is not needed any more, and is stopped
+		a.RequiredPorts, a.RequiredTargets = "", ""
+		a.Earlier = nil // the old instance is not needed any more, and is stopped
 	}
 	if a == *old {
 		return
@@ -222,7 +226,7 @@ func (c *Core) serve(s action.Serve, now time.Time) {
 	if h := s.Container; h != nil {
 		a.Earlier = &record.Earlier{
 			Epoch: h.Labels.Epoch, Node: c.cfg.ID, Hash: h.Labels.TemplateHash, ContainerID: h.ID, StartedAt: h.StartedAt,
-			Listens: a.ListensOn(&h.Container),
+			Listens: a.ListensOn(c.index.Jobs[a.Key.Job], &h.Container),
 		}
 		if h.Health == runtime.Healthy {
 			a.Earlier.HealthyAt = now

@@ -35,6 +35,31 @@ func (p part) domains() {
 	if len(entries) == 0 {
 		p.suggestDomain()
 	}
+	if slices.ContainsFunc(p.job.Domains, func(d api.Domain) bool { return d.Redirect == "" }) {
+		p.warnOfAccessRules()
+	}
+}
+
+// accessRule matches the labels by which Traefik or Caddy may keep clients out. Any middleware of a router counts, since it may be
+// defined elsewhere.
+var accessRule = regexp.MustCompile(`(?i)^traefik\.http\.routers\..+\.middlewares|` +
+	`^traefik\.http\.middlewares\.[^.]+\.(\w+auth|ip\w+list)\.|^caddy.*[._](basic_?auth|forward_auth)`)
+
+// warnOfAccessRules warns of a label that seems to guard the service, which its domains reach past any proxy.
+func (p part) warnOfAccessRules() {
+	const text = "requests for %s do not pass the proxy that reads this, so they get no login or other rule from it: " +
+		"remove that key if the service relies on one"
+	own := sorted(p.Labels)
+	if i := slices.IndexFunc(own, accessRule.MatchString); i >= 0 {
+		p.warn(p.at("labels", own[i]), text, domainsKey)
+	}
+	if p.Deploy == nil {
+		return
+	}
+	deployed := sorted(p.Deploy.Labels)
+	if i := slices.IndexFunc(deployed, accessRule.MatchString); i >= 0 {
+		p.warn(p.at("deploy", "labels", deployed[i]), text, domainsKey)
+	}
 }
 
 var isDomainOption = regexp.MustCompile(`^(http|h2c|cert=.*|redirect=.*)$`)

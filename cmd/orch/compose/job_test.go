@@ -134,6 +134,24 @@ networks: {lan: {driver: macvlan}}
 	}
 }
 
+func TestDomainPassesALogin(t *testing.T) {
+	const domain = "x-orch-domains: [a.lan], "
+	for keys, want := range map[string]bool{
+		domain + "labels: [traefik.http.routers.a.middlewares=sso@file]":           true,
+		domain + "labels: [traefik.http.middlewares.a.basicAuth.users=x]":          true,
+		domain + "deploy: {labels: [traefik.http.routers.a.middlewares=sso@file]}": true,
+		domain + "labels: [caddy.basic_auth.admin=x]":                              true,
+		domain + "labels: [traefik.enable=true]":                                   false,
+		"labels: [traefik.http.routers.a.middlewares=sso@file]":                    false,
+	} {
+		plan := planOf(t, "services: {a: {image: x, "+keys+"}}")
+		got := slices.ContainsFunc(plan.Findings, func(f compose.Finding) bool { return strings.Contains(f.Text, "no login") })
+		if got != want {
+			t.Errorf("%s: got %v, want a warning: %t", keys, plan.Findings, want)
+		}
+	}
+}
+
 // TestDomains has options that YAML splits from their entries, an entry that it takes for a map, and labels for a proxy that is not there.
 func TestDomains(t *testing.T) {
 	plan := planOf(t, `services:

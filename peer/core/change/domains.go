@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -38,11 +39,35 @@ func (e *Editor) takesDomain(old, next *record.Job, now time.Time) error {
 				next.Spec.Name, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name).
 				WithHint(reason.TryOtherDomain, owner.Spec.Name)
 		}
+		if err := e.hidesWildcard(d, next); err != nil {
+			return err
+		}
 	}
 	if len(old.Spec.Domains) > 0 {
 		return nil
 	}
 	return e.allServeDomains(next, now)
+}
+
+// hidesWildcard returns an error if j asks for only paths of a name that another project's wildcard serves. It would take the whole name,
+// and nobody would serve the other paths.
+func (e *Editor) hidesWildcard(d api.Domain, j *record.Job) error {
+	if d.Path == "" || slices.ContainsFunc(j.Spec.Domains, func(o api.Domain) bool { return o.Name == d.Name && o.Path == "" }) {
+		return nil
+	}
+	for _, other := range e.Index.Jobs {
+		if !other.Removed && other.Spec.HasDomain(d.Name) { // the wildcard does not serve it now either
+			return nil
+		}
+	}
+	_, parent, _ := strings.Cut(d.Name, ".")
+	owner := e.otherProjectWith("*."+parent, j)
+	if owner == nil {
+		return nil
+	}
+	return api.Errorf(api.DomainTaken, "job %s cannot have the domain %s: that would take all of %s from project %s, whose job %s has *.%s",
+		j.Spec.Name, d.Name+d.Path, d.Name, cmp.Or(owner.Spec.Project(), api.DefaultProject), owner.Spec.Name, parent).
+		WithHint(reason.TryWholeName, d.Name)
 }
 
 // otherProjectWith returns the oldest job of another project than that of j with a domain of that name, or nil.

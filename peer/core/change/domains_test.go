@@ -52,4 +52,12 @@ func TestWhoMayHaveADomain(t *testing.T) {
 	tries(change.Stop("shop", api.WriteOptions{}), fine)
 	tries(put(job("blog", "blog", "shop.lan/blog", 0)), "belongs to project shop, whose job")
 	tries(put(job("api", "blog", "shop.lan/api", 0)), "belongs to project shop")
+
+	tries(put(job("early", "blog", "early.shop.lan/x,http", 0)), fine)
+	tries(put(job("tenants", "shop", "*.shop.lan,http", 0)), fine)
+	tries(put(job("early", "blog", "early.shop.lan/y,http", 0)), fine)
+	tries(put(job("late", "blog", "a.shop.lan/x,http", 0)), "would take all of a.shop.lan from project shop, whose job tenants")
+	tries(put(job("own", "shop", "b.shop.lan/x,http", 0)), fine)
+	tries(put(job("whole", "blog", "a.shop.lan,http", 0)), fine)
+	tries(put(job("late", "blog", "a.shop.lan/x,http", 0)), fine)
 }

@@ -127,23 +127,35 @@ func Ports(sites []Site) map[int]string {
 
 // Target returns the port on which the task t takes the requests of d, or 0 if it takes none.
 func Target(d api.Domain, t api.ServiceTask) int {
-	want := cmp.Or(d.Port, api.HTTPPort)
-	switch {
-	case !t.Ready || len(t.Ports) == 0:
+	if !t.Ready {
 		return 0
-	case slices.Contains(t.Ports, want):
-		return want
-	case d.Port == 0:
-		return slices.Min(t.Ports)
+	}
+	return record.DomainTarget(d, 0, t.Ports)
+}
+
+// KeptPort returns the port at which tasks of j go on serving its domains without a port, or 0 if none has inherited one. It holds for all
+// tasks, also for those on nodes whose release records none.
+func KeptPort(w *world.World, j *record.Job) int {
+	if !record.HasPortlessDomain(&j.Spec) {
+		return 0
+	}
+	for i := range w.Wanted(j) {
+		if a := w.Slots(j.Slot(i)); a != nil && a.DomainPort != 0 && slices.Contains(record.ParsePorts(a.Listens), a.DomainPort) {
+			return a.DomainPort
+		}
 	}
 	return 0
 }
 
-// Targets returns the domain by which requests of the route r find the port of each task: that of r, and during an update that has
-// changed the port also the one before, on which the old tasks listen.
+// Targets returns the domains by which requests of the route r find the port of each task, of which the first with a [Target] counts: that
+// of r, and during an update that has changed the port also the one before, on which the old tasks listen. If r names no port, the
+// [KeptPort] comes before the lowest.
 func Targets(w *world.World, r Route) []api.Domain {
 	out := []api.Domain{r.Domain}
 	j := w.Index.Jobs[r.Job]
+	if r.Domain.Port == 0 {
+		out = []api.Domain{{Port: api.HTTPPort}, {Port: KeptPort(w, j)}, r.Domain}
+	}
 	if j.Previous == nil || j.Previous.Template == j.Hash {
 		return out
 	}

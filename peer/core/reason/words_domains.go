@@ -35,6 +35,9 @@ const (
 	PortOfDomains Code = "port %d of all nodes serves the domains of %s"
 )
 
+// LateDomainPort says why a task of a new version has failed.
+const LateDomainPort Code = "did not listen on port %d within its start timeout: if it serves %s on another port, name that in the domain"
+
 // Alerts about domains.
 const (
 	TaskDeafToDomain  Code = "%s runs, but does not listen on port %d, to which the domain %s leads"
@@ -46,6 +49,7 @@ const (
 // Hints and commands about domains.
 const (
 	TryOtherDomain    = "a name belongs to one project: choose another one, or take it from %s first"
+	TryWholeName      = "a name belongs to one project: run the job in that project, or first give a job of yours %s without a path"
 	TryFreePort       = "give %s a domain in place of that port, or stop it first: orch stop %[1]s"
 	TryDomainInstead  = "give the job a domain too, or choose another port"
 	TryUpgrade        = "orch upgrade brings all machines to this release; orch node rm %s forgets one that is gone for good"

@@ -161,7 +161,7 @@ func (s *State) containerRuns(k record.SlotKey, a *record.Assignment, c *action.
 	lost := s.whyNetworkLost(k, a, c)
 	switch {
 	case r.Proven, a.State != api.Running, a.ContainerID != c.ID, a.PID != c.PID, a.Paused() != (c.Reason == runtime.Paused),
-		a.HealthChanged(&c.Container), a.Listens != a.ListensOn(&c.Container),
+		a.HealthChanged(&c.Container), a.Listens != a.ListensOn(s.Jobs[k.Job], &c.Container),
 		a.AnonymousVolumes != a.AnonymousVolumesOf(&c.Container):
 		return []action.Action{r}
 	case lost != nil:

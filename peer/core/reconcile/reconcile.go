@@ -161,7 +161,7 @@ func othersCouldServe(j *record.Job, a *record.Assignment, c *action.Container) 
 	if j.Removed || j.Stopped || j.Lifecycle().Batch {
 		return false
 	}
-	if a.ListensOn(&c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
+	if a.ListensOn(j, &c.Container) == "" && len(j.Spec.UDPPorts()) == 0 {
 		return false
 	}
 	others := j.Spec.Replicas

@@ -30,8 +30,16 @@ func TestNewCopyAnswersOnPublishedPorts(t *testing.T) {
 			}
 		}
 	}
+	withDomain := func(w *localWorld) {
+		w.job.Spec.Domains = []api.Domain{{Name: "x.lan", Port: 9000}}
+		w.Slots[w.job.Slot(0)].RequiredTargets = "9000"
+	}
 	good := []string{"report web.0@3 running [c3]"}
 	runLocal(t, []localTest{
+		{"it serves its domain", next(time.Minute, "8080 9000", "x", withDomain), good},
+		{"it does not serve its domain yet", next(time.Minute, "8080", "x", withDomain), nil},
+		{"it never serves its domain", next(6*time.Minute, "8080", "x", withDomain),
+			[]string{"report web.0@3 failed: " + reason.New(reason.LateDomainPort, 9000, "x.lan").String() + " [c3] (failed)"}},
 		{"a new form listens", next(time.Minute, "8080", "x", nil), good},
 		{"a new form listens elsewhere", next(4*time.Minute, "8443", "x", nil), nil},
 		{"a new form listens elsewhere for longer than its start timeout", next(6*time.Minute, "8443", "x", nil),

@@ -60,6 +60,9 @@ func (s *State) whyNotInTime(a *record.Assignment, c *action.Container) *reason.
 	if c.Health != "" && a.HealthyAt.IsZero() {
 		return reason.New(reason.LateHealth, a.HealthReport)
 	}
+	if d := a.MissingDomain(spec); d.Port != 0 {
+		return reason.New(reason.LateDomainPort, d.Port, d.Name+d.Path)
+	}
 	if port := a.MissingPort(spec); port != 0 {
 		return reason.New(reason.LatePort, port)
 	}

@@ -131,6 +131,11 @@ type Assignment struct {
 	// RequiredPorts are the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is
 	// good only once it does so too, and the field is set until then.
 	RequiredPorts string `json:"answered,omitempty"`
+	// RequiredTargets is the same for domains: the container ports to which those lead that the old instance serves.
+	RequiredTargets string `json:"required_targets,omitempty"`
+	// DomainPort is the container port at which the tasks before this attempt have served the domains that name no port, or 0. So a
+	// new version that opens a lower port, as for metrics, does not get the requests there.
+	DomainPort int `json:"domain_port,omitempty"`
 	// OwnsNetwork says that sidecars, which are tasks of other jobs, use this task's network namespace. Ports that are open there
 	// may be theirs, and they follow only when this attempt is good.
 	OwnsNetwork bool `json:"lends,omitempty"`

@@ -20,8 +20,8 @@ const maxListens = 100
 
 // ListensOn returns the value that a.Listens should have for container c of the attempt. As long as the driver does not say on
 // which ports c listens, the recorded value stays. If the driver cannot know, since c is not in the network of the services, the
-// value has the ports that the job publishes.
-func (a *Assignment) ListensOn(c *runtime.Container) string {
+// value has the ports that the job j publishes, or names in its domains.
+func (a *Assignment) ListensOn(j *Job, c *runtime.Container) string {
 	ports := slices.Clone(c.Listens)
 	switch {
 	case c.Listens != nil:
@@ -31,10 +31,16 @@ func (a *Assignment) ListensOn(c *runtime.Container) string {
 				ports = append(ports, uint16(cmp.Or(p.Target, p.Published)))
 			}
 		}
-		slices.Sort(ports)
+		ports = append(ports, j.DomainPortsOnNode(c)...)
 	case a.ContainerID == c.ID:
 		return a.Listens
 	}
+	return formatPorts(ports)
+}
+
+// formatPorts is the reverse of [ParsePorts], for the lowest maxListens of ports, which it reorders.
+func formatPorts(ports []uint16) string {
+	slices.Sort(ports)
 	ports = slices.Compact(ports)
 	words := make([]string, 0, len(ports))
 	for _, p := range ports[:min(len(ports), maxListens)] {
@@ -67,7 +73,7 @@ func (a *Assignment) MissesPorts() bool {
 }
 
 // MissingPort returns a container port on which the attempt does not listen yet, although spec publishes it as one of
-// a.RequiredPorts, on which the old instance accepts connections. It returns 0 if there is none.
+// a.RequiredPorts, on which the old instance accepts connections, or a domain needs it. It returns 0 if there is none.
 func (a *Assignment) MissingPort(spec *api.Job) int {
 	before := ParsePorts(a.RequiredPorts)
 	open := ParsePorts(a.Listens)
@@ -76,7 +82,7 @@ func (a *Assignment) MissingPort(spec *api.Job) int {
 			return TargetOf(p)
 		}
 	}
-	return 0
+	return a.MissingDomain(spec).Port
 }
 
 // IsTCP reports whether p is a TCP port, as it is by default.

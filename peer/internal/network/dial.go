@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -86,7 +87,16 @@ func (n *Network) dialOwn(ctx context.Context, client netip.AddrPort, network, t
 		}
 		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(host, strconv.Itoa(at.Published)))
 	}
+	if network == "tcp" && n.servesOnNode(h, port) {
+		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
+	}
 	return nil, fmt.Errorf("%w: it cannot be reached on port %d", tunnel.NoTask, port)
+}
+
+// servesOnNode reports whether the container h takes the requests of a domain at that port of the node's own network.
+func (n *Network) servesOnNode(h action.Container, port uint16) (ok bool) {
+	n.state.Read(func(c *core.Core) { ok = slices.Contains(c.Job(h.Labels.Job).DomainPortsOnNode(&h.Container), port) })
+	return ok
 }
 
 // runningTask returns the container of an attempt ("db.0@2") of this node.

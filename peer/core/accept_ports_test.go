@@ -1,0 +1,67 @@
+package core_test
+
+import (
+	"cmp"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/wire"
+	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/domains"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// The old task listens on ports 8080 and 9100. Its record says nothing of domains, as with release 0.4.0.
+func TestUpdateHasToServeItsDomains(t *testing.T) {
+	parse := func(text string) []api.Domain {
+		d, err := api.ParseDomain(text)
+		testkit.Must(t, err)
+		return []api.Domain{d}
+	}
+	for name, tt := range map[string]struct {
+		before, after, listens string
+		missing, target        int // the port that keeps the new task from being good, or else that of its requests
+	}{
+		"only metrics":                 {"x.lan:8080", "x.lan:8080", "9100", 8080, 0},
+		"the same port":                {"x.lan:8080", "x.lan:8080", "8080", 0, 8080},
+		"another port, not opened":     {"x.lan:8080", "x.lan:3000", "8080", 3000, 0},
+		"the old task did not serve":   {"x.lan:1", "x.lan:1", "9100", 0, 0},
+		"the domain is not kept":       {"x.lan:8080", "y.lan:8080", "9100", 0, 0},
+		"no port, and only metrics":    {"x.lan", "x.lan", "9100", 8080, 0},
+		"no port, and a lower one too": {"x.lan", "x.lan", "2112 8080", 0, 8080},
+		"no port, and port 80":         {"x.lan", "x.lan", "80", 0, 80},
+		"the new port is named":        {"x.lan", "x.lan:3000", "3000", 0, 3000},
+	} {
+		c := nodetest.NewWatched(t, 0)
+		for _, m := range c.Others {
+			m.Tags["r"] = "4"
+		}
+		c.Pass(time.Second)
+		s := &nodetest.ServiceNode{Node: c.Node}
+		j := s.AddJob("site", "", func(j *api.Job) { j.Domains, j.Update.Monitor = parse(tt.before), new(api.Duration) })
+		s.Runs(j, "b", func(a *record.Assignment) { a.Listens = "8080 9100" })
+		spec := j.Spec.Spec()
+		spec.Command, spec.Domains = []string{"new"}, parse(tt.after)
+		r := nodetest.Put(t, s.Core, s.Table, change.Replace(spec, api.WriteOptions{}), s.Now)
+		award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
+		if accepted, refusals := s.Accept("b", award, r, nil, s.Now); len(accepted) != 1 {
+			t.Fatalf("%s: the node refuses the slot: %+v", name, refusals)
+		}
+		a := s.Slot(j.Slot(0))
+		a.State, a.Listens = api.Running, tt.listens
+		if got := a.MissingPort(&spec); got != tt.missing || got != 0 && a.Good() {
+			t.Errorf("%s: it misses port %d and is good: %t; want port %d", name, got, a.Good(), tt.missing)
+		}
+		w, target := s.World(s.Now), 0
+		for _, d := range domains.Targets(w, domains.Sites(w)[0].Routes[0]) {
+			target = cmp.Or(target, domains.Target(d, api.ServiceTask{Ready: true, Ports: record.ParsePorts(tt.listens)}))
+		}
+		if tt.missing == 0 && target != tt.target {
+			t.Errorf("%s: requests go to port %d, want %d", name, target, tt.target)
+		}
+	}
+}
