@@ -39,6 +39,13 @@ func NewRolling(most int) *Limit {
 // Max returns how many uses the limit allows at once.
 func (l *Limit) Max() int { return l.limit }
 
+// Len returns how many uses there are now.
+func (l *Limit) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.total
+}
+
 // Begin counts one use for user until the caller calls end. At the limit, it evicts the oldest entry of the user
 // that holds the most, whose context is canceled with [ErrOverLimit]. If user itself would hold the most, the
 // returned context is canceled with that cause already (but see [NewRolling]).

@@ -27,6 +27,7 @@
 //
 //   - host.go, listen.go, log.go, connect.go: the libp2p host of a node
 //   - circuit.go: connections through a relay
+//   - retire.go: connections that stay only for their open streams
 //   - filter.go: private addresses, to which a machine on the internet sends nothing
 //   - window.go: how much of a stream may be in flight
 //   - data.go: how a node's data host, which carries data between tasks, is told from a member

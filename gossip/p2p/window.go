@@ -38,7 +38,11 @@ func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (net
 	if secure, ok := c.(network.ConnSecurity); ok && isDataConn(secure) {
 		c = newBatchConn(c)
 	}
-	return spacePings(*m.yamux, m.peers(), isServer).NewConn(c, isServer, growthScope{scope, m.growth})
+	muxed, err := spacePings(*m.yamux, m.peers(), isServer).NewConn(c, isServer, growthScope{scope, m.growth})
+	if err != nil {
+		return nil, err
+	}
+	return &retirable{MuxedConn: muxed}, nil
 }
 
 // growthScope is the scope in which yamux reserves the memory for a connection.

@@ -122,11 +122,12 @@ type Membership struct {
 	transport *transport // set by Open; nil if cfg.Transport is set
 
 	// Open sets router and relay, unless cfg.Circuits is nil.
-	router       *routes.Router
-	relay        *relay.Relay
-	raisedMin    atomic.Bool                    // this node does not announce the versions that cannot reach members behind NAT
-	joinedAt     atomic.Pointer[netip.AddrPort] // where Serf has last been joined
-	probeTimeout time.Duration                  // of Serf
+	router        *routes.Router
+	relay         *relay.Relay
+	relayDetached atomic.Bool                    // Close leaves relay open
+	raisedMin     atomic.Bool                    // this node does not announce the versions that cannot reach members behind NAT
+	joinedAt      atomic.Pointer[netip.AddrPort] // where Serf has last been joined
+	probeTimeout  time.Duration                  // of Serf
 
 	dialUnfiltered DialFunc // cfg.Dial without cfg.Filter, for addresses that a user has named
 

@@ -66,8 +66,17 @@ func (m *Membership) openRoutes(t *transport) {
 func (m *Membership) closeRoutes() {
 	if m.router != nil {
 		m.router.Close()
+	}
+	if m.relay != nil && !m.relayDetached.Load() {
 		m.relay.Close()
 	}
+}
+
+// DetachRelay lets the connections that this node relays outlive m. It returns the relay, which the caller has to close, or nil if there
+// is none.
+func (m *Membership) DetachRelay() *relay.Relay {
+	m.relayDetached.Store(true)
+	return m.relay
 }
 
 // probeUDP reports whether a boot answers at its gossip address before ctx ends.

@@ -86,6 +86,8 @@ type Relay struct {
 	circuits *p2p.StreamLimit // those that this node relays
 	ctx      context.Context  // ends with Close
 	cancel   context.CancelFunc
+	current  context.Context // ends with Retire or Close
+	retire   context.CancelFunc
 	copying  sync.WaitGroup
 	bytes    atomic.Uint64
 	open     atomic.Int64
@@ -101,6 +103,7 @@ func Open(cfg Config) *Relay {
 		circuits: p2p.NewStreamLimit(maxCircuits, maxCircuitsPerPeer),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.current, r.retire = context.WithCancel(r.ctx)
 	streams := p2p.NewStreamLimit(1024, 128) // when a relay is back, all its circuits are asked for at once
 	r.server.Handle(requestProtocol, p2p.Handler{Streams: streams, Limits: frameLimits, Timeout: ticketTime, Serve: r.serveRequest})
 	r.server.Handle(callbackProtocol, p2p.Handler{Streams: streams, Limits: frameLimits, Timeout: ticketTime, Serve: r.serveCallback})
@@ -114,6 +117,10 @@ func (r *Relay) Close() {
 	r.server.Close()
 	r.copying.Wait()
 }
+
+// Retire ends the circuits of main connections. Their nodes then connect through the successor of this agent, and retire their data
+// connections, whose circuits go on.
+func (r *Relay) Retire() { r.retire() }
 
 // Stats returns how many circuits this node relays now, and how many bytes it has relayed in all. The count of bytes lags by up to
 // 64 KiB for each direction of a circuit.

@@ -104,11 +104,13 @@ func (r *Relay) Admit(c net.Conn) (take func(), err error) {
 func (r *Relay) join(a, b *net.TCPConn, bulk bool) {
 	r.open.Add(1)
 	defer r.open.Add(-1)
+	until := r.current
 	if bulk {
+		until = r.ctx
 		p2p.SetBulkPriority(a)
 		p2p.SetBulkPriority(b)
 	}
-	ctx, end := context.WithCancel(r.ctx)
+	ctx, end := context.WithCancel(until)
 	defer end()
 	var directions sync.WaitGroup
 	for _, d := range [][2]*net.TCPConn{{a, b}, {b, a}} {

@@ -191,7 +191,11 @@ func (t *Tunnel) dial(ctx context.Context, node peer.ID) error {
 		if t.sendHello(greetCtx, node) == nil {
 			return nil
 		}
-		_ = t.data.Network().ClosePeer(node)
+		for _, c := range t.data.Network().ConnsToPeer(node) {
+			if !c.IsClosed() { // a retired one may lead to another agent
+				_ = c.Close()
+			}
+		}
 	}
 	address := t.addressOf(node)
 	if address == nil {
@@ -266,7 +270,7 @@ func (t *Tunnel) nodeAt(c network.Conn) (peer.ID, bool) {
 func (t *Tunnel) forget(n network.Network, c network.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if data := c.RemotePeer(); n.Connectedness(data) != network.Connected {
+	if data := c.RemotePeer(); len(n.ConnsToPeer(data)) == 0 {
 		delete(t.owners, data)
 	}
 }
@@ -276,26 +280,32 @@ func crossesNAT(c network.Conn) bool {
 	return p2p.RelayOf(c) != "" || p2p.IsPrivate(p2p.AddrOf(c.LocalMultiaddr())) && p2p.IsPublic(p2p.AddrOf(c.RemoteMultiaddr()))
 }
 
-// followMain is called when the main host has a new connection. It closes a data connection that takes another route, since that relay is
-// gone or not needed any more. Across NAT it also checks one that stays, as the router may have a new address, and makes a missing one at
-// once: that takes a dozen round trips, for which callers do not wait.
+// followMain is called when the main host has a new connection. If that or the data connection is relayed, it retires the latter, since
+// its relay is gone, has a successor, or is not needed any more. Across NAT it also checks one that stays, as the router may have a new
+// address, and makes a missing one at once: that takes a dozen round trips, for which callers do not wait.
 func (t *Tunnel) followMain(_ network.Network, main network.Conn) {
 	node := main.RemotePeer()
 	data := t.connection(node)
-	moved := data != nil && p2p.RelayOf(data) != p2p.RelayOf(main)
+	moved := data != nil && (p2p.RelayOf(data) != "" || p2p.RelayOf(main) != "")
 	if p2p.IsData(node) || !moved && !crossesNAT(main) || !t.begin() {
 		return
+	}
+	if moved {
+		t.retire(node, data)
 	}
 	go func() {
 		defer t.work.Done()
 		ctx, cancel := context.WithTimeout(t.ctx, aliveTimeout)
 		defer cancel()
-		if moved {
-			_ = data.Close()
-		} else if data != nil {
+		if data != nil {
 			began := time.Now()
 			_ = p2p.Request(noDial(ctx), t.main, node, helloProtocol, frameLimits, hello{}, &helloResponse{}) // only to time it
-			t.closeIfDead(data, min(recheckTimeout+4*time.Since(began), aliveTimeout))
+			within := min(recheckTimeout+4*time.Since(began), aliveTimeout)
+			if !moved {
+				t.closeIfDead(data, within)
+			} else if t.askToRetire(data, within) != nil {
+				_ = data.Close()
+			}
 		}
 		if crossesNAT(main) && main.Stat().Direction == network.DirOutbound {
 			_, _ = t.connect(ctx, node) // after a failure it is made when it is needed

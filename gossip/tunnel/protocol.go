@@ -15,8 +15,15 @@ import (
 // Handle registers the handler of a further protocol, for streams of [Tunnel.Open] and requests of
 // [Tunnel.Request]. It must not be called during or after Close.
 func (t *Tunnel) Handle(id protocol.ID, h p2p.Handler) {
-	for _, s := range t.servers {
+	for _, s := range t.further {
 		s.Handle(id, h)
+	}
+}
+
+// StopHandlers ends the streams of all protocols of [Tunnel.Handle], and waits for their handlers. Close does that too.
+func (t *Tunnel) StopHandlers() {
+	for _, s := range t.further {
+		s.Close()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -20,10 +21,11 @@ import (
 )
 
 const (
-	callProtocol    protocol.ID = "/orch/links/call/1"  // on the main connection: asks for a data connection
-	helloProtocol   protocol.ID = "/orch/links/hello/1" // on a data connection: to which node it belongs
-	proxyProtocol   protocol.ID = "/orch/links/carry/1" // on a data connection: one connection to a task
-	sessionProtocol protocol.ID = "/orch/links/flow/1"  // on a data connection: datagrams to and from a task
+	callProtocol    protocol.ID = "/orch/links/call/1"   // on the main connection: asks for a data connection
+	helloProtocol   protocol.ID = "/orch/links/hello/1"  // on a data connection: to which node it belongs
+	proxyProtocol   protocol.ID = "/orch/links/carry/1"  // on a data connection: one connection to a task
+	sessionProtocol protocol.ID = "/orch/links/flow/1"   // on a data connection: datagrams to and from a task
+	retireProtocol  protocol.ID = "/orch/links/retire/1" // on a data connection: new streams are to take another one
 )
 
 // Limits of concurrent proxied connections, in each direction.
@@ -38,7 +40,7 @@ const (
 // them.
 const MaxSessions = 4096
 
-// Config configures a Tunnel. All fields are needed.
+// Config configures a Tunnel. All fields but OnRetire are needed.
 type Config struct {
 	Host host.Host // the node's main host
 
@@ -57,6 +59,10 @@ type Config struct {
 	// descriptor. Values above 16,384 count as that.
 	MaxAccepted int
 
+	// OnRetire is called when the data connection with a node is retired. Whoever pools connections to the tasks of that node should
+	// make new ones. It must not block.
+	OnRetire func(node peer.ID)
+
 	Log logrus.FieldLogger
 }
 
@@ -67,6 +73,8 @@ type Tunnel struct {
 	data         host.Host        // the data host, which only dials
 	hello        hello            // proof that the data host belongs to this node
 	servers      []*p2p.Server    // of main and of data
+	further      []*p2p.Server    // the same for the protocols of Handle
+	lingers      atomic.Bool      // Linger was called
 	inbound      *p2p.StreamLimit // limits the streams that other nodes open for TCP connections
 	accepted     *fairlimit.Limit // limits those connected to a task, fairly by node and task
 	sessions     *fairlimit.Limit // limits the UDP sessions of other nodes, fairly by node and task
@@ -108,7 +116,9 @@ func Open(cfg Config) (*Tunnel, error) {
 		})
 		s.Handle(proxyProtocol, p2p.Handler{Streams: t.inbound, Serve: t.serveConnection})
 		s.Handle(sessionProtocol, p2p.Handler{Streams: sessions, Serve: t.serveSession})
+		s.Handle(retireProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(1024, 8), Timeout: connectTimeout, Serve: t.serveRetire})
 		t.servers = append(t.servers, s)
+		t.further = append(t.further, p2p.NewServer(h, cfg.Log))
 	}
 	t.servers[0].Handle(callProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(1024, 8), Limits: frameLimits, Timeout: connectTimeout, Serve: t.serveCall,
@@ -140,23 +150,31 @@ func (t *Tunnel) openData() error {
 func (t *Tunnel) Close() error {
 	t.mu.Lock()
 	t.closed = true
-	conns := t.data.Network().Conns()
-	for id := range t.owners {
-		conns = append(conns, t.main.Network().ConnsToPeer(id)...)
-	}
 	t.mu.Unlock()
 	t.cancel()
 	var closing sync.WaitGroup
-	for _, c := range conns { // otherwise the host waits for nodes that do not answer any more
+	for _, c := range t.dataConns() { // otherwise the host waits for nodes that do not answer any more
 		closing.Go(func() { _ = c.Close() })
 	}
 	closing.Wait()
+	t.StopHandlers()
 	for _, s := range t.servers {
 		s.Close()
 	}
 	t.work.Wait()
 	t.main.Network().StopNotify(t.notifiee)
 	return t.data.Close()
+}
+
+// dataConns returns all data connections, also those that are retired.
+func (t *Tunnel) dataConns() []network.Conn {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	conns := t.data.Network().Conns()
+	for id := range t.owners {
+		conns = append(conns, t.main.Network().ConnsToPeer(id)...)
+	}
+	return conns
 }
 
 // begin makes Close wait until the caller has called l.work.Done. It returns false after Close.
