@@ -69,6 +69,8 @@ type Node struct {
 	EmptySince time.Time `json:"empty_since,omitzero"`
 	// OnlyRelayFor has the names of the members that can meet through this node only. Only the answer to a drain has it.
 	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
+	// OldAgents is how many agents of the node have been replaced by a reload, and stay for their open connections.
+	OldAgents int `json:"old_agents,omitempty"`
 	// Alarms say what a person has to decide about this node, with the steps: "clone", "table_lost", "disk_full" or "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -35,6 +36,7 @@ type Peer struct {
 	state      *state.State
 	quarantine *quarantine.Store
 	loop       *loop.Loop
+	old        atomic.Pointer[Old] // set by Linger
 }
 
 var _ api.VolumeVerifier = (*Peer)(nil) // the server of the API looks for it
@@ -100,7 +102,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	members := newLayer(ctx, p.state.Membership.Run)
 	watch := func(ctx context.Context) error { return p.Monitor.Run(ctx, p.Manager.Conditions) }
 	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.Network.Run, watch, p.quarantine.Run, p.WatchSecret,
-		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk)
+		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk, p.countOldAgents)
 	asked, left := false, false
 	select {
 	case <-ctx.Done():
@@ -114,7 +116,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	p.state.End()
 	work.cancel()
 	if asked { // a node that ends because something broke does not promise to be back
-		p.loop.SayGoodbye() // first, since a busy disk can hold up each later step for seconds
+		p.loop.SayGoodbye(p.old.Load() != nil) // first, since a busy disk can hold up each later step for seconds
 	}
 	err := work.end()
 	p.loop.Finish()
@@ -132,10 +134,15 @@ func (p *Peer) Run(ctx context.Context) error {
 	return errors.Join(err, table.end())
 }
 
-// close releases what Open took.
+// close releases what Open took, but for what an [Old] needs.
 func (p *Peer) close() {
 	p.state.StopFlows()
 	p.Manager.Close()
+	if p.old.Load() != nil {
+		p.Network.Tunnel().StopHandlers()
+		p.state.Release()
+		return
+	}
 	p.Network.Close()
 	p.state.Close()
 }

@@ -94,6 +94,7 @@ const (
 systemctl list-units --all --no-legend 'orch*'; grep -lx orch /proc/[0-9]*/comm 2>/dev/null
 docker ps -a --format '{{.Names}}'; docker network ls --format '{{.Name}}' | grep orch; docker image ls -q 'orch*'; true`
 	agentProcess = "systemctl show orch -p MainPID"
+	canReload    = "systemctl show orch -p CanReload"
 	// taskProcesses changes if any task stops or starts.
 	taskProcesses = "docker inspect -f '{{.Name}} {{.State.Pid}} {{.State.StartedAt}}' $(docker ps -aq -f label=orch.task) | sort"
 )
@@ -282,7 +283,12 @@ func TestUpgradeOverSSH(t *testing.T) {
 		steps.run("an agent that hangs is taken back, while the connection breaks", func(t *testing.T) {
 			f.takeBack(t, "hang", killSSH, "the new agent was not ready in time", "the connection broke")
 		})
+		exitsWith(t, f.first, canReload, 0, "=no")
 		steps.run("an upgrade that was killed is run again", f.upgradeTwice)
+		steps.run("the unit of the fourth release can reload then", func(t *testing.T) {
+			f.onAll(t, "systemctl reload orch")
+			f.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
+		})
 		steps.run("the fourth release starts on what this one has stored", func(t *testing.T) {
 			f.awaitCopies(t)
 			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.4.0")
@@ -290,6 +296,9 @@ func TestUpgradeOverSSH(t *testing.T) {
 				"second runs orch 0.4.0", "these members were not given, and keep their version: first, third")
 			f.first.Must(t, recipe(t, "install.md", "Going back", 1))
 			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, "0.4.0")
+			exitsWith(t, f.first, canReload, 0, "=no")
+			exitsWith(t, f.second, canReload, 0, "=no")
+			f.third.Must(t, "systemctl reload orch") // among nodes that cannot retire a connection
 			f.awaitCopies(t)
 		})
 	})
@@ -302,7 +311,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 			f.takeBack(t, "crash", "", "the new agent has ended", "crashing on purpose")
 		})
 	})
-	steps.run("a program of a package is only restarted", f.restartPackaged)
+	steps.run("a program of a package is not replaced", f.restartPackaged)
 }
 
 // installByHand makes a cluster of the servers with a program, as the manual of the fourth release says. The unit of third

@@ -19,8 +19,11 @@ if [ -d /run/systemd/system ]; then
 			echo "To use that, have the unit run /usr/bin/orch with the same flags."
 		fi
 	elif systemctl is-active --quiet orch; then
-		echo "orch: the agent runs the old program until it is restarted."
-		echo "Do that on one machine after the other, with orch upgrade or systemctl restart orch."
+		verb=restart # an agent of 0.4.0 has no such socket, and cannot be reloaded
+		[ ! -S "/var/lib/orch/reload/$(systemctl show --property MainPID --value orch).sock" ] || verb=reload
+		[ "$(systemctl show --property CanReload --value orch)" = yes ] || verb=restart
+		echo "orch: the agent runs the old program until it is ${verb}ed."
+		echo "Do that on one machine after the other, with orch upgrade or systemctl $verb orch."
 	else
 		echo "orch: to make this machine a node: systemctl enable --now orch"
 	fi

@@ -143,6 +143,7 @@ type Core struct {
 	pinsCheckedAt time.Time             // when this node last looked for expired pins, or started
 	mounts        mountState
 	disk          diskState
+	oldAgents     int
 }
 
 // New returns the Core of a node that knows nothing yet.

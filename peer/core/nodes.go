@@ -216,9 +216,17 @@ func (c *Core) NoteGoodbye(from api.NodeID, boot string, within time.Duration, n
 	}
 	known := c.contact(from)
 	known.GoodbyeBoot = boot
+	known.Lingers = false
 	known.GoodbyeAt = now
 	known.GoodbyeUntil = now.Add(min(within, longestGoodbye))
 	known.BackAt = time.Time{}
+}
+
+// NoteLingering adds to the goodbye of a node that its agent carries connections until its successor does.
+func (c *Core) NoteLingering(from api.NodeID) {
+	if known := c.contacts[from]; known != nil {
+		known.Lingers = true
+	}
 }
 
 // Alive lists the ids of the other nodes that are alive, in order. Unlike the other methods it may be called at any time.

@@ -19,6 +19,8 @@ const (
 	tagRoom  = 400 // for all values together
 	maxFault = 120
 	maxZone  = 128
+
+	oldAgentsRoom = 8 // for that tag with its name, which tagRoom does not allow for
 )
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
@@ -50,9 +52,16 @@ func (c *Core) Tags() map[string]string {
 	for _, v := range tags {
 		room -= len(v)
 	}
+	if c.oldAgents > 0 && room >= oldAgentsRoom {
+		tags[world.TagOldAgents] = strconv.Itoa(c.oldAgents)
+		room -= oldAgentsRoom
+	}
 	tags[world.TagFault] = reason.Shorten(strings.Join(faults, "; "), min(room, maxFault))
 	return tags
 }
+
+// SetOldAgents records how many agents of this node stay for their connections after a reload.
+func (c *Core) SetOldAgents(count int) { c.oldAgents = count }
 
 // SetDriverFault records why a driver cannot be used. An empty text says that it can.
 func (c *Core) SetDriverFault(driver, why string) { c.driverFaults[driver] = why }

@@ -159,3 +159,6 @@ func (d *Driver) isClaimed(name string) bool {
 	defer d.mu.Unlock()
 	return d.starting[name] > 0
 }
+
+// Detach implements [runtime.Detacher]. Gateways that are open stay so.
+func (d *Driver) Detach() error { return d.fence.Detach() }

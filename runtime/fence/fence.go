@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -21,9 +22,10 @@ const responseTime = 10 * time.Second
 // Fence is the agent's handle on the fence process, which freezes containers and kills those whose leases have run out. It is safe for
 // concurrent use.
 type Fence struct {
-	folder  string        // has the leases and the list of frozen containers
-	lock    chan struct{} // of capacity 1; guards process, and is held while containers are frozen
-	process *process      // nil if none was started, or if the last one was given up
+	folder   string        // has the leases and the list of frozen containers
+	lock     chan struct{} // of capacity 1; guards process, and is held while containers are frozen
+	process  *process      // nil if none was started, or if the last one was given up
+	detached atomic.Bool   // another agent looks after the folder
 }
 
 // process is the agent's pipes to a fence process, which may have ended.
@@ -62,11 +64,22 @@ func (w *Fence) Recover() error {
 	return w.restart()
 }
 
+// Detach has the fence process go on as if the agent had ended, and starts no other one.
+func (w *Fence) Detach() error {
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
+	w.detached.Store(true)
+	if w.process == nil {
+		return nil
+	}
+	return w.process.pipe.Close()
+}
+
 // restart starts a fence process if none runs and a container has a lease or is frozen.
 func (w *Fence) restart() (err error) {
 	w.lock <- struct{}{}
 	defer func() { <-w.lock }()
-	if anyWork(w.folder) {
+	if !w.detached.Load() && anyWork(w.folder) {
 		_, err = w.running()
 	}
 	return err
@@ -75,7 +88,7 @@ func (w *Fence) restart() (err error) {
 // replace is called when a fence process has ended. It enforces the leases itself until it has started another process, or none is
 // needed.
 func (w *Fence) replace() {
-	for anyWork(w.folder) {
+	for !w.detached.Load() && anyWork(w.folder) {
 		enforce(w.folder)
 		<-time.After(checkEvery) // the next process may end at once too
 		if w.restart() == nil {

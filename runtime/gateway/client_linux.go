@@ -191,18 +191,26 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 // drop closes a listening socket in the agent, and then in the gateway. what is its key, such as "tcp 172.18.8.2:80". If the connection
 // has ended, the socket is closed here already, and the next agent may have it.
 func (g *client) drop(what string) error {
-	g.mu.Lock()
-	l := g.open[what]
-	delete(g.open, what)
-	g.mu.Unlock()
-	if l == nil {
-		return net.ErrClosed
+	err := g.detach(what)
+	if errors.Is(err, net.ErrClosed) {
+		return err
 	}
-	err := l.Close()
 	if _, gone := g.request("close " + what); gone != nil && !errors.Is(gone, errEnded) {
 		err = errors.Join(err, gone)
 	}
 	return err
+}
+
+// detach is like drop, but leaves the socket open in the gateway.
+func (g *client) detach(what string) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	l := g.open[what]
+	if l == nil {
+		return net.ErrClosed
+	}
+	delete(g.open, what)
+	return l.Close()
 }
 
 // listener is a TCP port of the gateway.
@@ -215,6 +223,9 @@ type listener struct {
 // Close closes the port.
 func (l *listener) Close() error { return l.g.drop(l.what) }
 
+// Detach implements [runtime.Detacher].
+func (l *listener) Detach() error { return l.g.detach(l.what) }
+
 // packets is a UDP port of the gateway.
 type packets struct {
 	net.PacketConn
@@ -224,3 +235,6 @@ type packets struct {
 
 // Close closes the port.
 func (p *packets) Close() error { return p.g.drop(p.what) }
+
+// Detach implements [runtime.Detacher].
+func (p *packets) Detach() error { return p.g.detach(p.what) }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -51,6 +52,7 @@ type Driver struct {
 	dropping sync.RWMutex // locked to drop old output; read-locked by readers of logs while none may disappear
 
 	watchers runtime.Watchers
+	detached atomic.Bool // another agent looks after the tasks
 }
 
 // liveAttempt is what the driver keeps in memory about an attempt that has not ended, beside the attempt's files.
@@ -104,6 +106,12 @@ func New(cfg Config) (*Driver, error) {
 		}
 	}
 	return d, nil
+}
+
+// Detach implements [runtime.Detacher]. The driver still reaps its children, but leaves their files and processes alone.
+func (d *Driver) Detach() error {
+	d.detached.Store(true)
+	return nil
 }
 
 // Name returns "process".

@@ -228,6 +228,9 @@ func (d *Driver) begin(a attempt, cmd *exec.Cmd, tempDir string, stdin io.WriteC
 func (d *Driver) awaitChild(a attempt, cmd *exec.Cmd) {
 	awaitOwn(a.wrapper.PID)
 	_ = cmd.Wait() // ProcessState says more than its error
+	if d.detached.Load() {
+		return
+	}
 	var observed *ending
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		end := endingOf(128 + int(status.Signal()))

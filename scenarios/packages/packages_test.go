@@ -132,11 +132,11 @@ func TestDist(t *testing.T) {
 		db := m.serve(t)
 
 		agent := m.Must(t, "systemctl show --property MainPID orch")
-		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old program until it is restarted")
+		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old program until it is reloaded")
 		m.want(t, "systemctl show --property MainPID orch && systemctl is-enabled orch", agent+"\nenabled")
 		m.want(t, "orch version --format '{{.Client.Version}} {{.Server.Version}}'", later+" "+version)
 		m.reaches(t) // with an agent whose file is gone
-		m.Must(t, "systemctl restart orch")
+		m.Must(t, "systemctl reload orch")
 		m.wantAgent(t, later, commit)
 		m.reaches(t)
 

@@ -24,6 +24,9 @@ func Node(w *world.World, n *world.Node) api.Node {
 	}
 	out.Stays = whyNotEmpty(w, n)
 	out.Undialable = n.Undialable
+	if n.Alive {
+		out.OldAgents = n.OldAgents
+	}
 	if n.Via != "" {
 		out.Via = w.NameOf(n.Via)
 	}

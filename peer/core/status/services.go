@@ -121,8 +121,8 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 		if !w.Node(node).CanRead(api.FormatThree) || j.Spec.NetworkOf() != "" { // version 0.2.0 does not proxy UDP
 			udp = nil
 		}
-		if n := w.Node(node); !n.Up() {
-			why = reason.New(reason.NodeSilent, n.Reason)
+		if n := w.Node(node); !n.TakesConnections() {
+			why = reason.New(reason.NodeSilent, cmp.Or(n.Reason, "restarting"))
 		} else if why == nil && listens == "" && len(udp) == 0 {
 			why = reason.New(reason.NotListening)
 			switch {
@@ -172,7 +172,7 @@ func serviceTasks(w *world.World, j *record.Job) (out []api.ServiceTask, whyFirs
 func opensEarly(w *world.World, j *record.Job, a *record.Assignment) bool {
 	open := a.Listens != "" || len(j.Spec.UDPPorts()) > 0
 	awaitsHealth := whyClosed(j, a) == nil && a.WhyUnhealthy() != nil && a.HealthyAt.IsZero()
-	return awaitsHealth && open && w.Node(a.Owner()).Up() && !j.SpecFor(a).Healthcheck.ByNode()
+	return awaitsHealth && open && w.Node(a.Owner()).TakesConnections() && !j.SpecFor(a).Healthcheck.ByNode()
 }
 
 // whyClosed says why the attempt a can get no connections even if its node is alive: it is stopping, does not run, or is

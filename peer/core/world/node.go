@@ -58,6 +58,7 @@ type Node struct {
 	Capacity      api.Resources
 	Free          api.Resources
 	Tasks         int  // how many tasks the node has
+	OldAgents     int  // how many agents stay for their connections after a reload
 	TableLost     bool // the node's table was damaged or lost, and is not restored yet
 	Snap          bool // the node's container engine was installed from snap
 
@@ -81,6 +82,15 @@ func (n *Node) IsMember() bool { return n.Member && !n.Left }
 // Up reports whether the node is alive and looks after its tasks. A node that is still starting, and has long been reached
 // only by gossip, never begins to act and so is not up.
 func (n *Node) Up() bool { return n.Alive && !(n.GossipOnly && n.State == StateStarting) }
+
+// TakesConnections reports whether new connections are to go to the tasks of n. An agent that stops gets none, and one that is being
+// reloaded gets them although it has left gossip.
+func (n *Node) TakesConnections() bool {
+	if said := n.Contact; said.GoodbyeBoot != "" && said.GoodbyeBoot == n.Boot {
+		return said.Lingers && (n.Alive || n.Restarting)
+	}
+	return n.Up()
+}
 
 // A Presence says whether a node is there. While that is unknown, the node keeps its slots.
 type Presence int
@@ -162,6 +172,7 @@ type Contact struct {
 	MetAt        time.Time // when the two nodes were last known to have compared tables
 	AbsentSince  time.Time // when the other node was first seen to be away; zero while it is alive
 	GoodbyeBoot  string    // the run of the other node's agent that said it would be back
+	Lingers      bool      // that run carries connections until its successor does
 	GoodbyeAt    time.Time // when it said so
 	GoodbyeUntil time.Time // until when this node waits for that return
 	BackAt       time.Time // when another run was first seen alive, if that was before GoodbyeUntil

@@ -28,6 +28,7 @@ const (
 	TagTableLost = "l"  // "1" while the node's table is lost
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
+	TagOldAgents = "g"  // how many old agents stay for their connections; missing if none does, or there is no room
 )
 
 // ReadTags fills in the fields of n that the node gossips about itself, from its tags.
@@ -47,6 +48,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.TableLost = tags[TagTableLost] != ""
 	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
 	n.Snap = tags[TagSnap] != ""
+	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"

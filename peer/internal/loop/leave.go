@@ -66,14 +66,15 @@ func (w *worker) withdraw(ctx context.Context) error {
 	return err
 }
 
-// SayGoodbye tells everyone that this node stops and means to be back.
-func (l *Loop) SayGoodbye() {
+// SayGoodbye tells everyone that this node stops and means to be back. Lingers says that it carries connections meanwhile.
+func (l *Loop) SayGoodbye(lingers bool) {
+	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: lingers}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, id := range l.state.Alive() {
 		wg.Go(func() {
-			_, err := rpc.Goodbye.Call(ctx, l.state.RPC, api.NodeID(id), rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot})
+			_, err := rpc.Goodbye.Call(ctx, l.state.RPC, api.NodeID(id), req)
 			if err != nil {
 				l.log.WithError(err).Debug("goodbye was not heard")
 			}
@@ -84,7 +85,13 @@ func (l *Loop) SayGoodbye() {
 
 // serveGoodbye tells the core that the calling node stops and means to be back.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
-	l.state.Update(func(c *core.Core) { c.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now()) })
+	l.state.Update(func(c *core.Core) {
+		c.NoteGoodbye(rpc.From(ctx), req.Boot, req.For, time.Now())
+		if req.Lingers {
+			c.NoteLingering(rpc.From(ctx))
+		}
+	})
+	l.state.Revisions.Bump("") // its tasks may take no more connections
 	l.state.Wake()
 	return rpc.Empty{}, nil
 }

@@ -102,6 +102,9 @@ func (n *Network) Join(ctx context.Context, job api.Job, spec *runtime.Spec) err
 		spec.DNS, spec.Services = at, n.mesh.Known(project, job.Networks())
 		return err
 	}
+	if n.cfg.Predecessor != nil {
+		<-n.tookOver
+	}
 	for _, need := range job.Needs {
 		at, err := n.mesh.Local(project, need)
 		if err != nil {

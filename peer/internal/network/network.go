@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
@@ -24,7 +26,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A Network is the part of a node that carries connections. It implements [api.DomainServer], and the methods of
@@ -38,6 +42,11 @@ type Network struct {
 	proxy     *httpproxy.Proxy
 	mesh      *mesh.Mesh
 	tunnel    *tunnel.Tunnel // nil in most tests in virtual time
+
+	stopMesh     func()        // ends the mesh, if Run has started it, and waits for that
+	tookOver     chan struct{} // closed when no predecessor has the ports any more
+	lingers      atomic.Bool   // connections outlive Run
+	retiredLinks retiredLinks
 }
 
 // New opens the tunnel to the other nodes, on a libp2p host of its own, and registers the RPC handlers. If host is
@@ -47,7 +56,7 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Network{state: s, cfg: &s.Config, log: s.Log, certifier: certificates}
+	n := &Network{state: s, cfg: &s.Config, log: s.Log, certifier: certificates, stopMesh: func() {}, tookOver: make(chan struct{})}
 	n.proxy = httpproxy.New(n.proxyConfig())
 	n.mesh = mesh.Open(n.meshConfig())
 	rpc.ClosedPorts.Handle(s.RPC, n.serveClosedPorts)
@@ -55,7 +64,7 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 		return n, nil
 	}
 	n.tunnel, err = tunnel.Open(tunnel.Config{
-		Host: s.RPC.Host, Data: *host, Accept: n.accept, MaxAccepted: mesh.MaxConnections(), Log: s.Log,
+		Host: s.RPC.Host, Data: *host, Accept: n.accept, MaxAccepted: mesh.MaxConnections(), OnRetire: n.renewPools, Log: s.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -102,27 +111,46 @@ func (n *Network) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return n.certifier.Run(ctx) })
 	if n.tunnel != nil {
-		n.runMesh(ctx)
+		work.Go(func() error { return n.runMesh(ctx) })
 	}
 	return work.Wait()
 }
 
-// runMesh runs the mesh and keeps it up to date, until ctx ends.
-func (n *Network) runMesh(ctx context.Context) {
-	var following sync.WaitGroup
-	following.Go(func() { n.followServices(ctx) })
-	running, stop := context.WithCancel(context.WithoutCancel(ctx)) // the last requests need the mesh
-	following.Go(func() {
-		defer stop()
-		<-ctx.Done()
-		n.drainProxy(ctx)
-	})
-	n.mesh.Run(running)
-	following.Wait()
+// runMesh starts the mesh and keeps it up to date, until ctx ends. Then it stops the mesh, unless n lingers.
+func (n *Network) runMesh(ctx context.Context) error {
+	running, stop := context.WithCancel(context.WithoutCancel(ctx)) // the last connections need the mesh
+	var ended sync.WaitGroup
+	ended.Go(func() { n.mesh.Run(running) })
+	n.stopMesh = func() {
+		stop()
+		ended.Wait()
+	}
+	if err := n.takeOver(ctx); err != nil {
+		return err
+	}
+	n.followServices(ctx)
+	if n.lingers.Load() {
+		return nil
+	}
+	n.mesh.StopAccepting()
+	last, cancel := context.WithTimeout(running, reload.StopTime)
+	defer cancel()
+	n.drain(last, checkEvery)
+	n.stopMesh()
+	return nil
 }
 
-// Close closes the tunnel.
+// drain waits until ctx ends for the open requests and connections, also those that have come through other nodes. It looks that often.
+func (n *Network) drain(ctx context.Context, every time.Duration) {
+	n.proxy.Shutdown(ctx)
+	for n.mesh.Connections()+n.tunnel.Accepted() > 0 && ctx.Err() == nil {
+		timing.Sleep(ctx, every)
+	}
+}
+
+// Close ends all connections, and closes the tunnel. It must not be called during Run.
 func (n *Network) Close() {
+	n.stopMesh()
 	if n.tunnel == nil {
 		return
 	}

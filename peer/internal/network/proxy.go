@@ -1,9 +1,7 @@
 package network
 
 import (
-	"context"
 	"slices"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/domains"
@@ -11,9 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/httpproxy"
 )
-
-// drainTime is how long an agent that stops waits for the requests that it has passed on. An upgrade kills it after twice that.
-const drainTime = 3 * time.Second
 
 // setDomains tells the certifier and the proxy which sites there are in w, and returns the ports that this node opens for them, each with
 // a job.
@@ -23,7 +18,8 @@ func (n *Network) setDomains(w *world.World, services []api.NamedService) map[in
 	if n.cfg.NoDomains {
 		return nil
 	}
-	table := httpproxy.Table{Trusted: w.Index.DomainSettings.TrustedNetworks(), Gone: func(id api.NodeID) bool { return !w.Node(id).Alive }}
+	table := httpproxy.Table{Trusted: w.Index.DomainSettings.TrustedNetworks(), Links: n.retiredLinks.all()}
+	table.Gone = func(id api.NodeID) bool { return !w.Node(id).Alive && !w.Node(id).Restarting } // its old agent may still answer
 	tasks := map[string][]api.ServiceTask{}
 	if len(sites) > 0 {
 		for _, s := range services {
@@ -75,11 +71,3 @@ func isCanary(w *world.World, j *record.Job, attempt string) bool {
 
 // CanaryStats returns the requests that this node has passed on for each job with canaries, in any order.
 func (n *Network) CanaryStats() []api.CanaryStats { return n.proxy.CanaryStats() }
-
-// drainProxy has new clients wait for the next agent, and gives the open requests drainTime.
-func (n *Network) drainProxy(ctx context.Context) {
-	n.mesh.StopAccepting()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
-	defer cancel()
-	n.proxy.Shutdown(ctx)
-}

@@ -42,6 +42,8 @@ type TimeResponse struct {
 type GoodbyeRequest struct {
 	For  time.Duration `json:"for,omitempty"`  // how long the others should wait for the caller
 	Boot string        `json:"boot,omitempty"` // the caller's boot, which ends
+	// Lingers says that the caller carries connections until its successor does.
+	Lingers bool `json:"lingers,omitempty"`
 }
 
 // ReleaseRequest names the attempt that its owner is asked to stop by [Release].

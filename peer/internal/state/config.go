@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -43,10 +44,13 @@ type Config struct {
 	Hardware      identity.Hardware // of this machine; may be zero
 	Seeds         []string          // gossip addresses to join, tried for ever
 	Fresh         bool              // this is the first node of a new cluster, so it waits for no others
-	Ended         []string          // earlier boots of this node that this process has run and ended
+	Ended         []string          // earlier boots of this node that this process or its predecessor has run and ended
 	Probation     bool              // the node is not ready, and no member, until a member has dialled it back
 	Stuck         func()            // called when the node hangs, to end the process; may be nil
 	Log           logrus.FieldLogger
+
+	// Predecessor is the agent that has released this node in a reload, and has not retired yet. It may be nil.
+	Predecessor *reload.Predecessor
 
 	// Move makes this node a member of another cluster, and answers JoinCluster. It stops this node
 	// and starts another. If it is nil, the node stays in its cluster.

@@ -199,7 +199,12 @@ func (s *State) StoreMembership() error {
 func MaxStarts() int { return 4 * stdruntime.NumCPU() }
 
 // Close releases what was opened. It may be called again.
-func (s *State) Close() {
+func (s *State) Close() { s.close(s.CloseHost) }
+
+// Release is like Close, but keeps the data connections with other nodes until CloseHost.
+func (s *State) Release() { s.close(func() { p2p.KeepOnlyData(s.RPC.Host) }) }
+
+func (s *State) close(closeLinks func()) {
 	s.End()
 	if s.Membership != nil {
 		if err := s.Membership.Close(); err != nil {
@@ -207,19 +212,24 @@ func (s *State) Close() {
 		}
 	}
 	if s.RPC != nil {
-		var conns sync.WaitGroup
-		// Otherwise the host waits for nodes that do not answer any more.
-		for _, c := range s.RPC.Host.Network().Conns() {
-			conns.Go(func() { _ = c.Close() })
-		}
-		conns.Wait()
-		_ = s.RPC.Host.Close() // nothing can be done about it, and nothing is lost
+		closeLinks()
 	}
 	if s.Table != nil {
 		if err := s.Table.Close(); err != nil {
 			s.Log.WithError(err).Warn("the table could not be closed")
 		}
 	}
+}
+
+// CloseHost closes the libp2p host with all its connections.
+func (s *State) CloseHost() {
+	var conns sync.WaitGroup
+	// Otherwise the host waits for nodes that do not answer any more.
+	for _, c := range s.RPC.Host.Network().Conns() {
+		conns.Go(func() { _ = c.Close() })
+	}
+	conns.Wait()
+	_ = s.RPC.Host.Close() // nothing can be done about it, and nothing is lost
 }
 
 // PeerName returns the name that a node has in gossip.

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -82,6 +84,10 @@ type agent struct {
 	switches chan switchRequest           // requests to move the node to another cluster
 	rekeys   chan identity.Secret         // requests to restart with a new cluster secret; capacity 1
 	restarts chan struct{}                // requests to restart the node unchanged; capacity 1
+
+	predecessor *reload.Predecessor // nil unless the node was released to this agent in a reload
+	handover    *handover           // nil unless this agent is releasing the node
+	draining    sync.WaitGroup      // the released nodes of this process that still have connections
 }
 
 // A membership says which cluster a node belongs to, and how it joins that cluster.
@@ -102,7 +108,7 @@ func (to membership) limit(ctx context.Context) (context.Context, context.Cancel
 }
 
 // Run runs this machine's node and serves its API until ctx ends, the node leaves its cluster, or it fails. Tasks keep running when
-// Run returns.
+// Run returns. After a reload, it returns with the last connection.
 func Run(ctx context.Context, cfg Config) error {
 	a := &agent{Config: cfg, switches: make(chan switchRequest), rekeys: make(chan identity.Secret, 1),
 		restarts: make(chan struct{}, 1), freed: newFreed()}
@@ -119,12 +125,39 @@ func Run(ctx context.Context, cfg Config) error {
 	if err := crash.Abort(); err != nil { // after raisePriority, which writes to /proc/self
 		a.Log.WithError(err).Warn("a crash of this agent may dump a core with the secrets of the cluster")
 	}
+	a.predecessor, err = reload.Succeed(ctx, a.DataDir)
+	if err != nil {
+		return err
+	}
+	for {
+		err := a.lockAndRun(ctx)
+		if a.handover == nil {
+			stop()
+			a.draining.Wait()
+			return err
+		}
+		if err != nil {
+			a.Log.WithError(err).Warn("the node did not stop well")
+		}
+		if a.handOver(ctx) || ctx.Err() != nil {
+			a.draining.Wait()
+			return nil
+		}
+	}
+}
+
+// lockAndRun locks the data directory, and runs the node until it ends or is released to a successor.
+func (a *agent) lockAndRun(ctx context.Context) (err error) {
+	if a.predecessor != nil {
+		a.ended = a.predecessor.Boots
+	}
 	a.dir, err = identity.Open(a.DataDir)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = a.dir.Close() }() // the process ends with it
-	watcher := a.watchForCrash(ctx)
+	defer func() { _ = a.dir.Close() }() // nothing was written to the lock
+	watcher := a.watchForCrash()
+	defer context.AfterFunc(ctx, watcher.IgnoreKill)() // whoever stops an agent may lose patience
 	err = a.run(ctx)
 	watcher.Close()
 	return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/crash"
+	"github.com/exitae337/orchestergo/peer/reload"
 )
 
 // errHangup ends an agent after SIGHUP, with the exit code that a shell reports for that signal.
@@ -35,13 +36,11 @@ func (a *agent) catchSignals(ctx context.Context) (_ context.Context, stop func(
 
 // watchForCrash has a crash of this agent recorded in its data directory. If that fails, as on a full disk, the agent runs all the same.
 //
-// To be killed counts only under systemd, which would start the next agent unnoticed, and only until ctx ends: whoever stops an agent
-// may lose patience.
-func (a *agent) watchForCrash(ctx context.Context) *crash.Watcher {
+// To be killed counts only under systemd, which would start the next agent unnoticed.
+func (a *agent) watchForCrash() *crash.Watcher {
 	w, err := crash.Watch(a.dir.Path, "orch "+a.Version.Version+" "+a.Version.Commit)
-	if err == nil && notifySocket() != "" {
+	if err == nil && reload.IsSupervised() {
 		err = w.CountKill()
-		context.AfterFunc(ctx, w.IgnoreKill)
 	}
 	if err != nil {
 		a.Log.WithError(err).Warn("a crash of this agent would show only in this log")

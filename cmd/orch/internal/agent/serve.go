@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/crash"
 	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/reload"
 )
 
 // startupTime is how long after its start the agent returns free memory to the system. A node needs more memory while it first meets
@@ -34,28 +35,35 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 		go func() { served <- localServer.Serve(local) }()
 	}
 
+	successors, stopAwaiting := a.awaitSuccessor(ctx)
+	defer stopAwaiting()
 	err := a.startNode(ctx, to)
 	if err == nil {
 		a.printBanner(l)
 		a.tellSystemd()
 		defer time.AfterFunc(startupTime, debug.FreeOSMemory).Stop()
-		err = a.wait(ctx, served)
+		err = a.wait(ctx, served, successors)
+	}
+	if ctx.Err() != nil || errors.Is(err, peer.ErrLeft) {
+		a.stopOldAgents()
 	}
 	stop()
 	shutdown, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	_ = errors.Join(server.Shutdown(shutdown), localServer.Shutdown(shutdown)) // requests that take longer are cut off
+	_ = errors.Join(server.Shutdown(shutdown), localServer.Shutdown(shutdown))
+	_ = errors.Join(server.Close(), localServer.Close()) // requests that take longer are cut off
 	if a.node != nil {
 		if ended := a.node.end(); err == nil {
 			err = ended
 		}
 	}
 	if errors.Is(err, peer.ErrLeft) {
+		a.handover = nil // a successor would start a new cluster
 		a.removeFiles()
 		a.Log.Info("left the cluster; this machine's key is kept")
 		return errors.Join(crash.Forget(a.dir.Path), a.dir.Forget())
 	}
-	if err != nil {
+	if err != nil || a.handover != nil {
 		return err
 	}
 	a.Log.Info("stopped; tasks go on running, and are adopted by the next agent or replaced by the other nodes in 60s")
@@ -66,8 +74,8 @@ func (a *agent) serve(ctx context.Context, to membership, l net.Listener) error 
 }
 
 // wait is the agent's main loop. It handles changes of the address, the secret and the cluster, and returns when ctx ends, the node
-// ends, or the API server fails.
-func (a *agent) wait(ctx context.Context, served chan error) error {
+// ends, the API server fails, or a successor asks for the node.
+func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *reload.Successor) error {
 	tick := time.NewTicker(addressCheckEvery)
 	defer tick.Stop()
 	if err := a.checkAddress(ctx); err != nil {
@@ -84,6 +92,10 @@ func (a *agent) wait(ctx context.Context, served chan error) error {
 				return nil
 			}
 			return fmt.Errorf("serve the API: %w", err)
+		case s := <-successors:
+			a.Log.WithField("pid", s.PID).Info("reloading: a new agent gets the node")
+			a.handover = &handover{to: s, old: a.node.Linger(ctx)}
+			return nil
 		case <-tick.C:
 			if err := a.checkAddress(ctx); err != nil {
 				return err

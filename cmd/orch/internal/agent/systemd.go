@@ -1,27 +1,124 @@
 package agent
 
 import (
-	"net"
-	"os"
-	"time"
+	"context"
+
+	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/reload"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
-// notifySocket returns where systemd listens to this agent, or "" if no unit runs it.
-func notifySocket() string { return os.Getenv("NOTIFY_SOCKET") }
-
-// tellSystemd tells systemd that the API answers, which a unit of Type=notify waits for. See sd_notify(3).
+// tellSystemd tells systemd that the API answers, which a unit of Type=notify waits for, though not at a reload.
 func (a *agent) tellSystemd() {
-	socket := notifySocket() // package net takes a leading @ for an abstract socket, as systemd means it
-	if socket == "" {
+	if !reload.IsSupervised() || a.predecessor != nil {
 		return
 	}
-	c, err := net.Dial("unixgram", socket)
+	if err := reload.Notify("READY=1"); err != nil {
+		a.Log.WithError(err).Warn("cannot tell systemd that this agent has started, so systemd may end it")
+	}
+}
+
+// awaitSuccessor returns a channel that gets the first process which asks for the node, until stop is called. While this agent has not
+// taken over itself, that process has to wait.
+func (a *agent) awaitSuccessor(ctx context.Context) (_ <-chan *reload.Successor, stop func()) {
+	if !reload.IsSupervised() {
+		return nil, func() {}
+	}
+	socket, err := reload.Listen(a.dir.Path)
+	if err != nil {
+		a.Log.WithError(err).Warn("this agent cannot be reloaded, only restarted")
+		return nil, func() {}
+	}
+	successors := make(chan *reload.Successor, 1)
+	predecessor := a.predecessor
+	go func() {
+		if predecessor != nil {
+			select {
+			case <-predecessor.Retired():
+			case <-ctx.Done():
+			}
+		}
+		if s, err := socket.Accept(); err == nil {
+			successors <- s
+		}
+	}()
+	return successors, func() { _ = socket.Close() } // the next agent removes one that stays
+}
+
+// lingeringPredecessor returns the predecessor, or nil if there is none or it has retired.
+func (a *agent) lingeringPredecessor() *reload.Predecessor {
+	if a.predecessor == nil {
+		return nil
+	}
+	select {
+	case <-a.predecessor.Retired():
+		return nil
+	default:
+		return a.predecessor
+	}
+}
+
+// maxEnded is how many ended boots a successor is told of. Gossip has long given up earlier ones.
+const maxEnded = 100
+
+// A handover is a reload that this agent has begun.
+type handover struct {
+	to  *reload.Successor
+	old *peer.Old
+}
+
+// handOver finishes a.handover, when the node has stopped and the data directory is unlocked. It reports whether the successor is the
+// agent now. If not, it makes this agent its own predecessor.
+func (a *agent) handOver(ctx context.Context) bool {
+	h := a.handover
+	a.handover = nil
+	defer h.to.Close()
+	a.detachDrivers()
+	staying, end := reload.Stay(ctx, a.dir, a.node.Boot, a.node.to.secret)
+	a.ended = append(a.ended, a.node.Boot)
+	node := reload.Node{Boots: a.ended[max(0, len(a.ended)-maxEnded):], Peers: h.old.Peers}
+	own := reload.NewPredecessor(node, func() (reload.Listeners, error) { return h.old.Retire(staying), nil })
+	a.draining.Go(func() {
+		defer end()
+		select {
+		case <-own.Retired():
+		case <-staying.Done():
+		}
+		h.old.Drain(staying)
+		if staying.Err() != nil {
+			a.Log.WithField("why", context.Cause(staying)).Warn("an old agent has ended the connections that it still had")
+		}
+	})
+	a.predecessor = own
+	err := h.to.Release(ctx, node)
 	if err == nil {
-		defer c.Close()
-		_ = c.SetWriteDeadline(time.Now().Add(10 * time.Second)) // it fails only if c is closed
-		_, err = c.Write([]byte("READY=1"))
+		listeners, _ := own.Retire() // it cannot fail
+		defer listeners.Close()
+		err = h.to.Appoint(listeners)
 	}
 	if err != nil {
-		a.Log.WithError(err).Warn("cannot tell systemd that this agent has started, so systemd may end it")
+		a.Log.WithError(err).Error("the new agent has not taken over: this one goes on, with the settings that it had")
+		return false
+	}
+	a.Log.WithField("pid", h.to.PID).Info("the new agent has taken over; this one stays for its open connections, for a day at most")
+	return true
+}
+
+// detachDrivers leaves the tasks to the drivers of the next node.
+func (a *agent) detachDrivers() {
+	a.openedBy = ""
+	for name, d := range a.drivers {
+		if d, ok := d.(runtime.Detacher); ok {
+			if err := d.Detach(); err != nil {
+				a.Log.WithError(err).WithField("driver", name).Debug("detaching a driver failed")
+			}
+		}
+	}
+}
+
+// stopOldAgents has the agents stop that stay after earlier reloads.
+func (a *agent) stopOldAgents() {
+	if err := reload.StopOld(a.dir.Path); err != nil {
+		a.Log.WithError(err).Warn("old agents may go on for their open connections")
 	}
 }

@@ -64,7 +64,7 @@ would hide theirs.`,
 				fmt.Fprintf(env.Stderr, "note: the package has this unit in %s, and /etc/systemd/system/orch.service would hide it. "+
 					"To change settings: systemctl edit orch\n", packageUnit)
 			}
-			_, err := fmt.Fprint(env.Stdout, strings.Replace(unit, packageBinary, binary, 1))
+			_, err := fmt.Fprint(env.Stdout, strings.ReplaceAll(unit, packageBinary, binary))
 			return err
 		},
 	}

@@ -170,6 +170,8 @@ func nodeStatus(node api.Node) string {
 		return "ready (no " + strings.Join(node.Unusable, ", ") + ")"
 	case node.Status == api.NodeReady && node.Cordoned:
 		return "ready (cordoned)"
+	case node.OldAgents > 0:
+		return fmt.Sprintf("%s (%s)", node.Status, output.Count(node.OldAgents, "old agent"))
 	}
 	return string(node.Status)
 }

@@ -1,4 +1,5 @@
-# Restarts the agent as the program $new, and goes back to $old if it does not come up. Without these two it only restarts the agent.
+# Replaces the agent with one of the program $new, and goes back to $old if that does not come up. Without these two it keeps the program.
+# It reloads the agent if both programs and the unit can do that, and otherwise restarts it.
 # A unit of its own runs this script, so that it gets to its end without a connection. It needs nothing of the new program.
 #
 # It writes $result: a line with the outcome and the hundredths of a second for which no agent was up, and then what the new one logged.
@@ -6,6 +7,7 @@
 # Times are in hundredths of a second, from the old agent's stop. Leases of tasks with copies run out after 30 seconds. A question to
 # the agent may take two, so ten are left for going back.
 stop_limit=600 up_limit=1800 back_limit=6000
+reload_limit=1500 # after which orch reload gives up
 trial=300 # how long the new agent has to stay up: most of its code first runs when it is ready
 
 now() { read -r up _ </proc/uptime && echo $((${up%.*} * 100 + 1${up#*.} - 100)); }
@@ -68,19 +70,64 @@ finish() {
 }
 clock() { date +%s.%6N; }
 
-gap=0
+# Units of 0.4.0 and earlier get what a reload needs from a drop-in.
+drop_in=/etc/systemd/system/orch.service.d/orch-reload.conf
+add_drop_in() {
+	mkdir -p "${drop_in%/*}"
+	printf '# Added by orch upgrade.\n[Service]\nExecReload=\nExecReload=%s reload %%n\nNotifyAccess=exec\n' "$orch" >"$drop_in"
+	systemctl daemon-reload
+}
+remove_drop_in() {
+	[ -e "$drop_in" ] || return 0
+	rm -f "$drop_in"
+	rmdir "${drop_in%/*}" 2>/dev/null
+	systemctl daemon-reload
+}
+
+# replace has the agent of the new program come up. Its arguments and results are those of start.
+replace() {
+	if [ -n "$reloads" ] && [ -S "$dir/reload/$agent.sock" ] && property ExecReload | grep -q ' reload orch.service ;'; then
+		since=$(clock)
+		if systemctl --job-mode=ignore-dependencies reload orch.service; then
+			start "$@"
+			return
+		fi
+		if ! property ExecReload | grep -q 'code=exited ; status=4'; then # else it has asked for a restart
+			outcome=ended
+			! passed $reload_limit || outcome=late
+			return 1
+		fi
+	fi
+	stop $stop_limit
+	since=$(clock)
+	start "$@"
+}
+
+gap=0 added=
 if [ -n "$new" ]; then mv -f "$new" "$orch" || finish unchanged; fi
-began=$(now)
-stop $stop_limit
-since=$(clock)
-if [ -z "$old" ]; then # a program of a package has nothing to go back to, and gets more time
-	start "$orch" $back_limit && lasts && finish up
-	finish down "$(clock)"
+reloads=$(timeout -s KILL 10 "$orch" systemd 2>/dev/null | grep '^ExecReload=')
+if [ -n "$reloads" ] && [ "$(property CanReload)" = no ]; then
+	added=yes
+	add_drop_in
 fi
-start "$old" $up_limit && lasts && finish up
+[ -n "$old" ] || up_limit=$back_limit # a program of a package has nothing to go back to, and gets more time
+agent=$(property MainPID)
+began=$(now)
+if replace "${old:-$orch}" $up_limit && lasts; then
+	[ -n "$reloads" ] || remove_drop_in
+	finish up
+fi
 
 failure=$outcome
-ln -f "$old" "$new" && mv -f "$new" "$orch" # the old file keeps its name too, and a link needs no room on the disk
+if [ -n "$old" ]; then
+	ln -f "$old" "$new" && mv -f "$new" "$orch" # the old file keeps its name too, and a link needs no room on the disk
+fi
+[ -z "$added" ] || remove_drop_in
+if [ "$(property MainPID)" = "$agent" ]; then # it has outlived a reload that failed
+	failed=$(clock)
+	start "/proc/$agent/exe" $(($(now) - began + 800)) && finish "$failure" "$failed"
+fi
+[ -n "$old" ] || finish down "$(clock)"
 stop $(($(now) - began + 100)) # a second in which it can tell the other nodes to wait for it
 failed=$(clock)
 start "$old" $back_limit && finish "$failure" "$failed"

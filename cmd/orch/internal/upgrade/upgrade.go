@@ -55,12 +55,15 @@ on running. It logs in as orch install does, and names the members that were not
 are away. It refuses machines that are not in the cluster of --api or ORCH_API.
 
 On each machine it tries the new program, keeps the old one as orch.old beside it, and
-restarts the agent. If that is not ready in time, the machine goes back to the old program
+reloads the agent. If that is not ready in time, the machine goes back to the old program
 by itself, within 30 seconds and also without a connection. The next machine follows only
 when the node is ready and its tasks run as before. The command can be run again.
 
+Connections to tasks stay open. Only an agent of 0.4.0 or earlier is restarted, which ends
+them, and its unit gets a drop-in for the next reload.
+
 A program that belongs to the package orch is not replaced. Upgrade the package first: then
-this command restarts the agents in turn. Units and settings stay as they are.`,
+this command reloads the agents in turn. Settings stay as they are.`,
 		Example: `  orch upgrade root@first root@second root@third
   orch upgrade --from dist admin@pi`,
 		Args: machine.SomeMachines,
@@ -251,7 +254,7 @@ func (c *command) prepare(ctx context.Context, m *machine.Machine, s step) (vari
 			return "", m.Fail(fmt.Errorf("cannot keep the old program: %w", err), untouched)
 		}
 	}
-	m.Say("restarting the agent as orch %s", machine.Describe(tried.Client))
+	m.Say("replacing the agent with orch %s", machine.Describe(tried.Client))
 	return m.Shell() + files, nil
 }
 

@@ -33,7 +33,8 @@ var (
 
 type backendKey struct {
 	Task
-	h2c bool
+	h2c  bool
+	link int // see Table.Links
 }
 
 // A backend is the pool of connections to one port of a task.

@@ -16,6 +16,8 @@ type Table struct {
 	Trusted []netip.Prefix // the proxies whose headers about their clients are believed
 	// Gone reports whether a node does not answer. Requests that wait for its tasks end, and are repeated if they can be.
 	Gone func(api.NodeID) bool
+	// Links has a number for the way to each node. When that changes, the pooled connections to its tasks get no more requests.
+	Links map[api.NodeID]int
 }
 
 // A Site is one name, which may begin with "*." for any one label.
@@ -76,7 +78,7 @@ func (p *Proxy) Set(t Table) {
 			to := &route{path: r.Path, redirect: r.Redirect, runs: r.Runs, h2c: r.H2C, counter: counters[r.Job]}
 			to.trial = to.counter.trialFor(r)
 			for _, task := range r.Tasks {
-				key := backendKey{task, r.H2C}
+				key := backendKey{task, r.H2C, t.Links[task.Node]}
 				if p.backends[key] == nil {
 					p.backends[key] = newBackend(key, p.cfg.Dial)
 				}

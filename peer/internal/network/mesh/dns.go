@@ -119,12 +119,17 @@ type dnsServer struct {
 
 // Close does not wait for queries that are being answered.
 func (d *dnsServer) Close() error {
+	d.stopReading()
+	return errors.Join(d.packets.Close(), d.listener.Close())
+}
+
+// stopReading has d read no more queries. It answers those that it has.
+func (d *dnsServer) stopReading() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	for _, s := range d.servers {
 		_ = s.ShutdownContext(ended) // fails if the server has not started yet, or still answers a query
 	}
-	return errors.Join(d.packets.Close(), d.listener.Close())
 }
 
 // borrowedPackets and borrowedListener wrap sockets so that a dns.Server cannot close them. It would do so only

@@ -39,11 +39,11 @@ func (g *gateway) runs() bool {
 	}
 }
 
-// superviseGateway opens the gateway, and opens it again whenever it has ended, until ctx ends.
+// superviseGateway opens the gateway, and opens it again whenever it has ended, until ctx ends or the mesh has retired.
 func (m *Mesh) superviseGateway(ctx context.Context) {
 	said, failures := "", 0
 	var refused time.Time // since when the engine cannot run the gateway
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !m.isRetired() {
 		g, err := m.openGateway(ctx)
 		if !errors.Is(err, runtime.ErrNoGateway) {
 			refused = time.Time{}

@@ -47,7 +47,7 @@ func (m *Mesh) mayInherit(err error) bool {
 // holds mu.
 func (m *Mesh) syncKept() {
 	g := m.gateway.Load()
-	if !g.runs() || m.stopping {
+	if !g.runs() || m.phase != accepting {
 		return
 	}
 	var err error
@@ -74,6 +74,6 @@ func (m *Mesh) syncKept() {
 func (m *Mesh) StopAccepting() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stopping = true
+	m.phase = stopping
 	m.closeEndpoints(func(p endpoint) bool { return p.kind == ingressPort })
 }

@@ -15,6 +15,7 @@ import (
 // listen opens and closes listeners so that they match the endpoints of p. Those that stay are left alone, with
 // the connections that wait there. What cannot be opened is tried again at the next call. The caller holds mu.
 func (m *Mesh) listen(p *plan) {
+	m.useHanded(p)
 	m.closeEndpoints(func(at endpoint) bool { _, wanted := p.endpoints[at]; return !wanted })
 	if g := m.gateway.Load(); g != nil && g.swept { // first, since a port may be opened again on another address
 		m.syncKept()
@@ -34,7 +35,7 @@ func (m *Mesh) listen(p *plan) {
 			continue
 		}
 		lacksGateway := !at.onNode() && !m.gateway.Load().runs()
-		forNextAgent := at.kind == ingressPort && m.stopping
+		forNextAgent := at.kind == ingressPort && m.phase == stopping
 		if lacksGateway || forNextAgent {
 			continue
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/fairlimit"
+	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/atomicfile"
 	"github.com/exitae337/orchestergo/runtime/timing"
@@ -95,8 +96,9 @@ type Mesh struct {
 	mu           sync.Mutex // guards the fields below
 	book         *addressBook
 	gatewayErr   error // why there is no gateway
-	stopping     bool  // StopAccepting was called
-	unassigned   int   // owners without an address
+	phase        phase
+	handed       reload.Listeners // from TakeOver, until the first plan
+	unassigned   int              // owners without an address
 	opened       map[endpoint]io.Closer
 	ready        map[servicePort]time.Time // when each port last had a ready task, see withRecentPorts
 	listenErrors map[endpoint]string       // why an endpoint is not open
@@ -132,9 +134,15 @@ func Open(cfg Config) *Mesh {
 	if cfg.OpenGateway == nil {
 		m.gatewayErr = runtime.ErrNoNetwork
 	}
-	b, err := os.ReadFile(cfg.File)
+	m.load()
+	return m
+}
+
+// load reads the addresses from disk, if they can be read. The caller holds mu, or is Open.
+func (m *Mesh) load() {
+	b, err := os.ReadFile(m.cfg.File)
 	if errors.Is(err, fs.ErrNotExist) {
-		return m
+		return
 	}
 	kept := new(addressBook)
 	if err == nil {
@@ -144,15 +152,14 @@ func Open(cfg Config) *Mesh {
 		err = kept.check()
 	}
 	if err != nil {
-		cfg.Log.WithError(err).WithField("file", cfg.File).
+		m.cfg.Log.WithError(err).WithField("file", m.cfg.File).
 			Warn("the addresses of services cannot be read, and new ones are handed out: restart the tasks of this node if they do not find services")
-		return m
+		return
 	}
 	if kept.Tasks == nil {
 		kept.Tasks = m.book.Tasks
 	}
 	m.book = kept
-	return m
 }
 
 // Local returns where a program that runs on this node without a container reaches a service of its
@@ -218,6 +225,7 @@ func (m *Mesh) Run(ctx context.Context) {
 	m.mu.Lock()
 	m.stop()
 	m.closeEndpoints(func(endpoint) bool { return true })
+	m.handed.Close()
 	m.mu.Unlock()
 	m.serving.Wait()
 }
@@ -287,7 +295,7 @@ var errNoTable = errors.New("this node does not know the services yet")
 // apply brings addresses, DNS servers and listeners in line with the last table. The caller holds mu.
 func (m *Mesh) apply() {
 	t := m.table.Load()
-	if t == nil || m.ctx.Err() != nil {
+	if t == nil || m.ctx.Err() != nil || m.phase == retired {
 		return // the listeners of the last agent keep connections waiting until the services are known
 	}
 	now := time.Now()
@@ -337,7 +345,7 @@ func (m *Mesh) flush() {
 
 // save writes the addresses to disk if they have changed. The caller holds mu.
 func (m *Mesh) save() {
-	if !m.unsaved.Load() {
+	if !m.unsaved.Load() || m.phase == retired {
 		return
 	}
 	b, err := json.MarshalIndent(m.book, "", "  ")

@@ -37,7 +37,7 @@ func hostPort(at netip.AddrPort) string {
 func (m *Mesh) Closed(ports []api.Port) map[int]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.table.Load() == nil || m.ctx.Err() != nil || m.stopping {
+	if m.table.Load() == nil || m.ctx.Err() != nil || m.phase != accepting {
 		return nil
 	}
 	m.apply()

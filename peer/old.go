@@ -1,0 +1,68 @@
+package peer
+
+import (
+	"context"
+	"time"
+
+	"github.com/exitae337/orchestergo/gossip/relay"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/reload"
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
+
+// An Old is what stays of a node whose agent is reloaded: its connections from and to tasks, and those that it relays.
+type Old struct {
+	Peers int // with how many other nodes it was connected
+
+	peer  *Peer
+	relay *relay.Relay // nil in virtual time
+}
+
+// Linger has p go on accepting and carrying connections after Run, which frees all else for a successor. When Run has returned, the caller
+// has to call Retire of the result, and then Drain. The node needs a tunnel.
+func (p *Peer) Linger(ctx context.Context) *Old {
+	old := &Old{Peers: p.Network.ConnectedPeers(), peer: p, relay: p.state.Membership.DetachRelay()}
+	p.old.Store(old)
+	p.Network.Linger(ctx)
+	return old
+}
+
+// Retire leaves new connections to the successor, and returns the listeners for it.
+func (o *Old) Retire(ctx context.Context) reload.Listeners {
+	listeners := o.peer.Network.Retire(ctx)
+	if o.relay != nil {
+		o.relay.Retire()
+	}
+	return listeners
+}
+
+// Drain waits for the end of the open connections, or of ctx. Then it closes all.
+func (o *Old) Drain(ctx context.Context) {
+	o.peer.Network.AwaitIdle(ctx)
+	o.peer.Network.Close()
+	o.peer.state.CloseHost()
+	if o.relay == nil {
+		return
+	}
+	defer o.relay.Close()
+	for {
+		circuits, _ := o.relay.Stats()
+		if circuits == 0 || !timing.Sleep(ctx, time.Second) {
+			return
+		}
+	}
+}
+
+// countOldAgents tells the core how many old agents there are, until none is left or ctx ends. Only the next reload adds one.
+func (p *Peer) countOldAgents(ctx context.Context) error {
+	for told := 0; ; {
+		count := reload.CountOld(p.state.Config.Dir.Path)
+		if count != told {
+			p.state.Update(func(c *core.Core) { c.SetOldAgents(count) })
+			told = count
+		}
+		if count == 0 || !timing.Sleep(ctx, time.Second) {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package reload
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/runtime/timing"
+)
+
+// Each old agent keeps a file locked, by which the agent counts it. It ends when that is removed.
+const oldSuffix = ".old"
+
+const (
+	// StopTime is how long an agent that stops waits for open requests and connections. An upgrade kills it after twice that.
+	StopTime = 3 * time.Second
+
+	maxStay    = 24 * time.Hour
+	maxAlone   = 30 * time.Second // without an agent, nobody would tell an old one that a member was put out
+	checkEvery = 500 * time.Millisecond
+)
+
+// Why an old agent ends before its connections have.
+var (
+	errDayOver     = errors.New("it has stayed for a day")
+	errOtherSecret = errors.New("the node has left its cluster, or that has another secret")
+	errAlone       = errors.New("the node has no agent any more")
+	errStopped     = errors.New("the agent was stopped")
+)
+
+// Stay counts a boot of this process as an old agent of dir, until end is called. The cause of the context that it returns says why the
+// connections of that boot have to end. Secret is the one with which they were made. The end of ctx counts as a stop.
+func Stay(ctx context.Context, dir *identity.Dir, boot string, secret identity.Secret) (_ context.Context, end func()) {
+	return stayFor(ctx, maxStay, dir, boot, secret)
+}
+
+func stayFor(ctx context.Context, limit time.Duration, dir *identity.Dir, boot string, secret identity.Secret) (context.Context, func()) {
+	staying, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	path := filepath.Join(dir.Path, folder, boot+oldSuffix)
+	f, err := createLocked(path)
+	if err != nil { // nobody could end it later
+		time.AfterFunc(StopTime, func() { cancel(err) })
+		return staying, func() { cancel(nil) }
+	}
+	go func() {
+		began := time.Now()
+		agentSeen := began
+		for timing.Sleep(staying, checkEvery) {
+			if !identity.LockFree(dir.LockPath()) {
+				agentSeen = time.Now()
+			}
+			current, _, _ := dir.Secret() // one that cannot be read may be another one
+			_, removed := os.Stat(path)
+			switch {
+			case current != secret:
+				cancel(errOtherSecret)
+			case time.Since(began) >= limit:
+				cancel(errDayOver)
+			case time.Since(agentSeen) >= maxAlone:
+				cancel(errAlone)
+			case removed != nil || ctx.Err() != nil:
+				timing.Sleep(staying, StopTime)
+				cancel(errStopped)
+			}
+		}
+	}()
+	return staying, func() {
+		cancel(nil)
+		_ = os.Remove(path) // without its lock it does not count
+		_ = f.Close()
+	}
+}
+
+func createLocked(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// CountOld returns how many old agents a data directory has.
+func CountOld(dataDir string) (count int) {
+	for _, path := range filesWith(dataDir, oldSuffix) {
+		if !identity.LockFree(path) {
+			count++
+		}
+	}
+	return count
+}
+
+// StopOld has the old agents of a data directory stop. It does not wait for that. The agent cannot be reloaded afterwards.
+func StopOld(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, folder)) }
+
+// filesWith returns the paths of the files in folder that have a suffix.
+func filesWith(dataDir, suffix string) (paths []string) {
+	files, _ := os.ReadDir(filepath.Join(dataDir, folder)) // only agents under systemd have it
+	for _, f := range files {
+		if filepath.Ext(f.Name()) == suffix {
+			paths = append(paths, filepath.Join(dataDir, folder, f.Name()))
+		}
+	}
+	return paths
+}

@@ -1,0 +1,52 @@
+package reload
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/identity"
+)
+
+func TestStay(t *testing.T) {
+	for name, tt := range map[string]struct {
+		event func(*identity.Dir) error
+		want  error
+		after time.Duration
+	}{
+		"nothing happens":     {func(*identity.Dir) error { return nil }, errDayOver, time.Minute},
+		"a member is put out": {func(d *identity.Dir) error { return d.SetSecret(identity.NewSecret()) }, errOtherSecret, checkEvery},
+		"the node leaves":     {(*identity.Dir).Forget, errOtherSecret, checkEvery},
+		"the agent stops":     {func(d *identity.Dir) error { return StopOld(d.Path) }, errStopped, checkEvery + 3*time.Second},
+		"the agent dies":      {(*identity.Dir).Close, errAlone, 30 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dir, err := identity.Open(t.TempDir())
+				testkit.Must(t, err)
+				defer dir.Close()
+				secret := identity.NewSecret()
+				testkit.Must(t, errors.Join(dir.SetSecret(secret), os.Mkdir(dir.File(folder), 0o700)))
+				testkit.Must(t, os.WriteFile(dir.File("reload/killed.old"), nil, 0o600))
+				began := time.Now()
+				staying, end := stayFor(t.Context(), time.Minute, dir, "b1", secret)
+				if got := CountOld(dir.Path); got != 1 {
+					t.Errorf("got %d old agents, want 1", got)
+				}
+				testkit.Must(t, tt.event(dir))
+				<-staying.Done()
+				if got, after := context.Cause(staying), time.Since(began); !errors.Is(got, tt.want) || after != tt.after {
+					t.Errorf("got %q after %s, want %q after %s", got, after, tt.want, tt.after)
+				}
+				end()
+				if got := CountOld(dir.Path); got != 0 {
+					t.Errorf("got %d old agents in the end, want 0", got)
+				}
+			})
+		})
+	}
+}
