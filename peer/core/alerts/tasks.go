@@ -31,6 +31,9 @@ func aboutTasks(in Input, j *record.Job) (out []api.Alert) {
 		wanted++
 		k := j.Slot(i)
 		kind, since := troubleOf(w, j, k)
+		if a := w.Slots(k); kind == "" && relapses(w, j, a) { // that lasts for hours, and must hide nothing worse
+			kind, since = api.AlertTaskCrashing, a.Crashes.First
+		}
 		if kind == "" {
 			continue
 		}
@@ -138,8 +141,7 @@ func deadPort(j *record.Job, a *record.Assignment) (first *api.Port) {
 // isCrashing reports whether the task of the attempt a ends again and again.
 //
 // A task that runs again has to outlast twice the time for which it has crashed, within limits. So one that crashes every few minutes
-// stays alerted, and one that only had to wait for its database is soon forgotten. One that crashes a few times a day has to
-// outlast twice the longest time between two crashes.
+// stays alerted, and one that only had to wait for its database is soon forgotten.
 func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 	c := a.Crashes
 	switch {
@@ -147,14 +149,21 @@ func isCrashing(w *world.World, j *record.Job, a *record.Assignment) bool {
 		return false
 	case c.Count == 0 && w.Node(a.Owner()).Version != w.Node(w.Self).Version: // an earlier release records no crashes
 		return (a.Failures > 0 || a.Restarts >= minCrashes) && (a.State != api.Running || w.Now.Sub(a.StartedAt) < minCalm)
-	case c.Relapses >= minRelapses && !hasLasted(w, c.Last, 2*c.LongestGap):
-		return true
 	case c.Count < minCrashes:
 		return false
 	}
 	calm := min(max(2*c.Last.Sub(c.First), minCalm), record.SteadyAfter)
 	down := a.State != api.Running && a.StartedAt.Before(c.Last) && (a.Failures > 0 || a.Restarts > 0) // not merely moved
 	return down || !hasLasted(w, c.Last, calm)
+}
+
+// relapses reports whether the task of the attempt a, which may be nil, crashes several times a day. It has to outlast twice the longest
+// time between two crashes.
+func relapses(w *world.World, j *record.Job, a *record.Assignment) bool {
+	if a == nil || !a.IsCurrent(j) || a.IsOver(j) || a.State == api.Complete || isRun(j) {
+		return false
+	}
+	return a.Crashes.Relapses >= minRelapses && !hasLasted(w, a.Crashes.Last, 2*a.Crashes.LongestGap)
 }
 
 // unservedSince returns since when nothing has served the wanted slot k of j. It returns false if something does, or if a live node is

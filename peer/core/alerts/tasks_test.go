@@ -169,6 +169,9 @@ func TestAlertOfRareCrashes(t *testing.T) {
 			if tt.want != "" {
 				c.Wait(tt.every)
 				c.Says(c.Wants("when the fifth is due", "task_crashing/app"), tt.want, "orch logs app")
+				c.Runs(runtime.Unhealthy)
+				c.Wants("when something worse happens", "task_unhealthy/app")
+				c.Runs(runtime.Healthy)
 				c.Wait(tt.every)
 			}
 			c.Wants("in the end")
