@@ -31,7 +31,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
-// A Network is the part of a node that carries connections. It implements [api.DomainServer], and the methods of
+// A Network is the part of a node that carries connections. It implements most of [api.DomainServer], and the methods of
 // [api.Service] about services.
 type Network struct {
 	state *state.State
