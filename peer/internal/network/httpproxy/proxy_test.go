@@ -253,7 +253,8 @@ func FuzzClient(f *testing.F) {
 	trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	table := routing{sites: map[string]*site{"*.test": {routes: []*route{{path: "/api"}}}}}
 	f.Fuzz(func(t *testing.T, chain, proto, host, path string) {
-		r := &http.Request{RemoteAddr: "192.0.2.1:1", Header: http.Header{"X-Forwarded-For": {chain}, "X-Forwarded-Proto": {proto}, "Forwarded": {proto}}}
+		header := http.Header{"X-Forwarded-For": {chain}, "X-Forwarded-Proto": {proto}, "Forwarded": {proto}}
+		r := &http.Request{RemoteAddr: "192.0.2.1:1", Header: header}
 		if c := clientOf(r, trusted); c.chain != stranger || c.https {
 			t.Errorf("a stranger is believed: %+v", c)
 		}
