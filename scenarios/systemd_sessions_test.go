@@ -47,7 +47,8 @@ func openWebSocket(t testing.TB, m *systemdtest.Machine, domain string) liveSess
 	t.Helper()
 	conn := talkTo(t, m, "bash -c 'exec 3<>/dev/tcp/"+domain+"/80; cat <&0 >&3 2>&- & cat <&3'")
 	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
-	socket, _, err := websocket.Dial(t.Context(), "ws://"+domain+"/socket", &websocket.DialOptions{HTTPClient: &http.Client{Transport: transport}})
+	client := &http.Client{Transport: transport}
+	socket, _, err := websocket.Dial(t.Context(), "ws://"+domain+"/socket", &websocket.DialOptions{HTTPClient: client})
 	must(t, err)
 	return func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), sessionPatience)

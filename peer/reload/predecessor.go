@@ -54,7 +54,7 @@ func Succeed(ctx context.Context, dataDir string) (*Predecessor, error) {
 func succeed(ctx context.Context, socket string, result *os.File) (*Predecessor, error) {
 	c, err := net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: socket})
 	if err != nil {
-		return nil, fmt.Errorf("the agent that runs cannot be reloaded, as one of 0.4.0 or with another data directory: restart it (%w)", err)
+		return nil, fmt.Errorf("the agent cannot be reloaded, as one of 0.4.0 or with another data directory: restart it (%w)", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	var released message

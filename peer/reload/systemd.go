@@ -24,7 +24,7 @@ const (
 )
 
 // ErrOtherCommand is the error of [Start] if the agent was started in a way that only systemd can repeat.
-var ErrOtherCommand = errors.New("ExecStart of the unit is not the command line of the agent: it has changed, or has variables or a wrapper")
+var ErrOtherCommand = errors.New("the unit's ExecStart is not the agent's command line: it has changed, or has variables or a wrapper")
 
 // Start starts a successor for the agent of a systemd unit, and returns nil when that is the agent. Otherwise it kills the successor.
 // It has to run as ExecReload of the unit, whose environment, limits and log the successor inherits.

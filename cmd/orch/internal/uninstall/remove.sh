@@ -67,7 +67,8 @@ if [ -n "$docker" ]; then
 fi
 
 if [ -d "$dir" ]; then
-	(cd "$dir" && rm -rf --one-file-system key engine images.json gateway warden crash reload copies carried versions.vary orch-api.sock lock)
+	(cd "$dir" &&
+		rm -rf --one-file-system key engine images.json gateway warden crash reload copies carried versions.vary orch-api.sock lock)
 	prune "$dir"
 fi
 rmdir /var/lib/orch 2>/dev/null || true # systemd makes it also for an agent that has another directory
