@@ -130,7 +130,7 @@ func TestReloadBehindNAT(t *testing.T) {
 	r := newReloadRig(t, f)
 	f.second.Await(t, "orch nodes --format '{{.Name}}:{{.Via}}'", "third:first")
 	r.upgradeAll(t)
-	f.first.Must(t, "orch rm pg web")
+	f.first.Must(t, "orch rm pg psql web") // an idle psql would keep its half of the connection open
 	f.second.Await(t, oldAgents, "^0 0 0\n")
 
 	// An agent whose command line has changed can only be restarted.

@@ -16,8 +16,9 @@ const (
 	// startLimit is how long a successor may take until it is the agent. Leases of tasks run out after 30 seconds, and the agent may
 	// need time to start the node again.
 	startLimit = 15 * time.Second
-	// MeetLimit is how long a successor waits for the nodes with which its predecessor was connected.
-	MeetLimit = 8 * time.Second
+	// MeetLimit is how long a successor waits for the nodes with which its predecessor was connected. Those behind NAT call it only
+	// when gossip has missed the predecessor, after about six seconds.
+	MeetLimit = 10 * time.Second
 
 	predecessorVariable = "RELOAD_PREDECESSOR" // gives a successor the process ID of the agent
 	resultFD            = 3                    // of the pipe from a successor to Start
