@@ -116,6 +116,7 @@ type Replica struct {
 type replicaPeer struct {
 	generation int           // increases when earlier syncs with the peer no longer count
 	synced     string        // boot of the peer with which a sync completed in this generation, or ""
+	syncedAt   time.Time     // when this node began the last of its own syncs with the peer that completed
 	behind     bool          // the peer missed something: sync with it soon
 	firstSync  bool          // a goroutine tries the first sync of a connection
 	syncSlot   chan struct{} // held by the one goroutine that syncs with the peer
@@ -343,6 +344,11 @@ func (r *Replica) Value(name string) []byte { return r.store.Value(name) }
 // SetValue stores v under name in the data file, and returns when it is on disk. nil deletes it.
 func (r *Replica) SetValue(ctx context.Context, name string, v []byte) error {
 	return r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})(ctx)
+}
+
+// QueueValue is like SetValue, and does not wait for the disk.
+func (r *Replica) QueueValue(name string, v []byte) {
+	r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})
 }
 
 // expireLoop regularly drops the tombstones that are due.

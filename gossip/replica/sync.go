@@ -38,6 +38,15 @@ func (r *Replica) Synced(id peer.ID) bool {
 	return p != nil && p.synced != ""
 }
 
+// SyncedSince reports whether a sync with id has completed that this node began at t or later. Those that id began do not count, since
+// their first message may be older.
+func (r *Replica) SyncedSince(id peer.ID, t time.Time) bool {
+	r.peersMu.Lock()
+	defer r.peersMu.Unlock()
+	p := r.peers[id]
+	return p != nil && !p.syncedAt.Before(t)
+}
+
 // syncedBoot reports whether a sync has completed on the current connection with exactly that boot of id.
 func (r *Replica) syncedBoot(id peer.ID, boot string) bool {
 	r.peersMu.Lock()
@@ -79,7 +88,25 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 		r.markBehind(id)
 		return fmt.Errorf("sync with %s: %w", id, err)
 	}
+	r.peersMu.Lock()
+	defer r.peersMu.Unlock()
+	p.syncedAt = began
 	return nil
+}
+
+// StartSync syncs with id in the background, unless such a sync is in progress.
+func (r *Replica) StartSync(id peer.ID) {
+	r.peersMu.Lock()
+	busy := len(r.peer(id).syncSlot) > 0
+	r.peersMu.Unlock()
+	if busy {
+		return
+	}
+	r.spawn(func(ctx context.Context) {
+		if err := r.SyncNow(ctx, id); err != nil && ctx.Err() == nil {
+			r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("sync failed")
+		}
+	})
 }
 
 func (r *Replica) syncWith(ctx context.Context, id peer.ID) (err error) {
@@ -355,11 +382,7 @@ func (r *Replica) endFirstSync(id peer.ID) {
 func (r *Replica) syncLoop(ctx context.Context) {
 	for timing.Sleep(ctx, jitter(r.cfg.SyncEvery)) {
 		for _, id := range r.pickPeers() {
-			r.spawn(func(ctx context.Context) {
-				if err := r.SyncNow(ctx, id); err != nil && ctx.Err() == nil {
-					r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("sync failed")
-				}
-			})
+			r.StartSync(id)
 		}
 	}
 }

@@ -34,6 +34,7 @@ type Cluster interface {
 	RouteTo(id string) members.Route                         // how this node reaches that one, or last did
 	Get(key string) (gossip.Record, bool)                    // the record in the table
 	Synced(id api.NodeID) bool                               // that node and this one have compared tables since they started
+	SyncedSince(id api.NodeID, t time.Time) bool             // a sync with that node has completed that this one began at t or later
 	EverSynced() bool                                        // this node has compared tables with some node since it started
 	Apart() []members.VersionConflict                        // nodes whose releases are too far apart to talk
 	Address() string                                         // the address of this node's gossip
@@ -110,6 +111,7 @@ type Core struct {
 	actsSince time.Time      // when the node began to act, or went on after a stall
 	joined    bool           // other nodes are known to reach this one
 	lastTick  tickTime
+	viewState viewState
 	clock     clockCheck
 	departure departure
 	published publication
@@ -158,6 +160,7 @@ func New(cfg Config) *Core {
 		awards: bidding.NewLatestSeq(awardedSlots), callers: map[caller]time.Time{},
 		preparing: map[preparationKey]*preparation{}, failures: map[string]*recentFailures{}, absentImages: map[string]time.Time{},
 		slots: map[record.SlotKey]*slotState{}, stopAsked: map[string]time.Time{}, driverFaults: map[string]string{},
+		viewState: viewState{catchUp: newCatchUp(booted, cfg.Started, catchUpPatience), off: map[api.NodeID]bool{}},
 	}
 	c.volumes = volumes.New(volumes.Config{
 		Self: cfg.ID, Name: cfg.Name, Started: cfg.Started, Writer: c.writer, Index: c.index, Log: cfg.Log,
@@ -202,6 +205,7 @@ func (c *Core) view(now time.Time) *world.World {
 	}
 	w.Clock = c.clockState(w.Nodes, now)
 	c.attachIndex(w, c.index)
+	w.Stale, w.StaleSince = c.whyStale(w)
 	return w
 }
 

@@ -47,7 +47,7 @@
 // What is left in this package has state that outlives a tick.
 //
 //	the loop         core.go, table.go, tick.go, flow.go, slots.go, edit.go
-//	membership       ready.go, member.go, nodes.go, tags.go, clock.go, leave.go
+//	membership       ready.go, current.go, member.go, nodes.go, tags.go, clock.go, leave.go
 //	odd machines     clone.go, engines.go, lost_table.go
 //	as coordinator   auction.go, retry.go, stepin.go, release.go, once.go, schedule.go
 //	as bidder        bid.go, ledger.go, prepare.go, accept.go

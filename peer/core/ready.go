@@ -20,6 +20,7 @@ const stallAfter = plan.PatienceMin
 // first of a new cluster.
 func (c *Core) Wake(now time.Time) (begin bool) {
 	c.noteStall(now)
+	c.noteSyncs(now)
 	if !c.acts() {
 		c.rememberContacts(c.nodes(now))
 	}
@@ -42,6 +43,7 @@ func (c *Core) Begin(now time.Time, stored error) {
 		return
 	}
 	c.actsSince, c.notReady = now, nil
+	c.noteSyncs(now)
 	clear(c.index.Displaced) // no agent has looked after these tasks, and their replacements have served
 	c.log.WithField("after", now.Sub(c.cfg.Started).Round(time.Millisecond)).Info("ready")
 }
@@ -53,18 +55,27 @@ type tickTime struct {
 }
 
 // noteStall notes the time of a tick, and whether the agent's process has not run for a while before it. After such a stall, other nodes
-// may have acted in this one's place, and it has yet to hear of that. So it waits as if it had just become ready. A node that is late at
-// every tick waits only once, or no node would act when all of them are slow.
+// may have acted in this one's place, and it has yet to hear of that. So it catches up, and waits as if it had just become ready.
+// A node that is late at every tick waits only once, or no node would act when all of them are slow.
 func (c *Core) noteStall(now time.Time) {
-	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
-	late := wall.Sub(c.lastTick.at) > stallAfter
+	c.viewState.catchUp = c.catchUpAt(now)
+	late := c.stallBefore(now) > 0
 	if c.acts() && late && !c.lastTick.late {
 		c.actsSince = now
 	}
 	if late { // the grants of volume leases may have expired
 		c.volumes.NoteStall(now)
 	}
-	c.lastTick.at, c.lastTick.late = wall, late
+	c.lastTick.at, c.lastTick.late = now.Round(0), late
+}
+
+// stallBefore returns the time since the last tick if that counts as a stall, and otherwise 0.
+func (c *Core) stallBefore(now time.Time) time.Duration {
+	wall := now.Round(0) // the monotonic clock stands still while a machine sleeps
+	if gap := wall.Sub(c.lastTick.at); gap > stallAfter {
+		return gap
+	}
+	return 0
 }
 
 // whyNotReady returns why this node must not act yet, or nil.

@@ -11,7 +11,7 @@ import (
 // While a relay restarts, the members that meet only through it lose each other. Each side would take the other for dead and start its
 // tasks a second time. So the goodbye of a relay also counts for the members that were reached through it.
 //
-// That only puts off repairs, failovers and scheduled runs. Such a member is not up: it has no vote, and leases run out as in any
+// Until they have met again, their views are not current. Such a member is not up: it has no vote, and leases run out as in any
 // partition.
 
 // relayGrace is how long members have to meet again after their relay is back. Both have to dial it first, and the relay waits as long
@@ -40,6 +40,16 @@ func (c *Core) awaitRelays(nodes map[api.NodeID]*world.Node, now time.Time) {
 			n.Reason = reason.New(reason.RelayRestarts, relay.NameOr(relay.ID.Short())).String()
 		}
 	}
+}
+
+// awaitedRelay returns a relay whose restart keeps some member from this node, or nil. Each side may then have a coordinator of its own.
+func awaitedRelay(nodes map[api.NodeID]*world.Node) (relay *world.Node) {
+	for _, n := range nodes {
+		if n.AwaitsRelay && (relay == nil || n.Via < relay.ID) {
+			relay = nodes[n.Via]
+		}
+	}
+	return relay
 }
 
 // awaitedUntil returns until when the member n is waited for because its relay restarts. That may be in the past.

@@ -60,11 +60,8 @@ func (c *Core) dueRuns(w *world.World) (out []action.Action) {
 
 // beginsRuns reports whether it is up to this node to begin the due run of the scheduled job j. The coordinator does so at once. It may
 // have a wrong clock, so the next ranks step in after a while. They need a majority for their own clocks, or two nodes would undo each
-// other's timers. While a relay restarts, the run waits, since each side would start its tasks.
+// other's timers.
 func (c *Core) beginsRuns(w *world.World, j *record.Job) bool {
-	if w.AwaitsRelay() && !j.Lifecycle().AtMostOnce {
-		return false
-	}
 	rank := w.JobDuty(j).Turn()
 	if rank <= 0 || w.Clock != world.ClockRight {
 		return rank == 0

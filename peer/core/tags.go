@@ -16,7 +16,7 @@ import (
 
 // Limits in bytes, so that all tags fit beside their names and what gossip adds.
 const (
-	tagRoom  = 400 // for all values together
+	tagRoom  = 397 // for all values together
 	maxFault = 120
 	maxZone  = 128
 
@@ -39,11 +39,14 @@ func (c *Core) Tags() map[string]string {
 		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","),
 		world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
 		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),
-		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "2", world.TagTableLost: "",
+		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "2", world.TagTableLost: "", world.TagStale: "",
 		world.TagDisk: world.EncodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {
 		tags[world.TagTableLost] = "1"
+	}
+	if c.acts() && c.wasStale() {
+		tags[world.TagStale] = "1"
 	}
 	if c.cfg.Snap {
 		tags[world.TagSnap] = "1"

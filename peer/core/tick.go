@@ -28,6 +28,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	w := c.view(now)
 	c.rememberContacts(w.Nodes)
 	c.noteClock(w)
+	c.noteOff(w)
 	c.lastNodes = w.Nodes
 	c.volumes.RestoreRemoved(w)
 	c.expirePins(w)

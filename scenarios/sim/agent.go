@@ -55,6 +55,7 @@ type link struct {
 	connected   bool
 	boot        string // the boot ID of the agent on the other side
 	synced      bool
+	syncedAt    time.Time // when this agent began the last of its own syncs that completed
 	behind      bool
 	seen        time.Duration // when gossip last heard the node
 	tagsVersion int           // the other agent's tagsVersion when gossip last brought its tags
@@ -89,6 +90,7 @@ func newAgent(h *host, boot string) *agent {
 	a.core.SetMounted(h.mounts)
 	h.tellMounts(a)
 	a.core.SetTableLoss(h.loss)
+	a.core.LoadOffMembers(h.disk.off)
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
@@ -199,6 +201,10 @@ func (s clusterView) EverSynced() bool                         { return s.a.ever
 func (s clusterView) Apart() []members.VersionConflict         { return nil } // all run one release
 func (s clusterView) Address() string                          { return s.a.host.name + ":7071" }
 
+func (s clusterView) SyncedSince(id api.NodeID, t time.Time) bool {
+	return !s.a.link(id).syncedAt.Before(t)
+}
+
 // tickSoon schedules a tick in 10 ms, unless one is scheduled.
 func (a *agent) tickSoon() {
 	if a.tickPending {
@@ -228,6 +234,7 @@ func (a *agent) tick() {
 	_, actions := a.core.Tick(a.now())
 	a.flush()
 	a.checkEarlier()
+	a.keepViewCurrent()
 	for _, act := range actions {
 		switch action := act.(type) {
 		case action.Auction:
@@ -254,6 +261,16 @@ func (a *agent) tick() {
 	a.departs = a.core.HasLeft()
 	if a.departs {
 		a.execute(a.core.Depart())
+	}
+}
+
+// keepViewCurrent begins the syncs with which the core catches up, and stores which members are off.
+func (a *agent) keepViewCurrent() {
+	for _, id := range a.core.DueSyncs(a.now()) {
+		a.sync(id)
+	}
+	if ids, changed := a.core.OffMembersToStore(); changed {
+		a.host.disk.off = ids
 	}
 }
 

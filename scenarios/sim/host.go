@@ -47,10 +47,11 @@ type host struct {
 type disk struct {
 	records map[string]gossip.Record
 	meta    gossip.Meta
+	off     []api.NodeID // the members that are off
 }
 
 func (d disk) copy() disk {
-	return disk{records: maps.Clone(d.records),
+	return disk{records: maps.Clone(d.records), off: d.off,
 		meta: gossip.Meta{Floor: d.meta.Floor, LastSync: d.meta.LastSync, Heard: maps.Clone(d.meta.Heard)}}
 }
 

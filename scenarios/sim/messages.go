@@ -133,6 +133,7 @@ func (a *agent) push(id api.NodeID, recs []gossip.Record, forward bool, done fun
 // syncExchange is one sync of two agents' tables. Its messages arrive in order, or the sync breaks off.
 type syncExchange struct {
 	n        int
+	began    time.Time // by the clock of the first side
 	sides    [2]*agent
 	sessions [2]*gossip.Session
 	boots    [2]string
@@ -146,7 +147,7 @@ func (a *agent) sync(id api.NodeID) {
 		return
 	}
 	a.sim.syncs++
-	c := &syncExchange{n: a.sim.syncs}
+	c := &syncExchange{n: a.sim.syncs, began: a.now()}
 	l.syncing = c.n
 	a.after(5*time.Second, func() {
 		if l.syncing == c.n {
@@ -247,6 +248,9 @@ func (a *agent) completed(c *syncExchange, side int) {
 	l := a.link(c.sides[1-side].id)
 	if l.connected && l.boot == c.boots[1-side] {
 		l.synced, l.behind = true, false
+	}
+	if side == 0 {
+		l.syncedAt = c.began
 	}
 	a.everSynced = true
 	if l.syncing == c.n {

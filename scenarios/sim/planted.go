@@ -84,6 +84,7 @@ func trustNewcomers(c *core.Core) core.Faults {
 
 // neverPaused is a planted bug: a node that has just started or stalled coordinates its jobs at once.
 func neverPaused(w *world.World) {
+	w.Stale = nil
 	nodesAs(w, func(n *world.Node) { n.New = n.New && n.ID != w.Self })
 }
 
@@ -111,7 +112,10 @@ func nobodyDies(w *world.World) {
 }
 
 // noGrace is a planted bug: a node that is not known to be alive counts as dead at once.
-func noGrace(w *world.World) { nodesAs(w, func(n *world.Node) { n.UnknownUntil = time.Time{} }) }
+func noGrace(w *world.World) {
+	w.Stale = nil
+	nodesAs(w, func(n *world.Node) { n.UnknownUntil = time.Time{} })
+}
 
 // noFreeze is a planted bug: jobs that freeze in a partition are replaced like any other.
 func noFreeze(w *world.World) { jobsAs(w, func(j *api.Job) { j.OnPartition = "replace" }) }

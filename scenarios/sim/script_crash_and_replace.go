@@ -3,6 +3,9 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script crashes the host of a task, which other nodes must replace within seconds. The host starts again
@@ -18,5 +21,7 @@ var _ = register(Script{
 	bugs: []Bug{
 		{Name: "slow-death", Rule: "a node whose process has ended is dead at once", SlowDeath: true, Seed: 1},
 		{Name: "act-unsettled", Rule: "a node that is not ready does nothing", Unsettled: true},
+		plant("stays-steady", "a steady job is examined again when a node with one of its tasks changes",
+			core.Faults{Bug: planted.StaysSteady}),
 	},
 })

@@ -30,7 +30,7 @@ var _ = register(Script{
 		p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobFailover, "kill", 0)
 	},
 	bugs: []Bug{
-		plant("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(2),
+		plant("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(46),
 		plant("lease-after-guard", "no node can take over before the tasks that run have their leases",
 			core.Faults{Bug: planted.OpensFailoverEarly}),
 	},

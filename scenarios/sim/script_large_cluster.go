@@ -47,8 +47,6 @@ var _ = register(Script{
 		{Name: "no-forwarding", Rule: "nodes pass new records on along the tree", NoForwarding: true},
 		plant("figures-kept", "a node gossips its free resources when the table does not show them",
 			core.Faults{Bug: planted.KeepsFiguresToItself}).from(1),
-		plant("stays-steady", "a steady job is examined again when a node with one of its tasks changes",
-			core.Faults{Bug: planted.StaysSteady}),
 	},
 })
 

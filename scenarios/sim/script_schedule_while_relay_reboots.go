@@ -26,6 +26,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		plant("run-in-each-home", "a scheduled run waits while members are cut off by the restart of their relay",
-			core.Faults{World: func(w *world.World) { nodesAs(w, func(n *world.Node) { n.AwaitsRelay = false }) }}),
+			core.Faults{World: func(w *world.World) { w.Stale = nil }}),
 	},
 })

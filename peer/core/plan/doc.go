@@ -16,6 +16,8 @@
 // care of it, and step in if none does. Moves and updates are in no hurry, so they are left to the coordinator, unless only
 // gossip reaches it.
 //
+// A node whose view is not current leaves alone what others may have done already, see [world.World.WhySlotStale].
+//
 // A batch job that forbids restarts runs each task at most once. Nodes that do not see each other cannot agree on who
 // starts a task, so one node alone awards the tasks of such a job, see [record.Awarder], and nobody steps in. The oldest
 // member succeeds that node only when it is no longer a member.

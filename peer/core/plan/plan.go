@@ -37,6 +37,9 @@ func Plan(w *world.World) []action.Action {
 // and one request to the higher ranks.
 func planJob(w *world.World, j *record.Job, r *rank) []action.Action {
 	t := tallyOf(w, j, r)
+	if w.WhyJobStale(j) != nil {
+		t = tally{open: t.open, ask: t.ask} // moves, updates and rollbacks wait
+	}
 	if back := rollBack(w, j, t); back != nil && len(r.higher()) == 0 {
 		return []action.Action{*back}
 	}

@@ -66,6 +66,9 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 	if w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 		return // no node could start the task
 	}
+	if w.WhySlotStale(j, k) != nil {
+		return
+	}
 	higher := r.higher()
 	lost := a != nil && a.State.Live()
 	switch {

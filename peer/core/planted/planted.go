@@ -36,6 +36,9 @@ const (
 	KeepsFiguresToItself
 	StaysSteady
 	SpreadsCanaries
+	ActsAfterBoot
+	ActsAfterSleep
+	TrustsAnyWitness
 )
 
 // ForgetsStarts reports whether the node does not remember which tasks it is starting.
@@ -115,6 +118,15 @@ func (b Bug) RebalancesAtOnce() bool { return b == RebalancesAtOnce }
 
 // IgnoresRelayRestart reports whether the node takes members for dead while the relay through which it reaches them restarts.
 func (b Bug) IgnoresRelayRestart() bool { return b == IgnoresRelayRestart }
+
+// ActsAfterBoot reports whether the node takes its view for current as soon as it is ready.
+func (b Bug) ActsAfterBoot() bool { return b == ActsAfterBoot }
+
+// ActsAfterSleep reports whether the node takes its view for current after a stall.
+func (b Bug) ActsAfterSleep() bool { return b == ActsAfterSleep }
+
+// TrustsAnyWitness reports whether the node takes its view for current after a sync with a node whose view is not.
+func (b Bug) TrustsAnyWitness() bool { return b == TrustsAnyWitness }
 
 // KeepsFiguresToItself reports whether the node leaves it to the table alone to show what it has free.
 func (b Bug) KeepsFiguresToItself() bool { return b == KeepsFiguresToItself }

@@ -136,6 +136,9 @@ func showSchedule(w *world.World, j *record.Job, s *api.Status) {
 	s.NextRun, s.SkippedRun = record.TimeOrNil(j.Due), record.TimeOrNil(j.Timer.Skipped)
 	switch {
 	case !j.Lifecycle().AtMostOnce:
+		if w.IsDue(j) && !w.IsCurrent() {
+			s.Reason = reason.Join(s.Reason, w.Stale.String())
+		}
 	case w.IsDue(j) && !w.Node(j.Awarder.Node).IsAwarderOf(j):
 		s.Reason = reason.New(reason.RunsAwarderAway, w.NameOf(j.Awarder.Node)).String()
 	case j.Awarder.Node == w.Self && w.Clock == world.ClockWrong:

@@ -44,7 +44,7 @@ func PendingOf(w *world.World, job string, incarnation int64) map[int]Pending {
 		if m == nil || len(out) >= maxPending {
 			continue
 		}
-		if m.Vacancy != nil && m.Vacancy.AuctionID != "" {
+		if m.Vacancy != nil && (m.Vacancy.AuctionID != "" || w.WhySlotStale(j, k) != nil) {
 			why := WhyWaits(w, j, k)
 			out[i] = Pending{Why: why.String(), Code: why.Kind().Public(), AuctionID: m.Vacancy.AuctionID}
 		} else if m.Stay == (world.Stay{}) {

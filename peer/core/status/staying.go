@@ -60,11 +60,14 @@ func WhyDataApart(w *world.World, j *record.Job, k record.SlotKey) *reason.Reaso
 	return nil
 }
 
-// whyReplacedSoon says what another node is doing before it replaces the task of slot k of j, such as pulling the image. It
-// returns nil if no node is.
+// whyReplacedSoon says what another node is doing before it replaces the task of slot k of j, such as pulling the image, or
+// for whom this node waits first. It returns nil otherwise.
 func whyReplacedSoon(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 	if s := w.MemoryOf(k).Stay; s.Soon != "" && stayHolds(w, j, w.Slots(k), s) {
 		return reason.New(reason.ReplacedSoon, s.Soon)
+	}
+	if why := w.WhyJobStale(j); why != nil && ShouldReplace(w, j, k) {
+		return why
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func WhyWaits(w *world.World, j *record.Job, k record.SlotKey) *reason.Reason {
 		return why
 	}
 	if v := w.VacancyOf(k); v != nil {
-		return reason.FromText(v.Why)
+		return cmp.Or(w.WhySlotStale(j, k), reason.FromText(v.Why))
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func WhyNoFailoverYet(w *world.World, j *record.Job, k record.SlotKey) *reason.R
 		if !slices.ContainsFunc(w.Volumes(name), func(v *record.Volume) bool { return v.IsReplica() && !v.Damaged && w.IsReachable(v) }) {
 			return nil
 		}
-		return cmp.Or(whyAllRefuse(w, k, name), reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime)))
+		return cmp.Or(whyAllRefuse(w, k, name), w.Stale, reason.New(reason.FailsOver, time.Duration(primary.Quorum.LeaseTime)))
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ type candidacy struct {
 // duePromotions returns an action for each volume group whose primary is gone and of which this node has replicas. The flow then finds
 // out whether these are the newest.
 func (m *Manager) duePromotions(w *world.World) (out []action.Action) {
-	if m.engine == "" || w.Node(m.self).Moving() {
+	if m.engine == "" || w.Node(m.self).Moving() || !w.IsCurrent() {
 		return nil
 	}
 	var away []string

@@ -8,26 +8,36 @@ import (
 )
 
 // A Duty is work that one node should do for the cluster, with the order in which nodes take it on. Nodes that see
-// different members may each come first, so the work must do no harm if it is done twice.
+// different members may each come first, so the work must do no harm if it is done twice. A node whose view is not
+// current takes no turn.
 type Duty struct {
 	self  api.NodeID
 	ranks []api.NodeID
+	stale bool
 }
 
 // Duty returns the duty with that key, among the nodes that read records of that format: see [Ranks]. A released key
 // must not change, or nodes of different releases would disagree on the order.
 func (w *World) Duty(key string, format int) Duty {
-	return Duty{w.Self, Ranks(key, format, w.Nodes)}
+	return Duty{w.Self, Ranks(key, format, w.Nodes), !w.IsCurrent()}
 }
 
-// JobDuty returns the duty of coordinating j: see [World.Ranks].
-func (w *World) JobDuty(j *record.Job) Duty { return Duty{w.Self, w.Ranks(j)} }
+// JobDuty returns the duty of coordinating j: see [World.Ranks]. No other node can have done that of a job that runs at
+// most once, so any view will do for it.
+func (w *World) JobDuty(j *record.Job) Duty {
+	return Duty{w.Self, w.Ranks(j), !w.IsCurrent() && !j.Lifecycle().AtMostOnce}
+}
 
 // IsFirst reports whether the duty is up to this node.
 func (d Duty) IsFirst() bool { return d.Turn() == 0 }
 
 // Turn returns how many nodes come before this one, or -1 if it takes no turn.
-func (d Duty) Turn() int { return slices.Index(d.ranks, d.self) }
+func (d Duty) Turn() int {
+	if d.stale {
+		return -1
+	}
+	return slices.Index(d.ranks, d.self)
+}
 
 // TurnAfter is like [Duty.Turn] after that many tries, each of which has sent the first node to the end of the order.
 func (d Duty) TurnAfter(tries int) int {

@@ -60,6 +60,7 @@ type Node struct {
 	Tasks         int  // how many tasks the node has
 	OldAgents     int  // how many agents stay for their connections after a reload
 	TableLost     bool // the node's table was damaged or lost, and is not restored yet
+	Stale         bool // the node's view is not current; releases up to 0.4.0 do not tell
 	Snap          bool // the node's container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
@@ -252,16 +253,6 @@ func (w *World) MembersAlive() (alive, all int) {
 func (w *World) SeesHalf() bool {
 	alive, all := w.MembersAlive()
 	return 2*alive >= all
-}
-
-// AwaitsRelay reports whether the restart of a relay keeps some member from this node. Each side may then have a coordinator of its own.
-func (w *World) AwaitsRelay() bool {
-	for _, n := range w.Nodes {
-		if n.AwaitsRelay {
-			return true
-		}
-	}
-	return false
 }
 
 // SeesAllDataOf reports whether data binds every wanted slot of j to nodes that are up. Then no task of j can be doing well on

@@ -26,6 +26,7 @@ const (
 	TagReads     = "r"  // the newest format of a job's record that the node reads
 	TagKeeps     = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume
 	TagTableLost = "l"  // "1" while the node's table is lost
+	TagStale     = "o"  // "1" while the node's view is not current
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
 	TagSnap      = "sn" // "1" if the node's container engine was installed from snap
 	TagOldAgents = "g"  // how many old agents stay for their connections; missing if none does, or there is no room
@@ -47,6 +48,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	}
 	n.TableLost = tags[TagTableLost] != ""
 	n.DiskFree, n.DiskSize, n.Shortage = DecodeDisk(tags[TagDisk])
+	n.Stale = tags[TagStale] != ""
 	n.Snap = tags[TagSnap] != ""
 	n.OldAgents, _ = strconv.Atoi(tags[TagOldAgents])
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])

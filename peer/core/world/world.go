@@ -22,8 +22,10 @@ type World struct {
 	Now      time.Time      // the instant that the World shows
 	Clock    ClockState     // whether other nodes agree with this node's clock
 	NotReady *reason.Reason // why this node does not act; nil if it does
-	Stale    *reason.Reason // why this node's view may be old; nil if it is current
 	Loss     *TableLoss     // set while this node's table is lost
+
+	Stale      *reason.Reason // why this node's view may be old; nil if it is current, see [World.IsCurrent]
+	StaleSince time.Time      // when the wait for that reason began
 
 	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.
 	Index    *index.Index
@@ -89,10 +91,6 @@ func (w *World) DescribeWriter(s gossip.Stamp) string {
 
 // Ready returns nil if this node acts, and otherwise the error that tells a client why it does not.
 func (w *World) Ready() error { return NotReadyError(w.NodeName, w.NotReady) }
-
-// IsCurrent reports whether this node's view is current. If it is not, other nodes may have done things of which this one has yet to
-// hear. It then looks after its own tasks, and acts for nobody else.
-func (w *World) IsCurrent() bool { return w.Stale == nil }
 
 // NotReadyError returns the error that the named node is not ready for that reason, which asks the client to retry after a
 // second. It returns nil if why is nil.

@@ -3,6 +3,7 @@
 package lookup
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -159,6 +160,6 @@ func explain(t *api.Task, known status.Pending) {
 		} else if t.State == api.Lost && !strings.Contains(t.Reason, known.Why) {
 			t.Reason = reason.Join(t.Reason, known.Why)
 		}
-		t.Auction = known.AuctionID
+		t.Auction = cmp.Or(known.AuctionID, t.Auction)
 	}
 }

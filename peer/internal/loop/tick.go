@@ -162,6 +162,7 @@ func (l *Loop) decide(c *core.Core, now time.Time) (work []func(context.Context)
 		_ = l.state.Membership.SetTags(tags) // it logs a failure, and the old tags stay
 	}
 	if w, actions := c.Tick(now); w != nil {
+		l.state.KeepViewCurrent(c, now)
 		l.state.AddTickEvents(c, w, l.network)
 		work = append(l.queued, l.begin(c, w, actions)...)
 		l.queued = nil

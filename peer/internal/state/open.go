@@ -107,6 +107,7 @@ func (s *State) openTable(h host.Host) (err error) {
 		return true
 	})
 	s.openClaims()
+	s.loadOffMembers()
 	s.core.SetTableLoss(s.loss())
 	return nil
 }
@@ -131,6 +132,11 @@ func (c cluster) Apart() []members.VersionConflict { return c.state.Membership.V
 func (c cluster) Synced(id api.NodeID) bool {
 	pid, err := c.state.RPC.PeerID(id)
 	return err == nil && c.state.Table.Synced(pid)
+}
+
+func (c cluster) SyncedSince(id api.NodeID, t time.Time) bool {
+	pid, err := c.state.RPC.PeerID(id)
+	return err == nil && c.state.Table.SyncedSince(pid, t)
 }
 
 func (c cluster) Address() string {

@@ -72,6 +72,11 @@ func (c Cluster) Synced(id api.NodeID) bool {
 	return slices.ContainsFunc(*c.Others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["synced"] != "" })
 }
 
+// SyncedSince reports true unless the test gave the node the tag "silent", so that a test can skip time and keep a current view.
+func (c Cluster) SyncedSince(id api.NodeID, _ time.Time) bool {
+	return !slices.ContainsFunc(*c.Others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["silent"] != "" })
+}
+
 // NewCore returns node a, its table, and the record of the job web, which it has just created.
 func NewCore(t testing.TB, now time.Time, others *[]members.Member) (*core.Core, *gossip.Table, gossip.Record) {
 	t.Helper()

@@ -90,12 +90,13 @@ func (c *Certifier) Run(ctx context.Context) error {
 // next returns what this node has to do for a name now, or nil. The result owns p until it has returned.
 func (c *Certifier) next(n domains.Name, p *progress) func(context.Context) {
 	now := n.World.Now
-	if !n.IsDue() {
+	current := n.World.IsCurrent() // the nodes before this one may have had to wait too
+	if !n.IsDue() || !current {
 		p.dueSince = time.Time{}
 	} else if p.dueSince.IsZero() {
 		p.dueSince = now
 	}
-	if !n.NeedsAdvice() {
+	if !n.NeedsAdvice() || !current {
 		p.askSince = time.Time{}
 	} else if p.askSince.IsZero() {
 		p.askSince = now

@@ -1,0 +1,39 @@
+package state
+
+import (
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+)
+
+// offMembersValue names the value in the table's file that lists the members that are off, one id in each line. Without it, a node that
+// starts expects all members.
+const offMembersValue = "off-members"
+
+// loadOffMembers tells the core which members were off when the previous boot ended. The caller holds the lock.
+func (s *State) loadOffMembers() {
+	var ids []api.NodeID
+	for id := range strings.FieldsSeq(string(s.Table.Value(offMembersValue))) {
+		ids = append(ids, api.NodeID(id))
+	}
+	s.core.LoadOffMembers(ids)
+}
+
+// KeepViewCurrent begins the syncs with which the core catches up, and has the members that are off stored. It waits for neither. It
+// has to be called inside [State.Update], after each tick.
+func (s *State) KeepViewCurrent(c *core.Core, now time.Time) {
+	for _, id := range c.DueSyncs(now) {
+		if pid, err := s.RPC.PeerID(id); err == nil {
+			s.Table.StartSync(pid)
+		}
+	}
+	if ids, changed := c.OffMembersToStore(); changed {
+		var lines []byte
+		for _, id := range ids {
+			lines = append(lines, id+"\n"...)
+		}
+		s.Table.QueueValue(offMembersValue, lines)
+	}
+}

@@ -1,0 +1,32 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+)
+
+// This script has a host sleep while the others do the run of a job. It wakes before its network does. The run must not be repeated.
+var _ = register(Script{
+	Name: "laptop-wakes",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{noCrashes: true, checksClocks: true, batchOnce: true}
+		for i := range p.Nodes {
+			p.add(0, i, "ahead", 0)
+		}
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobScheduled, 1+rng.IntN(2))
+		laptop := rng.IntN(p.Nodes)
+		sleeps := at + time.Duration(2+rng.IntN(10))*time.Second
+		wakes := firstRun - ahead + time.Duration(2+rng.IntN(8))*time.Second
+		p.add(sleeps, laptop, "pause", wakes-sleeps)
+		p.add(sleeps, laptop, "isolate", wakes-sleeps+15*time.Second)
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
+	},
+	bugs: []Bug{
+		plant("act-after-sleep", "a node that has slept catches up before it acts for others", core.Faults{Bug: planted.ActsAfterSleep}),
+	},
+})
