@@ -88,7 +88,7 @@ func TestDockerServices(t *testing.T) {
 }
 
 // twoMachines returns two machines in one cluster, whose firewalls let only orch's own ports in. Their agents have those flags.
-func twoMachines(ctx context.Context, t *testing.T, flags ...string) (a, b *machine) {
+func twoMachines(ctx context.Context, t testing.TB, flags ...string) (a, b *machine) {
 	t.Helper()
 	net := newNetwork(t)
 	a, b = net.machine("a", "203.0.113.7/24"), net.machine("b", "203.0.113.8/24")
