@@ -27,8 +27,8 @@ http {
 }
 `
 
-// BenchmarkBesideNginx sends requests over HTTPS to machine a, for a task on machine b: through orch, and through nginx on a, which does not
-// encrypt the way to b. It reports the CPU time of both agents for a request of 1 KiB from 32 clients, and the speed of one download.
+// BenchmarkBesideNginx sends requests over HTTPS to machine a, for a task on machine b: through orch, and through nginx on a, which does
+// not encrypt the way to b. It reports the CPU time of both agents for a request of 1 KiB from 32 clients, and the speed of one download.
 func BenchmarkBesideNginx(b *testing.B) {
 	for _, program := range []string{"nginx", "h2load", "openssl"} {
 		if _, err := exec.LookPath(program); err != nil {
