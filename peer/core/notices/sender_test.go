@@ -98,6 +98,16 @@ func TestMessages(t *testing.T) {
 			c.nodes[0].stale = false
 			c.set("c")
 		}, "2m0s n0 +a; 8m0s n0 +c; 8m50s n0 -a"},
+		{"the agent that counts failed requests restarts", func(c *cluster) {
+			failing := []api.Alert{{ID: "site", Kind: api.AlertDomainFailing}}
+			c.alerts = failing
+			c.pass(3 * minute)
+			c.nodes[2].boot()
+			c.lasts(4 * minute)
+			c.alerts = failing
+			c.pass(3 * minute)
+			c.set()
+		}, "2m0s n0 +site; 10m50s n0 -site"},
 		{"a short break is no end", func(c *cluster) {
 			c.lasts(3*minute, "a")
 			c.lasts(50 * second)

@@ -9,12 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// recount is how long an agent that has started counts requests before it knows that most of them fail.
+const recount = 5 * time.Minute
+
 // missingFor returns for how long the alert of n has been missing although this node would have seen it.
 func (v *watch) missingFor(w *world.World, n record.Notice) time.Duration {
 	if by := w.Node(n.SeenBy); n.SeenBy != w.Self && by.Alive && (by.Unsynced || by.GossipOnly) {
 		return 0 // neither node can ask the other, so both send, and that one may still see the alert
 	}
 	if isUnproven(w, n.Alert) || lacksPrimary(w, n.Alert) {
+		return 0
+	}
+	if n.Alert.Kind == api.AlertDomainFailing && v.looked.Sub(v.booted) < recount {
 		return 0
 	}
 	from := cmp.Or(v.openAt[n.Alert.ID], v.looked) // until then the other side of a partition may have seen it

@@ -14,14 +14,16 @@ import (
 // any other.
 type watch struct {
 	times  Times
-	began  time.Time            // the first look of those that have followed each other without a gap
-	looked time.Time            // the last look
-	stale  time.Time            // the last look at which the view of this node was not current
-	seen   map[string]*sighting // by the id of the alert; also of those that have ended lately
-	listed []*sighting          // those of seen, in the order of the list of alerts, and then those that have ended
-	awayAt map[string]time.Time // by name: when a member was last away or starting
-	openAt map[string]time.Time // by the id of the alert: since when this node has known of an open notice
-	cutOff string               // the id of the alert that this node misses most members, or ""
+	began  time.Time             // the first look of those that have followed each other without a gap
+	looked time.Time             // the last look
+	stale  time.Time             // the last look at which the view of this node was not current
+	seen   map[string]*sighting  // by the id of the alert; also of those that have ended lately
+	listed []*sighting           // those of seen, in the order of the list of alerts, and then those that have ended
+	awayAt map[string]time.Time  // by name: when a member was last away or starting
+	openAt map[string]time.Time  // by the id of the alert: since when this node has known of an open notice
+	boots  map[api.NodeID]string // of all nodes
+	booted time.Time             // when one of these was last new
+	cutOff string                // the id of the alert that this node misses most members, or ""
 }
 
 // A sighting is what a node has seen of one alert.
@@ -75,7 +77,7 @@ func (v *watch) look(w *world.World, alerts []api.Alert) {
 	v.noteMembers(w, alerts)
 }
 
-// noteMembers notes which members are away, and whether this node is cut off from most of them.
+// noteMembers notes which members are away or have restarted, and whether this node is cut off from most of them.
 func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 	v.cutOff = ""
 	for _, a := range alerts {
@@ -84,7 +86,13 @@ func (v *watch) noteMembers(w *world.World, alerts []api.Alert) {
 		}
 	}
 	maps.DeleteFunc(v.awayAt, func(_ string, at time.Time) bool { return w.Now.Sub(at) > v.times.Memory })
+	before := v.boots
+	v.boots = map[api.NodeID]string{}
 	for id, n := range w.Nodes {
+		if boot, known := before[id]; !known || boot != n.Boot {
+			v.booted = w.Now
+		}
+		v.boots[id] = n.Boot
 		if n.IsMember() && (!n.Up() || n.State == world.StateStarting) {
 			v.awayAt[w.NameOf(id)] = w.Now
 		}
