@@ -65,6 +65,11 @@
 //		y.wantOn("a", to)
 //	})
 //
+// Each year has a receiver of messages, which isolated machines do not reach, and a client that tries each service. Since a year is
+// over in minutes, one in 15 ends with 26 minutes of faults and calm in which the operator is away:
+//
+//	go test ./scenarios/datatest -run TestYear -absent-every 1
+//
 // The manual's guarantees.md lists what the year does not judge, and whoever loosens a check adds to that list. Damaged files,
 // missing disks and wrong clocks are drawn only by TestSeeds.
 //
@@ -81,5 +86,6 @@
 //   - year_ledger, year_consent: what tasks have written, and what a person has asked for or accepted
 //   - year_check, year_copies, year_exit: what has to be true of data, of copies, and after a command
 //   - year_exit_settings, year_release: the same for commands about nodes and secrets, and for deploys
+//   - year_receiver, year_doubles, year_absence: what has to be true of messages, that nothing runs twice, and the long ending
 //   - found: years that have failed, as scripts
 package datatest

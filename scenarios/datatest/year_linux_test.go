@@ -34,6 +34,9 @@ var rules = map[string]planted.Bug{
 	"failover-fits":     planted.PromotesUnfit,
 	"move-by-volume":    planted.MovesAllOrNothing,
 	"idle-volumes":      planted.ForgetsIdleVolumes,
+	"relapse":           planted.HidesRelapses,
+	"all-clear":         planted.NeverEndsAlerts,
+	"current-view":      planted.ActsAfterBoot,
 }
 
 func TestYear(t *testing.T) {
@@ -78,6 +81,9 @@ type year struct {
 	releases map[string]release // the good ones, by their numbers
 	story    transcript
 	watched  time.Time // when the copies were last looked at
+	receiver receiver
+	client   client
+	census   census
 }
 
 // A finding is a check that has failed. It ends a year by a panic, so that a shorter year can be tried without failing the test.
@@ -116,6 +122,7 @@ func newYear(c *cluster) *year {
 	y.releases = map[string]release{}
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
+	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}
 	c.nodes.Play(behaviour)
 	for _, m := range c.machines {
 		_, err := m.Volumes.MakeVolume(c.t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0) // has the views of copies
@@ -124,7 +131,7 @@ func newYear(c *cluster) *year {
 			y.noteStart(&container{m, id, spec, mounts, time.Now()})
 		}
 	}
-	c.startAll()
+	y.startWithReceiver()
 	return y
 }
 
@@ -144,6 +151,7 @@ func (y *year) live(script func(*year)) (found *finding) {
 	}()
 	script(y)
 	y.finish()
+	y.absence()
 	return nil
 }
 

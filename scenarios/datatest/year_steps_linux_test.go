@@ -182,6 +182,7 @@ func (y *year) wait(d time.Duration) {
 		y.pass(min(time.Second, time.Until(end)))
 		y.noteLeft()
 		y.reap()
+		y.observe()
 		y.checkStarts()
 		if time.Since(y.watched) >= 5*time.Second {
 			y.watch()
@@ -361,6 +362,7 @@ func (y *year) reap() {
 			y.last = c
 			y.noteResult(c)
 			y.noteRelease(c)
+			y.noteMistake(c)
 			y.checkStarts()
 			y.checkExit(c)
 		default:
@@ -398,7 +400,7 @@ var plainRefusal = regexp.MustCompile(`error: cannot \w+ \S+: (volume \S+ is use
 
 // refused reports whether the command claims to have changed nothing.
 func (c *call) refused() bool {
-	if c.says("has taken over") { // a deploy that has lost its lock
+	if c.says("has taken over") || c.says("by somebody meanwhile") { // it has written, and then another command has
 		return false
 	}
 	plain := c.code == 1 && plainRefusal.MatchString(c.out.String())

@@ -1,0 +1,122 @@
+package datatest
+
+import (
+	"cmp"
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core/planted"
+)
+
+var absentEvery = flag.Uint64("absent-every", 15, "one in so many years ends with the operator's absence; 0 for none")
+
+// absence ends some years with faults that nobody attends to: a machine reboots, is then lost for longer than the receiver may stay
+// uninformed, and comes back. That takes several times as long as the rest of a year.
+func (y *year) absence() {
+	up := y.those((*machine).reachable)
+	if *absentEvery == 0 || y.seed == 0 || y.seed%*absentEvery != 0 || len(up) < 2 {
+		return
+	}
+	m := cmp.Or(first(where(up, func(m *machine) bool { return len(m.running("")) > 0 })), up[0])
+	y.tell("the operator is away, and %s fails twice", m)
+	y.relapse(m, y.seed%2 == 0)
+	y.checkAllClear()
+}
+
+// relapse has m reboot slowly, and then lose its line or its power for long.
+func (y *year) relapse(m *machine, line bool) {
+	m.crash()
+	y.idle(3 * time.Minute)
+	y.bootLate(m)
+	y.idle(2 * time.Minute)
+	if line {
+		m.isolate()
+	} else {
+		m.crash()
+	}
+	y.idle(toldWithin + news)
+	m.boot()
+}
+
+// bootLate boots a machine that has crashed, whose network comes up a minute after its agent.
+func (y *year) bootLate(m *machine) {
+	y.tell("%s boots without its network", m)
+	y.census.late = m
+	m.isolated = true
+	m.Start()
+	y.idle(time.Minute)
+	y.tell("%s has its network", m)
+	m.boot()
+	y.census.late = nil
+}
+
+// idle lets time pass, and checks messages and tasks, but no data.
+func (y *year) idle(d time.Duration) {
+	for range d / time.Second {
+		y.pass(time.Second)
+		y.noteLeft()
+		y.observe()
+	}
+}
+
+// observe does the checks of what the world outside sees. It is called each second.
+func (y *year) observe() {
+	y.receiver.noteUplinks(y.machines)
+	y.checkDoubles()
+	if time.Since(y.client.tried) < tryEvery {
+		return
+	}
+	if m := y.asked(); m != nil {
+		if jobs, err := m.Agent.Jobs(y.t.Context()); err == nil {
+			y.pass(0)
+			y.census.noteSchedules(jobs)
+			y.checkMessages(jobs)
+		}
+	}
+}
+
+func TestChecksOfMessagesAndDoublesNoticeTheirBugs(t *testing.T) {
+	t.Parallel()
+	lateBoot := func(job string) func(*year) {
+		return func(y *year) {
+			y.play(job + "\norch node resume m3\ncrash m3\nwait 150s")
+			y.bootLate(y.named("m3"))
+		}
+	}
+	for want, tt := range map[check]struct {
+		bug    planted.Bug
+		script func(*year)
+	}{
+		checkTold: {planted.HidesRelapses, func(y *year) {
+			y.play("orch run --name a --constraint node.hostname==m3 a:1")
+			y.relapse(y.named("m3"), false)
+		}},
+		checkOver: {planted.NeverEndsAlerts, func(y *year) {
+			y.play("crash m3\nwait 3m\nboot m3")
+			y.checkAllClear()
+		}},
+		checkNoise: {planted.SaysAlertsAtOnce, func(y *year) {
+			y.play(`
+				orch node label m1 zone=a
+				orch run --name each --type global --constraint node.labels.zone==a each:1
+				wait 2m
+				orch node label m1 zone-
+				wait 40s
+				orch node label m2 zone=a
+				wait 2m`)
+		}},
+		checkRerun:  {planted.ActsAfterBoot, lateBoot(`orch run --name cron --schedule "*/2 * * * *" cron:1 sleep 5`)},
+		checkDouble: {planted.ActsAfterBoot, lateBoot("orch node cordon m3\norch run --name a a:1")},
+	} {
+		t.Run(string(want), func(t *testing.T) {
+			t.Parallel()
+			if _, found := try(t, setup{machines: 3, bug: tt.bug}, tt.script); found == nil || found.check != want {
+				t.Errorf("with the bug got %v, want that the check %q fails", found, want)
+			}
+			if _, found := try(t, setup{machines: 3}, tt.script); found != nil {
+				t.Errorf("without the bug: %v\n%s", found, found.story)
+			}
+		})
+	}
+}

@@ -1,0 +1,219 @@
+package datatest
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer"
+)
+
+const (
+	checkTold  check = "told"  // the receiver knows of a service that is unreachable for ten minutes, or for half of an hour
+	checkOver  check = "over"  // ten minutes after all is well, its last word is that it is over
+	checkNoise check = "noise" // without a fault it gets nothing
+)
+
+// toldWithin is how long the last word of the receiver may be wrong.
+const toldWithin = 10 * time.Minute
+
+// A receiver is the webhook of a year.
+type receiver struct {
+	mu      sync.Mutex
+	open    map[string]api.Alert // by id: the alerts of which its last word is that they last
+	first   string               // the first message
+	offline map[*machine]bool    // these do not reach it
+}
+
+// An uplink is the way from a machine to the receiver.
+type uplink struct {
+	y    *year
+	from *machine
+}
+
+func (u uplink) RoundTrip(req *http.Request) (*http.Response, error) {
+	var body struct {
+		Message          string
+		Firing, Resolved []api.Alert
+	}
+	if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
+		return nil, err
+	}
+	r := &u.y.receiver
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.offline[u.from] {
+		return nil, syscall.ENETUNREACH
+	}
+	u.y.tell("the receiver gets\n%s", body.Message)
+	if r.first == "" {
+		r.first = body.Message
+	}
+	for _, a := range body.Firing {
+		r.open[a.ID] = a
+	}
+	for _, a := range body.Resolved {
+		delete(r.open, a.ID)
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+}
+
+// startWithReceiver founds the cluster, and adds the receiver.
+func (y *year) startWithReceiver() {
+	y.receiver.open = map[string]api.Alert{}
+	y.receiver.offline = map[*machine]bool{}
+	for _, m := range y.machines {
+		m.Configure = func(cfg *peer.Config) {
+			m.configure(cfg)
+			cfg.Webhooks = uplink{y, m}
+		}
+	}
+	y.startAll()
+	_, err := y.machines[0].Agent.AddReceiver(y.t.Context(), api.ReceiverRequest{URL: "https://hook.example/year"})
+	y.must(err)
+}
+
+// noteUplinks takes the receiver away from the machines that are isolated.
+func (r *receiver) noteUplinks(machines []*machine) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range machines {
+		r.offline[m] = m.isolated
+	}
+}
+
+// heard returns the alerts that last as far as r knows, and its first message.
+func (r *receiver) heard() (open []api.Alert, first string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Values(r.open)), r.first
+}
+
+// A client tries each wanted service. It reaches one that has a running container on a machine that is not isolated.
+type client struct {
+	services map[string]*service
+	tried    time.Time
+	faulted  bool // something has happened that may deserve a message
+}
+
+// A service is what the client has seen of a job.
+type service struct {
+	on     *machine      // where it last answered; may be nil
+	down   time.Duration // for how long it has not, without a break
+	failed []time.Time   // the tries of the last hour that have failed
+	short  time.Time     // when it last had fewer containers than it wants
+}
+
+// tryEvery is the shortest time between two tries of the client. Each counts for so long, so time does not while no node is in reach.
+const tryEvery = 5 * time.Second
+
+// checkMessages has the client try the services among jobs, and compares that with what the receiver has heard.
+func (y *year) checkMessages(jobs []api.Job) {
+	y.client.tried = time.Now()
+	open, message := y.receiver.heard()
+	services := map[string]*service{}
+	for _, j := range where(jobs, serves) {
+		s := y.tryService(j)
+		services[j.Name] = s
+		inHour := time.Duration(len(s.failed)) * tryEvery
+		owed := s.down >= toldWithin || s.down > 0 && inHour >= time.Hour/2
+		if owed && !slices.ContainsFunc(open, func(a api.Alert) bool { return s.isExplainedBy(a, j) }) {
+			y.report(checkTold, "%s has been unreachable for %s, and for %s of an hour; the receiver knows of %+v", j.Name, s.down, inHour, open)
+		}
+	}
+	y.client.services = services
+	y.client.faulted = y.client.faulted || y.hasFault()
+	if message != "" && !y.client.faulted {
+		y.report(checkNoise, "nothing has gone wrong, and the receiver gets: %s", message)
+	}
+}
+
+// tryService tries j once, and returns what the client knows of it then.
+func (y *year) tryService(j api.Job) *service {
+	s := y.client.services[j.Name]
+	if s == nil {
+		s = &service{}
+	}
+	running := 0
+	for _, m := range y.those(func(m *machine) bool { return !m.isolated }) {
+		for range m.running(j.Name) {
+			running++
+			s.on = m
+		}
+	}
+	s.failed = where(s.failed, func(at time.Time) bool { return time.Since(at) < time.Hour })
+	if running == 0 {
+		s.down += tryEvery
+		s.failed = append(s.failed, time.Now())
+	} else {
+		s.down = 0
+	}
+	if running < j.Replicas {
+		s.short = time.Now()
+	}
+	return s
+}
+
+// isExplainedBy reports whether a tells that j does not serve, or that the machine on which it did is away with its tasks.
+func (s *service) isExplainedBy(a api.Alert, j api.Job) bool {
+	if a.Kind == api.AlertNodeAway {
+		return s.on != nil && a.Node == s.on.Name && !s.on.reachable() && !strings.Contains(a.Message, "no task")
+	}
+	return isOfTasks(a) && (a.Job == j.Name || a.Job == j.NetworkOf())
+}
+
+// isOfTasks reports whether a says that tasks do not run.
+func isOfTasks(a api.Alert) bool {
+	return slices.Contains([]api.AlertKind{api.AlertTaskUnserved, api.AlertTaskCrashing, api.AlertServiceDown}, a.Kind)
+}
+
+// hasFault reports whether a machine, link or volume has been harmed, or the operator has asked for what does not come true.
+func (y *year) hasFault() bool {
+	for _, s := range y.client.services {
+		if s.down >= time.Minute {
+			return true
+		}
+	}
+	return !y.calmSince(time.Time{}) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
+}
+
+// noteMistake notes whether a command that has ended may leave something that needs attention.
+func (y *year) noteMistake(c *call) {
+	failed := c.code != 0 && !c.refused()
+	unchecked := c.has("-d") || c.has("--schedule")
+	if failed || unchecked || c.has("--without-data") || c.says("warning:") {
+		y.client.faulted = true
+	}
+}
+
+// checkAllClear lets ten minutes pass after the last fault. Then the receiver may believe in no alert that is not true.
+func (y *year) checkAllClear() {
+	const lately = 3 * time.Minute      // more than an alert that has left the list takes to be over
+	well := time.Now().Add(time.Minute) // tasks have started by then
+	y.idle(toldWithin - lately)
+	listed := map[string]bool{}
+	for range lately / tryEvery {
+		all, _ := y.alerts()
+		for _, a := range all {
+			listed[a.ID] = true
+		}
+		y.idle(tryEvery)
+	}
+	open, _ := y.receiver.heard()
+	for _, a := range open {
+		s := y.client.services[a.Job]
+		j := y.viewOf(y.asked()).job(a.Job)
+		lingers := a.Kind == api.AlertTaskCrashing // for up to ten minutes after the last crash
+		runs := isOfTasks(a) && !lingers && s != nil && s.short.Before(well) && serves(j) && j.Status.State == api.JobRunning
+		back := (a.Kind == api.AlertNodeAway || a.Kind == api.AlertNodeCutOff) && y.named(a.Node).reachable()
+		if runs || back || !listed[a.ID] {
+			y.report(checkOver, "the last word of the receiver is: %s (orch status has it: %t)", a.Message, listed[a.ID])
+		}
+	}
+}
