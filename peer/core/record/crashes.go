@@ -33,13 +33,16 @@ type Crashes struct {
 // NoteCrash adds a crash at the time now to a.Crashes, or begins a new series with it.
 // Ended is the task's container, or nil.
 func (a *Assignment) NoteCrash(now time.Time, ended *runtime.Container) {
+	if ended != nil && ended.State == runtime.Exited && ended.Interrupted { // its machine or engine has restarted
+		return
+	}
 	c := &a.Crashes
 	gap := now.Sub(c.Last).Abs()
 	if c.Count <= 0 || gap > crashGap {
 		c.Count, c.First = 0, now.UTC()
 	}
 	c.ExitCode, c.OOM = 0, false
-	if ended != nil && ended.State == runtime.Exited && !ended.Interrupted {
+	if ended != nil && ended.State == runtime.Exited {
 		c.ExitCode, c.OOM = max(ended.ExitCode, 0), KilledForMemory(ended)
 	}
 	switch {
