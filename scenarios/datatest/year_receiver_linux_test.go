@@ -124,7 +124,8 @@ func (y *year) checkMessages(jobs []api.Job) {
 		inHour := time.Duration(len(s.failed)) * tryEvery
 		owed := s.down >= toldWithin || s.down > 0 && inHour >= time.Hour/2
 		if owed && !slices.ContainsFunc(open, func(a api.Alert) bool { return s.isExplainedBy(a, j) }) {
-			y.report(checkTold, "%s has been unreachable for %s, and for %s of an hour; the receiver knows of %+v", j.Name, s.down, inHour, open)
+			y.report(checkTold, "%s has been unreachable for %s, and for %s of an hour; the receiver knows of %+v",
+				j.Name, s.down, inHour, open)
 		}
 	}
 	y.client.services = services

@@ -132,7 +132,7 @@ func addReceivers(ctx context.Context, env *cli.Env, n api.Notifier, all []api.R
 			return fmt.Errorf("cannot add the receiver: %w", err)
 		}
 		if req.ClusterName != "" && r.ClusterName != req.ClusterName {
-			return api.Errorf(api.NotSupported, "receiver %s is added without the name of the cluster: the node runs an older orch", r.Name).
+			return api.Errorf(api.NotSupported, "receiver %s is added without the cluster name: the node runs an older orch", r.Name).
 				WithHint("upgrade it, and add the URL again")
 		}
 		gets := "gets messages in the format " + string(r.Format)

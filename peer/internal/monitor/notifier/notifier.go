@@ -171,7 +171,9 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notices.Send) 
 			return notices.Result{Node: w.NameOf(id)}
 		}
 		if resp.TooMany {
-			return notices.Result{Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause, Unanswered: resp.Unanswered}
+			return notices.Result{
+				Node: w.NameOf(id), Error: resp.Failure, Rejected: resp.Rejected, Pause: resp.Pause, Unanswered: resp.Unanswered,
+			}
 		}
 		callers++
 		if callers == 1 {
@@ -193,7 +195,9 @@ func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (
 	url, err := n.state.ReceiverURL(r)
 	if err == nil {
 		cfg := &n.state.Config
-		m := webhook.Message{Cluster: cfg.Secret.ClusterID(), ClusterName: r.ClusterName, Node: cfg.Name, Items: req.Items, Others: req.Others}
+		m := webhook.Message{
+			Cluster: cfg.Secret.ClusterID(), ClusterName: r.ClusterName, Node: cfg.Name, Items: req.Items, Others: req.Others,
+		}
 		err = n.client.Send(ctx, url, r.Format, m)
 	}
 	if err != nil {
