@@ -31,3 +31,18 @@ func TestFailoverOutranksTheOldHome(t *testing.T) {
 		})
 	}
 }
+
+// The old home completes the group at once, so it records a new copy on the node that is about to take over.
+func TestFailoverOutranksACopyThatWasRemovedAndMadeAgain(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		to := y.runCopied(y.named("m1"))
+		y.do("orch update a -v va:/va -v vb:/vb").want(0)
+		y.wantCopies("vb", 1)
+		y.do("isolate m1")
+		y.do("m1: orch volume rm va --node %s", to).want(0)
+		y.wantOn("a", to)
+		y.do("boot m1")
+		y.expect("va stays where its task runs", func() bool { return y.homeOf("va") == to })
+		y.do("orch move a.0 m1").want(0)
+	})
+}

@@ -36,10 +36,13 @@ func (w Writer) Removal(old gossip.Stamp) gossip.Stamp {
 	return w.Next(old)
 }
 
+// overruled is far more incarnations of a replica than a primary can begin while it is cut off and still has its lease.
+const overruled = 1000
+
 // Overruling returns s raised above all that a node can write to the same incarnation without knowing of it, however
-// many versions that makes, and even if it removes the record.
+// many versions that makes, and even if it removes the record and begins the incarnations that follow it directly.
 func Overruling(s gossip.Stamp) gossip.Stamp {
-	s.Major++
+	s.Major += overruled
 	return s
 }
 

@@ -219,6 +219,10 @@ func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *
 		return old, false
 	}
 	incarnation := m.index.NextVolumeIncarnation(key, now)
+	if old != nil && old.Replica && old.Incarnation != 0 {
+		// The node has not confirmed the removal, so it may yet promote that replica. [record.Overruling] has to win then.
+		incarnation = int64(old.Stamp.Major) + 1
+	}
 	next := record.Volume{
 		Node: on.ID, NodeName: on.Name, Driver: "local", Incarnation: incarnation, Key: key, Stamp: m.writer.First(uint64(incarnation)),
 	}
