@@ -72,7 +72,11 @@ func (y *year) groupOf(c *call) []*data {
 // between healthy machines accepts nothing.
 func (y *year) noteMove(c *call, d *data, home *machine) {
 	plain := c.before.home(d.volume) == "" && filepath.IsAbs(d.key)
-	for _, j := range c.jobsIn(c.before) {
+	jobs := c.jobsIn(c.before)
+	if c.contested() && c.says("does not take "+d.key+" along") { // the other command may have made a plain directory of it
+		jobs = append(jobs, c.jobsIn(y.viewOf(c.on))...)
+	}
+	for _, j := range jobs {
 		plain = plain || slices.Contains(j.Data(), d.key)
 	}
 	asItIs := regexp.MustCompile(`has a volume [^:]*` + regexp.QuoteMeta(d.volume) + `[^:]* already`)
