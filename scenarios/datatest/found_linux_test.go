@@ -83,3 +83,36 @@ func TestJobWithFewerCopiesLowersNoNumberByMountingAVolume(t *testing.T) {
 		y.expect("vb has two copies", func() bool { return len(y.copiesOf("vb")) == 2 })
 	})
 }
+
+func TestAlertAboutFewCopiesOutlastsAChangeOfTheJob(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.do("orch run --name a -v va:/va --copies 2 --copy-every 10s app:1")
+		y.wantAlert(api.AlertCopyMissing, "va")
+		y.do("orch stop a")
+		y.do("orch status").want(6, "volume va")
+		y.do("orch update a --copies 1")
+		y.do("orch status").want(0)
+		if listed := y.do("orch volume ls"); listed.says("1 of 2") {
+			y.report(checkScript, "got %q, want no fault of the task that has ended", &listed.out)
+		}
+	})
+}
+
+func TestCopyThatIsAwayIsNotSpareBesideAnOldOne(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		old := y.runCopied(y.named("m1"))
+		y.do("crash %s", old)
+		y.do("orch update a --constraint node.hostname!=%s", old)
+		y.wantCopies("va", 1)
+		fresh := y.copiesOf("va")[0]
+		old.Volumes.Outsiders.Store("va", "shell") // it takes no update
+		y.do("wait 2m")
+		y.do("orch stop a")
+		y.do("boot %s", old)
+		y.do("kill %s", fresh)
+		if listed := y.do("orch volume ls"); listed.says("one more than") {
+			y.report(checkScript, "got %q, want no advice to remove a copy", &listed.out)
+		}
+		old.Volumes.Outsiders.Clear()
+	})
+}

@@ -107,8 +107,12 @@ func (s *Sim) unreplicated(agents []*agent) string {
 			replicas++
 		}
 	}
-	known, _ := status.Volumes(agents[0].core.World(agents[0].now()), jobReplicated)
-	status.AdviseOnVolumes(agents[0].core.World(agents[0].now()), known)
+	w := agents[0].core.World(agents[0].now())
+	known, _ := status.Volumes(w, jobReplicated)
+	for i := range known {
+		known[i].Shows = &w.Now // their age is checked above
+	}
+	status.AdviseOnVolumes(w, known)
 	spare := len(slices.DeleteFunc(slices.Clone(known), func(v api.VolumeCopy) bool {
 		return !strings.Contains(v.Reason, "orch volume rm")
 	}))

@@ -106,7 +106,7 @@ func aboutCopies(in Input) (out []api.Alert) {
 		// While the primary is away nothing is written or copied, and the alert about its tasks says what follows.
 		if d.Count > 0 && primary != nil && !primary.Unused && w.IsReachable(primary) {
 			first := len(out) // too few copies must not hide that the others are old, so each kind has its alert
-			for _, a := range []*api.Alert{fewCopies(w, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
+			for _, a := range []*api.Alert{fewCopies(in, primary, d), faultyCopies(w, primary, d), oldCopies(in, primary, d)} {
 				if a != nil && !slices.ContainsFunc(out[first:], func(b api.Alert) bool { return b.Kind == a.Kind }) {
 					out = append(out, *a)
 				}
@@ -164,15 +164,21 @@ func primarySince(w *world.World, primary *record.Volume) time.Time {
 }
 
 // fewCopies returns the alert that the table has fewer replicas of a primary than d asks for, or nil. It waits for the primary to place
-// them, unless that has said that it cannot.
-func fewCopies(w *world.World, primary *record.Volume, d demand) *api.Alert {
-	name, since := primary.Key.Name, primarySince(w, primary)
+// them, unless that has said that it cannot. Once the alert is listed, a move or a change of the job does not begin that wait anew.
+func fewCopies(in Input, primary *record.Volume, d demand) *api.Alert {
+	w, name := in.World, primary.Key.Name
+	since := primarySince(w, primary)
 	if d.job != nil && !d.job.Lifecycle().Scheduled { // each run is a change of the job
 		since = latest(since, d.job.UpdatedAt)
 	}
 	has := len(usableReplicas(w, name))
 	wants := d.Count
-	if has >= wants || d.fault == nil && !hasLasted(w, since, copyGrace) {
+	if has >= wants {
+		return nil
+	}
+	id := ID(api.AlertCopyMissing, name)
+	listed := slices.ContainsFunc(in.Before, func(a api.Alert) bool { return a.ID == id })
+	if !listed && d.fault == nil && !hasLasted(w, since, copyGrace) {
 		return nil
 	}
 	a := ofVolume(api.AlertCopyMissing, name, d, time.Time{}, reason.New(reason.CopiesFew, name, has, wants, d.asker()))

@@ -114,14 +114,19 @@ func whyIrreplaceable(v *record.Volume, snapshot *time.Time) *reason.Reason {
 }
 
 // countBetter counts the intact replicas in a list of volumes that are in reach, were made before v, and are not behind
-// its snapshot time, which may be nil.
+// its snapshot time, which may be nil. Without one, as when the node of v is away, they have to be current.
 func countBetter(w *world.World, v *record.Volume, snapshot *time.Time, list []api.VolumeCopy) (count int) {
+	demand, _ := w.DemandOf(v.Key.Name)
+	oldest := w.Now.Add(-demand.Patience())
+	if snapshot != nil {
+		oldest = *snapshot
+	}
 	for _, shown := range list {
 		o := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
 		if shown.Name != v.Key.Name || !o.IsReplica() || o.Damaged {
 			continue
 		}
-		asNew := snapshot == nil || shown.Shows != nil && !shown.Shows.Before(*snapshot)
+		asNew := shown.Shows != nil && !shown.Shows.Before(oldest)
 		if asNew && record.PrimaryFirst(o, v) < 0 && w.IsReachable(o) {
 			count++
 		}

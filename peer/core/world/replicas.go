@@ -48,7 +48,7 @@ func (w *World) ReplicasOf(k record.SlotKey) *Replicas {
 }
 
 // ReplicationError returns what is wrong with the replication of the named volume, or "". The node of the primary notes
-// that in the records of the slots that mount the volume.
+// that in the records of the slots that mount the volume. It cannot correct the note of an attempt that has ended.
 func (w *World) ReplicationError(name string) string {
 	x, primary := w.Index, w.PrimaryOf(name)
 	if w.WantedReplicas(name) == 0 {
@@ -56,7 +56,7 @@ func (w *World) ReplicationError(name string) string {
 	}
 	for _, job := range x.JobsMounting(name) {
 		for k, a := range x.Slots[job] {
-			if a.ReplicationError != "" && primary != nil && slices.Contains(w.NodesWith(primary), a.Owner()) &&
+			if a.ReplicationError != "" && !a.State.Final() && primary != nil && slices.Contains(w.NodesWith(primary), a.Owner()) &&
 				slices.Contains(x.Jobs[job].Spec.BindingVolumes(k.Slot), name) {
 				return a.ReplicationError
 			}

@@ -132,10 +132,13 @@ func (c *Primary) SetAway(name string) {
 	}
 }
 
-// Remarks returns what the list of volumes says of the copy on each node.
+// Remarks returns what the list of volumes says of the copy on each node, if all are current.
 func (c *Primary) Remarks() map[string]string {
 	w := c.World(c.Now)
 	all, _ := status.Volumes(w, "data")
+	for i := range all {
+		all[i].Shows = &c.Now
+	}
 	status.AdviseOnVolumes(w, all)
 	out := map[string]string{}
 	for _, v := range all {
