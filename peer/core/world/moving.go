@@ -30,7 +30,7 @@ func (w *World) GroupAt(v *record.Volume) record.VolumeGroup {
 				add(w.SlotsNeeding(primary)...)
 			}
 		}
-		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil {
+		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil && !owner.Removed {
 			add(owner.NetworkSlot(k.Slot))
 		}
 		for _, sidecar := range w.SidecarSlots(j, k) {

@@ -142,7 +142,7 @@ func (w *World) GroupOf(first record.SlotKey) (group record.VolumeGroup) {
 				add(k)
 			}
 		}
-		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil {
+		if owner := w.Index.Jobs[j.Spec.NetworkOf()]; owner != nil && !owner.Removed {
 			add(owner.NetworkSlot(k.Slot))
 		}
 		for _, sidecar := range w.SidecarSlots(j, k) {
