@@ -268,6 +268,11 @@ func (f *volumeFlow) recordHandover(
 		if primary == nil || primary.Key.Engine != m.engine {
 			return errors.New("somebody has moved it meanwhile")
 		}
+		for _, k := range w.SlotsNeeding(primary) {
+			if !slices.Contains(a.Slots, k) { // it was not stopped, and may have written after the last changes were sent
+				return fmt.Errorf("%s has begun to use volume %s meanwhile", k, name)
+			}
+		}
 		recs = append(recs, moved(w, primary, to)...)
 		m.passQuorum(recs[len(recs)-1], id)
 	}
