@@ -45,11 +45,13 @@ func (m *Manager) MoveTask(ctx context.Context, id string, how api.Moving) (api.
 	}
 	if mv.follows && !mv.dryRun {
 		t.Home = status.HomeAfterMove(m.state.View(), t, to.ID)
-	} else {
-		t, err = lookup.Task(ctx, m.state, id)
+	} else if moved, err := lookup.Task(ctx, m.state, id); err == nil {
+		t = moved
+	} else { // the move is stored all the same: a slot that its job does not want is found only while it has data
+		t.Home = to.ID
 	}
 	t.Moves = mv.note
-	return t, err
+	return t, nil
 }
 
 // replicaIsDamaged is what a person is told who moves a task to a damaged replica.

@@ -74,6 +74,9 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 	said := map[string]bool{}
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		t, err := w.Service.Task(ctx, moved.ID)
+		if api.CodeOf(err) == api.TaskNotFound && moved.Home == "" && moved.Desired == "stopped" {
+			return true, nil // only the data that it has given up kept it listed
+		}
 		t = withUnknown(t)
 		if err == nil {
 			last = t
