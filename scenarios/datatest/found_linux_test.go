@@ -116,3 +116,42 @@ func TestCopyThatIsAwayIsNotSpareBesideAnOldOne(t *testing.T) {
 		old.Volumes.Outsiders.Clear()
 	})
 }
+
+func TestCopiesGoOnWhenASidecarLosesItsNetworkOwner(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.runCopied(y.named("m1"))
+		y.play(`
+			orch run --name side --network container:a -v va:/va side:1
+			orch rm a`)
+		y.wantCopies("va", 1)
+	})
+}
+
+func TestMoveThatGivesUpTheDataOfAJobWithoutTasksIsNoRefusal(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			orch volume create va --node m3
+			orch run --name a -v va:/va app:1
+			orch rm a
+			m3: orch leave
+			orch run --name a -v va:/va -d app:1
+			orch scale a=0`)
+		y.do("orch move a.0").want(0)
+	})
+}
+
+func TestJobThatStartsDuringAHandoverLosesNoWrite(t *testing.T) {
+	for _, pause := range []string{"0s", "50ms", "100ms"} {
+		t.Run(pause, func(t *testing.T) {
+			inYear(t, setup{machines: 2}, func(y *year) {
+				y.play(`
+					orch volume create va --node m1
+					orch run --name a -v va:/va -v vb:/vb app:1
+					orch move a.0 m2 &`)
+				y.wait(y.duration(pause))
+				y.do("orch run --name b -v va:/va other:1")
+				y.wantOn("b", y.named("m2"))
+			})
+		})
+	}
+}

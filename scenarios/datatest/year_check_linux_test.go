@@ -163,6 +163,12 @@ func (y *year) checkTakeover(d *data, v view) {
 		return
 	}
 	j := users[0]
+	shares := func(o api.Job) bool {
+		return o.Name != j.Name && slices.ContainsFunc(j.BindingVolumes(0), o.Mounts)
+	}
+	if slices.ContainsFunc(where(v.jobs, shares), func(o api.Job) bool { return o.Status.State != api.JobStopped }) {
+		return // the volumes of both fail over together, to a machine that can run either
+	}
 	if excludes(j, to) {
 		y.report(checkFailover, "%s has taken over %s, although %s has the constraints %q", to, d.key, j.Name, j.Constraints)
 	}

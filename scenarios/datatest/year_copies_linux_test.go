@@ -94,7 +94,7 @@ func (y *year) checkCurrent(d *data, v view) {
 		y.report(checkCopies, "%s has %d current copies, want %d or an alert", d.key, len(current), d.wanted)
 	}
 	faultless := y.calmSince(time.Now()) && !slices.ContainsFunc(y.allData(), func(o *data) bool { return o.harmed || o.forked })
-	if lasts(&d.stalled, few && faultless && len(current) < len(v.copies(d.volume))) > d.patience()+news {
+	if lasts(&d.stalled, few && faultless && y.hasOldCopy(d, v, current)) > d.patience()+news {
 		y.report(checkStalled, "a copy of %s is not updated, although all machines are well", d.key)
 	}
 	for _, e := range current {
@@ -102,6 +102,17 @@ func (y *year) checkCurrent(d *data, v view) {
 			y.report(checkAdvised, "the only current copy of %s is listed with %q", d.key, e.Reason)
 		}
 	}
+}
+
+// hasOldCopy reports whether d has a whole copy beside the current ones. That of a machine which leaves does not count: it gets
+// no further volumes, and so no updates once its group has grown.
+func (y *year) hasOldCopy(d *data, v view, current []api.VolumeCopy) bool {
+	nodes, _ := d.home.Agent.Nodes(y.t.Context()) // without an answer, all copies count
+	return slices.ContainsFunc(v.copies(d.volume), func(e api.VolumeCopy) bool {
+		drains := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == e.NodeName && n.Status == api.NodeDraining })
+		leaves := drains && slices.Contains(y.played, e.NodeName+": orch leave")
+		return !leaves && !slices.ContainsFunc(current, func(c api.VolumeCopy) bool { return c.NodeName == e.NodeName })
+	})
 }
 
 // alerted reports whether an alert is about the copies of d, or no node can tell.
