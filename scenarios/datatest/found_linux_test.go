@@ -2,6 +2,7 @@ package datatest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -119,10 +120,11 @@ func TestCopyThatIsAwayIsNotSpareBesideAnOldOne(t *testing.T) {
 
 func TestCopiesGoOnWhenASidecarLosesItsNetworkOwner(t *testing.T) {
 	inYear(t, setup{machines: 2}, func(y *year) {
-		y.runCopied(y.named("m1"))
 		y.play(`
+			orch run --name a app:1
 			orch run --name side --network container:a -v va:/va side:1
-			orch rm a`)
+			orch rm a
+			orch run --name b -v va:/va --copies 1 --copy-every 10s other:1`)
 		y.wantCopies("va", 1)
 	})
 }
@@ -141,17 +143,14 @@ func TestMoveThatGivesUpTheDataOfAJobWithoutTasksIsNoRefusal(t *testing.T) {
 }
 
 func TestJobThatStartsDuringAHandoverLosesNoWrite(t *testing.T) {
-	for _, pause := range []string{"0s", "50ms", "100ms"} {
-		t.Run(pause, func(t *testing.T) {
-			inYear(t, setup{machines: 2}, func(y *year) {
-				y.play(`
-					orch volume create va --node m1
-					orch run --name a -v va:/va -v vb:/vb app:1
-					orch move a.0 m2 &`)
-				y.wait(y.duration(pause))
-				y.do("orch run --name b -v va:/va other:1")
-				y.wantOn("b", y.named("m2"))
-			})
-		})
-	}
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch volume create va --node m1
+			orch run --name a -v va:/va app:1`)
+		y.nodes.Net.SetDelay(200*time.Millisecond, 201*time.Millisecond) // the handover takes longer than a start
+		y.do("orch move a.0 m2 &")
+		y.pass(4100 * time.Millisecond) // with this pause and this name, c starts while the last changes are on their way
+		y.do("orch run --name c -v va:/va other:1")
+		y.wantOn("c", y.named("m2"))
+	})
 }
