@@ -28,7 +28,7 @@ const (
 	lagLimit = 10 * time.Second
 	// A stall of sleepAfter or more is a sleep. After a shorter one, a node has that much less patience.
 	sleepAfter       = 30 * time.Second
-	patiencePerStall = catchUpPatience / sleepAfter
+	patiencePerStall = 3 // catchUpPatience / sleepAfter
 
 	// witnessAfter is how long a member has to be a witness. It may have stalled too, and gossip has yet to say so.
 	witnessAfter = NewFor

@@ -280,8 +280,8 @@ func TestRemindersAreDailyAndThenWeekly(t *testing.T) {
 	c := newCluster(t, 1, api.ReceiverJSON)
 	c.lasts(3*hour, "a")
 	c.lasts(5*minute, "a", "b")
-	for i := range time.Duration(22) {
-		c.now = start.Add((i+1)*day - 5*minute)
+	for at := day; at <= 22*day; at += day {
+		c.now = start.Add(at - 5*minute)
 		c.nodes[0].boot()
 		c.pass(10 * minute)
 	}
