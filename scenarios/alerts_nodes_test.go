@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // Each test here causes an alert about a node, sees it on another node, types the command that it names, and sees it end. A wrong clock
@@ -126,7 +127,7 @@ func TestAlertOfBrokenLink(t *testing.T) {
 // time that one node has stored.
 func TestAlertsOfVersionsAndTwin(t *testing.T) {
 	parallelLong(t)
-	third := buildRelease(t, thirdRelease)
+	third := releasetest.V03.Binary(t)
 	var upgraded atomic.Bool
 	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if node == "n3" && !upgraded.Load() {

@@ -11,12 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestBackupOfLastRelease backs up a cluster beside a running agent of the last release, and restores it while that cluster goes on.
 func TestBackupOfLastRelease(t *testing.T) {
 	parallel(t)
-	ctx, old, _ := startOld(t, buildRelease(t, thirdRelease))
+	ctx, old, _ := startOld(t, releasetest.V03.Binary(t))
 	live := old.Nodes()[1]
 	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
 	place(ctx, t, old, live, sleeper("web", 2), patience)
@@ -57,7 +58,7 @@ func TestBackupOfLastRelease(t *testing.T) {
 // TestBackupByFourthRelease restores a file that version 0.4.0 has written, and then replaces it as a nightly backup does.
 func TestBackupByFourthRelease(t *testing.T) {
 	parallel(t)
-	release := buildRelease(t, fourthRelease)
+	release := releasetest.V04.Binary(t)
 	ctx, old, upgrade := startOld(t, release)
 	upgraded := old.Nodes()[0]
 	live := old.Nodes()[1]
@@ -146,7 +147,7 @@ func (f *fleet) backUpCutOff(t *testing.T) {
 
 	exitsWith(t, f.third, "orch cluster backup local.orch", 0, warning)
 	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late", "--force")
-	f.third.Copy(t, buildRelease(t, fourthRelease), "/usr/local/bin/orch")
+	f.third.Copy(t, releasetest.V04.Binary(t), "/usr/local/bin/orch")
 	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late")
 	exitsWith(t, f.laptop, "cksum nightly.orch", 0, want)
 	exitsWith(t, f.laptop, through("third")+" --force", 0, warning, "0 secrets")

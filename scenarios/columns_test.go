@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
-// TestNewColumnsGoToTheEnd compares the headers of lists with those of the fourth release, since scripts take columns by their numbers.
+// TestNewColumnsGoToTheEnd compares the headers of lists with those of the latest release, since scripts take columns by their numbers.
 func TestNewColumnsGoToTheEnd(t *testing.T) {
 	parallel(t)
-	released := buildRelease(t, fourthRelease)
+	released := releasetest.Latest.Binary(t)
 	current, err := orchBinary()
 	must(t, err)
 	ctx, l := startLab(t, 1, lab.Config{})

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // dbLine runs a task that adds a line to a file in the volume data at each start, and prints how many the file has.
@@ -250,7 +252,7 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 // the upgrade, and with the third one after it.
 func TestDockerClonesOfThirdRelease(t *testing.T) {
 	parallelLong(t)
-	old := buildRelease(t, thirdRelease) + " start"
+	old := releasetest.V03.Binary(t) + " start"
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 3)
 	m1, m2, backup := all[0], all[1], all[2]

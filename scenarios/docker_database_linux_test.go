@@ -163,7 +163,7 @@ func startDatabase(b *testing.B, nodes int, p volumetest.Program, set func(*api.
 	p.Need(b)
 	ctx, db, hosts := b.Context(), &database{b: b, engines: map[string]*client.Client{}}, map[string]string{}
 	for i := range nodes {
-		name, s := fmt.Sprint("n", i+1), dockertest.NewSecond(b, dockertest.SecondConfig{Storage: "overlay2"})
+		name, s := fmt.Sprint("n", i+1), dockertest.NewSecond(b, dockertest.SecondConfig{})
 		db.engines[name], hosts[name] = s.Client(), s.Host()
 		image, err := dockertest.Client(b).ImageSave(ctx, []string{p.Image})
 		must(b, err)

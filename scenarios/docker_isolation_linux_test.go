@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // withoutNetAdmin begins a command line whose program may not change nftables.
@@ -44,7 +46,7 @@ func newIsolationRig(ctx context.Context, t *testing.T) *isolationRig {
 	go func() { _, _ = io.Copy(io.Discard, systemd.(net.Conn)) }()
 	r.a.env = append(r.a.env, "NOTIFY_SOCKET=@systemd", "ORCH_DRIVERS=docker,process", "ORCH_ALLOW=host-mounts")
 	r.a.agent(ctx, "orch start")
-	r.b.agent(ctx, buildRelease(t, fourthRelease)+" join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
+	r.b.agent(ctx, releasetest.V04.Binary(t)+" join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
 	r.oldGateway = strings.TrimSpace(r.b.types(ctx, "docker ps -q").stdout)
 	r.b.must("kill -TERM $(cat /run/agent)")
 	r.b.ends(engineTime)

@@ -2,14 +2,8 @@ package scenarios_test
 
 import (
 	"context"
-	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -89,19 +83,4 @@ func newTwoHomes(ctx context.Context, t testing.TB, uplink lab.Uplink) *twoHomes
 	h.a, h.homeOfA = atHome("a", false)
 	h.b, _ = atHome("b", true)
 	return h
-}
-
-// unpluggedMachine makes a machine without a network, and returns it with a process in its network namespace.
-func unpluggedMachine(t testing.TB, name string) (m *machine, pid int) {
-	t.Helper()
-	notShort(t)
-	binary, err := orchBinary()
-	must(t, err)
-	m = &machine{Second: dockertest.NewSecond(t, dockertest.SecondConfig{Machine: name}), t: t, name: name}
-	m.env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") }),
-		"PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "DOCKER_HOST="+m.Host(), "HOME=/var/lib", "ORCH_JOIN_TIMEOUT=20s")
-	t.Cleanup(m.off)
-	pid, err = strconv.Atoi(m.PID())
-	must(t, err)
-	return m, pid
 }

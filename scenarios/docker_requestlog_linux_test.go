@@ -11,6 +11,8 @@ import (
 
 	"github.com/coder/websocket"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // startSite starts a cluster of one machine with a program, and has it serve web.lan. It returns a client that finds all names there.
@@ -36,7 +38,7 @@ func startSite(ctx context.Context, t testing.TB, n *network, orch, name, addres
 // TestDockerRequestLog reads the requests of a cluster whose second machine runs 0.4.0 at first.
 func TestDockerRequestLog(t *testing.T) {
 	parallel(t)
-	old := buildRelease(t, fourthRelease)
+	old := releasetest.V04.Binary(t)
 	ctx, n := deadline(t, 5*patience), newNetwork(t)
 	a, client := startSite(ctx, t, n, "orch", "a", "203.0.113.7")
 	b := n.machine("b", "203.0.113.8/24")
@@ -76,8 +78,7 @@ func TestDockerRequestLog(t *testing.T) {
 // under load at once, so that whatever else the machine does slows them alike.
 func BenchmarkRequestBesideRelease(b *testing.B) {
 	const rounds, clients, requests = 5, 32, 12_000
-	program, err := releasePrograms[fourthRelease]()
-	must(b, err)
+	program := releasetest.V04.Binary(b)
 	ctx, n := deadline(b, 10*patience), newNetwork(b)
 	current, toCurrent := startSite(ctx, b, n, "orch", "a", "203.0.113.7")
 	released, toReleased := startSite(ctx, b, n, program, "b", "203.0.113.8")

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // A copied is a lab in which each node has an engine of its own. The task db.0 has the volume data, and all other nodes have
@@ -115,14 +116,14 @@ func (c *copied) awaitCopies() time.Time {
 // between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
 func TestDockerUpgradeWithCopies(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for _, commit := range []string{thirdRelease, fourthRelease} {
-		t.Run(commit, func(t *testing.T) { upgradeWithCopies(t, commit) })
+	for _, release := range releasetest.Since(releasetest.V03) {
+		t.Run(release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
 	}
 }
 
-func upgradeWithCopies(t *testing.T, commit string) {
+func upgradeWithCopies(t *testing.T, release releasetest.Release) {
 	idle := parallelLong(t)
-	release := buildRelease(t, commit)
+	binary := release.Binary(t)
 	var upgraded sync.Map
 	version := func(n int) map[string]string { // one file stays, one changes, and one comes and goes
 		return map[string]string{"large": strings.Repeat("stays ", 1<<19),
@@ -132,7 +133,7 @@ func upgradeWithCopies(t *testing.T, commit string) {
 		if _, is := upgraded.Load(node); is {
 			return ""
 		}
-		return release
+		return binary
 	}}, 10*time.Second, version(0))
 	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
 	types := typist(c.ctx, t, c.Lab, n2)
@@ -168,7 +169,7 @@ func upgradeWithCopies(t *testing.T, commit string) {
 	upgrade(n1)
 	next(n1) // from the new release to the old one
 	restores(n3)
-	if commit == thirdRelease { // its copies have no checksums
+	if release == releasetest.V03 { // its copies have no checksums
 		says(t, "the verification", types(6, "volume", "verify", "data").Stdout, "intact", "upgrade orch on n3")
 		says(t, "the move", types(0, "move", "db.0", n3.Name).Stderr, "not verified first", "upgrade orch on n3")
 	} else {

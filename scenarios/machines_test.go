@@ -74,22 +74,31 @@ func needNetwork(t testing.TB) {
 // and the default route, and tailscale0 has the second address, if there is one.
 func (n *network) machine(name string, addrs ...string) *machine {
 	n.t.Helper()
-	notShort(n.t)
-	binary, err := orchBinary()
-	must(n.t, err)
-	m := &machine{Second: dockertest.NewSecond(n.t, dockertest.SecondConfig{Machine: name}), t: n.t, name: name}
-	m.env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") }),
-		// three new engines are busy
-		"PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "DOCKER_HOST="+m.Host(), "HOME=/var/lib", "ORCH_JOIN_TIMEOUT=20s")
-	pid, err := strconv.Atoi(m.PID())
-	must(n.t, err)
+	m, pid := unpluggedMachine(n.t, name)
 	for i, addr := range addrs {
 		link := []string{"eth0", "tailscale0"}[i]
 		must(n.t, n.Connect(n.t.Context(), pid, name+"-"+link[:1], link, addr))
 	}
 	m.must("ip route add default dev eth0")
-	n.t.Cleanup(m.off)
 	return m
+}
+
+// unpluggedMachine makes a machine without a network, and returns it with a process in its network namespace.
+func unpluggedMachine(t testing.TB, name string) (m *machine, pid int) {
+	t.Helper()
+	notShort(t)
+	binary, err := orchBinary()
+	must(t, err)
+
+	m = &machine{Second: dockertest.NewSecond(t, dockertest.SecondConfig{Machine: name}), t: t, name: name}
+	t.Cleanup(m.off)
+	m.env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
+	m.env = append(m.env, "PATH="+filepath.Dir(binary)+":"+m.Path(), "DOCKER_HOST="+m.Host(), "HOME=/var/lib")
+	m.env = append(m.env, "ORCH_JOIN_TIMEOUT=20s") // several new engines keep the cores busy
+
+	pid, err = strconv.Atoi(m.PID())
+	must(t, err)
+	return m, pid
 }
 
 // shell returns a command that runs a line of shell on the machine.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestNAT has two servers and three machines in two homes, two of them with one address. All reach each other, also after the
@@ -194,7 +195,7 @@ func TestNATCloudServer(t *testing.T) {
 func TestNATOldMember(t *testing.T) {
 	parallelLong(t)
 	needNetwork(t)
-	release := buildRelease(t, thirdRelease)
+	release := releasetest.V03.Binary(t)
 	var upgraded atomic.Bool
 	ctx, l := newNATLab(t, slowUplink, lab.Config{Places: []lab.Place{lab.Public, lab.Public, lab.Home1}, BinaryOf: func(node string) string {
 		if node == "n2" && !upgraded.Load() {

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // hookPassword is the part of a receiver's URL that nobody may see.
@@ -199,7 +200,7 @@ func TestNotifications(t *testing.T) {
 // cluster another secret.
 func TestNotificationsWithEarlierRelease(t *testing.T) {
 	parallelLong(t)
-	h, old := newLoopbackHook(t), buildRelease(t, thirdRelease)
+	h, old := newLoopbackHook(t), releasetest.V03.Binary(t)
 	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if node == "n1" {
 			return ""

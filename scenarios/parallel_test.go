@@ -78,7 +78,7 @@ func (q *queue) await(t *testing.T, rank int) (end func()) {
 	began := time.Now()
 	q.admit(0)
 	<-own.begun
-	t.Logf("has waited %s for its turn", time.Since(began).Round(time.Second))
+	t.Attr("queued", time.Since(began).Round(time.Millisecond).String()) // .ci/suite subtracts it from the test's time
 	end = sync.OnceFunc(func() { q.admit(1) })
 	t.Cleanup(end)
 	return end

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestPortForwardDocker forwards ports of a container that publishes none, with the token of its project, through the node that has
@@ -57,7 +58,7 @@ func TestPortForwardDocker(t *testing.T) {
 // TestPortForwardProcess forwards the port of a process on a node of the third release, through an upgraded node. When the old
 // node dies, a new connection waits for the task that replaces it.
 func TestPortForwardProcess(t *testing.T) {
-	release := buildRelease(t, thirdRelease)
+	release := releasetest.V03.Binary(t)
 	parallel(t)
 	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string { return map[string]string{"n3": release}[node] }})
 	asked, old, port := l.Nodes()[0], l.Nodes()[2], testkit.FreePort(t)

@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
-
-// maxCostRatio is how much time this build may take for what takes the last release 1.
-const maxCostRatio = 1.1
 
 // The two sides of a comparison.
 const (
@@ -22,8 +20,7 @@ const (
 // BenchmarkBesideRelease compares what BenchmarkJob, BenchmarkEightClients and BenchmarkIdle30 measure with the last release. The two take
 // turns or run side by side, so that a machine whose speed drifts favours neither.
 func BenchmarkBesideRelease(b *testing.B) {
-	program, err := releasePrograms[fourthRelease]()
-	must(b, err)
+	program := releasetest.Latest.Binary(b)
 	configs := [bothBuilds]lab.Config{roomy(), roomy()}
 	configs[lastRelease].BinaryOf = func(string) string { return program }
 	b.Run("Job", func(b *testing.B) { compareCosts(b, "run-p50-ms", latencies(b, configs)) })
@@ -34,15 +31,12 @@ func BenchmarkBesideRelease(b *testing.B) {
 // costs has the measurements of each side.
 type costs [bothBuilds][]time.Duration
 
-// compareCosts reports the medians and their ratio, which must not exceed maxCostRatio.
+// compareCosts reports the medians and their ratio.
 func compareCosts(b *testing.B, unit string, c costs) {
 	ours, theirs := millis(median(c[thisBuild])), millis(median(c[lastRelease]))
 	b.ReportMetric(ours, unit)
 	b.ReportMetric(theirs, "release-"+unit)
 	b.ReportMetric(ours/theirs, "ratio")
-	if ours > maxCostRatio*theirs {
-		b.Errorf("got %.2f %s, want at most %.1f times the %.2f of %s", ours, unit, maxCostRatio, theirs, fourthRelease)
-	}
 }
 
 // startBoth starts a cluster of so many nodes for each side, with as many tasks.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestAPIOverSSH uses a node from a laptop that reaches only its sshd.
@@ -25,7 +26,7 @@ func TestAPIOverSSH(t *testing.T) {
 	const root = "ORCH_API=ssh://root@first orch "
 
 	fails(root+"ps", 7, "orch install root@first")
-	first.Copy(t, buildRelease(t, thirdRelease), "/usr/local/bin/orch")
+	first.Copy(t, releasetest.V03.Binary(t), "/usr/local/bin/orch")
 	fails(root+"ps", 7, "orch upgrade root@first")
 	first.Copy(t, program, "/usr/local/bin/orch")
 	fails(root+"ps", 7, "no agent answers there")

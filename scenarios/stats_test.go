@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // awaitStats waits until orch stats at the node n shows one task for name, of which ok is true.
@@ -140,7 +141,7 @@ func TestDockerStats(t *testing.T) {
 // TestStatsBesideAnOlderNode has a node of the last release, which measures nothing.
 func TestStatsBesideAnOlderNode(t *testing.T) {
 	parallelLong(t)
-	release := buildRelease(t, thirdRelease)
+	release := releasetest.V03.Binary(t)
 	ctx, l := startLab(t, 2, lab.Config{BinaryOf: func(node string) string { return map[string]string{"n2": release}[node] }})
 	newer, older := l.Nodes()[0], l.Nodes()[1]
 	place(ctx, t, l, newer, sleeper("idle", 2), patience)

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // agentPID expands to the process of the agent on a machine with systemd.
@@ -29,7 +30,7 @@ func TestAgentComesBack(t *testing.T) {
 	must(t, err)
 	m := systemdtest.New(t).Boot(t, "first")[0]
 	must(t, tinyimage.Import(t.Context(), m.DockerHost(), "tiny", dockertest.Program(t)))
-	m.Copy(t, buildRelease(t, fourthRelease), "/usr/local/bin/orch")
+	m.Copy(t, releasetest.V04.Binary(t), "/usr/local/bin/orch")
 	m.Must(t, "orch systemd >/etc/systemd/system/orch.service")
 	m.Copy(t, program, "/usr/local/bin/orch")
 	m.Write(t, "/etc/systemd/system/orch.service.d/core.conf", "[Service]\nLimitCORE=infinity\n")

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // A fleet is a laptop that has orch, and three servers that have only Docker and the image tiny.
@@ -269,7 +270,7 @@ func BenchmarkInstall(b *testing.B) {
 // service. No task stops, also if the new agent does not come up or the connection breaks.
 func TestUpgradeOverSSH(t *testing.T) {
 	parallelLong(t)
-	old := buildRelease(t, fourthRelease)
+	old := releasetest.V04.Binary(t)
 	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
 	f.installByHand(t, old)
 	setLoginShell(t, f.second, "fish")

@@ -1,83 +1,22 @@
 package scenarios_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
-
-// The commits of the releases. Every later build works with their data, and with nodes of the second and third one.
-const (
-	firstRelease  = "a3dea1c"
-	secondRelease = "3bdc99b"
-	thirdRelease  = "585abb0"  // the first with format 3, and with copies of volumes
-	fourthRelease = "27d839ad" // the first with format 4, and with orch install
-)
-
-// errNoHistory means that a checkout does not have the commit of a release.
-var errNoHistory = errors.New("the history of this checkout does not reach back to release")
-
-// releasePrograms build each release once, and return the path of its program.
-var releasePrograms = map[string]func() (string, error){
-	firstRelease:  sync.OnceValues(func() (string, error) { return compileRelease(firstRelease) }),
-	secondRelease: sync.OnceValues(func() (string, error) { return compileRelease(secondRelease) }),
-	thirdRelease:  sync.OnceValues(func() (string, error) { return compileRelease(thirdRelease) }),
-	fourthRelease: sync.OnceValues(func() (string, error) { return compileRelease(fourthRelease) }),
-}
-
-// buildRelease returns the program of a release. The test is skipped if the checkout does not have its commit.
-func buildRelease(t *testing.T, commit string) string {
-	t.Helper()
-	notShort(t)
-	program, err := releasePrograms[commit]()
-	if errors.Is(err, errNoHistory) {
-		t.Skip(err)
-	}
-	must(t, err)
-	return program
-}
-
-// compileRelease builds the program of a release from the history of this repository.
-func compileRelease(commit string) (string, error) {
-	archive := exec.Command("git", "archive", "--format=tar", commit)
-	archive.Dir = ".."
-	tree, err := archive.Output()
-	if err != nil {
-		return "", fmt.Errorf("%w %s: %w", errNoHistory, commit, err)
-	}
-	source, err := os.MkdirTemp("", "release-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(source)
-	unpack := exec.Command("tar", "-x", "-C", source)
-	unpack.Stdin = bytes.NewReader(tree)
-	if err := unpack.Run(); err != nil {
-		return "", fmt.Errorf("unpack release %s: %w", commit, err)
-	}
-	program := filepath.Join(os.Getenv(root), "orch-"+commit)
-	compile := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./cmd/orch")
-	compile.Dir, compile.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := compile.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build release %s: %w\n%s", commit, err, out)
-	}
-	return program, nil
-}
 
 // specifications returns the jobs of a node by name, without their status.
 func specifications(ctx context.Context, t *testing.T, n *lab.Node) map[string]string {
@@ -99,7 +38,7 @@ func specifications(ctx context.Context, t *testing.T, n *lab.Node) map[string]s
 // that joins then is left out.
 func TestFirstRelease(t *testing.T) {
 	parallelLong(t)
-	first := buildRelease(t, firstRelease)
+	first := releasetest.V01.Binary(t)
 	var upgraded atomic.Bool
 	ctx, lab := startLab(t, 3, lab.Config{BinaryOf: func(string) string {
 		if upgraded.Load() {
@@ -227,17 +166,17 @@ func olderClient(ctx context.Context, t *testing.T, first string, n *lab.Node) {
 // both releases share the work meanwhile.
 func TestUpgrade(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for release, format := range map[string]int{secondRelease: api.FormatTwo, thirdRelease: api.FormatThree, fourthRelease: api.FormatFour} {
-		t.Run(release, func(t *testing.T) {
+	for _, release := range releasetest.Since(releasetest.V02) {
+		t.Run(release.Version, func(t *testing.T) {
 			parallelLong(t)
-			upgradeFrom(t, release, format)
+			upgradeFrom(t, release)
 		})
 	}
 }
 
-// upgradeFrom is TestUpgrade for a release that knows jobs up to this format.
-func upgradeFrom(t *testing.T, release string, format int) {
-	ctx, lab, upgrade := startOld(t, buildRelease(t, release))
+// upgradeFrom is TestUpgrade for one release.
+func upgradeFrom(t *testing.T, release releasetest.Release) {
+	ctx, lab, upgrade := startOld(t, release.Binary(t))
 	first, old := lab.Nodes()[0], lab.Nodes()[2]
 
 	web, each, once, eu := sleeper("web", 6), sleeper("each", 1), sleeper("once", 2), sleeper("eu", 2)
@@ -249,6 +188,9 @@ func upgradeFrom(t *testing.T, release string, format int) {
 	must(t, err)
 	for _, j := range []api.Job{web, each, once, eu} {
 		submit(ctx, t, old, j)
+	}
+	if release.Format >= api.FormatFive {
+		place(ctx, t, lab, old, formatFiveJob("five"), 20*time.Second)
 	}
 	err = old.Service().SetSecret(ctx, "password", []byte("hunter2"))
 	must(t, err)
@@ -270,22 +212,7 @@ func upgradeFrom(t *testing.T, release string, format int) {
 	if here := on(ctx, t, first, "shared")[first.ID()]; here == 0 || here == 7 {
 		t.Errorf("the upgraded node has %d of 7 tasks that all can run, want some", here)
 	}
-	if format < api.FormatThree {
-		onlyUpgraded(ctx, t, lab, first)
-	}
-	if format < api.FormatFour {
-		refusesWhatNeedsAll(ctx, t, lab, first)
-	} else {
-		eventually(ctx, t, "the old node knows its alerts", 40*time.Second, func(ctx context.Context) error {
-			_, err := old.Service().(api.Alerter).Alerts(ctx)
-			return err
-		})
-		says(t, "a guard", typist(ctx, t, lab, first)(4, guardedWiki...).Stderr, "cannot have a guard")
-		status, err := lab.Orch(ctx, "status", "--api", old.APIAddr())
-		must(t, err)
-		says(t, "the status of an old node", status.Stderr, "n1 runs a later release")
-		says(t, "the switch", typist(ctx, t, lab, first)(4, "network", "isolate", "--yes").Stderr, "node n3 runs an older orch")
-	}
+	checkMixedCluster(ctx, t, lab, release, first, old)
 	remove(ctx, t, first, "shared")
 	eventually(ctx, t, "shared is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "shared") })
 	upgrade(lab.Nodes()[1], specs)
@@ -303,10 +230,51 @@ func upgradeFrom(t *testing.T, release string, format int) {
 			t.Errorf("%s has the secrets %+v, want %+v", n.Name, got, secrets)
 		}
 	}
-	if release == fourthRelease {
-		olderClientKeepsGuards(ctx, t, lab, old, buildRelease(t, release))
-		keepsOlderOut(ctx, t, lab, buildRelease(t, release))
+	if release == releasetest.V04 {
+		olderClientKeepsGuards(ctx, t, lab, old, release.Binary(t))
+		keepsOlderOut(ctx, t, lab, release.Binary(t))
 	}
+}
+
+// checkMixedCluster checks what the changelog says about a cluster in which only one node has been upgraded from a release.
+func checkMixedCluster(ctx context.Context, t *testing.T, lab *lab.Lab, release releasetest.Release, upgraded, old *lab.Node) {
+	t.Helper()
+	if release.Format < api.FormatThree {
+		onlyUpgraded(ctx, t, lab, upgraded)
+	}
+	if release.Format < api.FormatFour {
+		refusesWhatNeedsAll(ctx, t, lab, upgraded)
+		return
+	}
+
+	eventually(ctx, t, "the old node knows its alerts", 40*time.Second, func(ctx context.Context) error {
+		_, err := old.Service().(api.Alerter).Alerts(ctx)
+		return err
+	})
+	types := typist(ctx, t, lab, upgraded)
+	if release.Format == api.FormatFour {
+		says(t, "a guard", types(4, guardedWiki...).Stderr, "cannot have a guard")
+		status, err := lab.Orch(ctx, "status", "--api", old.APIAddr())
+		must(t, err)
+		says(t, "the status of an old node", status.Stderr, "n1 runs a later release")
+		says(t, "the switch", types(4, "network", "isolate", "--yes").Stderr, "node n3 runs an older orch")
+		return
+	}
+
+	// A job of format 5 that is submitted to the upgraded node also runs on the old nodes.
+	urgent := formatFiveJob("urgent")
+	urgent.Constraints = []string{"node.hostname==" + old.Name}
+	place(ctx, t, lab, upgraded, urgent, 20*time.Second)
+	remove(ctx, t, old, "urgent")
+	eventually(ctx, t, "urgent is gone", 20*time.Second, func(ctx context.Context) error { return lab.CheckGone(ctx, "urgent") })
+}
+
+// formatFiveJob returns a job with fields that were released with format 5.
+func formatFiveJob(name string) api.Job {
+	j := sleeper(name, 2)
+	j.Priority = 10
+	j.Update.Canary = 1
+	return j
 }
 
 // onlyUpgraded submits a job with something that nodes of the second release do not know. They leave it

@@ -2,11 +2,12 @@ package promises_test
 
 import (
 	"bytes"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // added is how apidiff reports a method of an interface that the release did not have. Programs that use
@@ -38,10 +39,8 @@ func TestGoClientStays(t *testing.T) {
 		}
 		return string(out)
 	}
-	eachRelease(t, func(t *testing.T, r release, file func(string) []byte) {
-		file("go.mod") // skips the test without the history
-		tree := t.TempDir()
-		unpack(t, r.commit, tree)
+	eachRelease(t, func(t *testing.T, r releasetest.Release) {
+		tree := r.Source(t)
 		for _, pkg := range []string{"./api", "./api/rest"} {
 			then := filepath.Join(t.TempDir(), "api.export")
 			apidiff(t, tree, "-w", then, pkg)
@@ -53,23 +52,4 @@ func TestGoClientStays(t *testing.T) {
 			}
 		}
 	})
-}
-
-// unpack writes the tree of a release to dir.
-func unpack(t *testing.T, release, dir string) {
-	t.Helper()
-	archive := exec.Command("git", "archive", "--format=tar", release)
-	archive.Dir = root
-	tree, err := archive.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	tar := exec.Command("tar", "-x", "-C", dir)
-	tar.Stdin = bytes.NewReader(tree)
-	if out, err := tar.CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v\n%s", release, err, out)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-		t.Fatal(err)
-	}
 }

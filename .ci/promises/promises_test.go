@@ -5,47 +5,31 @@ package promises_test
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // root is the directory of the repository.
 const root = "../.."
 
-// A release is a commit that users have.
-type release struct {
-	commit   string
-	commands string // the path of its page of commands
-}
-
-// releases are in the order of their age.
-var releases = []release{
-	{"a3dea1c", ".github/commands.md"},
-	{"3bdc99b", ".github/commands.md"},
-	{"585abb0", ".github/commands.md"},
-	{"27d839ad", ".github/docs/commands.md"},
-}
-
-// eachRelease calls test for each release with a function that reads a file of it. The test is skipped
-// if the checkout does not have the history of a release.
-func eachRelease(t *testing.T, test func(t *testing.T, r release, file func(path string) []byte)) {
+// eachRelease runs test as a subtest for each release.
+func eachRelease(t *testing.T, test func(t *testing.T, r releasetest.Release)) {
 	t.Helper()
-	for _, r := range releases {
-		t.Run(r.commit, func(t *testing.T) {
-			test(t, r, func(path string) []byte {
-				show := exec.Command("git", "show", r.commit+":"+path)
-				show.Dir = root
-				out, err := show.Output()
-				if err != nil {
-					t.Skipf("the history of this checkout does not reach back to release %s: %v", r.commit, err)
-				}
-				return out
-			})
-		})
+	for _, r := range releasetest.All {
+		t.Run(r.Version, func(t *testing.T) { test(t, r) })
 	}
+}
+
+// commandsPage returns the path of a release's command reference, which moved in 0.4.0.
+func commandsPage(r releasetest.Release) string {
+	if r.Format < releasetest.V04.Format {
+		return ".github/commands.md"
+	}
+	return ".github/docs/commands.md"
 }
 
 // read returns a file of this tree.
@@ -88,8 +72,8 @@ func words(page []byte) map[string]bool {
 
 func TestCommandsStay(t *testing.T) {
 	now := words(read(t, ".github/docs/commands.md"))
-	eachRelease(t, func(t *testing.T, r release, file func(string) []byte) {
-		then := words(file(r.commands))
+	eachRelease(t, func(t *testing.T, r releasetest.Release) {
+		then := words(r.File(t, commandsPage(r)))
 		if len(then) < 100 {
 			t.Fatalf("found %d commands and flags in the page of the release, want some hundred", len(then))
 		}
@@ -134,8 +118,8 @@ func TestDocumentStays(t *testing.T) {
 		return d
 	}
 	now := parse(t, read(t, path))
-	eachRelease(t, func(t *testing.T, _ release, file func(string) []byte) {
-		then := parse(t, file(path))
+	eachRelease(t, func(t *testing.T, r releasetest.Release) {
+		then := parse(t, r.File(t, path))
 		if len(then.Paths) < 20 || len(then.Components.Schemas) < 20 {
 			t.Fatalf("the document of the release has %d paths and %d schemas, want more", len(then.Paths), len(then.Components.Schemas))
 		}

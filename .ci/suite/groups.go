@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
 // targets are those of the Makefile. Each runs its own groups and those of the targets before it.
@@ -15,6 +17,8 @@ type group struct {
 
 	owns    func(test) bool // nil is none; a test belongs to the last group that owns it
 	repeats func(test) bool // tests of other groups that it runs again, in another way; nil is none
+
+	docker dockertest.Flavor // the group gets an engine of this flavor in place of the host's own; "" keeps the host's
 
 	race   bool     // under the race detector
 	cached bool     // go test may answer from its cache, since the tests start no node
@@ -51,7 +55,7 @@ var groups = []group{
 		owns: func(t test) bool { return t.in("scenarios", "scenarios/experiment/live") && !smoke(t) },
 	},
 	{
-		name: "engines", target: "test-all", about: "real nodes with Docker engines, and whole machines",
+		name: "engines", target: "test-all", about: "real nodes with Docker engines, and whole machines", docker: dockertest.DefaultFlavor(),
 		owns: func(t test) bool { return t.in("scenarios") && needsEngine(t) && !smoke(t) },
 	},
 	{
@@ -74,7 +78,8 @@ var groups = []group{
 	},
 	{
 		name: "driver", target: "test-all", about: "the Docker driver on real engines, under the race detector", race: true,
-		owns: func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
+		docker: dockertest.DefaultFlavor(),
+		owns:   func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
 		name: "race", target: "test-all", race: true, cached: true, wide: true,

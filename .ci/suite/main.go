@@ -12,11 +12,14 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
 var (
@@ -25,6 +28,8 @@ var (
 	count   = flag.Int("count", 1, "run each test so many times")
 	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
 	list    = flag.Bool("list", false, "print the group of each test, and run none")
+	only    = flag.String("run", "", "only run the tests whose names match this `regexp`")
+	slowest = flag.Int("slowest", 8, "print this many of the slowest tests after each group")
 )
 
 func main() {
@@ -54,52 +59,115 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	pattern, err := regexp.Compile(*only)
+	if err != nil {
+		return false, err
+	}
+	tests = withNames(tests, pattern)
+
 	if *busy {
 		for range runtime.NumCPU() {
 			go spin(ctx)
 		}
 	}
+
 	r := newReport(os.Stdout, os.Getenv("CI") == "true")
+	var times []string
 	for _, g := range chosen {
-		wanted := func(t test) bool { return t.group == g.name || *changed == "" && g.repeats != nil && g.repeats(t) }
+		wanted := func(t test) bool {
+			return !t.excluded && (t.group == g.name || *changed == "" && g.repeats != nil && g.repeats(t))
+		}
 		if *list {
-			for _, t := range tests {
-				if wanted(t) {
-					fmt.Println(g.name, t.pkg, t.name)
-				}
+			for _, t := range filter(tests, wanted) {
+				fmt.Println(g.name, t.pkg, t.name)
 			}
 			continue
 		}
-		calls := plan(tests, wanted)
-		if len(calls) == 0 {
+		if !slices.ContainsFunc(tests, wanted) {
 			continue
 		}
-		began, failed := time.Now(), len(r.failures)
-		inMemory := filesOfOrch(memory)
+
+		began := time.Now()
 		fmt.Printf("== %s: %s\n", g.name, g.about)
-		for _, c := range calls {
-			if ctx.Err() == nil {
-				goTest(ctx, r, g, c)
-			}
-		}
-		if ctx.Err() == nil && len(r.failures) == failed { // after a panic, it is no news that tests have not run
-			r.expect(slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) }))
-			r.expectNothingLeft(g.name, memory, inMemory)
-		}
-		clear(r.ended)
-		fmt.Printf("== %s took %s\n\n", g.name, time.Since(began).Round(time.Second))
+		runGroup(ctx, r, g, tests, wanted)
+		took := time.Since(began).Round(time.Second)
+		fmt.Printf("== %s took %s\n\n", g.name, took)
+		times = append(times, fmt.Sprint(g.name, " ", took))
+
 		if ctx.Err() != nil {
 			r.fail("the group "+g.name, []string{"interrupted"})
 			break
 		}
 	}
-	return *list || r.summarize(), nil
+	if *list {
+		return true, nil
+	}
+
+	fmt.Println("times:", strings.Join(times, ", "))
+	return r.summarize(), nil
+}
+
+// runGroup runs the wanted tests, checks that they have cleaned up, and prints the slowest.
+func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func(test) bool) {
+	box, ok := sandboxFor(ctx, r, g)
+	if !ok {
+		return
+	}
+	defer func() {
+		if err := box.close(); err != nil {
+			r.fail("the group "+g.name, []string{err.Error()})
+		}
+	}()
+
+	failed := len(r.failures)
+	inMemory := filesOfOrch(box.path(memory))
+	for _, c := range plan(tests, wanted) {
+		if ctx.Err() == nil {
+			goTest(ctx, r, g, box, c)
+		}
+	}
+
+	// After a panic, it is no news that tests have not run or have not cleaned up.
+	if ctx.Err() == nil && len(r.failures) == failed {
+		r.expect(filter(tests, wanted))
+		r.expectNothingLeft(g.name, box.path(memory), inMemory)
+		if left, err := box.containers(ctx); err != nil || len(left) > 0 {
+			r.fail("the group "+g.name, []string{fmt.Sprintf("containers left on the engine: %q, error: %v", left, err)})
+		}
+	}
+
+	r.timings.printSlowest(r.out, *slowest)
+	clear(r.timings)
+	clear(r.ended)
+}
+
+// sandboxFor returns where the tests of a group run. It returns false, and adds the reason to r, if they cannot run at all.
+func sandboxFor(ctx context.Context, r *report, g group) (sandbox, bool) {
+	if g.docker == "" {
+		return sandbox{}, true
+	}
+
+	box, err := openSandbox(ctx, g.docker)
+	switch {
+	case err == nil:
+		return box, true
+	case r.strict || !errors.Is(err, dockertest.ErrUnavailable):
+		r.fail("the group "+g.name, []string{err.Error()})
+		return sandbox{}, false
+	case g.docker == dockertest.Oldest:
+		r.skips[err.Error()] = append(r.skips[err.Error()], "the group "+g.name)
+		return sandbox{}, false
+	}
+
+	fmt.Printf("using this host's own Docker, if it has one (%v)\n", err)
+	return sandbox{}, true
 }
 
 // goTest runs go test once, and adds the results to r. When ctx ends, go test and all its
 // tests are interrupted, so that they can clean up.
-func goTest(ctx context.Context, r *report, g group, c call) {
+func goTest(ctx context.Context, r *report, g group, box sandbox, c call) {
 	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", 30**count)} // vet is a part of make check
+	args = append(args, box.flags()...)
 	if !g.cached || *count != 1 {
 		args = append(args, fmt.Sprint("-count=", *count))
 	}
@@ -109,7 +177,7 @@ func goTest(ctx context.Context, r *report, g group, c call) {
 	if len(c.skip) > 0 {
 		args = append(args, "-skip=^("+strings.Join(c.skip, "|")+")$")
 	}
-	env := os.Environ()
+	env := box.environment()
 	if g.race {
 		args, env = append(args, "-race"), append(env, "CGO_ENABLED=1")
 		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // else each process waits a second before it ends

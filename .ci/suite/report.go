@@ -21,6 +21,7 @@ type report struct {
 	output   map[id][]string // the lines of the tests and packages that have not ended
 	broken   map[string]bool // the packages that are running and have a failed test
 	ended    map[id]bool     // the tests of this group that have a result
+	timings  timings         // of this group
 	passed   int
 	failures []failure
 	skips    map[string][]string // the names of the skipped tests, by reason
@@ -40,11 +41,13 @@ type failure struct {
 type event struct {
 	Action, Package, Test, Output string
 	FailedBuild, ImportPath       string
+	Key, Value                    string  // of an attribute
+	Elapsed                       float64 // seconds
 }
 
 func newReport(out io.Writer, strict bool) *report {
 	return &report{out: out, strict: strict, output: map[id][]string{},
-		broken: map[string]bool{}, ended: map[id]bool{}, skips: map[string][]string{}}
+		broken: map[string]bool{}, ended: map[id]bool{}, timings: timings{}, skips: map[string][]string{}}
 }
 
 // read adds the output of go test -json.
@@ -67,10 +70,12 @@ func (r *report) read(from io.Reader) error {
 }
 
 // framing matches the lines that go test puts around the output of a test.
-var framing = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME) |--- (PASS|FAIL|SKIP): )`)
+var framing = regexp.MustCompile(`^\s*(=== (RUN|PAUSE|CONT|NAME|ATTR) |--- (PASS|FAIL|SKIP): )`)
 
 func (r *report) add(e event) {
 	of := id{strings.TrimPrefix(e.Package, module), e.Test}
+	r.timings.add(of, e)
+
 	switch e.Action {
 	case "build-output":
 		build := id{pkg: e.ImportPath}

@@ -26,6 +26,21 @@ type test struct {
 	name  string
 	uses  map[string]bool // the names that it can reach; see mentions
 	group string          // to which it belongs
+
+	excluded bool // a flag leaves it out. It stays in the list, since go test has to be told to skip it
+}
+
+// filter returns the wanted tests.
+func filter(tests []test, wanted func(test) bool) []test {
+	return slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) })
+}
+
+// withNames excludes the tests whose names do not match the pattern.
+func withNames(tests []test, pattern *regexp.Regexp) []test {
+	for i, t := range tests {
+		tests[i].excluded = t.excluded || !pattern.MatchString(t.name)
+	}
+	return tests
 }
 
 // in reports whether t is in one of these packages.

@@ -1,9 +1,12 @@
 # Process 1 of a machine, in its namespaces: makes the root file system, prints its process ID as seen from
-# outside, and becomes the init program. $1 is the name of the machine, and the other arguments are that program.
+# outside, and becomes the init program. $1 is the name of the machine, $2 the directory of its Docker programs (empty
+# for the host's own), $3 the content of its daemon.json, and the other arguments are the init program.
 set -eu
 umask 022
 name=$1
-shift
+docker=$2
+daemon_json=$3
+shift 3
 read -r pid rest </proc/self/stat
 
 # All that is written goes to memory. Of the host, only these three directories are seen, under overlays.
@@ -70,6 +73,13 @@ touch /etc/resolv.conf
 echo "$name" >/etc/hostname
 echo "127.0.0.1 localhost" >/etc/hosts
 tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
+
+mkdir -p /etc/docker /usr/local/lib/docker/cli-plugins
+echo "$daemon_json" >/etc/docker/daemon.json
+if [ -n "$docker" ]; then
+	find "$docker/bin" -type f -exec ln -sf {} /usr/local/bin/ \;
+	find "$docker/cli-plugins" -type f -exec ln -sf {} /usr/local/lib/docker/cli-plugins/ \;
+fi
 
 # With * for a password, an account has none but is not locked.
 sed -i '/^\(root\|admin\|guest\):/d' /etc/passwd /etc/shadow /etc/group

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
 var (
@@ -48,12 +50,15 @@ type Machine struct {
 }
 
 // start starts a machine without a network, which ends with the test. It returns when the root file system is ready.
-func start(t testing.TB, name string, init []string) *Machine {
+func start(t testing.TB, name string, docker dockertest.Installation, init []string) *Machine {
 	t.Helper()
+	daemonJSON, err := json.Marshal(docker.Settings())
+	testkit.Must(t, err)
+
 	m := &Machine{Name: name, cgroup: cgroupRoot() + "/orch-test-" + rand.Text()}
 	// A cgroup namespace has its root where its first process is, so that process moves first.
 	enter := []string{"sh", "-c", `echo 0 >"$0/cgroup.procs" && exec unshare --cgroup "$@"`, m.cgroup}
-	boot := []string{"sh", "-c", bootScript, "boot.sh", name}
+	boot := []string{"sh", "-c", bootScript, "boot.sh", name, docker.Dir, string(daemonJSON)}
 	holder := exec.Command("sh", slices.Concat([]string{"-c", holdScript, "hold.sh", m.cgroup}, enter, boot, confine, init)...)
 	holder.Env, holder.Dir = environment, "/"
 	holder.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // so that it can clean up when this program is interrupted

@@ -15,10 +15,12 @@
 // kernel that belong to its network. This guards the host against accidents, not against an attack. A machine ends with the test,
 // or at the latest with the test program, however that ends.
 //
-// The machines have only cgroup v2. On a host whose controllers belong to v1, their engines ignore limits of memory and CPU.
+// The engines are of [dockertest.DefaultFlavor]. The machines have only cgroup v2. On a host whose controllers belong to v1,
+// their engines ignore limits of memory and CPU.
 package systemdtest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -28,6 +30,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -37,6 +40,7 @@ type Network struct {
 	Laptop *Machine
 
 	sw       *lab.Switch
+	docker   dockertest.Installation
 	machines []*Machine // the laptop is the first
 	added    int        // how many machines there have been
 	keys     string     // a tar archive of the SSH keys
@@ -58,16 +62,18 @@ func New(t testing.TB) *Network {
 	if testing.Short() {
 		t.Skip("boots machines")
 	}
-	if why := cannot(); why != "" {
+	docker, err := dockertest.Find(dockertest.DefaultFlavor())
+	if err := errors.Join(checkHost(), err); err != nil {
 		if os.Getenv("CI") == "true" {
-			t.Fatalf("no machines with systemd, and CI must have them: %s", why)
+			t.Fatalf("no machines with systemd, and CI must have them: %v", err)
 		}
-		t.Skipf("no machines with systemd: %s", why)
+		t.Skipf("no machines with systemd: %v", err)
 	}
+
 	sw, err := lab.NewSwitch()
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, sw.Close()) })
-	n := &Network{sw: sw}
+	n := &Network{sw: sw, docker: docker}
 	n.Laptop = n.add(t, "laptop", "sh", "-c", "sleep infinity & wait") // a shell that waits collects the exit codes of orphans
 	keys, err := n.Laptop.Command(t.Context(), makeKeys).Output()
 	testkit.Must(t, err)
@@ -101,7 +107,7 @@ func (n *Network) Boot(t testing.TB, names ...string) []*Machine {
 func (n *Network) add(t testing.TB, name string, init ...string) *Machine {
 	t.Helper()
 	n.added++
-	m := start(t, name, init)
+	m := start(t, name, n.docker, init)
 	m.Addr = fmt.Sprintf("10.77.0.%d", n.added)
 	testkit.Must(t, n.sw.Connect(t.Context(), m.pid, fmt.Sprint("port", n.added), "eth0", m.Addr+"/24"))
 	m.mustQuietly(t, "ip route add default dev eth0", "")
@@ -120,24 +126,24 @@ func (n *Network) add(t testing.TB, name string, init ...string) *Machine {
 
 const systemd = "/usr/lib/systemd/systemd"
 
-// cannot says why the host cannot run machines, or returns "" if it can.
-func cannot() string {
+// checkHost returns why the host cannot run machines, or nil if it can.
+func checkHost() error {
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		return "it takes root on linux"
+		return errors.New("it takes root on linux")
 	}
-	programs := []string{systemd, "dbus-daemon", "sshd", "ssh", "sudo", "dockerd", "docker", "ip", "unshare", "setpriv", "fish", "tcsh"}
+	programs := []string{systemd, "dbus-daemon", "sshd", "ssh", "sudo", "ip", "unshare", "setpriv", "fish", "tcsh"}
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
-			return err.Error()
+			return err
 		}
 	}
 	if cgroupRoot() == "" {
-		return "no cgroup v2 is mounted"
+		return errors.New("no cgroup v2 is mounted")
 	}
 	if out, err := exec.Command("unshare", "--net", "--mount", "--pid", "--cgroup", "--fork", "true").CombinedOutput(); err != nil {
-		return fmt.Sprintf("no namespaces: %v %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("no namespaces: %w %s", err, strings.TrimSpace(string(out)))
 	}
-	return ""
+	return nil
 }
 
 // cgroupRoot returns where the host has mounted cgroup v2, or "".
