@@ -92,7 +92,7 @@ func TestDockerEngineCannotStart(t *testing.T) {
 	eventually(ctx, t, "the agent has given up its gateway", engineTime, func(context.Context) error {
 		return lines(testkit.Read(t, hurt.LogFile()), 1, noGateway)
 	})
-	engine.FillDisk(64 << 10)
+	engine.FillDisk(16 << 10) // creating a container takes about 40 KiB
 	runsElsewhere(ctx, t, lab, boxes(t, "web", 2), "disk is full", "no space left on device")
 	intact(ctx, t, engine.Client(), stranger)
 	nothingLeft(ctx, t, lab, "web") // also on a disk that is full

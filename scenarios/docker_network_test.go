@@ -50,7 +50,7 @@ func TestDockerIPv6Only(t *testing.T) {
 	a.prints(ctx, in("get [2001:db8::8]:9000"), 1, "[2001:db8::7]:")
 	a.prints(ctx, "ip6tables -t nat -S POSTROUTING", 1, "-o br-")
 	b.Stop()
-	b.Configure(`{"ipv6": true, "fixed-cidr-v6": "2001:db8:8::/64"}`)
+	b.Configure(`{"ipv6": true, "fixed-cidr-v6": "2001:db8:8::/64", "ip6tables": false}`) // the default before Docker 27
 	b.Start()
 	b.prints(ctx, in("get [2001:db8::7]:9000"), 1, "[2001:db8::8]:")
 	b.prints(ctx, in("each tasks.web:80"), 2, "web.")

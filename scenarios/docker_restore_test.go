@@ -98,17 +98,26 @@ func TestDockerRestore(t *testing.T) {
 	}
 
 	// The volume of mail is lost, and it starts empty. Its old copy does not follow.
+	//
+	// Until the task has data of its own, b is cordoned, so that a cannot choose it for a copy. If a reached the old copy before the
+	// move, the move would count as a choice against it. If it did right after the first start, both would have the same files.
+	a.must("orch node cordon b")
 	a.must("docker rm $(docker ps -aq --filter volume=mail) && docker volume rm mail && orch restart -d mail")
 	a.refuses(ctx, t, "orch volume create mail --node a", "mail would start empty")
 	a.must("orch stop mail && orch volume create mail --node a && orch restart -d mail")
 	a.shows(ctx, "orch ps --no-trunc mail", `is empty: run orch stop mail, and fill it.* orch move mail.0 a --without-data starts empty`)
 	a.must("orch move mail.0 a --without-data")
 	a.shows(ctx, "orch logs --raw mail.0", `run 1`)
-	a.must("orch exec mail.0 /tiny count /data/runs")
-	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks`)
+	a.must("orch exec mail.0 /tiny count /data/runs && orch node resume b")
+	a.shows(ctx, "orch ps --no-trunc", `the copy on b has data that a lacks.* orch move mail.0 a `)
 	if now := b.types(ctx, checksumsOf("mail")).stdout; now != mailCopy || !strings.Contains(now, "orch-copy") {
 		t.Errorf("the old copy of mail was\n%sand is\n%s", mailCopy, now)
 	}
+
+	// Once a user chooses the new data, the old copy is set aside with its files.
+	a.must("orch move mail.0 a")
+	b.shows(ctx, "cat $(docker volume inspect -f '{{.Mountpoint}}' $(docker volume ls -q --filter name=mail.b-))/runs", `^was here\n$`)
+
 	a.shows(ctx, "orch volume ls", `data +b .*copy, \d+s old\n`)
 	a.prints(ctx, "orch ps -p shop", 2, " pending ")
 	a.prints(ctx, "orch jobs", 2, "  stopped") // web and tick

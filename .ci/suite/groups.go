@@ -60,7 +60,9 @@ var groups = []group{
 	},
 	{
 		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
-		owns: func(t test) bool { return t.uses["systemdtest.New"] || t.in("scenarios/internal/systemdtest") },
+		owns: func(t test) bool {
+			return t.uses["systemdtest.New"] || t.in("scenarios/internal/systemdtest") || needsPostgres(t)
+		},
 	},
 	{
 		name: "databases", target: "test-all", about: "copies of real databases",
@@ -104,6 +106,9 @@ func smoke(t test) bool {
 }
 
 func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["dockertest.NewSecond"] }
+
+// needsPostgres reports whether t is a test of real nodes that takes the image of Postgres from the host's own engine.
+func needsPostgres(t test) bool { return t.in("scenarios") && t.uses["volumetest.Postgres"] }
 
 // unraced are packages whose tests take long under the race detector, and share nothing between goroutines.
 var unraced = []string{"gossip", "peer/core", "scenarios/sim"}

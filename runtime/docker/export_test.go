@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"context"
 	"net/netip"
 	"path"
 
@@ -62,3 +63,8 @@ var ProcessesOf = processesOf
 
 // IsSnap reports whether an engine that describes itself so was installed from snap.
 var IsSnap = isSnap
+
+// WritersOf returns the IDs of the running containers that may write to one of the volumes.
+func (d *Driver) WritersOf(ctx context.Context, volumes []string) ([]string, error) {
+	return d.writersOf(ctx, volumes)
+}

@@ -100,11 +100,11 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	return list, nil
 }
 
-// describe returns a container as it is now, or nil if it is gone. The engine lists a
-// container as running until it has cleaned up after it. Only an inspection waits for that,
-// so describe inspects it, unless nothing has happened since the last time.
+// describe returns a container as it is now, or nil if it is gone. The listed state may be out of date (see [isRunning]), so describe
+// inspects the container, unless nothing has happened since the last time.
 func (d *Driver) describe(ctx context.Context, s container.Summary, labels runtime.Labels) (*runtime.Container, error) {
-	if s.State == container.StateCreated { // an inspection would wait until it has started
+	mayBeStarting := !d.owns(labels) || d.isClaimed(strings.TrimPrefix(ownName(s.Names), "/"))
+	if s.State == container.StateCreated && mayBeStarting { // an inspection would wait until it has started
 		return &runtime.Container{ID: s.ID, Labels: labels, Proof: proofOf(ownName(s.Names), s.Labels, labels), State: runtime.Created}, nil
 	}
 	k, learn := d.cached(s.ID, s.State, d.owns(labels))

@@ -58,6 +58,8 @@ func (d *Driver) stop(ctx context.Context, in container.InspectResponse, c runti
 	for {
 		select {
 		case <-ended:
+			// The engine updates its container list after it has answered the wait. An inspection returns only once it has.
+			_, _ = d.inspectRaw(ctx, inspectTime, c.ID) // the container has exited, whatever the result
 			return nil
 		case err := <-faults:
 			return d.checkEnded(ctx, c.ID, err)

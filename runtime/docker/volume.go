@@ -151,15 +151,24 @@ func removeVolume(ctx context.Context, conn *engine.Conn, cluster, name string) 
 			return fault
 		}
 		for _, c := range users {
-			switch {
-			case c.State == "removing":
-			case c.State != container.StateExited || c.Labels[labelCluster] != cluster:
+			if c.State == container.StateRemoving {
+				continue
+			}
+			if c.State == container.StateCreated || c.Labels[labelCluster] != cluster {
 				return err
-			default:
-				if fault := conn.ContainerRemove(ctx, c.ID, container.RemoveOptions{}); fault != nil && !cerrdefs.IsNotFound(fault) &&
-					!cerrdefs.IsConflict(fault) {
-					return fault
-				}
+			}
+
+			running, fault := isRunning(ctx, conn, c)
+			if fault != nil {
+				return fault
+			}
+			if running {
+				return err
+			}
+
+			fault = conn.ContainerRemove(ctx, c.ID, container.RemoveOptions{})
+			if fault != nil && !cerrdefs.IsNotFound(fault) && !cerrdefs.IsConflict(fault) {
+				return fault
 			}
 		}
 		if !timing.Sleep(ctx, 50*time.Millisecond) {

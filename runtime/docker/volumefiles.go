@@ -74,18 +74,31 @@ func runningUsers(
 	if dir != "" { // containers can mount that directory itself, too
 		using = filters.NewArgs()
 	}
-	users, err := conn.ContainerList(ctx, container.ListOptions{Filters: using})
-	for _, c := range users {
-		if slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
+	all, err := conn.ContainerList(ctx, container.ListOptions{All: true, Filters: using})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, c := range all {
+		counts := slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
 			if m.Name == name {
 				return m.RW || readerCounts(c)
 			}
 			return m.RW && dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir)
-		}) {
+		})
+		if !counts {
+			continue
+		}
+
+		running, err := isRunning(ctx, conn, c)
+		if err != nil {
+			return nil, err
+		}
+		if running {
 			out = append(out, c)
 		}
 	}
-	return out, err
+	return out, nil
 }
 
 // lacksDirectory returns the directory with the data of a volume, and reports whether it is known not to exist.
