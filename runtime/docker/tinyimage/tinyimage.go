@@ -4,6 +4,7 @@ package tinyimage
 
 import (
 	"archive/tar"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -58,7 +59,7 @@ func importProgram(ctx context.Context, cli *client.Client, tag, name string, pr
 	}
 	files, in := io.Pipe()
 	defer files.Close() // if the engine does not read it all
-	go func() { in.CloseWithError(archive(in, name, program, others)) }()
+	go func() { in.CloseWithError(layer(in, name, program, others)) }()
 	body, err := cli.ImageImport(ctx, image.ImportSource{Source: files, SourceName: "-"}, tag,
 		image.ImportOptions{Changes: []string{"ENTRYPOINT " + string(entry)}})
 	if err != nil {
@@ -66,6 +67,19 @@ func importProgram(ctx context.Context, cli *client.Client, tag, name string, pr
 	}
 	defer body.Close()
 	return answer(body)
+}
+
+// layer writes the archive in gzip format, but without compression. With the containerd image store, Docker compresses a plain archive
+// before it unpacks it again, which doubles the time of the import, and delays the first task of a node.
+func layer(to io.Writer, name string, program *os.File, others map[string]string) error {
+	wrapped, err := gzip.NewWriterLevel(to, gzip.NoCompression)
+	if err != nil {
+		return err
+	}
+	if err := archive(wrapped, name, program, others); err != nil {
+		return err
+	}
+	return wrapped.Close()
 }
 
 // archive writes a tar file with the program and the other files in it.
