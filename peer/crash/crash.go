@@ -65,7 +65,7 @@ func (w *Watcher) path(name string) string { return filepath.Join(w.dir, name) }
 // notePrevious turns the files of the previous agent into those that Latest reads. It renames them, which needs no room on the disk.
 func (w *Watcher) notePrevious() error {
 	running := w.path(runningFile)
-	if hasTrace(w.path(outputFile)) {
+	if len(startOfTrace(w.path(outputFile))) > 0 {
 		return errors.Join(os.RemoveAll(running), os.Rename(w.path(outputFile), w.path(traceFile)))
 	}
 	boot, err := os.ReadFile(running)
@@ -82,22 +82,38 @@ func (w *Watcher) notePrevious() error {
 	return errors.Join(os.Chtimes(running, now, now), os.Rename(running, w.path(killedFile)))
 }
 
-// hasTrace reports whether an output file has more than its first line.
-func hasTrace(path string) bool {
+// startOfTrace returns the beginning of what an output file has after its first line.
+func startOfTrace(path string) []byte {
 	f, err := os.Open(path)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer f.Close()
 	head, _ := io.ReadAll(io.LimitReader(f, 4096)) // what cannot be read is no trace
 	_, trace, _ := bytes.Cut(head, []byte("\n"))
-	return len(trace) > 0
+	return trace
 }
 
 // bootID returns what tells this boot of the machine from others, or nothing if the system does not say.
 func bootID() []byte {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return id
+}
+
+// stuckLine begins the trace of an agent that has ended itself because it was stuck.
+const stuckLine = "the agent was stuck, and exited"
+
+// RecordStuck stores the stacks of an agent that is about to exit because it is stuck. The next agent finds them as the trace of a crash.
+func (w *Watcher) RecordStuck(stacks string) error {
+	if w == nil {
+		return nil
+	}
+	output, err := os.OpenFile(w.path(outputFile), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(output, "%s\n\n%s", stuckLine, stacks)
+	return errors.Join(err, output.Close())
 }
 
 // CountKill makes it count as a crash if this process is killed before IgnoreKill or Close, as by a kernel that has run out of memory.
@@ -132,13 +148,14 @@ func Forget(dataDir string) error { return os.RemoveAll(filepath.Join(dataDir, f
 type Crash struct {
 	At    time.Time // of the crash or, if the agent was killed, of the next start
 	Trace string    // the path of its trace; "" if the agent was killed
+	Stuck bool      // the agent has ended itself, because its loop had stopped
 }
 
 // Latest returns the latest crash of an agent with that data directory, if there was one.
 func Latest(dataDir string) (c Crash, ok bool) {
 	trace := filepath.Join(dataDir, folder, traceFile)
 	if info, err := os.Stat(trace); err == nil {
-		c = Crash{At: info.ModTime(), Trace: trace}
+		c = Crash{At: info.ModTime(), Trace: trace, Stuck: bytes.HasPrefix(startOfTrace(trace), []byte(stuckLine))}
 	}
 	if info, err := os.Stat(filepath.Join(dataDir, folder, killedFile)); err == nil && info.ModTime().After(c.At) {
 		c = Crash{At: info.ModTime()}

@@ -33,6 +33,11 @@ var ends = map[string]func(*Watcher){
 		debug.SetMaxStack(1 << 20)
 		os.Exit(recurse(0))
 	},
+	"stuck": func(w *Watcher) {
+		if err := w.RecordStuck("goroutine 1 [select]"); err != nil {
+			panic(err)
+		}
+	},
 	"kill while stopping": func(w *Watcher) {
 		w.IgnoreKill()
 		kill(w)
@@ -83,6 +88,23 @@ func TestCrashLeavesATraceAndNoCore(t *testing.T) {
 	}
 }
 
+func TestStuckAgentLeavesATrace(t *testing.T) {
+	dir := t.TempDir()
+	runAgent(t, dir, "stuck")
+	runAgent(t, dir, "close")
+
+	got, _ := Latest(dir)
+	if !got.Stuck || !strings.Contains(testkit.Read(t, got.Trace), "goroutine 1 [select]") {
+		t.Errorf("got %+v, want a stuck agent with its stacks in the trace", got)
+	}
+
+	runAgent(t, dir, "panic")
+	runAgent(t, dir, "close")
+	if got, _ := Latest(dir); got.Stuck {
+		t.Errorf("after a panic: got %+v, want a plain crash", got)
+	}
+}
+
 func TestKillKeepsTheEarlierTrace(t *testing.T) {
 	dir := t.TempDir()
 	for _, end := range []string{"panic", "kill", "close"} {
@@ -91,7 +113,7 @@ func TestKillKeepsTheEarlierTrace(t *testing.T) {
 	if got, ok := Latest(dir); !ok || got.Trace != "" {
 		t.Errorf("got %v, %t; want a crash without a trace", got, ok)
 	}
-	if !hasTrace(filepath.Join(dir, folder, traceFile)) {
+	if len(startOfTrace(filepath.Join(dir, folder, traceFile))) == 0 {
 		t.Error("got no trace of the panic, want it kept")
 	}
 }

@@ -2,7 +2,6 @@ package docker_test
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -232,37 +231,5 @@ func TestWatchReconnects(t *testing.T) {
 	}
 	if c, _ := drivertest.Find(t, d, kept.ID); c.State != runtime.Running || c.PID != kept.PID {
 		t.Errorf("the other is %+v, want running as before", c)
-	}
-}
-
-// TestOOMReportedLate uses an engine that heard of a container's end before it heard that
-// the container had run out of memory. Only an event says so then.
-func TestOOMReportedLate(t *testing.T) {
-	for what, q := range map[string]struct {
-		memory int
-		event  string
-		want   string
-	}{
-		"told late":     {32 << 20, `{"Type":"container","Action":"oom"}`, "out of memory"},
-		"killed by man": {32 << 20, "", "killed by signal 9"},
-		"no limit":      {0, `{"Type":"container","Action":"oom"}`, "killed by signal 9"},
-	} {
-		t.Run(what, func(t *testing.T) {
-			f := newFake(t)
-			f.handle("GET /containers/json", http.StatusOK, "["+listed(fakeID, node, "exited")+"]")
-			f.handle("GET /containers/"+fakeID+"/json", http.StatusOK,
-				fmt.Sprintf(`{"Id":%q,"Created":"2026-11-22T21:00:00Z","HostConfig":{"Memory":%d},"State":{"Status":"exited","ExitCode":137},"Config":{}}`, fakeID, q.memory))
-			f.mux.HandleFunc("GET /events", func(w http.ResponseWriter, r *http.Request) {
-				if v := r.URL.Query(); !strings.Contains(v.Get("filters"), fakeID) || !strings.Contains(v.Get("filters"), "oom") ||
-					v.Get("since") == "" || v.Get("until") == "" {
-					t.Errorf("asks for the events %q, want those of the container's memory until now", r.URL.RawQuery)
-				}
-				fmt.Fprint(w, q.event)
-			})
-			list, err := f.driver(t).List(t.Context())
-			if err != nil || len(list) != 1 || list[0].Reason != q.want || list[0].OOM != (q.want == "out of memory") {
-				t.Errorf("List = %+v, %v, want one, %s", list, err, q.want)
-			}
-		})
 	}
 }

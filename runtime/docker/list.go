@@ -8,12 +8,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 	"golang.org/x/sync/errgroup"
 
@@ -25,10 +23,7 @@ import (
 const (
 	// inspectTime is how long List waits for one inspection. An engine that is busy with a container does not answer for it.
 	inspectTime    = 2 * time.Second
-	maxInspections = 8           // how many containers to inspect at the same time
-	eventTime      = time.Second // how long the engine may take to send its past events about one container
-
-	startNoted = 500 * time.Millisecond // how much later than the real start of a program an engine may note its start time
+	maxInspections = 8 // how many containers to inspect at the same time
 )
 
 var fullID = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -130,6 +125,7 @@ func (d *Driver) describe(ctx context.Context, s container.Summary, labels runti
 		return nil, err
 	}
 	c := containerOf(labels, in)
+	d.explainKill(ctx, in, &c)
 	c.Network = d.netns(c)
 	c.Proof = proofOf(ownName(s.Names), s.Labels, labels)
 	if c.State == runtime.Exited && d.owns(labels) {
@@ -244,6 +240,7 @@ func (d *Driver) inspectAny(ctx context.Context, id string) (container.InspectRe
 		return in, runtime.Container{}, fmt.Errorf("%.12s: %w (its labels are not of orch)", id, runtime.ErrNotFound)
 	}
 	c := containerOf(labels, in)
+	d.explainKill(ctx, in, &c)
 	c.Network = d.netns(c)
 	c.Proof = proofOf(in.Name, in.Config.Labels, labels)
 	return in, c, nil
@@ -259,34 +256,9 @@ func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name st
 		if in.ContainerJSONBase == nil || in.State == nil || in.Config == nil {
 			return errors.New("the docker engine's answer does not describe the container")
 		}
-		limited := in.HostConfig != nil && in.HostConfig.Memory > 0
-		killed := in.State.ExitCode == 128+int(syscall.SIGKILL)
-		if limited && killed && !in.State.OOMKilled {
-			in.State.OOMKilled = sawOOM(ctx, conn, in)
-		}
 		return nil
 	})
 	return in, err
-}
-
-// sawOOM reports whether the engine has an event that says that the container ran out of
-// memory. The kernel may report that to the engine only after the end of the container.
-// Then the event is there, but inspections never mention it. (With Docker 20.10 and busy
-// cores that was so in 4 of 100 cases.)
-func sawOOM(ctx context.Context, conn *engine.Conn, in container.InspectResponse) bool {
-	ctx, cancel := context.WithTimeout(ctx, eventTime) // an engine whose clock is behind waits until the time of Until
-	defer cancel()
-	since := timeOf(in.State.StartedAt).Add(-startNoted) // not since its creation: an earlier run may have ended that way
-	messages, faults := conn.Events(ctx, events.ListOptions{
-		Since: since.Format(time.RFC3339Nano), Until: time.Now().Format(time.RFC3339Nano),
-		Filters: filters.NewArgs(filters.Arg("container", in.ID), filters.Arg("event", string(events.ActionOOM))),
-	})
-	select {
-	case <-messages:
-		return true
-	case <-faults: //nolint:errcheck // it is the end of the answer, or there is no answer; either way the inspection counts
-		return false
-	}
 }
 
 // containerOf converts the result of an inspection to a runtime.Container. A paused container is Running, with Paused as its Reason.
@@ -311,24 +283,14 @@ func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Co
 		if c.FinishedAt.Before(c.StartedAt) { // the engine may note the start after the end if the program was quick
 			c.FinishedAt = c.StartedAt
 		}
-		c.OOM = endedByOOM(s)
 		c.Reason = reasonOf(s)
 	}
 	return c
 }
 
-// endedByOOM reports whether a container ended because it ran out of memory. The engine
-// sets OOMKilled if any process in it was killed for that. The container ended by it only
-// if its first process was killed, too.
-func endedByOOM(s *container.State) bool {
-	return s.OOMKilled && s.ExitCode == 128+int(syscall.SIGKILL)
-}
-
 // reasonOf says why a container ended badly, or "" if it did not.
 func reasonOf(s *container.State) string {
 	switch {
-	case endedByOOM(s):
-		return "out of memory"
 	case s.Error != "":
 		return s.Error
 	case runtime.ExitReason(s.ExitCode) == "" && s.Status == container.StateDead:

@@ -45,6 +45,7 @@ type (
 	Crash struct {
 		At    time.Time
 		Trace string // the path of its trace, or "" if it was killed
+		Stuck bool   // it has ended itself, because its loop had stopped
 	}
 
 	// QuarantinedJobs names, in words, the jobs that the node has set aside.

@@ -12,13 +12,13 @@ import (
 // crashMemory is how long a crash has an alert if nobody dismisses it. Receivers hear of no further crash while the alert lasts.
 const crashMemory = 7 * 24 * time.Hour
 
-// Crashed returns the condition that an agent of this node has crashed at that time, unless that is long ago. Trace is the path of its
-// trace, or "" if it was killed. The text of a panic is not sent, since it may quote a secret.
-func Crashed(at time.Time, trace string, now time.Time) []Condition {
-	if now.Sub(at) >= crashMemory {
+// Crashed returns the condition that an agent of this node has crashed, unless that is long ago. The text of a panic is not sent, since it
+// may quote a secret.
+func Crashed(c Crash, now time.Time) []Condition {
+	if now.Sub(c.At) >= crashMemory {
 		return nil
 	}
-	return []Condition{{Fact: Crash{at, trace}, Since: at}}
+	return []Condition{{Fact: c, Since: c.At}}
 }
 
 // crashes returns an event for the latest crash of each member.
@@ -35,7 +35,11 @@ func crashes(in Input) (out []Event) {
 			a.Message = reason.New(reason.AgentKilled, a.Node, when).String()
 			a.Command = reason.ShowKernelLog
 		} else {
-			a.Message = reason.New(reason.AgentCrashed, a.Node, when, c.Trace).String()
+			code := reason.AgentCrashed
+			if c.Stuck {
+				code = reason.AgentStuck
+			}
+			a.Message = reason.New(code, a.Node, when, c.Trace).String()
 			a.Command = reason.ShowTrace + "'" + strings.ReplaceAll(c.Trace, "'", `'\''`) + "'"
 		}
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: string(n.ID)}, c.At.UnixMilli()})

@@ -15,7 +15,7 @@ import (
 func TestEachCrashAlertsUntilItIsDismissed(t *testing.T) {
 	h := newHomes("a1", "a2")
 	crashed := func(ago time.Duration, trace string) []alerts.Condition {
-		return alerts.Crashed(h.now.Add(-ago), trace, h.now)
+		return alerts.Crashed(alerts.Crash{At: h.now.Add(-ago), Trace: trace}, h.now)
 	}
 	for i, c := range []struct {
 		name   string
@@ -27,6 +27,7 @@ func TestEachCrashAlertsUntilItIsDismissed(t *testing.T) {
 		{"the one that was dismissed", crashed(time.Hour, "/trace"), ""},
 		{"the next, beside it", slices.Concat(crashed(time.Hour, "/trace"), crashed(time.Second, "")), "a2 was killed"},
 		{"one after the clock was set back", crashed(2*time.Hour, "/trace"), "a2 crashed"},
+		{"an agent that was stuck", alerts.Crashed(alerts.Crash{At: h.now, Trace: "/trace", Stuck: true}, h.now), "a2 was stuck"},
 	} {
 		h.reports[idOf("a2")] = c.report
 		got := alerts.List(h.input())

@@ -16,7 +16,11 @@ type Encoded struct {
 	Kind    api.AlertKind `json:"kind"`
 	Subject string        `json:"subject,omitempty"` // tells the fact from the node's others of its kind
 	Detail  string        `json:"detail,omitempty"`
+	Cause   string        `json:"cause,omitempty"` // releases before 0.6.0 ignore it
 }
+
+// causeStuck is the cause of a [Crash] in which the agent has ended itself.
+const causeStuck = "stuck"
 
 // foundDetail is the detail of [FoundData]: the incarnation, whether it is only a replica, and Unix seconds or 0.
 const foundDetail = "%d %t %d"
@@ -44,7 +48,11 @@ func (f LowDisk) encode() Encoded {
 }
 
 func (f Crash) encode() Encoded {
-	return Encoded{Kind: api.AlertAgentCrashed, Subject: strconv.FormatInt(f.At.UnixMilli(), 10), Detail: f.Trace}
+	e := Encoded{Kind: api.AlertAgentCrashed, Subject: strconv.FormatInt(f.At.UnixMilli(), 10), Detail: f.Trace}
+	if f.Stuck {
+		e.Cause = causeStuck
+	}
+	return e
 }
 
 func (FailedReload) encode() Encoded {
@@ -208,7 +216,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 		if err != nil || ms <= 0 { // it could not be dismissed
 			return e
 		}
-		return Crash{time.UnixMilli(ms), e.Detail}
+		return Crash{At: time.UnixMilli(ms), Trace: e.Detail, Stuck: e.Cause == causeStuck}
 	},
 	api.AlertPortClosed: func(e Encoded) Fact {
 		job, number, _ := strings.Cut(e.Subject, "/")

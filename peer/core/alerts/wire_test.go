@@ -17,6 +17,7 @@ import (
 const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:00:00:00:00:01"}
 {"kind":"address_unheld","subject":"192.0.2.50"}
 {"kind":"agent_crashed","subject":"1767268740000","detail":"/trace","age":60}
+{"kind":"agent_crashed","subject":"1767268799000","detail":"/trace","cause":"stuck","age":1}
 {"kind":"clock_off","detail":"1h2m"}
 {"kind":"connections_refused","subject":"web"}
 {"kind":"copy_blocked","subject":"a","detail":"shell"}
@@ -51,7 +52,8 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 
 func TestConditionsOnTheWire(t *testing.T) {
 	found := slices.Concat(
-		alerts.Crashed(noon.Add(-time.Minute), "/trace", noon),
+		alerts.Crashed(alerts.Crash{At: noon.Add(-time.Minute), Trace: "/trace"}, noon),
+		alerts.Crashed(alerts.Crash{At: noon.Add(-time.Second), Trace: "/trace", Stuck: true}, noon),
 		alerts.DiskLow(alerts.DataDisk, world.Disk{Free: 1000 << 20, Size: 100 << 30}, nil),
 		alerts.Routes(newHomes("v1", "a1", "a2", "b1").input().World),
 		alerts.VersionsVary(noon.Add(-48*time.Hour), noon),

@@ -27,6 +27,7 @@ const (
 // How the agent of a node has died. The facts are the node, the time, and the path of the trace if there is one.
 const (
 	AgentCrashed Code = "the agent of node %s crashed at %s, and was started again: the trace is in %s on that machine"
+	AgentStuck   Code = "the agent of node %s was stuck, exited at %s, and was started again: the trace is in %s on that machine"
 	AgentKilled  Code = "the agent of node %s was killed, and was started again at %s: there is no trace, but the kernel's log on that " +
 		"machine says if memory ran out"
 )

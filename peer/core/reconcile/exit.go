@@ -12,6 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// interruptedByRestart is the reason of a task that was running when its machine or its engine went down.
+const interruptedByRestart = "interrupted when its machine restarted"
+
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the
 // restart policy.
 func (s *State) containerExited(k record.SlotKey, a *record.Assignment, c *action.Container) []action.Action {
@@ -70,6 +73,9 @@ func describeExit(c *action.Container) string {
 	if record.KilledForMemory(&c.Container) && !strings.Contains(why, "out of memory") {
 		why = "out of memory (" + why + ")"
 	}
+	if c.Interrupted {
+		why = interruptedByRestart + " (" + why + ")"
+	}
 	return why
 }
 
@@ -125,14 +131,13 @@ func (s *State) markOverAfterRollback(a *record.Assignment, r *action.Report) {
 // interrupted returns the action for a task that ended because its machine or engine restarted. Its exit code does not say
 // whether its work is done, and such an end does not count as a failure.
 func (s *State) interrupted(k record.SlotKey, a *record.Assignment, c *action.Container) action.Action {
-	const why = "interrupted when its machine restarted"
 	if v := runtime.AfterInterruption(s.Jobs[k.Job].Spec); v.State != api.Running {
 		return action.Report{
 			Key: k, Epoch: a.Epoch(), State: v.State,
-			Reason: why + "; it may not have finished its work", Container: &c.Container,
+			Reason: interruptedByRestart + "; it may not have finished its work", Container: &c.Container,
 		}
 	}
-	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: why}
+	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: interruptedByRestart}
 }
 
 // endedUnhealthy reports whether c, the container of attempt a, was stopped for being unhealthy. It was not if it exited by

@@ -308,7 +308,7 @@ func TestReconcileOwn(t *testing.T) {
 			exited(0, time.Second-1)(w)
 			w.Containers[0].Interrupted = true
 		},
-			[]string{"report web.0@2 starting: exited with code 0, restarts in 1s (1 of 3) [c2]"}},
+			[]string{"report web.0@2 starting: interrupted when its machine restarted (exited with code 0), restarts in 1s (1 of 3) [c2]"}},
 		{"batch: exited before the node saw it run", batch(func(w *localWorld) {
 			w.record(2, me, api.Starting)
 			w.held("c2", 2, runtime.Exited).ExitCode = 0

@@ -65,7 +65,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	found = slices.Concat(found, m.lowDisks(data, w.Now), m.links.Observe(w, m.state.RPC.Connected), alerts.NarrowPaths(w),
 		alerts.VersionsVary(m.varied, w.Now), alerts.Routes(w), m.requests.Observe(w, m.counts()), m.overlaps.Observe(w, listing))
 	if c, ok := crash.Latest(m.state.Config.Dir.Path); ok {
-		found = append(found, alerts.Crashed(c.At, c.Trace, w.Now)...)
+		found = append(found, alerts.Crashed(alerts.Crash{At: c.At, Trace: c.Trace, Stuck: c.Stuck}, w.Now)...)
 	}
 	if reload.HasFailed(m.state.Config.Dir.Path) {
 		found = append(found, alerts.Condition{Fact: alerts.FailedReload{}})

@@ -84,6 +84,7 @@ type agent struct {
 	drivers  map[string]runtime.Driver
 	openedBy string             // ID of the cluster for which the drivers were opened
 	freed    prometheus.Counter // bytes of disk space freed by removing unused images
+	crashes  *crash.Watcher
 	front    *rest.Front
 	issuer   atomic.Pointer[certs.Issuer] // issues the API's TLS certificates; nil before the first node starts
 	node     *node                        // the running node; nil while there is none
@@ -163,10 +164,10 @@ func (a *agent) lockAndRun(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { _ = a.dir.Close() }() // nothing was written to the lock
-	watcher := a.watchForCrash()
-	defer context.AfterFunc(ctx, watcher.IgnoreKill)() // whoever stops an agent may lose patience
+	a.crashes = a.watchForCrash()
+	defer context.AfterFunc(ctx, a.crashes.IgnoreKill)() // whoever stops an agent may lose patience
 	err = a.run(ctx)
-	watcher.Close()
+	a.crashes.Close()
 	return err
 }
 

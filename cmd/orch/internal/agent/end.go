@@ -4,7 +4,9 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	goruntime "runtime"
 	"syscall"
+	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/crash"
@@ -47,3 +49,21 @@ func (a *agent) watchForCrash() *crash.Watcher {
 	}
 	return w
 }
+
+// stuck saves the stacks of all goroutines and exits. It is called when the node's loop has stopped ticking while the node still
+// answers gossip, so that the others would never replace its tasks.
+func (a *agent) stuck() {
+	all := make([]byte, 1<<20)
+	stacks := string(all[:goruntime.Stack(all, true)])
+	a.Log.WithField("goroutines", stacks).Error("this node does not look at its tasks any more: ending, so that the others take over")
+
+	// A hung disk may be why the loop is stuck, and must not keep the agent from exiting.
+	time.AfterFunc(stuckTraceTimeout, func() { os.Exit(exit.Error) })
+	if err := a.crashes.RecordStuck(stacks); err != nil {
+		a.Log.WithError(err).Warn("cannot save the trace")
+	}
+	os.Exit(exit.Error)
+}
+
+// stuckTraceTimeout is how long a stuck agent may take to save its trace.
+const stuckTraceTimeout = 5 * time.Second

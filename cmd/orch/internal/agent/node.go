@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	goruntime "runtime"
 	"sync"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
@@ -210,13 +208,4 @@ func (a *agent) newDriver(name, cluster string) (runtime.Driver, error) {
 		FenceDir: filepath.Join(a.dir.Path, "warden"),
 		Log:      a.Log,
 	})
-}
-
-// stuck logs the stacks of all goroutines and exits. It is called when the node's loop has stopped ticking while the node still
-// answers gossip, so that the others would never replace its tasks.
-func (a *agent) stuck() {
-	all := make([]byte, 1<<20)
-	stacks := string(all[:goruntime.Stack(all, true)])
-	a.Log.WithField("goroutines", stacks).Error("this node does not look at its tasks any more: ending, so that the others take over")
-	os.Exit(exit.Error)
 }

@@ -27,9 +27,9 @@ var options = []option{
 	// than their node has. --reserve-* then lower the reservation.
 	flag("replicas,n", 1, "how many tasks to run",
 		func(j *api.Job, v int) { j.Replicas = v }),
-	parsedFlag("cpus", "", "`CORES` that each task reserves and may use, as 0.5",
+	parsedFlag("cpus", "", "`CORES` that each task reserves and may use, as 0.5; --driver process does not enforce the limit",
 		amount("cpus", api.ParseCPUs, func(j *api.Job, v api.CPUs) { j.Resources.CPUs, j.Limits.CPUs = v, v })),
-	parsedFlag("memory,m", "", "`MEMORY` that each task reserves and may use, as 256m",
+	parsedFlag("memory,m", "", "`MEMORY` that each task reserves and may use, as 256m; --driver process does not enforce the limit",
 		amount("memory", api.ParseBytes, func(j *api.Job, v api.Bytes) { j.Resources.Memory, j.Limits.Memory = v, v })),
 	parsedFlag("reserve-cpu", "", "`CORES` to reserve, if that is less than the limit of --cpus",
 		amount("reserve-cpu", api.ParseCPUs, func(j *api.Job, v api.CPUs) { j.Resources.CPUs = v })),
