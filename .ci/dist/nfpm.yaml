@@ -4,7 +4,6 @@ version: ${VERSION}
 arch: ${ARCH}
 section: admin
 maintainer: the orch authors
-homepage: https://github.com/exitae337/orchestergo
 license: MIT
 description: |-
   container scheduler without a master
