@@ -20,7 +20,7 @@ LINT      = $(TOOL) golangci-lint
 # here: two cores run thousands of nodes.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist quick test test-all stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist quick test test-all test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,17 +42,28 @@ dist: ## archives, .deb and .rpm packages and checksums in DIST=dist (PLATFORMS=
 quick: ## the tests of cores, codecs and commands
 	@$(SUITE) quick
 
-test: build ## also virtual clusters, the simulator, and a short run of real nodes on loopback
+test: build ## also virtual clusters, and a short run of real nodes on loopback
 	@$(SUITE) test
 
-test-all: build ## also engines, machines, browser and race detector (AFTER=test leaves out what make test runs)
+test-all: build ## also seeded runs, engines, machines, browser and race detector (AFTER=test leaves out what make test runs)
 	@$(SUITE) -after '$(AFTER)' test-all
 
-BASE  ?= HEAD
+test-vm: ## the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
+	@$(SUITE) vm
+
+# Without BASE, the change is all that the upstream branch lacks. If that is nothing, as in a fresh clone, it is the last commit.
+UPSTREAM    = $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse HEAD)
+CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | head -n 1),$(UPSTREAM),HEAD~1))
+
+preflight: build lint ## before you push: lint, vet for macOS, make test, and the real-node tests of what changed since BASE
+	GOOS=darwin GOARCH=arm64 go vet ./...
+	@$(SUITE) test
+	@$(SUITE) -after test -since '$(CHANGE_BASE)' test-all
+
 COUNT ?= 5
 
 stress: build ## the tests of the packages that differ from BASE=HEAD, COUNT=5 times on busy cores
-	@$(SUITE) -changed '$(BASE)' -count $(COUNT) -busy test-all
+	@$(SUITE) -changed '$(or $(BASE),HEAD)' -count $(COUNT) -busy test-all
 
 page: build ## of test-all: the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute
 	@$(SUITE) page

@@ -17,6 +17,7 @@ var releasedFields = map[int]string{
 		needs secrets update`,
 	FormatThree: `attended network_mode pids_limit gpus tty new_privileges schedule copies`,
 	FormatFour:  `domains`,
+	FormatFive:  `priority post_start pre_stop time_limit`,
 }
 
 func TestEveryFieldOfAJobHasOneRow(t *testing.T) {

@@ -55,10 +55,19 @@ func TestBackupOfLastRelease(t *testing.T) {
 	}
 }
 
-// TestBackupByFourthRelease restores a file that version 0.4.0 has written, and then replaces it as a nightly backup does.
-func TestBackupByFourthRelease(t *testing.T) {
-	parallel(t)
-	release := releasetest.V04.Binary(t)
+// TestBackupByEarlierRelease restores a file that an earlier release has written, and then replaces it as a nightly backup does.
+func TestBackupByEarlierRelease(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, release := range releasetest.Since(releasetest.V04) {
+		t.Run(release.Version, func(t *testing.T) {
+			parallel(t)
+			restoreBackupBy(t, release.Binary(t))
+		})
+	}
+}
+
+// restoreBackupBy is TestBackupByEarlierRelease for the binary of one release.
+func restoreBackupBy(t *testing.T, release string) {
 	ctx, old, upgrade := startOld(t, release)
 	upgraded := old.Nodes()[0]
 	live := old.Nodes()[1]
@@ -70,10 +79,10 @@ func TestBackupByFourthRelease(t *testing.T) {
 	submit(ctx, t, upgraded, weekend)
 	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
 	place(ctx, t, old, live, sleeper("web", 2), patience)
-	says(t, "the schedule on a node of 0.4.0", typist(ctx, t, old, live)(0, "inspect", "weekend").Stdout, "0 3 * * 5,6,0")
+	says(t, "the schedule on an old node", typist(ctx, t, old, live)(0, "inspect", "weekend").Stdout, "0 3 * * 5,6,0")
 	file := filepath.Join(t.TempDir(), "cluster.orch")
 	if out, err := exec.CommandContext(ctx, release, "cluster", "backup", file, "--data-dir", live.DataDir).CombinedOutput(); err != nil {
-		t.Fatalf("the backup by 0.4.0: %v\n%s", err, out)
+		t.Fatalf("the backup by the old release: %v\n%s", err, out)
 	}
 
 	_, restored := startLab(t, 1, lab.Config{})

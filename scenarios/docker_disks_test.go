@@ -21,7 +21,7 @@ services:
 // shows repeats a command line on a machine until its output matches a pattern.
 func (m *machine) shows(ctx context.Context, line, pattern string) {
 	m.t.Helper()
-	eventually(ctx, m.t, pattern, 2*engineTime, func(ctx context.Context) error {
+	pollCommand(ctx, m.t, pattern, 2*engineTime, func(ctx context.Context) error {
 		if out := m.types(ctx, line); !regexp.MustCompile(pattern).MatchString(out.stdout) {
 			return fmt.Errorf("%s says:\n%s%s", line, out.stdout, out.stderr)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -66,7 +67,7 @@ func newTwoHomes(ctx context.Context, t testing.TB, uplink lab.Uplink) *twoHomes
 	})
 	h := &twoHomes{}
 	var pid int
-	h.server, pid = unpluggedMachine(t, "server")
+	h.server, pid = unpluggedMachine(t, dockertest.DefaultFlavor(), "server")
 	h.addr, err = in.AddServer(ctx, pid, "server")
 	must(t, err)
 	h.server.agent(ctx, "orch start")
@@ -74,7 +75,7 @@ func newTwoHomes(ctx context.Context, t testing.TB, uplink lab.Uplink) *twoHomes
 		router, err := in.AddHome(ctx, "home-"+name, strict)
 		must(t, err)
 		must(t, router.SetUplink(ctx, uplink))
-		m, pid := unpluggedMachine(t, name)
+		m, pid := unpluggedMachine(t, dockertest.DefaultFlavor(), name)
 		_, err = router.Connect(ctx, pid, name)
 		must(t, err)
 		m.agent(ctx, "orch join "+h.addr+" --token-file -", h.server.types(ctx, "orch token").stdout)

@@ -28,6 +28,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
+	"github.com/exitae337/orchestergo/runtime/timing"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -235,6 +236,19 @@ func eventually(ctx context.Context, t testing.TB, what string, within time.Dura
 	must(t, lab.Within(ctx, within, what, ok))
 }
 
+// pollCommand is eventually for a check that runs a command, and so has to be repeated less often.
+func pollCommand(ctx context.Context, t testing.TB, what string, within time.Duration, ok func(context.Context) error) {
+	t.Helper()
+	eventually(ctx, t, what, within, func(ctx context.Context) error {
+		began := time.Now()
+		err := ok(ctx)
+		if err != nil {
+			timing.Sleep(ctx, testkit.PauseAfterCommand(time.Since(began)))
+		}
+		return err
+	})
+}
+
 // bareEngine starts a docker engine that the test may break. It has no image and reaches no registry, since it has no network.
 //
 // Its only range of addresses is taken, so agents make no gateway there. They would import their program and start it, only
@@ -327,7 +341,7 @@ func awaitOutput(ctx context.Context, t testing.TB, lab *lab.Lab, n *lab.Node,
 	within time.Duration, times int, pattern string, args ...string) {
 	t.Helper()
 	matches := regexp.MustCompile(pattern)
-	eventually(ctx, t, fmt.Sprintf("orch %s says %q %d times", args[0], pattern, times), within, func(ctx context.Context) error {
+	pollCommand(ctx, t, fmt.Sprintf("orch %s says %q %d times", args[0], pattern, times), within, func(ctx context.Context) error {
 		out, err := lab.Orch(ctx, append(args, "--api", n.APIAddr())...)
 		if err == nil && len(matches.FindAllString(out.Stdout, -1)) != times {
 			err = fmt.Errorf("it says:\n%s", out.Stdout)

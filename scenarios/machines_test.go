@@ -74,7 +74,13 @@ func needNetwork(t testing.TB) {
 // and the default route, and tailscale0 has the second address, if there is one.
 func (n *network) machine(name string, addrs ...string) *machine {
 	n.t.Helper()
-	m, pid := unpluggedMachine(n.t, name)
+	return n.machineWith(dockertest.DefaultFlavor(), name, addrs...)
+}
+
+// machineWith is machine with another Docker than the default one.
+func (n *network) machineWith(docker dockertest.Flavor, name string, addrs ...string) *machine {
+	n.t.Helper()
+	m, pid := unpluggedMachine(n.t, docker, name)
 	for i, addr := range addrs {
 		link := []string{"eth0", "tailscale0"}[i]
 		must(n.t, n.Connect(n.t.Context(), pid, name+"-"+link[:1], link, addr))
@@ -84,13 +90,13 @@ func (n *network) machine(name string, addrs ...string) *machine {
 }
 
 // unpluggedMachine makes a machine without a network, and returns it with a process in its network namespace.
-func unpluggedMachine(t testing.TB, name string) (m *machine, pid int) {
+func unpluggedMachine(t testing.TB, docker dockertest.Flavor, name string) (m *machine, pid int) {
 	t.Helper()
 	notShort(t)
 	binary, err := orchBinary()
 	must(t, err)
 
-	m = &machine{Second: dockertest.NewSecond(t, dockertest.SecondConfig{Machine: name}), t: t, name: name}
+	m = &machine{Second: dockertest.NewSecond(t, dockertest.SecondConfig{Flavor: docker, Machine: name}), t: t, name: name}
 	t.Cleanup(m.off)
 	m.env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
 	m.env = append(m.env, "PATH="+filepath.Dir(binary)+":"+m.Path(), "DOCKER_HOST="+m.Host(), "HOME=/var/lib")
@@ -152,7 +158,7 @@ func (m *machine) begin(ctx context.Context, line string, stdin ...string) {
 func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
 	m.t.Helper()
 	m.begin(ctx, line, stdin...)
-	eventually(ctx, m.t, m.name+" is ready", engineTime, func(ctx context.Context) error {
+	pollCommand(ctx, m.t, m.name+" is ready", engineTime, func(ctx context.Context) error {
 		select {
 		case err := <-m.done:
 			m.done <- err
@@ -212,7 +218,7 @@ func (m *machine) off() {
 // eventually repeats a command line until ok accepts its result.
 func (m *machine) eventually(ctx context.Context, line string, ok func(said) error) {
 	m.t.Helper()
-	eventually(ctx, m.t, m.name+"$ "+line, engineTime, func(ctx context.Context) error { return ok(m.types(ctx, line)) })
+	pollCommand(ctx, m.t, m.name+"$ "+line, engineTime, func(ctx context.Context) error { return ok(m.types(ctx, line)) })
 }
 
 // prints repeats a command line until exactly want lines of its output contain the text.

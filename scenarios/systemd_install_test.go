@@ -281,7 +281,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 	f.runDatabase(t)
 	f.first.Await(t, "ls /var/lib/orch/warden", "[0-9a-f]{64}") // the task has a lease
 	answers := f.keepAsking(t)
-	f.stays(t, taskProcesses+"; cat /etc/systemd/system/orch.service | sha256sum", func() {
+	f.stays(t, taskProcesses+"; cat /etc/systemd/system/orch.service | cksum", func() {
 		steps.run("a program that does not run is not used", func(t *testing.T) {
 			f.first.Write(t, "/opt/failure", "always")
 			f.stays(t, agentProcess+"; ls /usr/local/bin", func() {
@@ -390,7 +390,7 @@ func (f *fleet) keepAsking(t *testing.T) (answers func() int) {
 // finds the ID of the process in $upgrade.
 func duringSwap(args, then string) string {
 	return "ssh first rm -rf /run/orch-upgrade\norch upgrade " + args + ` & upgrade=$!
-ssh first 'until systemctl is-active --quiet orch-upgrade || ls /run/orch-upgrade/result* >/dev/null 2>&1; do sleep 0.05; done'
+ssh first 'until systemctl is-active --quiet orch-upgrade || ls /run/orch-upgrade/result* >/dev/null 2>&1; do sleep 0.1; done'
 ` + then + "\nwait $upgrade"
 }
 
@@ -401,7 +401,7 @@ const killSSH = "kill -KILL $(cat /proc/$upgrade/task/*/children)"
 func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...string) {
 	f.first.Write(t, "/opt/failure", failure)
 	second := f.second.Must(t, agentProcess)
-	f.stays(t, `sha256sum </usr/local/bin/orch; sha256sum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
+	f.stays(t, `cksum </usr/local/bin/orch; cksum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
 		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopping at root@first")...)
 		gap := append(regexp.MustCompile(`the old one was back after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
 		if seconds, err := strconv.ParseFloat(gap, 64); err != nil || seconds > 30 {
@@ -414,7 +414,7 @@ func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...strin
 }
 
 func (f *fleet) upgradeTwice(t *testing.T) {
-	old := f.first.Must(t, "sha256sum </usr/local/bin/orch")
+	old := f.first.Must(t, "cksum </usr/local/bin/orch")
 	exitsWith(t, f.laptop, duringSwap(allServers, "kill -STOP $upgrade; "+killSSH+" $upgrade"), 128+9)
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
 	var out string
@@ -424,7 +424,7 @@ func (f *fleet) upgradeTwice(t *testing.T) {
 		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
 	}
 	f.first.Await(t, "orch nodes --format '{{.Version}}'", "^("+regexp.QuoteMeta(version)+".*\n){3}$")
-	if got, want := f.onAll(t, "sha256sum </usr/local/bin/orch.old"), old+"\n"; strings.Count(got, want) != 3 {
+	if got, want := f.onAll(t, "cksum </usr/local/bin/orch.old"), old+"\n"; strings.Count(got, want) != 3 {
 		t.Errorf("the old programs: got\n%swant each %s", got, want)
 	}
 	f.stays(t, agentProcess, func() { f.laptop.Must(t, recipe(t, "install.md", "Upgrade", 1)) })
@@ -442,7 +442,7 @@ func (f *fleet) restartPackaged(t *testing.T) {
 	f.laptop.Must(t, "scp /usr/local/bin/orch third:/opt/orch")
 	f.third.Must(t, "set -- 1; "+makePackage)
 	out := exitsWith(t, f.laptop, "orch upgrade --dry-run root@third", 0, "and not the program of the package")
-	f.stays(t, "orch nodes -q && sha256sum /usr/local/bin/orch.old; true", func() {
+	f.stays(t, "orch nodes -q && cksum /usr/local/bin/orch.old; true", func() {
 		f.third.Must(t, adviceIn(t, out, "as root there: (.*)"))
 		f.third.Await(t, "orch nodes --format '{{.Status}}'", `^(ready\n)+$`)
 	})

@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
 	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // A reloadRig is a fleet whose service web has one task, on third. The laptop asks for it by a domain at first, and a task on second by
@@ -58,10 +59,19 @@ func (r *reloadRig) upgradeAll(t *testing.T) {
 	exitsWith(t, r.second, "orch nodes", 0, "ready (1 old agent)")
 }
 
-// TestReload replaces agents under requests, while a WebSocket and a session of Postgres stay open across machines.
+// TestReload replaces agents under requests, while a WebSocket and a session of Postgres stay open across machines. The first agents are
+// those of the latest release.
 func TestReload(t *testing.T) {
 	parallelLong(t)
-	r, steps := newReloadRig(t, bootFleet(t, systemdtest.New(t))), inTurn{t}
+	released := releasetest.Latest.Binary(t)
+	current, err := orchBinary()
+	must(t, err)
+
+	f := bootFleet(t, systemdtest.New(t))
+	f.laptop.Copy(t, released, "/usr/local/bin/orch")
+	r, steps := newReloadRig(t, f), inTurn{t}
+	f.laptop.Copy(t, current, "/usr/local/bin/orch")
+
 	steps.run("an upgrade of all machines", r.upgradeAll)
 	steps.run("reloads in a row read the settings afresh", func(t *testing.T) {
 		const apply = " >/etc/orch/env && systemctl reload orch && orch nodes --format '{{if .Self}}{{.Allow}}{{end}}'"
@@ -115,7 +125,7 @@ func (r *reloadRig) failReloads(t *testing.T) {
 				r.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 			}
 			r.second.Await(t, "orch status; true", "a reload of node first has failed")
-			r.stays(t, "sha256sum /usr/local/bin/orch.*", func() {
+			r.stays(t, "cksum /usr/local/bin/orch.*", func() {
 				r.takeBack(t, "exit", "", "the new agent has ended", "failing on purpose")
 			})
 			r.second.Must(t, "sed -i '/^ExecStart=/s/$/ --label a=b/' /etc/systemd/system/orch.service && systemctl daemon-reload")

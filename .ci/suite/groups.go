@@ -35,8 +35,8 @@ var groups = []group{
 	},
 	{
 		name: "parts", target: "test", cached: true, wide: true,
-		about: "virtual clusters, the simulator, and what uses real files, sockets and processes",
-		owns:  func(t test) bool { return t.in(slow...) || t.uses["peertest.Test"] },
+		about: "virtual clusters, and what links libp2p or uses real files, sockets and processes",
+		owns:  func(t test) bool { return t.in(slow...) || t.uses["peertest.Test"] || slowToLink(t) },
 	},
 	{
 		name: "smoke", target: "test", about: "a short run of real nodes, with one container",
@@ -47,8 +47,9 @@ var groups = []group{
 		owns: func(t test) bool { return t.in(".ci/promises") },
 	},
 	{
-		name: "planted", target: "test-all", about: "the simulator catches each planted bug", cached: true,
-		owns: func(t test) bool { return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink") },
+		name: "long", target: "test-all", cached: true, wide: true,
+		about: "seeded random runs, planted bugs, and large or long-lived virtual clusters",
+		owns:  runsLong,
 	},
 	{
 		name: "nodes", target: "test-all", about: "real nodes that run processes",
@@ -60,6 +61,7 @@ var groups = []group{
 	},
 	{
 		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
+		flags: []string{"-parallel=3"}, // each test keeps several machines busy
 		owns: func(t test) bool {
 			return t.uses["systemdtest.New"] || t.in("scenarios/internal/systemdtest") || needsPostgres(t)
 		},
@@ -84,9 +86,22 @@ var groups = []group{
 		owns:   func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
+		name: "classic", target: "test-all", about: "what only works with Docker's classic image store so far", docker: dockertest.Classic,
+		owns: needsClassicStore,
+	},
+	{
+		name: "oldest", target: "test-all", about: "a short run on the oldest supported Docker", docker: dockertest.Oldest,
+		repeats: onOldestDocker,
+	},
+	{
 		name: "race", target: "test-all", race: true, cached: true, wide: true,
 		about:   "the tests of one process again, under the race detector",
 		repeats: func(t test) bool { return (t.group == "units" || t.group == "parts") && raceable(t) },
+	},
+	{
+		name: "vm", about: "the package on a real kernel, in QEMU", // in no target: only make test-vm runs it
+		owns:  func(t test) bool { return t.uses["systemdtest.BootVM"] },
+		flags: []string{"-vm"},
 	},
 }
 
@@ -105,6 +120,32 @@ func smoke(t test) bool {
 	return t.is("scenarios", "TestAgentsRestart", "TestHostsDie", "TestExecProcess", "TestExecDocker")
 }
 
+// runsLong reports whether t is among the tests that would take the most of make test's time.
+func runsLong(t test) bool {
+	return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
+		t.is("scenarios/datatest", "TestYear", "TestSeeds", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
+		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterRandom", "TestClusterBadLinks") ||
+		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule") ||
+		t.is("peer/volume/snapshot", "TestKilled", "TestKilledAtEachStep")
+}
+
+// slowToLink reports whether make quick leaves t out because of the linker, which takes most of its time. Package commands stays, since
+// its tests run every command.
+func slowToLink(t test) bool { return t.linksLibp2p && !t.in("cmd/orch/commands") }
+
+// needsClassicStore reports whether t fails with the containerd image store. There, orch takes a local image for one from a registry
+// if no registry answers, and does not know that a pull deletes the tag's previous image.
+func needsClassicStore(t test) bool {
+	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied") ||
+		t.is("scenarios", "TestDockerImagePush", "TestDockerImagePruned")
+}
+
+// onOldestDocker reports whether t also runs on Docker 20.10. These tests cover the calls that differ between the API versions.
+func onOldestDocker(t test) bool {
+	return t.is("runtime/docker", "TestNetwork", "TestOptionsFromInside", "TestOutOfMemory", "TestInterrupted", "TestStoppedOnAFullDisk") ||
+		t.is("scenarios", "TestDockerHostsFail", "TestDockerCarry", "TestDockerImagePush")
+}
+
 func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["dockertest.NewSecond"] }
 
 // needsPostgres reports whether t is a test of real nodes that takes the image of Postgres from the host's own engine.
@@ -118,11 +159,16 @@ var unraced = []string{"gossip", "peer/core", "scenarios/sim"}
 // whole nodes instead.
 func raceable(t test) bool {
 	switch {
+	case !t.concurrent:
+		return false
 	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack", "TestNonsenseInASync"):
 		return false // they would run into the time limit of a stream
 	case t.is("peer/volume/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory",
 		"TestViewStandsStill", "TestVerifyAtEachStep"):
 		return false // they take long, and use the store from one goroutine
+	case t.is("cmd/orch/commands", "TestFlagsOfAllCommandsInAnyPlace", "TestCommandsOfTheManual", "TestBadCommandLines"),
+		t.is("api/rest", "TestContractErrors"), t.is("cmd/orch/compose", "TestVariablesHaveALimit"):
+		return false // they take long, and do one thing at a time
 	}
 	virtual := t.uses["synctest.Test"] || t.uses["rapid.SyncTest"] || t.uses["peertest.Test"]
 	virtual = virtual || t.uses["clitest.InTime"] || t.uses["clitest.Waited"]

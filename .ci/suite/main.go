@@ -1,10 +1,11 @@
-// Command suite runs the tests for make quick, make test, make test-all and make stress. It runs
-// them in groups, one after another, and ends with a count of what passed, failed and was
+// Command suite runs the tests for make quick, make test, make test-all, make preflight and make stress. It
+// runs them in groups, one after another, and ends with a count of what passed, failed and was
 // skipped. If the variable CI is true, a test that is skipped for an unexpected reason counts as
 // failed. Run it at the root of the module, with the name of a target or of a group.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -25,6 +26,7 @@ import (
 var (
 	after   = flag.String("after", "", "leave out the groups of this `target`, which has just been run")
 	changed = flag.String("changed", "", "only run packages that differ from this `commit`, and repeat none in another way")
+	since   = flag.String("since", "", "only run the tests that a change since this `commit` is most likely to break")
 	count   = flag.Int("count", 1, "run each test so many times")
 	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
 	list    = flag.Bool("list", false, "print the group of each test, and run none")
@@ -55,15 +57,13 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	tests, err := findTests(*changed)
+	tests, err := findTests()
 	if err != nil {
 		return false, err
 	}
-	pattern, err := regexp.Compile(*only)
-	if err != nil {
+	if err := applyFilters(tests); err != nil {
 		return false, err
 	}
-	tests = withNames(tests, pattern)
 
 	if *busy {
 		for range runtime.NumCPU() {
@@ -72,10 +72,11 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 	}
 
 	r := newReport(os.Stdout, os.Getenv("CI") == "true")
+	repeat := *changed == "" && *since == ""
 	var times []string
 	for _, g := range chosen {
 		wanted := func(t test) bool {
-			return !t.excluded && (t.group == g.name || *changed == "" && g.repeats != nil && g.repeats(t))
+			return !t.excluded && (t.group == g.name || repeat && g.repeats != nil && g.repeats(t))
 		}
 		if *list {
 			for _, t := range filter(tests, wanted) {
@@ -103,8 +104,41 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		return true, nil
 	}
 
-	fmt.Println("times:", strings.Join(times, ", "))
+	fmt.Println("times:", cmp.Or(strings.Join(times, ", "), "no test was chosen"))
 	return r.summarize(), nil
+}
+
+// applyFilters excludes the tests that the flags leave out.
+func applyFilters(tests []test) error {
+	pattern, err := regexp.Compile(*only)
+	if err != nil {
+		return err
+	}
+	exclude(tests, func(t test) bool { return pattern.MatchString(t.name) })
+	if !slices.ContainsFunc(tests, func(t test) bool { return !t.excluded }) {
+		return fmt.Errorf("no test matches %q", *only)
+	}
+
+	if *changed != "" {
+		files, err := changedFiles(*changed)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(tests, func(t test) bool { return inChangedPackage(t, files) }) {
+			return fmt.Errorf("no package with tests differs from %s: name an earlier commit, as in make stress BASE=HEAD~3", *changed)
+		}
+		exclude(tests, func(t test) bool { return inChangedPackage(t, files) })
+	}
+
+	if *since != "" {
+		files, err := changedFiles(*since)
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%d files have changed since %s\n", len(files), *since)
+		exclude(tests, func(t test) bool { return affected(t, files) })
+	}
+	return nil
 }
 
 // runGroup runs the wanted tests, checks that they have cleaned up, and prints the slowest.

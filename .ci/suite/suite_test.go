@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestTestsOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, found := range testsOf("runtime", []*ast.File{f}) {
+	for _, found := range testsOf("runtime", traits{concurrent: true}, map[string]*ast.File{"runtime/p_test.go": f}) {
 		got = append(got, fmt.Sprint(found.name, " ", found.group, " ", raceable(found)))
 	}
 	want := []string{"FuzzPlain parts true", "TestByMethod parts false", "TestByVariable driver true", "TestNodes parts false"}
@@ -67,11 +68,96 @@ func TestTargetsLeaveNoGroupOut(t *testing.T) {
 		return all
 	}
 	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
-	if !slices.Equal(got, want) || len(want) != len(groups) {
-		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all %d groups in both", got, want, len(groups))
+	if !slices.Equal(got, want) || len(want) != len(groups)-1 {
+		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all groups but vm in both", got, want)
 	}
 	if _, err := choose("tset", ""); err == nil {
 		t.Error("a target that does not exist is no error")
+	}
+}
+
+func TestIsConcurrent(t *testing.T) {
+	for source, want := range map[string]bool{
+		`import "strings"; func f() { strings.Fields("") }`: false,
+		`func f() { go f() }`:                               true,
+		`import "sync"`:                                     true,
+		`import "golang.org/x/sync/errgroup"`:               true,
+		`func f() { time.AfterFunc(0, f) }`:                 true,
+	} {
+		f, err := parser.ParseFile(token.NewFileSet(), "", "package p; "+source, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := isConcurrent(f); got != want {
+			t.Errorf("%s: got %t, want %t", source, got, want)
+		}
+	}
+}
+
+func TestAffected(t *testing.T) {
+	carry := test{pkg: "scenarios", name: "TestDockerCarry", file: "scenarios/docker_replicas_test.go"}
+	page := test{pkg: "scenarios/e2e", name: "TestShell", file: "scenarios/e2e/shell_test.go"}
+	for _, c := range []struct {
+		test    test
+		changed string
+		want    bool
+	}{
+		{carry, "scenarios/docker_replicas_test.go", true},
+		{carry, "peer/volume/migrate/send.go", true},
+		{carry, "peer/volume/migrate/send_test.go", false},
+		{carry, "scenarios/nat_linux_test.go", false},
+		{carry, "bidding/auction.go", false},
+		{page, "scenarios/e2e/testdata/page.golden", true},
+	} {
+		if got := affected(c.test, []string{c.changed}); got != c.want {
+			t.Errorf("%s after a change of %s: got %t, want %t", c.test.name, c.changed, got, c.want)
+		}
+	}
+}
+
+// TestAreasAreCurrent fails when a directory or a test that an area names is renamed.
+func TestAreasAreCurrent(t *testing.T) {
+	t.Chdir("../..")
+	tests, err := findTests()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, a := range areas {
+		for _, prefix := range a.prefixes {
+			if _, err := os.Stat(prefix); err != nil {
+				t.Errorf("an area names a path that does not exist: %v", err)
+			}
+		}
+		for _, name := range a.tests {
+			exists := slices.ContainsFunc(tests, func(found test) bool { return found.name == name })
+			if !exists && runtime.GOOS == "linux" { // other systems lack some tests
+				t.Errorf("an area names %s, which does not exist", name)
+			}
+		}
+	}
+}
+
+func TestSlowestTests(t *testing.T) {
+	r := newReport(io.Discard, false)
+	for _, e := range []event{
+		{Action: "attr", Test: "TestQueued", Key: queuedAttribute, Value: "58s"},
+		{Action: "pass", Test: "TestQueued", Elapsed: 60},
+		{Action: "pass", Test: "TestParent/parallel", Elapsed: 7},
+		{Action: "pass", Test: "TestParent"},
+		{Action: "fail", Test: "TestFails", Elapsed: 3},
+		{Action: "pass", Test: "TestQuick", Elapsed: 0.5},
+		{Action: "pass", Elapsed: 100},
+	} {
+		e.Package = module + "p"
+		r.add(e)
+	}
+
+	var out strings.Builder
+	r.timings.printSlowest(&out, 8)
+	const want = "slow     7.0s  p TestParent\nslow     3.0s  p TestFails\nslow     2.0s  p TestQueued\n"
+	if got := out.String(); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
 

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -24,10 +23,18 @@ const module = "github.com/exitae337/orchestergo/"
 type test struct {
 	pkg   string // relative to the module
 	name  string
+	file  string          // relative to the module
 	uses  map[string]bool // the names that it can reach; see mentions
 	group string          // to which it belongs
 
+	traits        // of its package
 	excluded bool // a flag leaves it out. It stays in the list, since go test has to be told to skip it
+}
+
+// traits are the properties of a package that decide the groups of its tests.
+type traits struct {
+	linksLibp2p bool // linking its test binary takes several times as long
+	concurrent  bool // it or its tests use goroutines or package sync, or start a server
 }
 
 // filter returns the wanted tests.
@@ -35,12 +42,11 @@ func filter(tests []test, wanted func(test) bool) []test {
 	return slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) })
 }
 
-// withNames excludes the tests whose names do not match the pattern.
-func withNames(tests []test, pattern *regexp.Regexp) []test {
+// exclude marks the tests for which keep returns false.
+func exclude(tests []test, keep func(test) bool) {
 	for i, t := range tests {
-		tests[i].excluded = t.excluded || !pattern.MatchString(t.name)
+		tests[i].excluded = t.excluded || !keep(t)
 	}
-	return tests
 }
 
 // in reports whether t is in one of these packages.
@@ -51,14 +57,20 @@ func (t test) is(pkg string, names ...string) bool {
 	return t.pkg == pkg && slices.Contains(names, t.name)
 }
 
-// findTests returns the tests of the module for this system. If commit is not "", it returns
-// only those of packages that differ from it.
-func findTests(commit string) ([]test, error) {
+// A listedPackage is what go list prints about a package.
+type listedPackage struct {
+	ImportPath                         string
+	GoFiles, TestGoFiles, XTestGoFiles []string
+	Deps                               []string
+}
+
+// findTests returns the tests of the module for this system.
+func findTests() ([]test, error) {
 	checkers, err := filepath.Glob(".ci/*/*_test.go") // ./... leaves out hidden directories
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"list", "-json=ImportPath,TestGoFiles,XTestGoFiles", "./..."}
+	args := []string{"list", "-json=ImportPath,GoFiles,TestGoFiles,XTestGoFiles,Deps", "./..."}
 	for _, file := range checkers {
 		if _, err := os.Stat(path.Dir(file) + "/go.mod"); err != nil { // else it is another module
 			args = append(args, "./"+path.Dir(file))
@@ -68,56 +80,62 @@ func findTests(commit string) ([]test, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var tests []test
 	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
-		var p struct {
-			ImportPath                string
-			TestGoFiles, XTestGoFiles []string
-		}
+		var p listedPackage
 		if err := dec.Decode(&p); err != nil {
 			return nil, fmt.Errorf("read go list: %w", err)
 		}
-		pkg := strings.TrimPrefix(p.ImportPath, module)
-		var files []*ast.File
-		for _, name := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
-			f, err := parser.ParseFile(token.NewFileSet(), path.Join(pkg, name), nil, parser.SkipObjectResolution)
-			if err != nil {
-				return nil, err
-			}
-			files = append(files, f)
+		found, err := p.tests()
+		if err != nil {
+			return nil, err
 		}
-		tests = append(tests, testsOf(pkg, files)...)
-	}
-	if commit == "" {
-		return tests, nil
-	}
-	return onlyChanged(tests, commit)
-}
-
-// onlyChanged returns the tests of the packages that have a file that differs from a commit.
-func onlyChanged(tests []test, commit string) ([]test, error) {
-	if exec.Command("git", "rev-parse", "--git-dir").Run() != nil {
-		return nil, errors.New("this is no git checkout, so nothing says which packages have changed")
-	}
-	differ, err := output("git", "diff", "--name-only", commit, "--")
-	if err != nil {
-		return nil, err
-	}
-	added, err := output("git", "ls-files", "--others", "--exclude-standard")
-	if err != nil {
-		return nil, err
-	}
-	packages := map[string]bool{}
-	for file := range strings.Lines(string(differ) + string(added)) {
-		dir, _, _ := strings.Cut(path.Dir(file), "/testdata")
-		packages[dir] = true
-	}
-	tests = slices.DeleteFunc(tests, func(t test) bool { return !packages[t.pkg] })
-	if len(tests) == 0 {
-		return nil, fmt.Errorf("no package with tests differs from %s: name an earlier commit, as in make stress BASE=HEAD~3", commit)
+		tests = append(tests, found...)
 	}
 	return tests, nil
 }
+
+// tests parses the package's files, and returns its tests.
+func (p listedPackage) tests() ([]test, error) {
+	pkg := strings.TrimPrefix(p.ImportPath, module)
+	of := traits{linksLibp2p: slices.Contains(p.Deps, "github.com/libp2p/go-libp2p/core/host")}
+
+	testFiles := map[string]*ast.File{}
+	for _, name := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
+		name = path.Join(pkg, name)
+		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		of.concurrent = of.concurrent || isConcurrent(f)
+		if strings.HasSuffix(name, "_test.go") {
+			testFiles[name] = f
+		}
+	}
+	return testsOf(pkg, of, testFiles), nil
+}
+
+// isConcurrent reports whether the file starts a goroutine, or imports a package that is only needed where there are several.
+func isConcurrent(f *ast.File) bool {
+	for n := range ast.Preorder(f) {
+		switch n := n.(type) {
+		case *ast.GoStmt:
+			return true
+		case *ast.SelectorExpr:
+			if n.Sel.Name == "AfterFunc" {
+				return true
+			}
+		case *ast.ImportSpec:
+			if concurrentImport.MatchString(n.Path.Value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+var concurrentImport = regexp.MustCompile(`^"(sync|sync/atomic|net/http/httptest|golang.org/x/sync/.*)"$`)
 
 // output runs a program and returns its standard output.
 func output(program string, args ...string) ([]byte, error) {
@@ -132,13 +150,13 @@ func output(program string, args ...string) ([]byte, error) {
 
 var testName = regexp.MustCompile(`^(Test|Fuzz|Example)($|[^a-z])`)
 
-// testsOf returns the tests in the test files of a package, sorted by name. It follows the
+// testsOf returns the tests in the test files of a package, which are keyed by path, sorted by name. It follows the
 // functions, methods and variables of these files by name, without types. So a test may seem to
 // use more than it does.
-func testsOf(pkg string, files []*ast.File) (tests []test) {
+func testsOf(pkg string, of traits, files map[string]*ast.File) (tests []test) {
 	bodies := map[string][]ast.Node{}
-	found := map[string]bool{}
-	for _, f := range files {
+	found := map[string]string{} // the file of each test
+	for file, f := range files {
 		for _, decl := range f.Decls {
 			switch d := decl.(type) {
 			case *ast.FuncDecl:
@@ -146,7 +164,7 @@ func testsOf(pkg string, files []*ast.File) (tests []test) {
 				if d.Recv != nil {
 					name = "." + name
 				} else if testName.MatchString(name) && name != "TestMain" {
-					found[name] = true
+					found[name] = file
 				}
 				bodies[name] = append(bodies[name], d.Body)
 			case *ast.GenDecl:
@@ -172,7 +190,7 @@ func testsOf(pkg string, files []*ast.File) (tests []test) {
 			}
 		}
 		reach(name)
-		t := test{pkg: pkg, name: name, uses: uses}
+		t := test{pkg: pkg, name: name, file: found[name], uses: uses, traits: of}
 		t.group = owner(t)
 		tests = append(tests, t)
 	}

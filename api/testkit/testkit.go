@@ -37,6 +37,12 @@ func Await(t testing.TB, what string, ok func() bool) {
 	}
 }
 
+// PauseAfterCommand returns how long to pause before a command that took so long is polled again. Starting a process costs far more CPU
+// time than a request does, and many tests poll at once. The pause grows with the load, so that polls do not slow down what they wait for.
+func PauseAfterCommand(took time.Duration) time.Duration {
+	return min(max(5*took, 100*time.Millisecond), 2*time.Second)
+}
+
 // Quiet returns a log that nobody reads.
 func Quiet() *logrus.Logger {
 	log := logrus.New()

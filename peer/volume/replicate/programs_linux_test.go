@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(m.Run())
+	os.Exit(testkit.RunUncached(m))
 }
 
 // TestPrograms replicates the data of programs while they write, and checks the replicas. Every row that was durable before the snapshot

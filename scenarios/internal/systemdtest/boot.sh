@@ -78,6 +78,9 @@ mkdir -p /etc/docker /usr/local/lib/docker/cli-plugins
 echo "$daemon_json" >/etc/docker/daemon.json
 if [ -n "$docker" ]; then
 	find "$docker/bin" -type f -exec ln -sf {} /usr/local/bin/ \;
+fi
+# Only the laptop builds images. Each docker info starts all plugins, which would slow down the servers.
+if [ -n "$docker" ] && [ "$name" = laptop ]; then
 	find "$docker/cli-plugins" -type f -exec ln -sf {} /usr/local/lib/docker/cli-plugins/ \;
 fi
 
@@ -100,12 +103,14 @@ root ALL=(ALL:ALL) ALL
 admin ALL=(ALL:ALL) NOPASSWD: ALL
 END
 
+# The key exchange and the cipher are the cheapest ones, since the tests log in often and copy large binaries.
 cat >/etc/ssh/sshd_config <<END
 HostKey /etc/ssh/host_key
 AuthorizedKeysFile /etc/ssh/authorized_keys
 PasswordAuthentication no
 KbdInteractiveAuthentication no
 KexAlgorithms curve25519-sha256
+Ciphers aes128-gcm@openssh.com
 SetEnv PATH=$PATH
 Subsystem sftp internal-sftp
 END

@@ -45,6 +45,8 @@ type Machine struct {
 	Name string // its host name, which all machines resolve
 	Addr string // its IP address, on eth0
 
+	enter func(ctx context.Context, line string) *exec.Cmd // returns a command that runs a line of sh there
+
 	pid    int    // of its process 1, as the host sees it
 	cgroup string // the directory of its cgroup on the host
 }
@@ -56,6 +58,7 @@ func start(t testing.TB, name string, docker dockertest.Installation, init []str
 	testkit.Must(t, err)
 
 	m := &Machine{Name: name, cgroup: cgroupRoot() + "/orch-test-" + rand.Text()}
+	m.enter = m.nsenter
 	// A cgroup namespace has its root where its first process is, so that process moves first.
 	enter := []string{"sh", "-c", `echo 0 >"$0/cgroup.procs" && exec unshare --cgroup "$@"`, m.cgroup}
 	boot := []string{"sh", "-c", bootScript, "boot.sh", name, docker.Dir, string(daemonJSON)}
@@ -89,13 +92,17 @@ func start(t testing.TB, name string, docker dockertest.Installation, init []str
 
 // Command returns a command that runs a line of sh on the machine, as root in /root. When ctx ends, its processes are killed.
 func (m *Machine) Command(ctx context.Context, line string) *exec.Cmd {
-	enter := []string{"--target", strconv.Itoa(m.pid), "--mount", "--net", "--pid", "--uts", "--ipc", "--cgroup", "--"}
-	cmd := exec.CommandContext(ctx, "nsenter", slices.Concat(enter, confine, []string{"sh", "-c", "cd\n" + line})...)
+	cmd := m.enter(ctx, line)
 	cmd.Env = slices.Clone(environment)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
+}
+
+func (m *Machine) nsenter(ctx context.Context, line string) *exec.Cmd {
+	namespaces := []string{"--target", strconv.Itoa(m.pid), "--mount", "--net", "--pid", "--uts", "--ipc", "--cgroup", "--"}
+	return exec.CommandContext(ctx, "nsenter", slices.Concat(namespaces, confine, []string{"sh", "-c", "cd\n" + line})...)
 }
 
 // A Result is what a command has printed, and its exit code.
@@ -153,16 +160,16 @@ func (m *Machine) Must(t testing.TB, line string) string {
 func (m *Machine) Await(t testing.TB, line, pattern string) string {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
-	tick := time.Tick(200 * time.Millisecond)
 	end := time.After(patience)
 	for {
+		began := time.Now()
 		r := m.run(t, line, "")
 		if r.Code == 0 && want.MatchString(r.Stdout) {
 			t.Logf("%s$ %s\n%s", m.Name, line, r)
 			return r.Stdout
 		}
 		select {
-		case <-tick:
+		case <-time.After(testkit.PauseAfterCommand(time.Since(began))):
 		case <-end:
 			t.Fatalf("%s$ %s\n%s\nwant a match of %s", m.Name, line, r, pattern)
 		}

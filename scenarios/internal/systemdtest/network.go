@@ -16,7 +16,7 @@
 // or at the latest with the test program, however that ends.
 //
 // The engines are of [dockertest.DefaultFlavor]. The machines have only cgroup v2. On a host whose controllers belong to v1,
-// their engines ignore limits of memory and CPU.
+// their engines ignore limits of memory and CPU. For those, and for power cuts, [BootVM] gives a test a machine with its own kernel.
 package systemdtest
 
 import (
