@@ -40,7 +40,7 @@ func newIsolationRig(ctx context.Context, t *testing.T) *isolationRig {
 	r.b.must(tinyProgram(t) + " names 203.0.113.2 >/dev/null 2>&1 &") // it ends with the machine
 	for _, m := range []*machine{r.a, r.b} {
 		haveImage(t, m.Host(), "tiny:1")
-		m.must("echo nameserver 203.0.113.2 >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
+		m.useDNSServer("203.0.113.2")
 	}
 	systemd := r.a.listenPacket("unixgram", "@systemd") // without one, an agent cannot be reloaded
 	go func() { _, _ = io.Copy(io.Discard, systemd.(net.Conn)) }()

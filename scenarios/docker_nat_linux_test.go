@@ -55,6 +55,10 @@ type twoHomes struct {
 	homeOfA      *lab.Router
 }
 
+// silentDNSServer is a public address that no machine has. The server's engine looks up registries there. With the host's DNS server,
+// which often has a private address, those queries would count as packets to private addresses.
+const silentDNSServer = "203.0.113.253"
+
 // newTwoHomes starts such a cluster. The test fails if the server sends to a private address.
 func newTwoHomes(ctx context.Context, t testing.TB, uplink lab.Uplink) *twoHomes {
 	t.Helper()
@@ -70,6 +74,7 @@ func newTwoHomes(ctx context.Context, t testing.TB, uplink lab.Uplink) *twoHomes
 	h.server, pid = unpluggedMachine(t, dockertest.DefaultFlavor(), "server")
 	h.addr, err = in.AddServer(ctx, pid, "server")
 	must(t, err)
+	h.server.useDNSServer(silentDNSServer)
 	h.server.agent(ctx, "orch start")
 	atHome := func(name string, strict bool) (*machine, *lab.Router) {
 		router, err := in.AddHome(ctx, "home-"+name, strict)

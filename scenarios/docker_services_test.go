@@ -168,7 +168,7 @@ func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	ask("edge-front", "get master:7077", "hello")
 	for _, server := range []string{"127.0.0.2", "127.0.0.3"} {
 		must(t, b.shell(context.WithoutCancel(ctx), "exec "+tiny+" names "+server).Start()) // it ends with the machine
-		b.must("echo nameserver " + server + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
+		b.useDNSServer(server)
 		b.prints(ctx, "orch exec edge-master -- /tiny lookup www.example.org", 1, server)
 	}
 	b.Configure(`{"live-restore":true}`)

@@ -54,7 +54,7 @@ func newInternetWith(ctx context.Context, t *testing.T, lifetime time.Duration, 
 	for i, name := range []string{"a", "b", "c"} {
 		m := network.machine(name, fmt.Sprintf("203.0.113.%d/24", i+1))
 		haveImage(t, m.Host(), "tiny:1")
-		m.must("echo nameserver " + outsideAddress + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
+		m.useDNSServer(outsideAddress)
 		n.machines = append(n.machines, m)
 		if i == 0 {
 			m.agent(ctx, orch+" start")

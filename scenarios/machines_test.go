@@ -120,7 +120,7 @@ type said struct {
 	code           int
 }
 
-// types runs a command line on the machine.
+// types runs a command line on the machine. The transcript bypasses t.Log, so that a failed test's first message is its error.
 func (m *machine) types(ctx context.Context, line string, stdin ...string) said {
 	m.t.Helper()
 	cmd := m.shell(ctx, line)
@@ -131,7 +131,7 @@ func (m *machine) types(ctx context.Context, line string, stdin ...string) said 
 	if err != nil && !errors.As(err, &exit) {
 		m.t.Fatalf("%s$ %s: %v", m.name, line, err)
 	}
-	m.t.Logf("%s$ %s\n%s%s[%d]", m.name, line, out.String(), errs.String(), cmd.ProcessState.ExitCode())
+	fmt.Fprintf(m.t.Output(), "%s$ %s\n%s%s[%d]\n", m.name, line, out.String(), errs.String(), cmd.ProcessState.ExitCode())
 	return said{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
 
@@ -141,6 +141,12 @@ func (m *machine) must(line string, stdin ...string) {
 	if s := m.types(m.t.Context(), line, stdin...); s.code != 0 {
 		m.t.Fatalf("%s$ %s: exit code %d\n%s%s", m.name, line, s.code, s.stdout, s.stderr)
 	}
+}
+
+// useDNSServer gives the machine a resolv.conf of its own, in place of the host's.
+func (m *machine) useDNSServer(addr string) {
+	m.t.Helper()
+	m.must("echo nameserver " + addr + " >/run/resolv.conf && mount --bind /run/resolv.conf /etc/resolv.conf")
 }
 
 // begin starts the machine's agent with a command line.

@@ -138,11 +138,12 @@ func (m *Machine) mustQuietly(t testing.TB, line, stdin string) {
 	}
 }
 
-// Run runs a line as [Machine.Command] does, with an empty standard input, and logs the result.
+// Run runs a line as [Machine.Command] does, with an empty standard input, and logs the result. The transcript bypasses t.Log,
+// so that a failed test's first message is its error.
 func (m *Machine) Run(t testing.TB, line string) Result {
 	t.Helper()
 	r := m.run(t, line, "")
-	t.Logf("%s$ %s\n%s", m.Name, line, r)
+	fmt.Fprintf(t.Output(), "%s$ %s\n%s\n", m.Name, line, r)
 	return r
 }
 
@@ -165,7 +166,7 @@ func (m *Machine) Await(t testing.TB, line, pattern string) string {
 		began := time.Now()
 		r := m.run(t, line, "")
 		if r.Code == 0 && want.MatchString(r.Stdout) {
-			t.Logf("%s$ %s\n%s", m.Name, line, r)
+			fmt.Fprintf(t.Output(), "%s$ %s\n%s\n", m.Name, line, r)
 			return r.Stdout
 		}
 		select {
