@@ -18,7 +18,9 @@ func TestReadme(t *testing.T) {
 		}
 	}
 	lines := commandsIn(t, strings.Join(commands, ""), 8)
-	build, start, join, submit, show, kill, showAgain, cleanUp := lines[0], lines[1], lines[2], lines[3], lines[4], lines[5], lines[6], lines[7]
+	build, start, join := lines[0], lines[1], lines[2]
+	submit, show, kill, showAgain := lines[3], lines[4], lines[5], lines[6]
+	cleanUp := lines[7]
 	says(t, "the first command", build, "make build") // the Makefile has run it for this test
 
 	host := newNetwork(t).machine("laptop", "192.168.1.9/24")

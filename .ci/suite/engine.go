@@ -42,7 +42,8 @@ func openSandbox(ctx context.Context, flavor dockertest.Flavor) (sandbox, error)
 	if err != nil {
 		return sandbox{}, errors.Join(err, daemon.Close())
 	}
-	fmt.Printf("on Docker %s, storage %s %v, cgroup v%s\n", info.ServerVersion, info.Driver, info.DriverStatus[:min(1, len(info.DriverStatus))], info.CgroupVersion)
+	storageKind := info.DriverStatus[:min(1, len(info.DriverStatus))]
+	fmt.Printf("on Docker %s, storage %s %v, cgroup v%s\n", info.ServerVersion, info.Driver, storageKind, info.CgroupVersion)
 	return sandbox{flavor: flavor, daemon: daemon}, nil
 }
 

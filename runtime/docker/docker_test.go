@@ -108,10 +108,12 @@ func TestOutOfMemory(t *testing.T) {
 		steps []string
 		want  runtime.Container
 	}{
-		"greedy":  {[]string{"eat"}, runtime.Container{OOM: true, ExitCode: 137, Reason: "out of memory"}},
-		"parent":  {[]string{"child", "eat", "exit", "3"}, runtime.Container{ExitCode: 3}},
-		"modest":  {[]string{"exit", "3"}, runtime.Container{ExitCode: 3}},
-		"signals": {[]string{"exit", "137"}, runtime.Container{ExitCode: 137, Reason: "killed by signal 9, probably for exceeding its memory limit of 32MiB"}},
+		"greedy": {[]string{"eat"}, runtime.Container{OOM: true, ExitCode: 137, Reason: "out of memory"}},
+		"parent": {[]string{"child", "eat", "exit", "3"}, runtime.Container{ExitCode: 3}},
+		"modest": {[]string{"exit", "3"}, runtime.Container{ExitCode: 3}},
+		"signals": {[]string{"exit", "137"}, runtime.Container{
+			ExitCode: 137, Reason: "killed by signal 9, probably for exceeding its memory limit of 32MiB",
+		}},
 	} {
 		spec := r.spec(job, q.steps...)
 		spec.Limits.Memory = 32 << 20

@@ -20,7 +20,8 @@ func TestWhyKilled(t *testing.T) {
 	)
 	exit := time.Date(2026, 11, 22, 21, 1, 0, 0, time.UTC)
 	event := func(action string, signal int, sinceExit time.Duration) string {
-		return fmt.Sprintf(`{"Action":%q,"Actor":{"Attributes":{"signal":"%d"}},"timeNano":%d}`, action, signal, exit.Add(sinceExit).UnixNano())
+		at := exit.Add(sinceExit).UnixNano()
+		return fmt.Sprintf(`{"Action":%q,"Actor":{"Attributes":{"signal":"%d"}},"timeNano":%d}`, action, signal, at)
 	}
 	died := event("die", 0, time.Millisecond)
 	childOOM := event("oom", 0, -25*time.Second)

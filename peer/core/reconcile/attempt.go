@@ -44,7 +44,7 @@ func (s *State) idleAttempt(k record.SlotKey, a *record.Assignment, c *action.Co
 		out = s.containerExited(k, a, c)
 	}
 	if a.AwaitsQuorum() {
-		out = []action.Action{action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts}}
+		out = []action.Action{startAfterQuorum(k, a, c)}
 	}
 	start := slices.ContainsFunc(out, func(act action.Action) bool { _, ok := act.(action.Start); return ok })
 	needsDisk := start || c == nil && a.State != api.Running

@@ -13,7 +13,7 @@ import (
 )
 
 // interruptedByRestart is the reason of a task that was running when its machine or its engine went down.
-const interruptedByRestart = "interrupted when its machine restarted"
+const interruptedByRestart = "interrupted when its machine or Docker restarted"
 
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the
 // restart policy.

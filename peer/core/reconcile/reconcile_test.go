@@ -303,12 +303,13 @@ func TestReconcileOwn(t *testing.T) {
 		{"batch: interrupted by a shutdown, and the policy is never to restart", batch(func(w *localWorld) {
 			exited(0, 0)(w)
 			w.job.Spec.Restart.Policy, w.Containers[0].Interrupted = "no", true
-		}), []string{"report web.0@2 failed: interrupted when its machine restarted; it may not have finished its work [c2]"}},
+		}), []string{"report web.0@2 failed: interrupted when its machine or Docker restarted; it may not have finished its work [c2]"}},
 		{"interrupted by a shutdown: a service is restarted as after any exit", func(w *localWorld) {
 			exited(0, time.Second-1)(w)
 			w.Containers[0].Interrupted = true
-		},
-			[]string{"report web.0@2 starting: interrupted when its machine restarted (exited with code 0), restarts in 1s (1 of 3) [c2]"}},
+		}, []string{
+			"report web.0@2 starting: interrupted when its machine or Docker restarted (exited with code 0), restarts in 1s (1 of 3) [c2]",
+		}},
 		{"batch: exited before the node saw it run", batch(func(w *localWorld) {
 			w.record(2, me, api.Starting)
 			w.held("c2", 2, runtime.Exited).ExitCode = 0

@@ -63,6 +63,15 @@ func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Co
 	return out
 }
 
+// startAfterQuorum returns the start of an attempt that has waited for its leases. The wait is not a restart, but an interruption of the
+// container c before it is one. Every task with leases waits after a reboot.
+func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) action.Start {
+	if c != nil && c.Interrupted {
+		return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: describeExit(c)}
+	}
+	return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts, Why: "it had to wait for other machines"}
+}
+
 // awaitDisk returns the report that the attempt a waits until a file system is mounted at point, or nothing if its record
 // says so already. A task that started on the bare mount point would begin with no data.
 func (s *State) awaitDisk(k record.SlotKey, a *record.Assignment, point string) []action.Action {
