@@ -53,12 +53,13 @@ func (a *agent) watchForCrash() *crash.Watcher {
 // stuck saves the stacks of all goroutines and exits. It is called when the node's loop has stopped ticking while the node still
 // answers gossip, so that the others would never replace its tasks.
 func (a *agent) stuck() {
+	// A hung disk or log may be why the loop is stuck, and must not keep the agent from exiting.
+	time.AfterFunc(stuckTraceTimeout, func() { os.Exit(exit.Error) })
+
 	all := make([]byte, 1<<20)
 	stacks := string(all[:goruntime.Stack(all, true)])
 	a.Log.WithField("goroutines", stacks).Error("this node does not look at its tasks any more: ending, so that the others take over")
 
-	// A hung disk may be why the loop is stuck, and must not keep the agent from exiting.
-	time.AfterFunc(stuckTraceTimeout, func() { os.Exit(exit.Error) })
 	if err := a.crashes.RecordStuck(stacks); err != nil {
 		a.Log.WithError(err).Warn("cannot save the trace")
 	}
