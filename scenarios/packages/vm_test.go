@@ -28,15 +28,23 @@ func TestRealKernel(t *testing.T) {
 	deb := filepath.Join(makeDist(t), fileName(version, "deb"))
 	vm := systemdtest.BootVM(t, filepath.Join(root, ".cache"))
 	m := machine{vm.Machine}
+	t.Cleanup(func() {
+		if t.Failed() {
+			m.Run(t, "journalctl --unit orch --lines 100 --no-pager")
+		}
+	})
 
 	fmt.Println(m.Must(t, "echo Linux $(uname -r), Docker $(docker version --format '{{.Server.Version}}')"))
 	m.want(t, "docker info --format '{{.CgroupVersion}} {{.CgroupDriver}}'", "2 systemd")
 	m.Copy(t, dockertest.Program(t), "/root/tiny")
 	m.Must(t, `tar -c tiny | docker import --change 'ENTRYPOINT ["/tiny"]' - tiny:1`)
 	m.Copy(t, deb, "/root/orch.deb")
-	m.Must(t, "dpkg -i orch.deb && echo ORCH_ISOLATE=true >/etc/orch/env && systemctl enable --now orch")
+	m.Must(t, "dpkg -i orch.deb && systemctl enable --now orch")
 	m.wantAgent(t, version, commit)
-	m.Await(t, "docker ps --quiet --filter label=orch.network.node", `\w`) // the gateway
+
+	// ORCH_ISOLATE would allow the gateway only 30 seconds to start, which an emulated processor can exceed.
+	m.Await(t, "docker ps --quiet --filter label=orch.network.node", `\w`)
+	m.Must(t, "orch network isolate --yes")
 
 	t.Run("limits and stats", m.checkLimits)
 	t.Run("OOM reports", m.checkOOMReports)
