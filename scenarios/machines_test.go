@@ -77,7 +77,7 @@ func (n *network) machine(name string, addrs ...string) *machine {
 	return n.machineWith(dockertest.DefaultFlavor(), name, addrs...)
 }
 
-// machineWith is machine with another Docker than the default one.
+// machineWith is like machine, but with the given Docker version instead of the default one.
 func (n *network) machineWith(docker dockertest.Flavor, name string, addrs ...string) *machine {
 	n.t.Helper()
 	m, pid := unpluggedMachine(n.t, docker, name)

@@ -114,7 +114,7 @@ func applyFilters(tests []test) error {
 	if err != nil {
 		return err
 	}
-	exclude(tests, func(t test) bool { return pattern.MatchString(t.name) })
+	keepOnly(tests, func(t test) bool { return pattern.MatchString(t.name) })
 	if !slices.ContainsFunc(tests, func(t test) bool { return !t.excluded }) {
 		return fmt.Errorf("no test matches %q", *only)
 	}
@@ -127,7 +127,7 @@ func applyFilters(tests []test) error {
 		if !slices.ContainsFunc(tests, func(t test) bool { return inChangedPackage(t, files) }) {
 			return fmt.Errorf("no package with tests differs from %s: name an earlier commit, as in make stress BASE=HEAD~3", *changed)
 		}
-		exclude(tests, func(t test) bool { return inChangedPackage(t, files) })
+		keepOnly(tests, func(t test) bool { return inChangedPackage(t, files) })
 	}
 
 	if *since != "" {
@@ -136,7 +136,7 @@ func applyFilters(tests []test) error {
 			return err
 		}
 		fmt.Printf("%d files have changed since %s\n", len(files), *since)
-		exclude(tests, func(t test) bool { return affected(t, files) })
+		keepOnly(tests, func(t test) bool { return affected(t, files) })
 	}
 	return nil
 }

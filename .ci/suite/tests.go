@@ -42,8 +42,8 @@ func filter(tests []test, wanted func(test) bool) []test {
 	return slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return !wanted(t) })
 }
 
-// exclude marks the tests for which keep returns false.
-func exclude(tests []test, keep func(test) bool) {
+// keepOnly marks all other tests as excluded.
+func keepOnly(tests []test, keep func(test) bool) {
 	for i, t := range tests {
 		tests[i].excluded = t.excluded || !keep(t)
 	}
@@ -99,7 +99,7 @@ func findTests() ([]test, error) {
 // tests parses the package's files, and returns its tests.
 func (p listedPackage) tests() ([]test, error) {
 	pkg := strings.TrimPrefix(p.ImportPath, module)
-	of := traits{linksLibp2p: slices.Contains(p.Deps, "github.com/libp2p/go-libp2p/core/host")}
+	pkgTraits := traits{linksLibp2p: slices.Contains(p.Deps, "github.com/libp2p/go-libp2p/core/host")}
 
 	testFiles := map[string]*ast.File{}
 	for _, name := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
@@ -108,15 +108,15 @@ func (p listedPackage) tests() ([]test, error) {
 		if err != nil {
 			return nil, err
 		}
-		of.concurrent = of.concurrent || isConcurrent(f)
+		pkgTraits.concurrent = pkgTraits.concurrent || isConcurrent(f)
 		if strings.HasSuffix(name, "_test.go") {
 			testFiles[name] = f
 		}
 	}
-	return testsOf(pkg, of, testFiles), nil
+	return testsOf(pkg, pkgTraits, testFiles), nil
 }
 
-// isConcurrent reports whether the file starts a goroutine, or imports a package that is only needed where there are several.
+// isConcurrent reports whether the file starts a goroutine, or uses something that implies goroutines, such as package sync.
 func isConcurrent(f *ast.File) bool {
 	for n := range ast.Preorder(f) {
 		switch n := n.(type) {
@@ -150,10 +150,10 @@ func output(program string, args ...string) ([]byte, error) {
 
 var testName = regexp.MustCompile(`^(Test|Fuzz|Example)($|[^a-z])`)
 
-// testsOf returns the tests in the test files of a package, which are keyed by path, sorted by name. It follows the
+// testsOf returns the tests in the test files of a package, sorted by name. The files are keyed by path. It follows the
 // functions, methods and variables of these files by name, without types. So a test may seem to
 // use more than it does.
-func testsOf(pkg string, of traits, files map[string]*ast.File) (tests []test) {
+func testsOf(pkg string, pkgTraits traits, files map[string]*ast.File) (tests []test) {
 	bodies := map[string][]ast.Node{}
 	found := map[string]string{} // the file of each test
 	for file, f := range files {
@@ -190,7 +190,7 @@ func testsOf(pkg string, of traits, files map[string]*ast.File) (tests []test) {
 			}
 		}
 		reach(name)
-		t := test{pkg: pkg, name: name, file: found[name], uses: uses, traits: of}
+		t := test{pkg: pkg, name: name, file: found[name], uses: uses, traits: pkgTraits}
 		t.group = owner(t)
 		tests = append(tests, t)
 	}

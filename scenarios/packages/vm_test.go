@@ -107,7 +107,7 @@ func (m machine) checkOOMReports(t *testing.T) {
 	const reasons = "orch ps --all --format '{{.State}}: {{.Reason}}' "
 	namesMemory := regexp.MustCompile(`out of memory|probably for exceeding its memory limit of 32MiB`)
 
-	// Docker misses some OOM kills with cgroup v2, so most runs meet both messages.
+	// Docker misses some OOM kills with cgroup v2, so either message is right. Five runs usually produce both.
 	for range 5 {
 		m.Must(t, runTask+"-d --name greedy --type batch --restart no -m 32m tiny:1 eat")
 		if got := m.Await(t, reasons+"greedy", `^failed`); !namesMemory.MatchString(got) {
@@ -116,7 +116,7 @@ func (m machine) checkOOMReports(t *testing.T) {
 		m.Must(t, "orch rm greedy")
 	}
 
-	// Docker keeps reporting an OOM kill of a child process, whatever ends the container.
+	// After the kernel has killed a child process, Docker reports OOMKilled however the container exits.
 	m.Must(t, runTask+"-d --name parent --type batch --restart no -m 32m tiny:1 child eat out survived sleep")
 	m.Await(t, "orch logs parent", "survived")
 	m.Await(t, "docker inspect --format '{{.State.OOMKilled}}' "+containerOf("parent"), `^true`)
@@ -160,7 +160,8 @@ func (m machine) checkIsolation(t *testing.T) {
 
 func (m machine) checkReload(t *testing.T) {
 	const processes = "docker inspect --format '{{.Name}} {{.State.Pid}}' $(docker ps --quiet) | sort"
-	before, oldAgent := m.Must(t, processes), m.Must(t, "echo "+agentPID)
+	before := m.Must(t, processes)
+	oldAgent := m.Must(t, "echo "+agentPID)
 
 	m.Must(t, "systemctl reload orch")
 

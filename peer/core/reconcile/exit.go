@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// interruptedByRestart is the reason of a task that was running when its machine or its engine went down.
+// interruptedByRestart is the reason given for a task whose exit no agent saw; see [runtime.Container.Interrupted].
 const interruptedByRestart = "interrupted when its machine or Docker restarted"
 
 // containerExited returns the actions for an attempt whose container c has exited. It works out why, and applies the

@@ -63,8 +63,9 @@ func (s *State) awaitQuorum(k record.SlotKey, a *record.Assignment, c *action.Co
 	return out
 }
 
-// startAfterQuorum returns the start of an attempt that has waited for its leases. The wait is not a restart, but an interruption of the
-// container c before it is one. Every task with leases waits after a reboot.
+// startAfterQuorum returns the action that starts an attempt once its node has the leases again. Waiting for them does not count as a
+// restart. A reboot does, and since every task with leases waits after a reboot, this is where that restart is counted. The attempt's
+// previous container c may be nil.
 func startAfterQuorum(k record.SlotKey, a *record.Assignment, c *action.Container) action.Start {
 	if c != nil && c.Interrupted {
 		return action.Start{Key: k, Epoch: a.Epoch(), Restarts: a.Restarts + 1, Why: describeExit(c)}
