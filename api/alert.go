@@ -63,9 +63,11 @@ const (
 	AlertCopyMissing  AlertKind = "copy_missing"   // a volume has fewer copies than its job asks for
 	AlertDataSetAside AlertKind = "data_set_aside" // data that may exist nowhere else wait for a decision
 	AlertDataFound    AlertKind = "data_found"     // a node has data of an earlier cluster under the name of a volume
-	AlertDataLeft     AlertKind = "data_left"      // after a partition, a task goes on without what its replacement has written
+	AlertDataLeft     AlertKind = "data_left"      // a task goes on without data that it has in an anonymous volume of another node
 	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot take over, or a former home cannot become a copy
 	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task uses now should leave its node, and does not
+
+	AlertDataNotCopied AlertKind = "data_not_copied" // a task with copies has files in an anonymous volume, which they lack
 )
 
 // Kinds of alerts about domains.

@@ -64,6 +64,8 @@ type Node struct {
 	// Stays says, of a node that drains or leaves, why it cannot give away the data of jobs that have no task on it. It is missing while
 	// some of these data are still on their way.
 	Stays []string `json:"stays,omitempty"`
+	// Leaves says, of a node that drains or leaves, which anonymous volumes do not follow their tasks, and why.
+	Leaves []string `json:"leaves,omitempty"`
 	// EmptySince is since when the node has taken tasks and had none, other than those of global and batch jobs. The node that answers
 	// looks once a minute, and forgets it when it restarts.
 	EmptySince time.Time `json:"empty_since,omitzero"`

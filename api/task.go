@@ -134,6 +134,8 @@ type Task struct {
 	Held bool `json:"held,omitempty"`
 	// OlderData says that the task runs with a copy of its volume after a failover, of which time that is, and where later writes are.
 	OlderData string `json:"older_data,omitempty"`
+	// Storage lists the paths at which the task's files outlive its container, sorted. Nodes up to release 0.5.0 do not send it.
+	Storage []Storage `json:"storage,omitempty"`
 }
 
 // Copy is an earlier attempt at a task that still runs.

@@ -78,10 +78,14 @@ type Spec struct {
 	// Services are the names that the task finds by DNS and must reach without an HTTP proxy. ".shop" stands for all names that end with
 	// it.
 	Services []string
-	// Keep makes the task's next container inherit the unnamed volumes of this one, except those at or below the directories in Scratch.
-	// The next container must not start until this one has ended.
+	// Keep makes the task's next container inherit the volumes that this one gets for the VOLUME paths of its image, except those at or
+	// below the directories in Scratch. The next container must not start until this one has ended.
 	Keep    bool
 	Scratch []string
+	// Anonymous has the anonymous volumes that the task mounts whatever its image declares. Access may have them too, by name.
+	Anonymous []AnonymousMount
+	// Inherited has, by path, the volumes that the task gets in place of new ones, as after they were sent from another node.
+	Inherited map[string]string
 	// Writes says that the task writes to data other than unnamed volumes. A container with any data gets the hostname of its
 	// predecessor.
 	Writes bool
@@ -162,7 +166,8 @@ type Container struct {
 
 	Network string // identifies its network namespace while it runs: containers with the same value share one; "" if not known
 
-	Kept []string // the paths of the unnamed volumes that the task's next container inherits, sorted
+	Kept      []string         // the VOLUME paths of the image at which the task's next container inherits a volume, sorted
+	Anonymous []AnonymousMount // all anonymous volumes that outlive the container, sorted by path
 
 	Health       Health // set only while the container is Running
 	HealthReport string // the output of its last check if that failed; if Health is empty, why it cannot be checked
@@ -274,19 +279,6 @@ type Volume struct {
 
 	Driver  string // the Docker volume driver; "" stands for "local"
 	Options map[string]string
-}
-
-// TaskVolume is a volume that a driver has created for a VOLUME directory of a task's image. The task's next container on the node
-// inherits it; see Spec.Keep.
-type TaskVolume struct {
-	Name        string
-	Job         string
-	Incarnation int64
-	Slot        int
-	Since       uint64 // the epoch since which the task had been on this node when the volume was created
-	Path        string // where the task mounts it
-	Made        time.Time
-	Running     bool // a running container mounts it
 }
 
 // VolumeDriver is a Driver whose tasks can have named volumes.

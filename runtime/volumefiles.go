@@ -45,4 +45,6 @@ type FilesDriver interface {
 	// engine's volumes, whatever the name, and else with ErrNoVolume if there is no such volume. With ErrNoDirectory, the result still
 	// has its Volume set. Other errors may be temporary.
 	VolumeFiles(ctx context.Context, name string) (VolumeFiles, error)
+	// MakeTaskVolume creates v for a task that is about to move here, unless the engine has a volume of that name.
+	MakeTaskVolume(ctx context.Context, v TaskVolume) error
 }

@@ -147,6 +147,7 @@ func (c *Core) dryLot(j *record.Job, slot int, reason string, now time.Time, may
 	w.Nodes = nodes
 	w.Sidecars = nil
 	w.Pins = nil
+	w.Anonymous = nil
 	w.Volumes = nil
 	w.Slots = func(record.SlotKey) *record.Assignment { return nil } // no node has them yet
 	lot = c.emptyLot(w, j, action.Auction{Job: j.Spec.Name, Incarnation: j.Incarnation(), Slots: []int{slot}, Reason: reason})

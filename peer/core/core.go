@@ -227,6 +227,7 @@ func (c *Core) attachIndex(w *world.World, x *index.Index) {
 	w.Index = x
 	w.Slots = x.Slot
 	w.Pins = x.Pin
+	w.Anonymous = x.AnonymousSet
 	w.Volumes = x.VolumesNamed
 	w.Secrets = x.Secret
 	w.Job = x.Job

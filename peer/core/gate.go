@@ -59,22 +59,29 @@ func (c *Core) gateAward(w *world.World, k record.SlotKey, lost []string) *api.R
 // gateStart returns an [action.ElsewhereError] if s must not start on the data that this node has. Much may have happened since
 // the award, above all before a restart in place.
 func (c *Core) gateStart(s action.Start, now time.Time) error {
+	j := c.versionToStart(s)
+	if j == nil || len(j.Spec.Volumes) == 0 && !c.mayHaveAnonymous(j, s.Key) {
+		return nil
+	}
+	if held := c.view(now).Gate(j, s.Key, c.cfg.ID, world.Seen{}).Held(); held != nil {
+		return action.ElsewhereError{Why: held.Why}
+	}
+	return nil
+}
+
+// versionToStart returns the job of the start s with the specification that s runs, or nil if the job is gone.
+func (c *Core) versionToStart(s action.Start) *record.Job {
 	j, a := c.index.Jobs[s.Key.Job], c.index.Slot(s.Key)
 	if j == nil || a == nil || j.Incarnation() != s.Key.Incarnation {
 		return nil
 	}
+
 	version := *j
 	version.Spec = *j.SpecFor(a)
 	if c.isEarlier(a, s.Epoch) {
 		version.Spec = *cmp.Or(j.SpecOf(a.Earlier.Hash), &j.Spec)
 	}
-	if len(version.Spec.Volumes) == 0 {
-		return nil
-	}
-	if held := c.view(now).Gate(&version, s.Key, c.cfg.ID, world.Seen{}).Held(); held != nil {
-		return action.ElsewhereError{Why: held.Why}
-	}
-	return nil
+	return &version
 }
 
 // refusalFor returns the refusal of a task that the verdict v holds.

@@ -65,7 +65,8 @@ func (c *Core) noteLeaving(w *world.World) {
 		c.departure.leftAt = w.Now
 	}
 	expects := w.Now.Sub(c.departure.leftAt) < senderWait && c.expectsVolume(w)
-	c.departure.awaitsVolumes = (expects || len(w.NeededOn(c.cfg.ID)) > 0) && !c.faults.Bug.LeavesEarly()
+	needed := len(w.NeededOn(c.cfg.ID)) > 0 || len(w.AnonymousToSend(w.Node(c.cfg.ID))) > 0
+	c.departure.awaitsVolumes = (expects || needed) && !c.faults.Bug.LeavesEarly()
 }
 
 // expectsVolume reports whether a volume may be migrating to this node.
@@ -77,6 +78,12 @@ func (c *Core) expectsVolume(w *world.World) bool {
 			continue
 		}
 		if primary.MigrateTo == c.cfg.ID || slices.ContainsFunc(w.NodesWith(primary), moving) {
+			return true
+		}
+	}
+
+	for _, set := range c.index.Anonymous {
+		if set.Node != c.cfg.ID && (set.MoveTo == c.cfg.ID || moving(set.Node)) {
 			return true
 		}
 	}

@@ -163,13 +163,16 @@ const pinChecks = 1000
 // pinsAtOnce is how many pins a node writes at most in one check for pins of removed jobs.
 const pinsAtOnce = 500
 
-// expirePins notes in the pins of removed jobs since when these are removed, and removes the pins after Config.Forget. Only the node that
-// ranks first for a job does so, and only if it trusts its table and its clock.
+// expirePins notes in the pins of removed jobs since when these are removed, and removes the pins after Config.Forget. It also removes
+// the records of anonymous volumes that are gone. Only the node that ranks first for a job does so, and only if it trusts its table and its
+// clock.
 func (c *Core) expirePins(w *world.World) {
 	if w.Now.Sub(c.pinsCheckedAt) < c.cfg.Forget/pinChecks || !c.incarnationsKnown(w) || !c.trustsDates(w) {
 		return
 	}
 	c.pinsCheckedAt = w.Now
+	c.volumes.ForgetAnonymous(w)
+
 	var out []*record.Pin
 	for k, pin := range c.index.Pins {
 		next := pin.Expire(c.index.Jobs[k.Job], c.cfg.Forget, w.Now)

@@ -59,6 +59,7 @@ func (c *Core) report(r action.Report, now time.Time) {
 		a.State = r.State
 		if r.Container != nil {
 			c.noteContainer(a, r.Container, now)
+			c.volumes.RecordAnonymous(a, r.Container, now)
 		}
 		noteEnd(a, r, crashed, now)
 		a.Declined = a.Declined || r.Declined

@@ -43,7 +43,7 @@ func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 		},
 		Image: image, Pull: pull, Command: spec.Command, Env: env, Limits: spec.Limits, Priority: j.Spec.Priority,
 		Access: spec.Access().For(k.Slot), Options: spec.ContainerOptions, Check: spec.Healthcheck, Project: spec.Labels[api.LabelProject],
-		Keep: !record.LifecycleOf(&spec).Batch, Scratch: spec.Scratch, Writes: !record.LifecycleOf(&spec).Batch && spec.Writes(),
+		Keep: keepsImageVolumes(&spec), Scratch: spec.UserScratch(), Writes: !record.LifecycleOf(&spec).Batch && spec.Writes(),
 		Since: cmp.Or(a.Since, s.Epoch), Again: c.reusableContainer(j, a, s), Network: c.networkFor(&spec, k.Slot),
 	}, time.Duration(j.Spec.StartTimeout)
 }

@@ -89,6 +89,7 @@ func (f *nodeFlow) provision(job *api.Job, spec *runtime.Spec) error {
 	if err := f.secureData(job, spec); err != nil {
 		return err
 	}
+	f.core.mountAnonymous(f.start, spec, f.Now)
 	f.noteMounts(job.Driver, f.start.Key)
 	err := f.Do(effect.Join{Job: *job, Spec: spec})
 	if err == nil {

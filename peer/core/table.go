@@ -73,18 +73,29 @@ func (c *Core) applyRecord(r gossip.Record, now time.Time) {
 		// A node may take the slots now, although none took them before.
 		if written || is.Hash != was.Hash || !is.Spec.SamePlacement(was.Spec) {
 			for i := range c.index.PossibleSlots(was) {
-				if c.memory[is.Slot(i)] != nil {
-					m := c.memoryOf(is.Slot(i))
-					m.MoveAt, m.Stay = time.Time{}, world.Stay{}
-					if m.Vacancy != nil {
-						m.Vacancy.RetryAt = time.Time{}
-					}
-				}
+				c.endPauses(is.Slot(i))
 			}
 		}
 	}
+
+	if set, ok := c.index.Get(r.Key).(*record.AnonymousSet); ok && c.index.Jobs[set.Key.Job] != nil { // other nodes may take the slot now
+		c.endPauses(c.index.Jobs[set.Key.Job].Slot(set.Key.Slot))
+	}
 	if c.cfg.Changed != nil {
 		c.cfg.Changed(Changed{r.Key, before, after, time.UnixMilli(r.Time), now})
+	}
+}
+
+// endPauses lets slot k be auctioned again at once.
+func (c *Core) endPauses(k record.SlotKey) {
+	if c.memory[k] == nil {
+		return
+	}
+
+	m := c.memoryOf(k)
+	m.MoveAt, m.Stay = time.Time{}, world.Stay{}
+	if m.Vacancy != nil {
+		m.Vacancy.RetryAt = time.Time{}
 	}
 }
 

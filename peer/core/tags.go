@@ -39,7 +39,7 @@ func (c *Core) Tags() map[string]string {
 		world.TagDrivers: strings.Join(drivers, ","), world.TagAllow: strings.Join(c.cfg.Allow, ","),
 		world.TagCapacity: world.EncodeResources(c.cfg.Capacity),
 		world.TagFree:     world.EncodeResources(ledger.Free()), world.TagTasks: strconv.Itoa(tasks), world.TagZone: c.zone(),
-		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "2", world.TagTableLost: "", world.TagStale: "",
+		world.TagReads: strconv.Itoa(record.Format), world.TagKeeps: "3", world.TagTableLost: "", world.TagStale: "",
 		world.TagDisk: world.EncodeDisk(c.disk.Disk, c.disk.shortage),
 	}
 	if c.loss != nil {

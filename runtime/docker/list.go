@@ -178,6 +178,7 @@ func fromSummary(s container.Summary, labels runtime.Labels, before cachedContai
 		c.Health = before.Health
 		c.HealthReport = before.HealthReport
 		c.Kept = before.Kept
+		c.Anonymous = before.Anonymous
 	}
 	if c.State == runtime.Exited {
 		c.PID = 0
@@ -264,7 +265,10 @@ func (d *Driver) inspectRaw(ctx context.Context, patience time.Duration, name st
 // containerOf converts the result of an inspection to a runtime.Container. A paused container is Running, with Paused as its Reason.
 func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Container {
 	s := in.State
-	c := runtime.Container{ID: in.ID, Labels: labels, State: stateOf(s.Status), StartedAt: timeOf(s.StartedAt), Kept: keptIn(in)}
+	c := runtime.Container{ID: in.ID, Labels: labels, State: stateOf(s.Status), StartedAt: timeOf(s.StartedAt)}
+	c.Anonymous = anonymousIn(labels.Job, in)
+	c.Kept = declaredPaths(c.Anonymous)
+
 	switch {
 	case c.State == runtime.Running:
 		c.PID = s.Pid

@@ -30,10 +30,12 @@ type plan struct {
 	host   *container.HostConfig
 	waiter []string // the entry point that makes an attended task wait for its client; nil for other tasks
 
-	keep        bool // runtime.Spec.Keep; the next three fields are copied from the Spec too
+	keep        bool // runtime.Spec.Keep; the next five fields are copied from the Spec too
 	writes      bool
 	scratch     []string
 	since       uint64
+	anonymous   []runtime.AnonymousMount
+	inherited   map[string]string
 	secrets     []runtime.SecretFile
 	imageMounts []api.Volume              // the files and directories of other images that the task mounts
 	lease       func() (time.Time, error) // runtime.Spec.Lease; may be nil
@@ -56,12 +58,15 @@ func planOf(spec runtime.Spec, netRaw bool) (plan, error) {
 	if err != nil {
 		return plan{}, err
 	}
-	labels[labelKeep] = ""
+	for _, label := range []string{labelKeep, labelAnonymous, labelShared} { // or the image's labels would say something
+		labels[label] = ""
+	}
 	maps.Copy(labels, composeLabels(spec))
 	p := plan{
 		name: nameOf(spec.Labels), labels: spec.Labels,
 		image: spec.Image, pull: spec.Pull, asIs: spec.Pull == "always" || spec.Pull == "never",
 		secrets: spec.Secrets, keep: spec.Keep, writes: spec.Writes, scratch: spec.Scratch, since: spec.Since,
+		anonymous: spec.Anonymous, inherited: spec.Inherited,
 	}
 	stop := int((time.Duration(spec.Labels.StopTimeout) + time.Second - 1) / time.Second)
 	p.config = &container.Config{

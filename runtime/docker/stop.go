@@ -110,7 +110,7 @@ func (d *Driver) Remove(ctx context.Context, id string) error {
 		err = errors.New("it is being started")
 	default:
 		_, said := in.Config.Labels[labelKeep]
-		volumes := said || len(keptIn(in)) == 0 // an earlier release has left unnamed volumes of the task to Docker
+		volumes := said || len(kept(in.Config.Labels, in.Mounts)) == 0 // an earlier release has left unnamed volumes of the task to Docker
 		err = d.removeWith(ctx, id, container.RemoveOptions{RemoveVolumes: volumes})
 		if err == nil && d.cfg.Gateway != "" {
 			_ = os.Remove(filepath.Join(d.cfg.Gateway, ownResolvConf(in.Name))) // most have none

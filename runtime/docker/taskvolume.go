@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// TaskVolumes lists the volumes that this node has created for the VOLUME directories of its tasks' images, sorted by name. Unnamed
+// TaskVolumes lists the volumes that this node has created as anonymous volumes of its tasks, sorted by name. Unnamed
 // volumes that tasks have inherited from earlier releases are not listed.
 func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err error) {
 	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
@@ -53,6 +53,29 @@ func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, err
 		return nil
 	})
 	return out, err
+}
+
+// MakeTaskVolume creates v for a task that is about to move here, unless the engine has a volume of that name.
+func (d *Driver) MakeTaskVolume(ctx context.Context, v runtime.TaskVolume) error {
+	return d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		task := runtime.Labels{Cluster: d.cfg.Cluster, Node: d.cfg.Node, Job: v.Job, Incarnation: v.Incarnation, Slot: v.Slot}
+		_, err := conn.VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Labels: taskVolumeLabels(task, v.Since, v.Path)})
+		return err
+	})
+}
+
+// taskVolumeLabels returns the labels of a new volume that a task mounts at target. The task has been on its node since that epoch.
+func taskVolumeLabels(task runtime.Labels, since uint64, target string) map[string]string {
+	return map[string]string{
+		labelCluster:     task.Cluster,
+		labelNode:        string(task.Node),
+		labelJob:         task.Job,
+		labelIncarnation: strconv.FormatInt(task.Incarnation, 10),
+		labelSlot:        strconv.Itoa(task.Slot),
+		labelEpoch:       strconv.FormatUint(since, 10),
+		labelPath:        target,
+		labelMadeAt:      strconv.FormatInt(time.Now().UnixMilli(), 10),
+	}
 }
 
 // RemoveTaskVolume deletes a volume that TaskVolumes lists, with the exited containers that mount it. It is no error if the volume is

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -11,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
@@ -33,6 +33,9 @@ const (
 	labelPath   = "orch.path" // on a volume: the path at which the task mounts it
 	labelMadeAt = "orch.made" // on such a volume: when it was created, in Unix milliseconds
 	labelKeep   = "orch.keep" // on a container: the paths of the volumes that its successor inherits, separated by colons
+
+	labelAnonymous = "orch.anonymous" // on a container: the paths of its job's anonymous volumes, separated by colons
+	labelShared    = "orch.shared"    // on a container: the same for those of other tasks
 )
 
 // unnamed matches the names that Docker gives to unnamed volumes.
@@ -45,52 +48,90 @@ func volumeName(l runtime.Labels, since uint64, target string) string {
 	return fmt.Sprintf("orch-%s-%d-%s", l.Job, l.Slot, hex.EncodeToString(sum[:8]))
 }
 
-// keepData adds a volume to the plan for each VOLUME directory of the image, which is that of the task's previous container if there was
-// one. If the task has data, the container also gets the previous hostname: some programs name their files after it.
+// keepData adds the task's anonymous volumes to the plan, and a volume for each VOLUME directory of the image. Each is that of the task's
+// previous container if there was one. If the task has data, the container also gets the previous hostname: some programs name their files
+// after it.
 func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
-	if !p.keep {
+	if !p.keep && len(p.anonymous) == 0 {
 		return nil
 	}
+
 	in, err := conn.ImageInspect(ctx, p.config.Image)
-	if err != nil || in.Config == nil {
+	if err != nil {
 		return err
 	}
 	before, hostname, err := lastOf(ctx, conn, p.labels, p.since)
 	if err != nil {
 		return err
 	}
+
+	// The caller may use the plan again, so it gets copies.
 	host, config := *p.host, *p.config
 	host.Mounts = slices.Clone(host.Mounts)
-	var keeps []string
-	for _, target := range slices.Sorted(maps.Keys(in.Config.Volumes)) {
-		target = path.Clean(target)
-		if p.mounts(target) || p.mayLose(target) {
-			continue
-		}
-		name, known := before[target]
-		if !known {
-			name = volumeName(p.labels, p.since, target)
-		}
-		labels := map[string]string{
-			labelCluster: p.labels.Cluster, labelNode: string(p.labels.Node), labelJob: p.labels.Job,
-			labelIncarnation: strconv.FormatInt(p.labels.Incarnation, 10),
-			labelSlot:        strconv.Itoa(p.labels.Slot), labelEpoch: strconv.FormatUint(p.since, 10), labelPath: target,
-			labelMadeAt: strconv.FormatInt(time.Now().UnixMilli(), 10),
-		}
-		host.Mounts = append(host.Mounts, mount.Mount{
-			Type: mount.TypeVolume, Source: name, Target: target, VolumeOptions: &mount.VolumeOptions{Labels: labels},
-		})
-		keeps = append(keeps, target)
-	}
 	config.Labels = maps.Clone(config.Labels)
+	p.host, p.config = &host, &config
+
+	own, shared := p.mountAnonymous(before)
+	var keeps []string
+	if p.keep && in.Config != nil {
+		keeps = p.mountDeclared(slices.Sorted(maps.Keys(in.Config.Volumes)), own, before)
+	}
 	config.Labels[labelKeep] = strings.Join(keeps, ":")
+	config.Labels[labelAnonymous] = strings.Join(own, ":")
+	config.Labels[labelShared] = strings.Join(shared, ":")
+
 	hasData := p.writes || len(keeps) > 0
 	sharesNetwork := host.NetworkMode.IsHost() || host.NetworkMode.IsContainer()
 	if hasData && config.Hostname == "" && !sharesNetwork {
 		config.Hostname = hostname
 	}
-	p.host, p.config = &host, &config
 	return nil
+}
+
+// mountAnonymous adds p.anonymous to the mounts, and returns the paths of those that are the task's own and of those that it shares.
+// Before has the volumes of the previous container.
+func (p *plan) mountAnonymous(before map[string]string) (own, shared []string) {
+	for _, m := range p.anonymous {
+		switch {
+		case m.Temporary:
+			p.host.Mounts = append(p.host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: m.Path})
+			continue
+		case m.Shared:
+			shared = append(shared, m.Path)
+		default:
+			own = append(own, m.Path)
+		}
+
+		if !p.mounts(m.Path) {
+			p.mountTaskVolume(cmp.Or(m.Volume, before[m.Path]), m.Path, m.ReadOnly)
+		}
+	}
+	return own, shared
+}
+
+// mountDeclared adds a volume for each of the image's VOLUME directories at which nothing is mounted. It returns their paths, and those
+// among anonymous that the image declares.
+func (p *plan) mountDeclared(declared, anonymous []string, before map[string]string) (keeps []string) {
+	for _, target := range declared {
+		target = path.Clean(target)
+		switch {
+		case slices.Contains(anonymous, target):
+			keeps = append(keeps, target)
+		case !p.mounts(target) && !p.mayLose(target):
+			p.mountTaskVolume(cmp.Or(p.inherited[target], before[target]), target, false)
+			keeps = append(keeps, target)
+		}
+	}
+	return keeps
+}
+
+// mountTaskVolume mounts the volume of that name at target or, if name is "", the task's own for that path. The engine creates it if it is
+// missing.
+func (p *plan) mountTaskVolume(name, target string, readOnly bool) {
+	p.host.Mounts = append(p.host.Mounts, mount.Mount{
+		Type: mount.TypeVolume, Source: cmp.Or(name, volumeName(p.labels, p.since, target)), Target: target, ReadOnly: readOnly,
+		VolumeOptions: &mount.VolumeOptions{Labels: taskVolumeLabels(p.labels, p.since, target)},
+	})
 }
 
 // lastOf finds the task's previous container on this node, ignoring those before the epoch since. It returns the names of the volumes
@@ -121,7 +162,7 @@ func lastOf(
 		return nil, hostname, nil
 	}
 	volumes = map[string]string{}
-	for _, m := range kept(last.Labels, last.Mounts) {
+	for _, m := range slices.Concat(kept(last.Labels, last.Mounts), ofJob(of.Job, last.Labels, last.Mounts)) {
 		volumes[m.Destination] = m.Name
 	}
 	in, err := conn.ContainerInspect(ctx, last.ID)
@@ -148,12 +189,60 @@ func kept(labels map[string]string, mounts []container.MountPoint) []container.M
 	})
 }
 
-// keptIn returns the sorted paths of the unnamed volumes that the task's next container inherits from the container in.
-func keptIn(in container.InspectResponse) (paths []string) {
-	for _, m := range kept(in.Config.Labels, in.Mounts) {
-		paths = append(paths, m.Destination)
+// ofJob returns those of a container's mounts that are anonymous volumes of its job. Releases up to 0.5.0 did not label them, and always
+// mounted them under the name that the job gives.
+func ofJob(job string, labels map[string]string, mounts []container.MountPoint) []container.MountPoint {
+	paths, said := labels[labelAnonymous]
+	return slices.DeleteFunc(slices.Clone(mounts), func(m container.MountPoint) bool {
+		if said {
+			return !slices.Contains(strings.Split(paths, ":"), m.Destination)
+		}
+		return m.Type != mount.TypeVolume || m.Name != api.AnonymousVolume(job, m.Destination).Source
+	})
+}
+
+// anonymousIn returns the anonymous volumes that outlive in, a container of the named job, sorted by path.
+func anonymousIn(job string, in container.InspectResponse) (all []runtime.AnonymousMount) {
+	labels := in.Config.Labels
+	inherited, own := kept(labels, in.Mounts), ofJob(job, labels, in.Mounts)
+	shared := strings.Split(labels[labelShared], ":")
+
+	for _, m := range in.Mounts {
+		found := runtime.AnonymousMount{Path: m.Destination, Volume: m.Name, ReadOnly: !m.RW}
+		switch {
+		case slices.Contains(inherited, m):
+			found.Declared = true
+		case slices.Contains(own, m):
+			found.Declared = declares(in.Config, m.Destination)
+		case slices.Contains(shared, m.Destination):
+			found.Shared = true
+		default:
+			continue
+		}
+		all = append(all, found)
 	}
-	slices.Sort(paths)
+
+	slices.SortFunc(all, func(a, b runtime.AnonymousMount) int { return cmp.Compare(a.Path, b.Path) })
+	return all
+}
+
+// declares reports whether the image of a container has target as a VOLUME. The engine copies these into the container's configuration.
+func declares(config *container.Config, target string) bool {
+	for declared := range config.Volumes {
+		if path.Clean(declared) == target {
+			return true
+		}
+	}
+	return false
+}
+
+// declaredPaths returns the paths of those mounts that the image declares.
+func declaredPaths(mounts []runtime.AnonymousMount) (paths []string) {
+	for _, m := range mounts {
+		if m.Declared {
+			paths = append(paths, m.Path)
+		}
+	}
 	return paths
 }
 

@@ -72,6 +72,8 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 	if lacks := api.Lacks(api.Access{Volumes: []api.Volume{v}}.Needs(), d.cfg.Allow); lacks != "" {
 		return out, errors.New("this node " + lacks)
 	}
+
+	permitted := false
 	err = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
 		has, err := conn.VolumeInspect(ctx, v.Source)
 		if cerrdefs.IsNotFound(err) {
@@ -83,12 +85,13 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		if v.Data != "" {
 			out.Shared = v.Anywhere()
 		}
-		if dir, lacks := lacksDirectory(ctx, conn, has); err == nil && lacks && d.mayUse(out) {
+		permitted = d.mayUse(has)
+		if dir, lacks := lacksDirectory(ctx, conn, has); err == nil && lacks && permitted {
 			err = os.MkdirAll(dir, 0o755) // Docker does not make it
 		}
 		return err
 	})
-	if err == nil && !d.mayUse(out) {
+	if err == nil && !permitted {
 		err = errors.New("this node has a volume of that name that orch has not made: to let tasks use it, add " + api.AllowHostMounts +
 			" to its --allow")
 	}
@@ -97,8 +100,9 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 
 // mayUse reports whether tasks may mount a volume. One that orch has not made can have data of
 // other programs.
-func (d *Driver) mayUse(v runtime.Volume) bool {
-	return v.Made != 0 || slices.Contains(d.cfg.Allow, api.AllowHostMounts)
+func (d *Driver) mayUse(v volume.Volume) bool {
+	ofTask := v.Labels[labelPath] != "" && v.Labels[labelCluster] == d.cfg.Cluster
+	return volumeOf(v).Made != 0 || ofTask || slices.Contains(d.cfg.Allow, api.AllowHostMounts)
 }
 
 func volumeOf(v volume.Volume) runtime.Volume {
@@ -117,7 +121,7 @@ func (d *Driver) LostVolumes(ctx context.Context, names []string) (lost []string
 			if err != nil && !cerrdefs.IsNotFound(err) {
 				return err
 			}
-			if _, lacks := lacksDirectory(ctx, conn, v); err != nil || lacks || !d.mayUse(volumeOf(v)) {
+			if _, lacks := lacksDirectory(ctx, conn, v); err != nil || lacks || !d.mayUse(v) {
 				lost = append(lost, name)
 			}
 		}

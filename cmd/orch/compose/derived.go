@@ -91,8 +91,7 @@ func (p part) finishDerived() {
 func (p part) checkReferences() {
 	for i, v := range p.Volumes {
 		_, declared := p.Project.Volumes[v.Source]
-		mayBeShared := len(p.VolumesFrom) > 0 // an anonymous volume of another service gets a name for that
-		if v.Type == types.VolumeTypeVolume && v.Source != "" && !declared && !mayBeShared {
+		if v.Type == types.VolumeTypeVolume && v.Source != "" && !declared {
 			p.refuse(p.at("volumes", fmt.Sprint(i)), "there is no volume %s: add it to volumes at the top of the file", v.Source)
 		}
 	}

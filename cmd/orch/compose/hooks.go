@@ -82,9 +82,15 @@ func (p part) finishStep(service string) {
 	p.job.Copies = 0
 	p.made.NamesCopies = false
 	p.job.Healthcheck = api.Healthcheck{Disable: true}
-	if s.Build != nil && p.job.Image == cmp.Or(s.Image, JobName(p.Project.Name, service)) {
+
+	sameImage := p.job.Image == cmp.Or(s.Image, JobName(p.Project.Name, service))
+	if sameImage {
+		p.job.Labels[api.LabelPreStartImage] = "true"
+	}
+	if sameImage && s.Build != nil {
 		p.job.Pull = "never"
 	}
+
 	if p.job.Schedule != "" {
 		p.refuse(p.at("x-orch-schedule"), "a step of pre_start has no schedule: write a job below jobs")
 	}

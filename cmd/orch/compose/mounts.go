@@ -18,7 +18,7 @@ var systemPaths = []string{
 	"/lib/modules", "/proc", "/run", "/sys", "/usr/share/zoneinfo", "/var/lib/docker", "/var/log", "/var/run",
 }
 
-// mounts applies the key volumes of the service, and the keys x-orch-copies and x-orch-scratch that go with it.
+// mounts applies the keys volumes and volumes_from of the service, and x-orch-copies and x-orch-scratch, which go with them.
 func (p part) mounts() {
 	for i, c := range p.Volumes {
 		at := p.at("volumes", fmt.Sprint(i))
@@ -56,6 +56,7 @@ func (p part) mounts() {
 		}
 		p.job.Volumes = append(p.job.Volumes, v)
 	}
+	p.volumesFrom()
 	p.askForCopies(p.at(), p.Extensions[copiesKey])
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
@@ -94,11 +95,10 @@ func noPath(c types.ServiceVolumeConfig) string {
 }
 
 // completeNamedVolume fills in v, a mount of a volume, from the declaration of the volume at the top of the file. An anonymous
-// volume gets a name and counts as scratch, since it holds what the image has there, or what the program can make again.
+// volume has none.
 func (p part) completeNamedVolume(v *api.Volume) {
 	if v.Source == "" {
-		v.Source = p.volumeOwner() + strings.ReplaceAll(v.Target, "/", "_")
-		p.job.Scratch = append(p.job.Scratch, v.Target)
+		p.mountAnonymous(v)
 		return
 	}
 	key := v.Source

@@ -3,6 +3,7 @@ package action
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -12,11 +13,25 @@ import (
 // Migrate moves the volumes of a group from this node to another one, and has their tasks follow.
 type Migrate struct {
 	record.VolumeGroup
-	To api.NodeID // the target; "" is any node that takes the tasks
+	Anonymous []record.SlotKey // the slots whose anonymous volumes go along
+	To        api.NodeID       // the target; "" is any node that takes the tasks
+	Forced    bool             // To has other data of the tasks, so that no user has named it and no auction is needed
 }
 
+// Keys returns a name for each thing that a moves, by which a node finds the migration. There is at least one.
+func (a Migrate) Keys() []string {
+	keys := slices.Clone(a.Volumes)
+	for _, k := range a.Anonymous {
+		keys = append(keys, AnonymousKey(k))
+	}
+	return keys
+}
+
+// AnonymousKey returns the entry of [Migrate.Keys] for the anonymous volumes of slot k. No volume has such a name.
+func AnonymousKey(k record.SlotKey) string { return "the anonymous volumes of " + k.String() }
+
 func (a Migrate) String() string {
-	return fmt.Sprintf("carry %s to %s", strings.Join(a.Volumes, ", "), cmp.Or(a.To.Short(), "any node"))
+	return fmt.Sprintf("carry %s to %s", strings.Join(a.Keys(), ", "), cmp.Or(a.To.Short(), "any node"))
 }
 
 // Replicate brings the replicas of a volume group up to date, and sees to it that there are as many as its jobs want.

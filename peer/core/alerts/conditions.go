@@ -141,6 +141,14 @@ type (
 		Made   time.Time
 	}
 
+	// UncopiedData says that a task with copies has files in an anonymous volume, which no copy has.
+	UncopiedData struct {
+		Volume string
+		Job    string
+		Slot   int
+		Path   string // in the container
+	}
+
 	// LostVolume says that the engine does not have a volume whose primary it should have.
 	LostVolume struct{ Volume string }
 

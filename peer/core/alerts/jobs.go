@@ -16,6 +16,7 @@ import (
 // aboutJobsAndData returns the alerts about jobs and data, and those of the events, in any order.
 func aboutJobsAndData(in Input, events []Event) []api.Alert {
 	out := slices.Concat(aboutCopies(in), aboutStuckData(in), aboutImages(in), aboutServices(in), aboutOverlaps(in), aboutPreStart(in.World))
+	out = append(out, aboutUncopied(in)...)
 	for _, e := range events {
 		out = append(out, e.Alert)
 	}

@@ -36,7 +36,8 @@ func LeftIn(w *world.World, v runtime.TaskVolume) (fact LeftData, ok bool) {
 	return LeftData{Volume: v.Name, Slot: k, Path: v.Path, Made: v.Made}, true
 }
 
-// leftData returns an event for each job of which nodes report [LeftData], dismissed or not. It is about the latest of these.
+// leftData returns an event for each job of which nodes report [LeftData], or that has left data in a move, dismissed
+// or not. It is about the latest of these.
 func leftData(in Input) []Event {
 	w := in.World
 	byJob := map[string]Event{}
@@ -53,5 +54,6 @@ func leftData(in Input) []Event {
 			byJob[f.Slot.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: f.Slot.Job}, f.Made.UnixMilli()}
 		}
 	}
+	leftInMoves(w, byJob)
 	return slices.Collect(maps.Values(byJob))
 }

@@ -28,6 +28,9 @@ const foundDetail = "%d %t %d"
 // leftDetail is the detail of [LeftData]: the job, incarnation and number of the slot, Unix ms, and the path.
 const leftDetail = "%s %d %d %d %q"
 
+// uncopiedDetail is the detail of [UncopiedData]: the job, the number of the slot, and the path.
+const uncopiedDetail = "%s %d %q"
+
 func (e Encoded) encode() Encoded { return e }
 
 func (f WrongClock) encode() Encoded {
@@ -106,6 +109,10 @@ func (f BlockedReplica) encode() Encoded {
 func (f LeftData) encode() Encoded {
 	detail := fmt.Sprintf(leftDetail, f.Slot.Job, f.Slot.Incarnation, f.Slot.Slot, f.Made.UnixMilli(), f.Path)
 	return Encoded{Kind: api.AlertDataLeft, Subject: f.Volume, Detail: detail}
+}
+
+func (f UncopiedData) encode() Encoded {
+	return Encoded{Kind: api.AlertDataNotCopied, Subject: f.Volume, Detail: fmt.Sprintf(uncopiedDetail, f.Job, f.Slot, f.Path)}
 }
 
 func (f LostVolume) encode() Encoded {
@@ -236,6 +243,11 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 		var made int64
 		_, _ = fmt.Sscanf(e.Detail, leftDetail, &f.Slot.Job, &f.Slot.Incarnation, &f.Slot.Slot, &made, &f.Path)
 		f.Made = time.UnixMilli(made)
+		return f
+	},
+	api.AlertDataNotCopied: func(e Encoded) Fact {
+		f := UncopiedData{Volume: e.Subject}
+		_, _ = fmt.Sscanf(e.Detail, uncopiedDetail, &f.Job, &f.Slot, &f.Path)
 		return f
 	},
 	api.AlertDataFound: func(e Encoded) Fact {

@@ -91,6 +91,11 @@ type MigrateVolumes struct {
 	Chosen      bool     // a user has named the target
 	Last        bool     // the final pass: nothing writes any more, and afterwards the target has all data
 
+	Unnamed map[string]runtime.TaskVolume // by their names here, the volumes that become unnamed volumes of tasks on the target
+	InUse   []string                      // volumes to which tasks that stay here go on writing
+
+	Unprepared bool // the target could not fetch what the tasks need; it is valid after an error
+
 	Incarnations map[string]int64 // the incarnation that each volume has on the target
 	Existing     []string         // volumes of these names that the target had already, and that stay as they are
 	SnapshotTime time.Time        // the instant of the data on the target, if HasReplicas and Last are set

@@ -34,6 +34,8 @@ type Index struct {
 	Reserved map[api.NodeID]Reserved
 	// Pins has the records that tie slots to the nodes with their data, also removed ones.
 	Pins map[record.PinKey]*record.Pin
+	// Anonymous has the records of the anonymous volumes of slots, also removed ones.
+	Anonymous map[record.PinKey]*record.AnonymousSet
 	// VolumeRecords has the record of each named volume on each engine, also removed ones.
 	VolumeRecords map[record.VolumeKey]*record.Volume
 	// Volumes has the volume records that are not removed, by name and with the primary first. The lists are never changed in
@@ -101,6 +103,7 @@ var stores = byPrefix(
 	newStore(record.RequestLogKind, (*Index).requestLog, (*Index).setRequestLog),
 	newStore(record.IsolationKind, (*Index).isolation, (*Index).setIsolation),
 	inMap(record.PinKind, func(x *Index) *map[record.PinKey]*record.Pin { return &x.Pins }),
+	inMap(record.AnonymousKind, func(x *Index) *map[record.PinKey]*record.AnonymousSet { return &x.Anonymous }),
 	inMap(record.SecretKind, func(x *Index) *map[string]*record.Secret { return &x.Secrets }),
 	inMap(record.DeployedKind, func(x *Index) *map[record.DeployedKey]*record.Deployed { return &x.Deployed }),
 	inMap(record.TokenKind, func(x *Index) *map[string]*record.Token { return &x.Tokens }),

@@ -61,6 +61,9 @@ func (x *Index) PossibleSlots(j *record.Job) iter.Seq[int] {
 // Pin returns the pin with that key, even if it is removed, or nil.
 func (x *Index) Pin(k record.PinKey) *record.Pin { return x.Pins[k] }
 
+// AnonymousSet returns the record of a slot's anonymous volumes, even if it is removed, or nil.
+func (x *Index) AnonymousSet(k record.PinKey) *record.AnonymousSet { return x.Anonymous[k] }
+
 // applySlot takes in the record of a slot, and reports whether it is newer than the one before.
 // At is when this node received it.
 func (x *Index) applySlot(r gossip.Record, at time.Time) (changed bool, err error) {

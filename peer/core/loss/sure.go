@@ -29,20 +29,25 @@ func (f *forecast) judgeRoom() {
 		case f.doubt(s) != nil:
 			s.settle(api.FateUnknown, "", f.doubt(s))
 		case slices.Contains(pressed, s):
-			s.settle(api.FateMoves, "", s.withData(reason.New(reason.LossPreempts)))
+			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossPreempts)))
 		default:
-			s.settle(api.FateMoves, "", s.withData(reason.New(reason.LossMoves)))
+			s.settle(api.FateMoves, "", f.withData(s, reason.New(reason.LossMoves)))
 		}
 	}
 }
 
 // withData adds to why what a move does to the data of s.
-func (s *seeker) withData(why *reason.Reason) *reason.Reason {
+func (f *forecast) withData(s *seeker, why *reason.Reason) *reason.Reason {
 	if s.failsOver {
 		why = reason.New(reason.LossFailsOver, why)
 	}
-	if s.AnonymousVolumes != "" {
-		why = reason.New(reason.LossLeavesData, why, s.AnonymousVolumes)
+
+	paths := s.AnonymousPaths()
+	if set := f.AnonymousOf(s.job, s.Key); set != nil {
+		paths = set.Paths()
+	}
+	if len(paths) > 0 {
+		why = reason.New(reason.LossLeavesData, why, reason.List(paths))
 	}
 	return why
 }

@@ -89,7 +89,7 @@ func (s *Steady) forgetChangedOwners(w *world.World) {
 // isSteady reports whether j, which has no sidecars, is steady, and if so returns the nodes with its tasks.
 func isSteady(w *world.World, j *record.Job) (owners []api.NodeID, ok bool) {
 	kind := j.Lifecycle()
-	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != ""
+	mayBeTied := len(j.Spec.Volumes) > 0 || j.Spec.NetworkOf() != "" || world.SharesAnonymous(&j.Spec)
 	if kind.Global || kind.Batch || kind.AtMostOnce || mayBeTied {
 		return nil, false
 	}

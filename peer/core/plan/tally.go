@@ -66,7 +66,7 @@ func tallyUnserved(w *world.World, t *tally, j *record.Job, k record.SlotKey, r 
 	if w.WhyNoSecret(j) != nil || w.WhyNoReplica(j, k) != nil || w.AbsentHolders(j, k) != nil {
 		return // no node could start the task
 	}
-	if w.WhySlotStale(j, k) != nil {
+	if w.WhySlotStale(j, k) != nil || w.AwaitsAnonymous(j, k) {
 		return
 	}
 	higher := r.higher()
@@ -93,7 +93,7 @@ func tallyServed(w *world.World, t *tally, j *record.Job, a *record.Assignment, 
 	releasing := asked.Epoch == a.Epoch() && w.Now.Before(asked.Until)
 	if starting || releasing {
 		t.inMotion++
-	} else if j.Lifecycle().AtMostOnce {
+	} else if j.Lifecycle().AtMostOnce || w.AwaitsAnonymous(j.ForSlot(a.Key.Slot), a.Key) {
 		return
 	} else if !a.IsCurrent(j) && !a.Unreadable {
 		if mayMove(w, r.higher()) {

@@ -35,7 +35,8 @@ func (s *State) awaitRoom(k record.SlotKey, a *record.Assignment, containers []a
 // dataInUse reports whether a task of another incarnation of the job, which is being stopped, may still write to the data
 // of slot k.
 func (s *State) dataInUse(k record.SlotKey) bool {
-	return s.Jobs[k.Job].Spec.Writes() && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
+	spec := &s.Jobs[k.Job].Spec
+	return (spec.Writes() || len(spec.AnonymousVolumes()) > 0) && slices.ContainsFunc(s.Containers, func(c action.Container) bool {
 		return c.Key().Pin() == k.Pin() && c.Labels.Incarnation != k.Incarnation && c.State != runtime.Exited
 	})
 }

@@ -90,8 +90,8 @@ type Assignment struct {
 
 	Listens string `json:"listens,omitempty"` // TCP ports on which the task can be reached by name, such as "80 443"
 
-	// AnonymousVolumes has the mount paths of the task's anonymous volumes, separated by colons. The next attempt starts on the
-	// same node, to find their data, as long as that node lives and takes tasks.
+	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to
+	// 0.5.0 record nothing else about them, see [AnonymousSet].
 	AnonymousVolumes string `json:"kept,omitempty"`
 	// Since is the epoch from which on all attempts at the slot have been on this owner. What attempts before that have left on
 	// the node is out of date. Of two attempts that meet after a partition, the one with the lower Since stays.
@@ -360,6 +360,11 @@ func (a *Assignment) AnonymousVolumesOf(c *runtime.Container) string {
 		return a.AnonymousVolumes
 	}
 	return strings.Join(c.Kept, ":")
+}
+
+// AnonymousPaths lists the paths in a.AnonymousVolumes.
+func (a *Assignment) AnonymousPaths() []string {
+	return strings.FieldsFunc(a.AnonymousVolumes, func(r rune) bool { return r == ':' })
 }
 
 // Record encodes the assignment for the table.

@@ -41,8 +41,7 @@ func HomeAfterMove(w *world.World, t api.Task, to api.NodeID) api.NodeID {
 
 // toGiveAway returns the volumes for which the drain or the leave of n waits. A drain waits for none after its deadline.
 func toGiveAway(w *world.World, n *world.Node) []*record.Volume {
-	expired := n.Record != nil && !n.Record.DrainBy.IsZero() && !w.Now.Before(n.Record.DrainBy)
-	if !n.Alive || !n.Moving() || expired && n.State != world.StateLeaving {
+	if !n.Alive || !n.Moving() || w.IsDrainOver(n) {
 		return nil
 	}
 	return w.NeededOn(n.ID)

@@ -23,6 +23,7 @@ func Node(w *world.World, n *world.Node) api.Node {
 		Unusable: slices.Sorted(maps.Keys(n.LostDrivers)),
 	}
 	out.Stays = whyNotEmpty(w, n)
+	out.Leaves = leftOn(w, n)
 	out.Undialable = n.Undialable
 	if n.Alive {
 		out.OldAgents = n.OldAgents
@@ -52,7 +53,7 @@ func OfNode(w *world.World, n *world.Node) api.NodeStatus {
 	switch {
 	case n.Left:
 		return api.NodeLeft
-	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n)) == 0:
+	case n.Alive && n.Moving() && n.Tasks == 0 && len(toGiveAway(w, n))+len(w.AnonymousToSend(n)) == 0:
 		return api.NodeDrained
 	case n.Alive && n.Moving():
 		return api.NodeDraining

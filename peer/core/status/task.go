@@ -17,6 +17,8 @@ func Task(w *world.World, j *record.Job, k record.SlotKey) api.Task {
 	t := showSlot(w, j, k)
 	if k.Incarnation == j.Incarnation() {
 		showMigration(w, &t, j, k)
+		showAnonymous(w, &t, j.ForSlot(k.Slot), k)
+		t.Storage = w.Storage(j.ForSlot(k.Slot), k)
 	}
 	if j.HasCanaries() && t.TemplateHash == j.HashFor(k.Slot) {
 		t.Held = j.Holds(k.Slot)

@@ -67,9 +67,22 @@ func describePurpose(w *world.World, v *record.Volume, n *world.Node, jobs []str
 	case v.Aside != nil && len(jobs) == 0:
 		return v.WhyAside(v.Aside.Filled).String()
 	case !v.Shared && w.Index.IsScratch(v.Key.Name, jobs):
+		if k, anonymous, ok := w.SlotWithAnonymous(v.Key.Name, v.Key.Engine); ok {
+			return reason.New(reason.AnonymousOfTask, anonymous.Path, k).String()
+		}
+		if isAnonymous(w, v.Key.Name, jobs) {
+			return ""
+		}
 		return reason.New(reason.OnlyScratch).String()
 	}
 	return ""
+}
+
+// isAnonymous reports whether one of the jobs has the named volume as an anonymous one.
+func isAnonymous(w *world.World, name string, jobs []string) bool {
+	return slices.ContainsFunc(jobs, func(job string) bool {
+		return slices.ContainsFunc(w.Job(job).Spec.AnonymousVolumes(), func(v api.Volume) bool { return v.Source == name })
+	})
 }
 
 // describeDisuse says why tasks do not use v although it is no replica, or returns "". Primary may be nil.
@@ -117,19 +130,38 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 		Name: v.Name, Node: w.Self, NodeName: w.NodeName, Engine: w.Engine,
 		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
 	}
+	if slot, recorded, ok := w.SlotWithAnonymous(v.Name, w.Engine); ok {
+		return showRecorded(w, out, slot, recorded)
+	}
+
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
 	j, a := w.Index.Jobs[v.Job], w.Index.Slot(k)
 	switch {
 	case j == nil || j.Removed || j.Incarnation() != v.Incarnation:
 		out.Reason += ", whose job was removed"
 		return out
-	case v.Running || a != nil && a.Owner() == w.Self && a.Since == v.Since:
+	case v.Running:
+		out.Used = true
+	case w.AnonymousFor(&j.Spec, k) != nil:
+		out.Reason += ", left here when the task went to another node"
+	case a != nil && a.Owner() == w.Self && a.Since == v.Since:
 		out.Used = true
 	default:
 		out.Reason += ", which has started elsewhere without it"
 	}
 	out.Jobs = append(out.Jobs, v.Job)
 	return out
+}
+
+// showRecorded completes shown, the entry for v, a recorded anonymous volume of slot k.
+func showRecorded(w *world.World, shown api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
+	shown.Jobs = []string{k.Job}
+	shown.Reason = fmt.Sprintf("%s of %s", v.Path, k)
+	shown.Used = !v.Idle
+	if v.Idle {
+		shown.Reason += ", which no longer mounts it"
+	}
+	return shown
 }
 
 // AdviseOnVolumes adds advice to the reasons of the entries of a list: whether a replica or an old primary can be removed,

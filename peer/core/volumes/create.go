@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -36,7 +37,13 @@ func (m *Manager) VolumesToMake(k record.SlotKey, epoch uint64, now time.Time) (
 	if !own || j == nil || j.Incarnation() != k.Incarnation {
 		return nil, nil
 	}
-	return m.volumesFor(j.SpecFor(a), k.Slot, now)
+
+	version := *j
+	version.Spec = *j.SpecFor(a)
+	if len(version.Spec.AnonymousVolumes()) > 0 {
+		version.Spec.Volumes = world.MountsByName(&version.Spec, m.host.World(now).AnonymousMounts(&version, k))
+	}
+	return m.volumesFor(&version.Spec, k.Slot, now)
 }
 
 // volumesFor lists the named volumes of the task of spec with that index which the engine may not have yet. It fails with an

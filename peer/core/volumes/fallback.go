@@ -153,7 +153,7 @@ func (f *volumeFlow) fallBack(a action.Migrate, t *migration, why *reason.Reason
 		if err := f.Do(promote); err != nil {
 			return err
 		}
-		return f.recordHandover(a, from.on, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
+		return f.recordHandover(a, from.on, &anonymousTransfer{}, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
 			if !slices.Contains(from.volumes, primary.Key.Name) {
 				return m.migratedVolume(w, primary, on, rest)
 			}

@@ -81,7 +81,7 @@ type Manager struct {
 	bug     planted.Bug
 
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
-	migrations map[string]*migration          // by volume: the migration that is wanted or under way
+	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or under way
 
 	replications   map[string]*replication // by the first volume of a group: the state of its replication
 	replicaCheckAt time.Time               // when to check the replicas again
@@ -134,6 +134,7 @@ func (m *Manager) NoteStall(now time.Time) {
 // Reconcile returns what the node should do about its volumes now. Each action has to be executed by the flow that [Manager.Flow] returns
 // for it, before the next call.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
+	m.recordListed(w.Now)
 	return slices.Concat(m.dueDiscards(w.Now), m.dueMigrations(w), m.checkReplicas(w), m.dueRenewal(w), m.dueExtensions(w),
 		m.duePromotions(w), m.dueDemotions(w))
 }

@@ -22,8 +22,7 @@ const (
 
 // A migration is the state of moving a volume group from this node to another one. All volumes of the group share it.
 type migration struct {
-	record.VolumeGroup
-	to          api.NodeID // the target that a user has named; "" lets an auction choose
+	action.Migrate
 	flow        *flow.Flow // nil between tries
 	handingOver bool       // the quorums of the volumes are to be dissolved, so that this node can give them away
 	committed   bool       // the tasks are being stopped, and it is too late to cancel
@@ -32,32 +31,40 @@ type migration struct {
 	retryAt     time.Time
 	excluded    map[api.NodeID]bool       // nodes that are no target, since they have other volumes of these names
 	quorums     map[string]*record.Quorum // by volume: its quorum before the handover, for the new primary
+
+	unsent    int        // how many tries have failed to send the anonymous volumes
+	avoided   api.NodeID // the node to which the last such try went; others come first
+	nameTaken bool       // a target had somebody else's volume under the name of one of them
 }
 
 // dueMigrations returns the migrations that should begin now, and cancels and forgets those that are no longer wanted.
 func (m *Manager) dueMigrations(w *world.World) (out []action.Action) {
 	wanted := map[string]bool{}
 	for _, a := range m.wantedMigrations(w) {
-		if slices.ContainsFunc(a.Volumes, func(name string) bool { return wanted[name] }) {
+		keys := a.Keys()
+		if slices.ContainsFunc(keys, func(key string) bool { return wanted[key] }) {
 			continue // another slot of the same group
 		}
-		for _, name := range a.Volumes {
-			wanted[name] = true
+		for _, key := range keys {
+			wanted[key] = true
 		}
-		t := m.migrations[a.Volumes[0]]
+
+		t := m.migrations[keys[0]]
 		if t == nil || !t.matches(a) {
-			if m.cancelMigrations(a.Volumes) {
+			if m.cancelMigrations(keys) {
 				continue // until it has ended
 			}
-			t = &migration{VolumeGroup: a.VolumeGroup, to: a.To, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
-			for _, name := range a.Volumes {
-				m.migrations[name] = t
+			t = &migration{Migrate: a, excluded: map[api.NodeID]bool{}, quorums: map[string]*record.Quorum{}}
+			for _, key := range keys {
+				m.migrations[key] = t
 			}
 		}
-		if t.flow == nil && !w.Now.Before(t.retryAt) && m.cancelReplication(a.Volumes) {
+
+		if t.flow == nil && !w.Now.Before(t.retryAt) && m.hasTurn(w, a, out) && m.cancelReplication(a.Volumes) {
 			out = append(out, a)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(m.migrations)) {
 		t := m.migrations[name]
 		t.noteIntruder(w, name)
@@ -89,14 +96,14 @@ func (t *migration) noteIntruder(w *world.World, name string) {
 
 // matches reports whether a asks for this migration: the same target, slots and volumes.
 func (t *migration) matches(a action.Migrate) bool {
-	return t.to == a.To && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Volumes, a.Volumes)
+	return t.To == a.To && t.Forced == a.Forced && slices.Equal(t.Slots, a.Slots) && slices.Equal(t.Keys(), a.Keys())
 }
 
-// cancelMigrations cancels the running migrations of the volumes, except those that are committed, and reports whether any is still
+// cancelMigrations cancels the running migrations with these keys, except those that are committed, and reports whether any is still
 // running.
-func (m *Manager) cancelMigrations(volumes []string) (some bool) {
-	for _, name := range volumes {
-		if t := m.migrations[name]; t != nil && t.flow != nil {
+func (m *Manager) cancelMigrations(keys []string) (some bool) {
+	for _, key := range keys {
+		if t := m.migrations[key]; t != nil && t.flow != nil {
 			some = true
 			if !t.committed {
 				t.flow.Cancel()
@@ -106,12 +113,23 @@ func (m *Manager) cancelMigrations(volumes []string) (some bool) {
 	return some
 }
 
-// wantedMigrations lists the volume groups that have to leave this node: first those that a user moves, then, if the node drains or
-// leaves, all others that a job needs.
-func (m *Manager) wantedMigrations(w *world.World) (out []action.Migrate) {
+// wantedMigrations lists the volume groups that have to leave this node, each with its anonymous volumes.
+func (m *Manager) wantedMigrations(w *world.World) []action.Migrate {
 	if m.engine == "" {
 		return nil
 	}
+
+	all := m.namedMigrations(w)
+	all = append(all, m.anonymousMigrations(w, all)...)
+	for i := range all {
+		all[i].Anonymous = m.anonymousIn(w, all[i].Slots)
+	}
+	return all
+}
+
+// namedMigrations lists the groups of named volumes that have to leave this node: first those that a user moves, then, if the node drains
+// or leaves, all others that a job needs.
+func (m *Manager) namedMigrations(w *world.World) (out []action.Migrate) {
 	for _, name := range slices.Sorted(maps.Keys(m.index.Volumes)) {
 		primary := record.PrimaryOf(m.index.Volumes[name])
 		if !m.manages(w, primary) || primary.MigrateTo == "" {
@@ -160,9 +178,12 @@ func (m *Manager) targetLot(a action.Migrate, now time.Time) (lot bidding.Lot, w
 			j.Spec.Constraints = nil // its directories leave it no other node
 		}
 	}
+
+	t := m.migrations[a.Keys()[0]]
 	lot, some := m.host.DryLot(j, slot, "to move it with its data", now, func(n *world.Node) bool {
-		wanted := a.To == "" || a.To == n.ID
-		return wanted && n.CanMigrate() && n.Engine() != m.engine && !m.migrations[a.Volumes[0]].excluded[n.ID]
+		wanted := a.To == "" && n.ID != t.avoided || a.To == n.ID
+		other := n.Engine() != m.engine || len(a.Volumes) == 0 && n.ID != m.self // anonymous volumes belong to a node, not to its engine
+		return wanted && n.CanMigrate() && other && !t.excluded[n.ID]
 	})
 	switch {
 	case some:

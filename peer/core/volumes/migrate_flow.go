@@ -20,7 +20,7 @@ import (
 
 // migrationFlow returns the flow of one try to migrate a volume group. After a failure it sets the time of the next try, with backoff.
 func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
-	t := m.migrations[a.Volumes[0]]
+	t := m.migrations[a.Keys()[0]]
 	f := m.flow(func(f *volumeFlow) {
 		err := f.migrate(a, t)
 		t.flow = nil
@@ -32,13 +32,14 @@ func (m *Manager) migrationFlow(a action.Migrate) *flow.Flow {
 		}
 		t.tries++
 		t.retryAt = f.Now.Add(timing.Backoff{Min: migratePause, Max: migratePauseMax}.At(t.tries - 1))
-		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+		m.log.WithError(err).WithField("volumes", strings.Join(a.Keys(), ", ")).
 			Warn("volumes were not copied to another node, trying again")
 		var why *reason.Reason
 		if t.tries > 1 { // a single failure may be transient, and users are not told
 			why = reason.FromError(err)
 		}
 		m.noteMigration(a.VolumeGroup, "", why, f.Now)
+		m.noteUnsent(a, t, err, f.Now)
 	})
 	t.flow = f
 	return f
@@ -80,33 +81,55 @@ func (m *Manager) checkMigration(a action.Migrate, now time.Time) error {
 func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	m := f.m
 	if err := m.checkMigration(a, f.Now); err != nil {
-		return err
+		return m.asObstacle(a, err, f.Now)
 	}
-	found, err := f.inspectPrimary(a.VolumeGroup)
-	if err != nil {
-		return err
-	}
-	if why := m.whyNoSource(a.VolumeGroup, found, f.Now); why != nil {
-		return f.fallBack(a, t, why, m.newerReplicas(a.VolumeGroup, f.Now), m.unsendable(a.VolumeGroup, found))
+
+	found := &effect.InspectVolumes{}
+	if len(a.Volumes) > 0 {
+		var err error
+		if found, err = f.inspectPrimary(a.VolumeGroup); err != nil {
+			return err
+		}
+		if why := m.whyNoSource(a.VolumeGroup, found, f.Now); why != nil {
+			return f.fallBack(a, t, why, m.newerReplicas(a.VolumeGroup, f.Now), m.unsendable(a.VolumeGroup, found))
+		}
 	}
 	if m.host.DiskFull() { // Docker then lists a container that it has stopped as running, and cannot start it again
-		return reason.New(reason.DiskHoldsTask, m.name).Err()
+		return m.asObstacle(a, reason.New(reason.DiskHoldsTask, m.name).Err(), f.Now)
 	}
 	if mounts := reason.List(found.AllMounts()); len(mounts) > 0 && a.To == "" {
 		return reason.New(reason.MountsStay, mounts, m.index.LeadingSlot(a.VolumeGroup), "NODE").Err()
 	}
-	to, err := f.findTarget(a)
+
+	anonymous, err := f.inspectAnonymous(a)
 	if err != nil {
 		return err
 	}
+	to, err := f.chooseTarget(a, t)
+	if err != nil {
+		return err
+	}
+	return f.migrateTo(a, t, to, anonymous)
+}
+
+// migrateTo is the part of [volumeFlow.migrate] that follows the choice of its target.
+func (f *volumeFlow) migrateTo(a action.Migrate, t *migration, to api.NodeID, anonymous *anonymousTransfer) error {
+	m := f.m
 	name := m.host.World(f.Now).NameOf(to)
 	e := m.migrateEffect(a.VolumeGroup, a.Volumes, to, f.Now)
-	e.Chosen = a.To != ""
+	e.Chosen = a.To != "" && !a.Forced
+	sendNamed := func() error {
+		if len(e.Volumes) == 0 {
+			return nil
+		}
+		return f.Do(e)
+	}
+
 	f.OnProgress = func(_ api.TaskState, detail string) {
 		m.noteMigration(a.VolumeGroup, "to "+name+": "+detail, nil, f.Now)
 	}
 	f.OnProgress("", "first it gets what the task needs")
-	if err := f.Do(e); e.Newer {
+	if err := sendNamed(); e.Newer {
 		return f.fallBack(a, t, whyBehind(m.host.World(f.Now), m.index.LeadingSlot(a.VolumeGroup), to), []api.NodeID{to}, nil)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -115,15 +138,28 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 		t.excluded[to] = true
 		return reason.New(reason.TargetHasVolume, name, e.Existing[0]).Err()
 	}
-	if _, err := f.findTarget(action.Migrate{VolumeGroup: a.VolumeGroup, To: to}); err != nil { // much may have changed since
+
+	anonymous.plan(m, a, t, to, f.Now)
+	if err := f.sendAnonymous(anonymous, t, false); err != nil {
 		return err
 	}
+
+	chosen := a
+	chosen.To = to
+	if _, err := f.findTarget(chosen); err != nil { // much may have changed since
+		return err
+	}
+
 	return f.handOver(a, t, to, func() error {
-		e.Last = true
-		if err := f.Do(e); err != nil && !m.bug.MigratesHalf() {
+		// The anonymous volumes come first, since the last round of replicated volumes promotes the replicas.
+		if err := f.sendAnonymous(anonymous, t, true); err != nil {
 			return err
 		}
-		return f.recordHandover(a, to, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
+		e.Last = true
+		if err := sendNamed(); err != nil && !m.bug.MigratesHalf() {
+			return err
+		}
+		return f.recordHandover(a, to, anonymous, func(w *world.World, primary *record.Volume, on api.Node) []*record.Volume {
 			return m.migratedVolume(w, primary, on, e)
 		})
 	})
@@ -163,8 +199,23 @@ func (m *Manager) migratedVolume(w *world.World, primary *record.Volume, to api.
 	return recs
 }
 
+// chooseTarget is [volumeFlow.findTarget], but takes the node to which the last transfer has failed only if there is no other.
+func (f *volumeFlow) chooseTarget(a action.Migrate, t *migration) (api.NodeID, error) {
+	to, err := f.findTarget(a)
+	if err == nil || t.avoided == "" || a.To != "" {
+		return to, err
+	}
+
+	t.avoided = ""
+	return f.findTarget(a)
+}
+
 // findTarget holds a dry auction, and returns a node that would take all tasks of the migrating group.
 func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
+	if a.Forced {
+		return a.To, nil
+	}
+
 	lot, why := f.m.targetLot(a, f.Now)
 	if why != nil {
 		return "", why.Err()
@@ -183,7 +234,7 @@ func (f *volumeFlow) findTarget(a action.Migrate) (api.NodeID, error) {
 // none of them runs. Give has to make the node to the primary.
 func (f *volumeFlow) handOver(a action.Migrate, t *migration, to api.NodeID, give func() error) error {
 	m := f.m
-	if m.migrations[a.Volumes[0]] != t {
+	if m.migrations[a.Keys()[0]] != t {
 		return errors.New("it is not wanted any more")
 	}
 	for _, name := range a.Volumes {
@@ -252,10 +303,10 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 	return nil
 }
 
-// recordHandover stores that the node id is the primary of the group's volumes, and reports the tasks here as stopped. Moved returns the
-// changed records of one volume, that of the new primary last.
+// recordHandover stores that the node id is the primary of the group's volumes, and reports the tasks here as stopped. Anonymous is what
+// was sent of their anonymous volumes. Moved returns the changed records of one named volume, that of the new primary last.
 func (f *volumeFlow) recordHandover(
-	a action.Migrate, id api.NodeID, moved func(*world.World, *record.Volume, api.Node) []*record.Volume,
+	a action.Migrate, id api.NodeID, anonymous *anonymousTransfer, moved func(*world.World, *record.Volume, api.Node) []*record.Volume,
 ) error {
 	m, w := f.m, f.m.host.World(f.Now)
 	to := api.Node{ID: id, Name: w.NameOf(id)}
@@ -277,21 +328,54 @@ func (f *volumeFlow) recordHandover(
 		recs = append(recs, moved(w, primary, to)...)
 		m.passQuorum(recs[len(recs)-1], id)
 	}
-	_, err := f.StoreVolumes(recs...)
-	if slices.ContainsFunc(a.Volumes, func(name string) bool {
-		primary := record.PrimaryOf(m.index.Volumes[name])
-		return primary != nil && primary.Key.Engine == m.engine
-	}) {
+
+	all, err := anonymous.records(m, a, to, f.Now)
+	if err != nil {
+		return err
+	}
+	named, err := record.EncodeVolumes(recs, f.Now)
+	if err != nil {
+		return err
+	}
+
+	_, err = f.Store(append(all, named...)...)
+	if m.stillHas(a, anonymous) {
 		return errors.Join(errors.New("the new place of the volumes could not be recorded"), err)
 	}
 	for _, k := range a.Slots {
-		if s := m.index.Slot(k); s != nil {
-			m.host.Report(action.Report{
-				Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to.Name).String(),
-			}, f.Now)
-		}
+		m.reportMoved(k, to.Name, f.Now)
 	}
 	return nil
+}
+
+// stillHas reports whether the table names this node for one of the volumes that the migration a has sent.
+func (m *Manager) stillHas(a action.Migrate, anonymous *anonymousTransfer) bool {
+	for k := range anonymous.sets {
+		if set := m.index.Anonymous[k.Pin()]; set.Exists() && set.Node == m.self {
+			return true
+		}
+	}
+
+	return slices.ContainsFunc(a.Volumes, func(name string) bool {
+		primary := record.PrimaryOf(m.index.Volumes[name])
+		return primary != nil && primary.Key.Engine == m.engine
+	})
+}
+
+// reportMoved ends this node's attempt at slot k, whose data the named node has now.
+func (m *Manager) reportMoved(k record.SlotKey, to string, now time.Time) {
+	s, j := m.index.Slot(k), m.index.Jobs[k.Job]
+	if s == nil {
+		return
+	}
+
+	m.host.UpdateSlot(k, s.Epoch(), now, func(s *record.Assignment) {
+		s.Earlier = nil
+		if j != nil && !j.Lifecycle().Batch && !s.IsCurrent(j) {
+			s.Replaces = s.LastGood() // the next attempt is an update, which can be rolled back
+		}
+	})
+	m.host.Report(action.Report{Key: k, Epoch: s.Epoch(), State: api.Stopped, Reason: reason.New(reason.HasMoved, to).String()}, now)
 }
 
 // passQuorum gives the record of a new primary the quorum that the volume had before it migrated, so that its tasks have a lease from

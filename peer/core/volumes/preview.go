@@ -26,6 +26,7 @@ func Preview(w *world.World, next *record.Job) []api.PlanData {
 		for i := range old.Spec.Replicas {
 			p := slotPreview{w: w, old: old, next: next, slot: old.Slot(i)}
 			out = append(out, p.ofFormerMounts()...)
+			out = append(out, p.ofAnonymous()...)
 		}
 	}
 	return append(out, previewReplicas(w, next)...)

@@ -40,7 +40,7 @@
 //   - A sidecar, which is a task that joins the network of another one, runs on the node of that network owner.
 //   - A task that reads replicas of a volume runs on a node that has them, see [World.LacksReplicas].
 //   - Constraints and MaxPerNode exclude nodes, see [World.WhyMisplaced]. They do not hold against data.
-//   - Anonymous volumes keep a slot on its node for as long as that node takes tasks, see [World.PreferredNodes].
+//   - Anonymous volumes keep a slot on their node until that has sent them to another one, see [World.FollowingAnonymous].
 //
 // # Coordinators
 //

@@ -73,7 +73,7 @@ func (all Verdicts) first(ok func(Verdict) bool) *Verdict {
 // anything else fills or writes them that must not. A node asks before it bids, before it accepts an award, and before each start.
 // The table need not have j.
 //
-// Scratch and the unnamed volumes of an image bind no task, and get no verdict unless a restored cluster waits for them.
+// Scratch gets no verdict. Anonymous volumes get one while they follow their task, or a restored cluster waits for them.
 func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen) (all Verdicts) {
 	if j == nil || w.Bug.SkipsGate() {
 		return nil
@@ -91,6 +91,9 @@ func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen
 	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
 	judge(g.volumes(), g.volumeVerdict)
 	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
+	if set := w.FollowingAnonymous(j, k); set != nil && set.Node != node {
+		all = append(all, Verdict{set.Volumes[0].Name, DataElsewhere, w.describeAnonymous(set)})
+	}
 	return all
 }
 

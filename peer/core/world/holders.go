@@ -17,13 +17,13 @@ type Holders struct {
 	Why     *reason.Reason // which node has what, for users
 	Fenced  bool           // the data is on network storage, but only these nodes know when its last writer has ended
 	DataOf  record.SlotKey // the sidecar whose data ties the slot; zero if the data is the slot's own
-	Sidecar bool           // the slot is a sidecar, and is tied to the node of its network owner
+	Sidecar bool           // the slot is tied to the node of another task, whose network or anonymous volumes it uses
 }
 
-// Holders returns the nodes that can run slot k of j, because they have its data, the data of its sidecars, or the network
-// that it joins. It returns nil if any node may run the slot.
+// Holders returns the nodes that can run slot k of j, because they have its data, the data of its sidecars, or the network or
+// the anonymous volumes that it shares with another task. It returns nil if any node may run the slot.
 func (w *World) Holders(j *record.Job, k record.SlotKey) *Holders {
-	own := w.DataHolders(j, k)
+	own := w.withShared(j, k, w.DataHolders(j, k))
 	switch {
 	case j == nil || w.Job == nil:
 		return own
@@ -149,9 +149,7 @@ func (w *World) AbsentHolders(j *record.Job, k record.SlotKey) *Holders {
 // its holders, if it has any. Otherwise it is the node that has anonymous volumes of the slot or of a sidecar, or an older
 // instance that runs the current version of the job.
 //
-// Anonymous volumes, which an image declares, do not bind a slot as named volumes do: when their node dies, leaves or
-// drains, the task starts elsewhere without them. But while the node takes tasks, the next attempt starts there, after the
-// one before it has ended, and finds them.
+// Anonymous volumes do not bind a slot as named volumes do: when their node fails, the task starts elsewhere without them.
 func (w *World) PreferredNodes(j *record.Job, k record.SlotKey) *Holders {
 	if h := w.Holders(j, k); h != nil || j == nil {
 		return h
@@ -168,8 +166,12 @@ func (w *World) PreferredNodes(j *record.Job, k record.SlotKey) *Holders {
 }
 
 // preferredFor returns the node that has an older instance of slot k which runs the current version of j, or else the
-// slot's anonymous volumes. It returns nil if there is none, if that node may not keep the slot, or if j is a batch job.
+// slot's anonymous volumes. It returns nil if there is none, or if that node may not keep the slot.
 func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
+	if set := w.AnonymousOf(j.ForSlot(k.Slot), k); set != nil {
+		return w.anonymousHolder(j, k, set)
+	}
+
 	a := w.Slots(k)
 	if a == nil || j.Lifecycle().Batch {
 		return nil
@@ -181,10 +183,12 @@ func (w *World) preferredFor(j *record.Job, k record.SlotKey) *Holders {
 			return &Holders{Nodes: []api.NodeID{before.Owner()}, Why: reason.New(reason.StillRuns, w.NameOf(before.Owner()))}
 		}
 	}
-	if a.AnonymousVolumes == "" || !w.mayStay(j, a) {
+
+	paths := w.UnrecordedPaths(j, a)
+	if len(paths) == 0 || !w.mayStay(j, a) {
 		return nil
 	}
-	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), a.AnonymousVolumes)}
+	return &Holders{Nodes: []api.NodeID{a.Owner()}, Why: reason.New(reason.HasData, w.NameOf(a.Owner()), reason.List(paths))}
 }
 
 // mayStay reports whether the owner of attempt a may get the next attempt at that slot too. It does not ask whether that node

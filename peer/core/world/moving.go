@@ -12,7 +12,12 @@ import (
 // GroupAt returns what leaves a node together with the primary v: the slots that mount it or share a network with
 // those, their volumes on the same engine, and so on. Volumes on other engines are sent by their own nodes.
 func (w *World) GroupAt(v *record.Volume) record.VolumeGroup {
-	g := record.VolumeGroup{Slots: w.SlotsNeeding(v)}
+	return w.GroupFrom(w.SlotsNeeding(v), v.Key.Engine)
+}
+
+// GroupFrom is [World.GroupAt] for slots that leave an engine. Slots that share anonymous volumes leave together too.
+func (w *World) GroupFrom(slots []record.SlotKey, engine string) record.VolumeGroup {
+	g := record.VolumeGroup{Slots: slots}
 	add := func(slots ...record.SlotKey) {
 		for _, k := range slots {
 			if !slices.Contains(g.Slots, k) {
@@ -25,7 +30,7 @@ func (w *World) GroupAt(v *record.Volume) record.VolumeGroup {
 		k := g.Slots[i]
 		j := w.Index.Jobs[k.Job]
 		for _, name := range j.Spec.BindingVolumes(k.Slot) {
-			if primary := w.PrimaryOf(name); primary != nil && primary.Key.Engine == v.Key.Engine && !names[name] {
+			if primary := w.PrimaryOf(name); primary != nil && primary.Key.Engine == engine && !names[name] {
 				names[name] = true
 				add(w.SlotsNeeding(primary)...)
 			}
@@ -35,6 +40,13 @@ func (w *World) GroupAt(v *record.Volume) record.VolumeGroup {
 		}
 		for _, sidecar := range w.SidecarSlots(j, k) {
 			add(sidecar)
+		}
+
+		add(w.SharersOf(k)...)
+		for _, shared := range w.SharedWith(j, k) {
+			if shared.Owner.Incarnation != 0 {
+				add(shared.Owner)
+			}
 		}
 	}
 	slices.SortFunc(g.Slots, record.SlotKey.Compare)

@@ -51,19 +51,20 @@ type Node struct {
 	SetsAside   bool           // the node keeps diverged data of a volume rather than overwrite it
 	// MovesByVolume says that the node migrates its volumes wherever the other data of their jobs are, and when it
 	// drains also those of jobs that do not run.
-	MovesByVolume bool
-	Zone          string
-	Drivers       []string // the drivers that work on the node
-	Fault         string   // the drivers that do not work and why, as "driver: why; driver: why"
-	Allow         []string // what the node's operator allows tasks beyond the default
-	Capacity      api.Resources
-	Free          api.Resources
-	Excess        api.Bytes // the memory that its tasks use beyond their reservations; this is from the table
-	Tasks         int       // how many tasks the node has
-	OldAgents     int       // how many agents stay for their connections after a reload
-	TableLost     bool      // the node's table was damaged or lost, and is not restored yet
-	Stale         bool      // the node's view is not current; releases up to 0.4.0 do not tell
-	Snap          bool      // the node's container engine was installed from snap
+	MovesByVolume  bool
+	MovesAnonymous bool // the node records anonymous volumes, and migrates them with their tasks
+	Zone           string
+	Drivers        []string // the drivers that work on the node
+	Fault          string   // the drivers that do not work and why, as "driver: why; driver: why"
+	Allow          []string // what the node's operator allows tasks beyond the default
+	Capacity       api.Resources
+	Free           api.Resources
+	Excess         api.Bytes // the memory that its tasks use beyond their reservations; this is from the table
+	Tasks          int       // how many tasks the node has
+	OldAgents      int       // how many agents stay for their connections after a reload
+	TableLost      bool      // the node's table was damaged or lost, and is not restored yet
+	Stale          bool      // the node's view is not current; releases up to 0.4.0 do not tell
+	Snap           bool      // the node's container engine was installed from snap
 
 	DiskFree, DiskSize api.Bytes // the disk with the node's data directory; both are 0 if the node does not say
 	Shortage           Shortage  // what that disk lacks, if it is full

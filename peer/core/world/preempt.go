@@ -130,7 +130,8 @@ func (w *World) victimOf(attempts []*record.Assignment) bidding.Victim {
 		if a.State != api.Stopping {
 			v.Leaving = false
 			v.Priority = max(v.Priority, j.Spec.Priority)
-			v.HasData = v.HasData || a.AnonymousVolumes != "" || w.DataHolders(j.ForSlot(k.Slot), k) != nil
+			hasAnonymous := a.AnonymousVolumes != "" || w.AnonymousOf(j.ForSlot(k.Slot), k) != nil
+			v.HasData = v.HasData || hasAnonymous || w.DataHolders(j.ForSlot(k.Slot), k) != nil
 		}
 	}
 	return v

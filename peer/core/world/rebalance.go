@@ -30,6 +30,8 @@ func (w *World) WhyStays(j *record.Job, a *record.Assignment) *reason.Reason {
 		return reason.New(reason.StaysGlobal)
 	case spec.Writes(), a.AnonymousVolumes != "", len(spec.BindingVolumes(slot)) > 0, len(spec.CopiesRead(slot)) > 0:
 		return reason.New(reason.TiedByData)
+	case w.AnonymousOf(j, a.Key) != nil:
+		return reason.New(reason.TiedByData)
 	case spec.StopFirst():
 		return reason.New(reason.StaysStopFirst)
 	case spec.Frozen():

@@ -24,7 +24,7 @@ const (
 	TagTasks     = "t" // the number of tasks
 	TagZone      = "z"
 	TagReads     = "r"  // the newest format of a job's record that the node reads
-	TagKeeps     = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume
+	TagKeeps     = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume; "3" anonymous ones too
 	TagTableLost = "l"  // "1" while the node's table is lost
 	TagStale     = "o"  // "1" while the node's view is not current
 	TagDisk      = "df" // the disk with the data directory, see EncodeDisk
@@ -54,6 +54,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.ReadsFormat, _ = strconv.Atoi(tags[TagReads])
 	n.SetsAside = tags[TagKeeps] != ""
 	n.MovesByVolume = n.SetsAside && tags[TagKeeps] != "1"
+	n.MovesAnonymous = n.MovesByVolume && tags[TagKeeps] != "2"
 	n.Tasks, _ = strconv.Atoi(tags[TagTasks])
 }
 

@@ -38,6 +38,8 @@ type World struct {
 	Volumes  func(string) []*record.Volume           // the records of a named volume on all engines, the primary first
 	Secrets  func(string) *record.Secret             // the secret of that name, or nil
 
+	Anonymous func(record.PinKey) *record.AnonymousSet // the record of a slot's anonymous volumes, or nil
+
 	Nodes  map[api.NodeID]*Node // all nodes that this one knows, itself included
 	Unseen Node                 // what is assumed of a node that is not in Nodes
 	Clones []members.Member     // agents that gossip under the id of another agent, as on a cloned machine

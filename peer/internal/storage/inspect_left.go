@@ -13,7 +13,7 @@ import (
 // lookForLeft returns the conditions of this node's unnamed volumes. It asks the engine only from askAt on, which it advances. If
 // the engine does not answer, the last answer holds.
 func (in *inspector) lookForLeft(ctx context.Context, w *world.World, askAt *time.Time) []alerts.Condition {
-	if !alerts.MayHaveLeftData(w) {
+	if !alerts.MayHaveLeftData(w) && len(alerts.Uncopied(w)) == 0 {
 		return nil
 	}
 	if time.Now().Before(*askAt) {
@@ -29,8 +29,14 @@ func (in *inspector) lookForLeft(ctx context.Context, w *world.World, askAt *tim
 	return found
 }
 
-// leftData returns a condition for each unnamed volume of this node with files that its task goes on without.
+// leftData returns a condition for each anonymous volume of this node with files that its task goes on without, or that its copies lack.
 func (m *Manager) leftData(ctx context.Context, w *world.World) (out []alerts.Condition, err error) {
+	for _, fact := range alerts.Uncopied(w) {
+		if !m.hasNoFile(ctx, fact.Volume) {
+			out = append(out, alerts.Condition{Fact: fact})
+		}
+	}
+
 	all, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
 	for _, v := range all {
 		if fact, ok := alerts.LeftIn(w, v); ok && !m.hasNoFile(ctx, v.Name) {

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -46,7 +47,11 @@ func (w *worker) migrateVolumes(ctx context.Context, e *effect.MigrateVolumes) e
 		if s == nil {
 			v := migrate.Volume{Name: name, Incarnation: e.Volumes[name], Jobs: e.Jobs, Outdated: slices.Contains(e.Outdated, name)}
 			v.Chosen = e.Chosen
+			v.Unnamed = e.Unnamed[name]
+			v.InUse = slices.Contains(e.InUse, name)
+
 			s, err = w.migrator.Begin(ctx, to, v)
+			e.Unprepared = errors.As(err, new(migrate.UnpreparedError))
 			if err != nil {
 				return err
 			}

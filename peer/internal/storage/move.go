@@ -79,6 +79,17 @@ func (mv *move) run(ctx context.Context) error {
 	if err := volumes.RefuseMove(w, mv.slot, mv.to.ID, mv.withoutData); err != nil {
 		return err
 	}
+	if set := volumes.OnlyAnonymous(w, mv.slot); set != nil {
+		return mv.withAnonymous(ctx, w, set)
+	}
+
+	err := mv.withBoundData(ctx, w)
+	mv.note = reason.Join(mv.note, volumes.DescribeAnonymousMove(w, mv.slot, mv.to.ID))
+	return err
+}
+
+// withBoundData moves a task that named volumes or directories bind. Its anonymous volumes follow by themselves.
+func (mv *move) withBoundData(ctx context.Context, w *world.World) error {
 	replicas := w.ReplicasOf(mv.slot)
 	if a := w.Awaited(w.Job(mv.slot.Job), mv.slot); a != nil {
 		id, err := volumes.TargetOfAwaited(w, mv.slot, a, mv.to.ID, mv.withoutData)

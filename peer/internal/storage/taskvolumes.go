@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -14,8 +15,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
-// Anonymous volumes, which the engine makes for the VOLUME lines of images, have no records in the table.
-// Each node asks its engine for them.
+// The unnamed volumes of tasks, such as those for the VOLUME lines of images, have no volume records in the table. Each node asks its
+// engine for them.
 
 // endWait is how long a node waits for the end of a task whose volume it is to delete.
 const endWait = time.Minute
@@ -42,7 +43,9 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (resp rpc.V
 	}
 	w := m.state.View()
 	for _, v := range all {
-		resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
+		if !w.Index.Volume(record.VolumeKey{Name: v.Name, Engine: w.Engine}).Exists() { // else a job has mounted it by name since
+			resp.Volumes = append(resp.Volumes, status.TaskVolume(w, v))
+		}
 	}
 	return resp, nil
 }

@@ -131,7 +131,7 @@ func (mig *Migrator) Lost(ctx context.Context, names []string) (lost []string, e
 	return lost, nil
 }
 
-// message is what the sender of a migration sends. The first one has the fields up to Sparse, and each later one a Step or End.
+// message is what the sender of a migration sends. The first one has the fields up to Unnamed, and each later one a Step or End.
 //
 // It is encoded with gob, so the names and types of its fields must not change.
 type message struct {
@@ -144,6 +144,8 @@ type message struct {
 	Chosen   bool              // see Volume.Chosen
 	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
 
+	Unnamed runtime.TaskVolume // see Volume.Unnamed
+
 	Step dirsync.Step
 	End  bool // ends a round, and asks for a reply
 	Last bool // with End: the round was the final one, so the receiver installs the data
@@ -153,7 +155,8 @@ type message struct {
 //
 // It is encoded with gob, so the names and types of its fields must not change.
 type reply struct {
-	Error string
+	Error      string
+	Unprepared bool // Error is from Config.Prepare
 
 	Foreign bool  // the receiver refuses: its volume of that name has somebody else's data
 	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
@@ -165,8 +168,16 @@ func (r reply) err() error {
 	if r.Error == "" {
 		return nil
 	}
-	return fmt.Errorf("%.500s", r.Error)
+
+	err := fmt.Errorf("%.500s", r.Error)
+	if r.Unprepared {
+		return UnpreparedError{err}
+	}
+	return err
 }
+
+// An UnpreparedError says that the receiver could not fetch what the tasks need, such as their image.
+type UnpreparedError struct{ error }
 
 // isNotExist reports whether err says that a file does not exist.
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

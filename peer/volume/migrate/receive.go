@@ -41,7 +41,7 @@ func (mig *Migrator) serve(ctx context.Context, s *p2p.Stream) error {
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
 	r, err := mig.open(ctx, first)
 	if err != nil {
-		return out.Encode(reply{Error: err.Error()})
+		return out.Encode(reply{Error: err.Error(), Unprepared: errors.As(err, new(UnpreparedError))})
 	}
 	if r == nil {
 		return out.Encode(reply{Foreign: true})
@@ -78,7 +78,7 @@ type receiver struct {
 func (mig *Migrator) open(ctx context.Context, m message) (*receiver, error) {
 	for _, job := range m.Jobs {
 		if err := mig.cfg.Prepare(ctx, job); err != nil {
-			return nil, err
+			return nil, UnpreparedError{err}
 		}
 	}
 	if mig.cfg.Removed(m.Volume) {
@@ -139,6 +139,11 @@ func (mig *Migrator) isOutdated(m message) bool {
 
 // create makes the volume that the first message m names.
 func (mig *Migrator) create(ctx context.Context, m message) error {
+	if m.Unnamed.Name != "" {
+		m.Unnamed.Name = m.Volume
+		return mig.cfg.Engine.MakeTaskVolume(ctx, m.Unnamed)
+	}
+
 	if _, err := mig.cfg.Engine.MakeVolume(ctx, api.NamedVolume(m.Volume, m.Dir), m.Life); err != nil {
 		return err
 	}

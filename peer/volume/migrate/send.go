@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,10 @@ type Volume struct {
 	// Chosen says that a user has named the receiver. If that has no such volume, but files in the directory for which the volume stands,
 	// these are set aside too: the user was told that the data are copied.
 	Chosen bool
+	// Unnamed, unless its name is "", is the volume of a task that the receiver creates for the data, in place of one of the same name.
+	Unnamed runtime.TaskVolume
+	// InUse says that other tasks go on writing to the volume here, so that the receiver gets their files as they are at the time.
+	InUse bool
 }
 
 // Migration is the sending side of the migration of one volume. It is not safe for concurrent use.
@@ -46,6 +51,7 @@ type Migration struct {
 	Made    int64 // the incarnation with which the receiver's engine has labelled the volume
 
 	name   string
+	inUse  bool
 	engine runtime.FilesDriver
 	client *stream.Client
 	parent *paths.Parent
@@ -56,7 +62,7 @@ type Migration struct {
 
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
 func (mig *Migrator) Begin(ctx context.Context, to peer.ID, v Volume) (*Migration, error) {
-	s := &Migration{name: v.Name, engine: mig.cfg.Engine}
+	s := &Migration{name: v.Name, inUse: v.InUse, engine: mig.cfg.Engine}
 	if err := s.begin(ctx, mig.cfg.Tunnel, to, v); err != nil {
 		s.Close()
 		return nil, err
@@ -86,8 +92,8 @@ func (s *Migration) begin(ctx context.Context, via *tunnel.Tunnel, to peer.ID, v
 		return err
 	}
 	has, err := s.call(ctx, message{
-		Volume: v.Name, Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true, Outdated: v.Outdated,
-		Chosen: v.Chosen,
+		Volume: cmp.Or(v.Unnamed.Name, v.Name), Life: v.Incarnation, Dir: here.BoundDir(), Jobs: v.Jobs, Timeline: ancestry, Sparse: true,
+		Outdated: v.Outdated, Chosen: v.Chosen, Unnamed: v.Unnamed,
 	})
 	if err != nil {
 		return err
@@ -138,6 +144,10 @@ func (s *Migration) Precopy(ctx context.Context, progress func(string)) error {
 // Finish sends the remaining changes, and fails if a container still writes to the volume. When it succeeds, the receiver has installed
 // all data.
 func (s *Migration) Finish(ctx context.Context) error {
+	if s.inUse {
+		return s.round(ctx, true, func(string) {})
+	}
+
 	here, err := s.engine.VolumeFiles(ctx, s.name)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ func (d *command) findVolumes(ctx context.Context, c cli.Client, ask bool) error
 		return fmt.Errorf("cannot find out which volumes the cluster has: %w", err)
 	}
 	isKnown := func(v api.Volume) bool {
-		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && k.Used })
+		return slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.Source && (k.Used || k.Path != "") })
 	}
 	there := map[string]bool{}   // a volume that orch has made is listed with its label, and so matches no name
 	earlier := map[string]bool{} // those that an earlier cluster has left. Other nodes may have newer data, so the auction decides

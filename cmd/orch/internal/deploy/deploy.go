@@ -255,7 +255,7 @@ func (d *command) deploy(ctx context.Context, cmd *cobra.Command, c cli.Client) 
 		jobview.ShowDomains(ctx, d.env, c, jobs...)
 	}
 	fresh := slices.DeleteFunc(jobs, func(j api.Job) bool { _, known := d.jobs[j.Name]; return known })
-	jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "a volume for %s in the file keeps it where the data is", fresh...)
+	jobview.WarnOfAnonymousVolumes(ctx, d.env, c, "add a volume for %[1]s to the file, with name: %[2]s", fresh...)
 	return d.showCanaries(ctx, c)
 }
 
@@ -291,6 +291,7 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	}
 	d.keepCopies()
 	steps := []func(context.Context, cli.Client) error{
+		d.nameAnonymous,
 		d.checkPlatforms,
 		d.findNetworkOwners,
 		d.noteIsolation,

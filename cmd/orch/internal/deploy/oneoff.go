@@ -229,7 +229,9 @@ func (d *command) prepareOneOff(ctx context.Context, c cli.Client) error {
 	if err := d.checkOrigin(); err != nil {
 		return err
 	}
-	steps := []func(context.Context, cli.Client) error{d.findNetworkOwners, d.placeLocal, d.checkUpload, d.checkAllowances, d.checkPaths}
+	steps := []func(context.Context, cli.Client) error{
+		d.nameAnonymous, d.findNetworkOwners, d.placeLocal, d.checkUpload, d.checkAllowances, d.checkPaths,
+	}
 	if !d.dryRun {
 		steps = append(steps, d.prepare)
 	}

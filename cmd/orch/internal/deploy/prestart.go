@@ -168,8 +168,13 @@ func unpinned(step api.Job) api.Job {
 func (d *command) describeSteps(ctx context.Context, c cli.Client, s *compose.Service) (lines []string, err error) {
 	steps, err := d.dueSteps(ctx, c, s)
 	for _, step := range steps {
+		data, err := writtenByBoth(ctx, c, step, d.jobs[s.Job.Name])
+		if err != nil {
+			return nil, err
+		}
+
 		line := "run " + step.Name
-		if data := step.BothWrite(d.jobs[s.Job.Name]); data != "" {
+		if data != "" {
 			line += fmt.Sprintf(", while %s is stopped: both write to %s", s.Job.Name, data)
 		}
 		lines = append(lines, line)
@@ -256,10 +261,11 @@ func marked(step api.Job, generation uint64) api.Job {
 // stopFor stops the service if the first of the remaining steps can write to its data, and waits until its tasks have ended.
 func (p *preStart) stopFor(ctx context.Context, steps []api.Job) error {
 	name := p.s.Job.Name
-	data := steps[0].BothWrite(p.old)
+	data, err := writtenByBoth(ctx, p.w.Service, steps[0], p.old)
 	if data == "" {
-		return nil
+		return err
 	}
+
 	reading, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
 	before, err := progress.StatusOf(reading, p.w.Service, name)
@@ -331,7 +337,8 @@ func (p *preStart) fetchImages(ctx context.Context, steps []api.Job, generation 
 func idleJob(job api.Job) api.Job {
 	idle := api.NewJob()
 	idle.Name = job.Name
-	idle.Labels = job.Labels
+	idle.Labels = maps.Clone(job.Labels)
+	delete(idle.Labels, api.LabelPreStartImage) // it runs other images too, and lacks the mounts that cover their VOLUME paths
 	idle.Image, idle.Digest, idle.Pull = job.Image, job.Digest, job.Pull
 	idle.Resources = job.Resources
 	idle.Constraints = job.Constraints

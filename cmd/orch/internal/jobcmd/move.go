@@ -30,7 +30,8 @@ func NewMoveCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "move TASK [NODE]",
 		Short: "Move a task to another node, with its volumes",
-		Long: `Move a task to another node, with its named volumes.
+		Long: `Move a task to another node, with its named and anonymous volumes, including each VOLUME of its
+image.
 
 The volumes are copied while the task runs. Then the task stops, the last changes are copied,
 and it starts on NODE. Other tasks that mount the volumes move too. If something fails, the

@@ -150,7 +150,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 				jobview.WarnOfBarePriority(ctx, r.env, c, jobview.ReserveByUpdate, job)
 				return err
 			}
-			jobview.WarnOfAnonymousVolumes(ctx, r.env, c, "orch run -v NAME:%s keeps it where the data is", job)
+			jobview.WarnOfAnonymousVolumes(ctx, r.env, c, "mount it by name with -v %[2]s:%[1]s", job)
 			jobview.ShowDomains(ctx, r.env, c, job)
 		}
 		jobview.WarnOfBarePriority(ctx, r.env, c, jobview.ReserveByUpdate, job)

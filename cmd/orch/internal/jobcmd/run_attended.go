@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -61,6 +62,9 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 	if err := r.spec.Change(&job); err != nil {
 		return job, err
 	}
+	if len(like.AnonymousVolumes()) > 0 { // as with docker compose run, the command gets new ones
+		job.Labels = withLabel(job.Labels, api.LabelLike, cmp.Or(like.Labels[api.LabelLike], name))
+	}
 	for _, v := range like.Volumes { // -v and --mount add to them, as with docker compose run
 		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
 			job.Volumes = append(job.Volumes, v)
@@ -77,6 +81,13 @@ func (r *runCommand) jobLike(cmd *cobra.Command, words []string) (api.Job, error
 		err = r.followData(cmd, like, &job)
 	}
 	return job, err
+}
+
+// withLabel returns labels, which may be nil, with one more.
+func withLabel(labels map[string]string, key, value string) map[string]string {
+	all := map[string]string{key: value}
+	maps.Copy(all, labels)
+	return all
 }
 
 // runOnce makes job a one-off command: a single task that runs at most once, without the checks and the signal of the image's own program.

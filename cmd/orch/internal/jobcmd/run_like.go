@@ -50,6 +50,7 @@ func (r *runCommand) findLike(cmd *cobra.Command) (job api.Job, err error) {
 	}
 	job.PostStart, job.PreStop = nil, nil // they expect the program of the service
 	delete(job.Labels, api.LabelPreStartOf)
+	delete(job.Labels, api.LabelPreStartImage)
 	deploy.MarkOneOff(&job)
 	return job, nil
 }

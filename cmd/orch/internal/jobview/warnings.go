@@ -101,8 +101,8 @@ func movable(jobs []api.Job) []api.Job {
 	})
 }
 
-// WarnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which stays behind when the task
-// starts on another node. Advice tells how to name the volume, and has one %s for its path in the container. If the request for the
+// WarnOfAnonymousVolumes warns on stderr of jobs whose image keeps data in an anonymous volume, which is lost with the task's
+// node. Advice tells how to make that a named volume: %[1]s is its path in the container, and %[2]s its name. If the request for the
 // volumes fails, it prints nothing.
 func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, advice string, jobs ...api.Job) {
 	jobs = movable(jobs)
@@ -114,13 +114,18 @@ func WarnOfAnonymousVolumes(ctx context.Context, env *cli.Env, c cli.Client, adv
 	all, _ := c.Volumes(ctx)
 	told := map[string]bool{}
 	for _, v := range all {
-		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] ||
-			!slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == v.Jobs[0] }) {
+		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] {
 			continue
 		}
+
+		ofImage := func(j api.Job) bool { return j.Name == v.Jobs[0] && !j.MountsAt(v.Path) }
+		if !slices.ContainsFunc(jobs, ofImage) {
+			continue
+		}
+
 		told[v.Jobs[0]+v.Path] = true
 		path := output.Clean(v.Path)
-		fmt.Fprintf(env.Stderr, "%s has data in %s, and would start on another node without it: %s\n",
-			v.Jobs[0], path, fmt.Sprintf(advice, path))
+		fmt.Fprintf(env.Stderr, "%s has data in the anonymous volume at %s, and starts without it if its node fails. To prevent that, %s\n",
+			v.Jobs[0], path, fmt.Sprintf(advice, path, output.Clean(v.Name)))
 	}
 }

@@ -19,8 +19,8 @@ func newDrainCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain NODE...|self",
 		Short: "Move the tasks of nodes away, and give them no new ones",
-		Long: `Move the tasks of nodes to other nodes, and wait until the last has gone. Each task runs
-elsewhere before it stops here. The nodes take no tasks until orch node resume,
+		Long: `Move the tasks of nodes to other nodes, and wait until the last has gone. A task without
+volumes runs elsewhere before it stops here. The nodes take no tasks until orch node resume,
 even after they restart.
 
 A task that no other node takes stays, and drain says so. --timeout ends the waiting, not
@@ -30,6 +30,9 @@ Named volumes go along: they are copied first, and the task stands still for the
 changes. A task that writes to a directory of its node stays with its data: drain names it
 and ends with exit code 5. The same goes for the volumes of jobs that are stopped, scheduled or
 complete. --force leaves the data that have not moved.
+
+Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
+possible, the task moves without them, and drain prints a warning.
 
 Nodes are named by their names, their short ids or any unique beginning of their ids;
 self is the node that is asked.`,
@@ -55,10 +58,11 @@ self is the node that is asked.`,
 		return node, err
 	}
 	n.wait = func(ctx context.Context, c cli.Client, node api.Node) error {
+		w := cli.NewWaiter(env, c, timeout)
 		if detach {
+			w.WarnOfLeftData(node, map[string]bool{})
 			return nil
 		}
-		w := cli.NewWaiter(env, c, timeout)
 		if force { // the node ends the drain in time
 			w.Timeout = 0
 		}

@@ -50,14 +50,16 @@ type Write struct {
 func Check(ctx context.Context, env *cli.Env, c cli.Client, f Flags, writes ...Write) error {
 	var lines []string
 	for _, w := range writes {
-		if !hasData(w.Job) && !hasData(w.Old) || !f.DryRun && w.leavesDataAlone() {
+		specified := hasData(w.Job) || hasData(w.Old)
+		mayHaveAnonymous := w.Old.Name != "" && w.Old.Image != ""
+		if !specified && !mayHaveAnonymous || !f.DryRun && w.leavesDataAlone() {
 			continue
 		}
 		all, err := w.effects(ctx, c)
 		if err != nil {
 			return err
 		}
-		if all == nil && (f.DryRun || w.Old.Name != "") {
+		if all == nil && specified && (f.DryRun || w.Old.Name != "") {
 			lines = append(lines, "warning: the node that answers cannot say what becomes of the data: upgrade it")
 		}
 		for _, d := range all {
@@ -80,7 +82,8 @@ func hasData(j api.Job) bool { return len(j.Data())+len(j.BindingVolumes(0)) > 0
 // leavesDataAlone reports whether w changes nothing that bears on data. Such a write is not held up by what was wrong before.
 func (w Write) leavesDataAlone() bool {
 	next, old := w.Job.Spec(), w.Old.Spec()
-	sameMounts := reflect.DeepEqual(next.Volumes, old.Volumes) && slices.Equal(next.Scratch, old.Scratch)
+	sameMounts := reflect.DeepEqual(next.Volumes, old.Volumes) && slices.Equal(next.Scratch, old.Scratch) &&
+		slices.Equal(next.Tmpfs, old.Tmpfs)
 	return sameMounts && next.Type == old.Type && next.Copies == old.Copies && !w.asksForNoCopies()
 }
 

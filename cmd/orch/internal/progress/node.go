@@ -22,12 +22,15 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	draining := false // has been seen; the node that is asked may hear of it late
 	ended, said := false, map[string]bool{}
 	var quiet silence
+	w.WarnOfLeftData(node, said)
+
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		n, err := w.Service.Node(ctx, string(node.ID))
 		if err != nil {
 			return false, err
 		}
 		node.Stays = n.Stays
+		w.WarnOfLeftData(n, said)
 		status, draining = n.Status, draining || n.Status == api.NodeDraining
 		ended = drainEnded(status, draining)
 		if ended {
@@ -72,6 +75,17 @@ func (w *Waiter) UntilDrained(ctx context.Context, node api.Node, force bool) er
 	return exit.Status(exit.Waiting)
 }
 
+// WarnOfLeftData prints which anonymous volumes stay on n, a node that drains or leaves. It leaves out the lines in said, and adds the
+// others to it.
+func (w *Waiter) WarnOfLeftData(n api.Node, said map[string]bool) {
+	for _, line := range n.Leaves {
+		if !said[line] {
+			said[line] = true
+			w.say("warning: %s", line)
+		}
+	}
+}
+
 // remaining returns left, the tasks that remain on a draining node. If there are none but the node's engine does not answer, old
 // containers may still run there, and it returns one placeholder task in an unknown state.
 func remaining(n api.Node, left []api.Task) []api.Task {
@@ -107,13 +121,16 @@ func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
 func (w *Waiter) UntilLeft(ctx context.Context, node api.Node, force bool) error {
 	var left []api.Task
 	var quiet silence
-	gone := false
+	gone, said := false, map[string]bool{}
+	w.WarnOfLeftData(node, said)
+
 	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
 		now, err := w.tasksOn(ctx, node)
 		if err == nil {
 			left = now
 			if n, err := w.Service.Node(ctx, string(node.ID)); err == nil { // else the agent may be ending
 				node = n
+				w.WarnOfLeftData(n, said)
 			}
 		}
 		gone = errors.Is(err, rest.ErrUnreachable)

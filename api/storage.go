@@ -1,0 +1,153 @@
+package api
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Labels with which a job uses the anonymous volumes of another job of its project. Releases up to 0.5.0 ignore them.
+const (
+	// LabelVolumesFrom lists the jobs whose anonymous volumes the tasks mount too, separated by commas. A name that ends with ":ro"
+	// mounts them read-only.
+	LabelVolumesFrom = "orch.volumes-from"
+	// LabelLike is on a one-off command, and names the job that it was copied from. It gets new anonymous volumes in place of that job's.
+	LabelLike = "orch.like"
+	// LabelPreStartImage is "true" on a step of pre_start that runs the image of its service. The service inherits the volumes that the
+	// step gets for the image's VOLUME paths.
+	LabelPreStartImage = "orch.pre-start.image"
+)
+
+// StorageKind says what keeps the files at a path of a task.
+type StorageKind string
+
+// The kinds of storage.
+const (
+	StorageVolume    StorageKind = "volume"    // a named volume
+	StorageDirectory StorageKind = "directory" // a file or directory of the node
+	// StorageAnonymous is an anonymous volume of a Compose file, or a VOLUME of the image. It follows its task in updates, moves and
+	// drains. It has no copies, and the task starts without it if its node fails.
+	StorageAnonymous StorageKind = "anonymous"
+)
+
+// Storage is a path at which the files of a task outlive its container.
+type Storage struct {
+	Path     string      `json:"path"` // in the container
+	Kind     StorageKind `json:"kind"`
+	Source   string      `json:"source,omitempty"` // the name of the volume or the path on the node; empty until the volume is created
+	ReadOnly bool        `json:"read_only,omitempty"`
+	Scratch  bool        `json:"scratch,omitempty"` // the files may be lost, see Job.Scratch
+	// Declared says that the image declares the path of an anonymous volume as a VOLUME. Such a volume has one writer at a time.
+	Declared bool `json:"declared,omitempty"`
+}
+
+// Storage lists the storage that j specifies for the task with that index. Only the task's node knows the VOLUME paths of the image and
+// the names of the anonymous volumes, so [Task.Storage] is the complete list.
+func (j Job) Storage(index int) (all []Storage) {
+	for _, v := range j.Volumes {
+		v = v.For(index)
+		s := Storage{Path: v.Target, Source: v.Source, ReadOnly: v.ReadOnly, Scratch: j.isScratch(v)}
+
+		switch {
+		case j.IsAnonymous(v):
+			s = Storage{Path: v.Target, Kind: StorageAnonymous, ReadOnly: v.ReadOnly}
+		case v.Named():
+			s.Kind = StorageVolume
+		case v.OfNode() && !noData.MatchString(v.Source):
+			s.Kind = StorageDirectory
+		default:
+			continue
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// AnonymousVolume returns the mount that stands for an anonymous volume of the named job at target. Job.Scratch must get an entry for
+// target too: that is how all releases store an anonymous volume, and how those up to 0.5.0 run it.
+func AnonymousVolume(job, target string) Volume {
+	return Volume{Type: "volume", Source: job + strings.ReplaceAll(target, "/", "_"), Target: target}
+}
+
+// IsAnonymous reports whether v, a mount of j, is an anonymous volume. One that the user has also declared as scratch is not.
+func (j Job) IsAnonymous(v Volume) bool {
+	return j.hasAnonymousName(v) && slices.Contains(j.Scratch, v.Target) && !slices.ContainsFunc(j.UserScratch(), v.isIn)
+}
+
+// AnonymousVolumes returns the mounts of j that are anonymous volumes.
+func (j Job) AnonymousVolumes() (all []Volume) {
+	for _, v := range j.Volumes {
+		if j.IsAnonymous(v) {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// UserScratch returns j.Scratch without the entries that only mark anonymous volumes.
+func (j Job) UserScratch() []string {
+	paths := slices.Clone(j.Scratch)
+	for _, v := range j.Volumes {
+		if i := slices.Index(paths, v.Target); i >= 0 && j.hasAnonymousName(v) {
+			paths = slices.Delete(paths, i, i+1)
+		}
+	}
+	return paths
+}
+
+// hasAnonymousName reports whether v has the name of an anonymous volume of j, or of the job from which j is derived.
+func (j Job) hasAnonymousName(v Volume) bool {
+	owner := cmp.Or(j.Labels[LabelLike], j.Labels[LabelPreStartOf], j.Name)
+	return v.Named() && v.Source == AnonymousVolume(owner, v.Target).Source
+}
+
+// LeavesToImage reports whether a VOLUME of the image at target gets an anonymous volume that is kept: j mounts nothing there, and has
+// not declared it as scratch.
+func (j Job) LeavesToImage(target string) bool {
+	return !j.MountsAt(target) && !slices.ContainsFunc(j.UserScratch(), Volume{Target: target}.isIn)
+}
+
+// MountsAt reports whether j mounts a volume, a directory or a tmpfs exactly at target.
+func (j Job) MountsAt(target string) bool {
+	for _, tmpfs := range j.Tmpfs {
+		if at, _, _ := strings.Cut(tmpfs, ":"); path.Clean(at) == target {
+			return true
+		}
+	}
+	return slices.ContainsFunc(j.Volumes, func(v Volume) bool { return v.Target == target })
+}
+
+// Keeps reports whether a task of j goes on with s, an anonymous volume that an earlier version of the task has used.
+func (j Job) Keeps(s Storage) bool {
+	inFile := slices.ContainsFunc(j.AnonymousVolumes(), func(v Volume) bool { return v.Target == s.Path })
+	return inFile || s.Declared && j.LeavesToImage(s.Path)
+}
+
+// A VolumeSource is an entry of [LabelVolumesFrom].
+type VolumeSource struct {
+	Job      string
+	ReadOnly bool
+}
+
+// String returns s as it is written in the label.
+func (s VolumeSource) String() string {
+	if s.ReadOnly {
+		return s.Job + ":ro"
+	}
+	return s.Job
+}
+
+// VolumesFrom returns the jobs that [LabelVolumesFrom] lists.
+func (j Job) VolumesFrom() (all []VolumeSource) {
+	label := j.Labels[LabelVolumesFrom]
+	if label == "" {
+		return nil
+	}
+
+	for entry := range strings.SplitSeq(label, ",") {
+		job, readOnly := strings.CutSuffix(entry, ":ro")
+		all = append(all, VolumeSource{job, readOnly})
+	}
+	return all
+}

@@ -1,0 +1,86 @@
+package alerts
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// Uncopied lists the anonymous volumes on this node whose tasks have copies of their other data, or ask for some. The node reports those
+// that have files.
+func Uncopied(w *world.World) (all []UncopiedData) {
+	for _, k := range w.SlotsWithAnonymousOn(w.Self) {
+		j := w.Job(k.Job).ForSlot(k.Slot)
+		if !hasCopies(w, j, k) {
+			continue
+		}
+
+		for _, v := range w.AnonymousOf(j, k).Volumes {
+			if v.Name != "" {
+				all = append(all, UncopiedData{Volume: v.Name, Job: k.Job, Slot: k.Slot, Path: v.Path})
+			}
+		}
+	}
+	return all
+}
+
+// hasCopies reports whether j asks for copies, or slot k writes to a volume that has some.
+func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
+	return j.Spec.Copies > 0 || slices.ContainsFunc(j.Spec.WrittenVolumes(), func(v api.Volume) bool {
+		return w.WantedReplicas(v.For(k.Slot).Source) > 0
+	})
+}
+
+// aboutUncopied returns an alert for each job of which a node reports [UncopiedData] that the table still confirms.
+func aboutUncopied(in Input) (out []api.Alert) {
+	w, seen := in.World, map[string]bool{}
+	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
+		for f, since := range facts[UncopiedData](in.Reports[id]) {
+			j := w.Job(f.Job)
+			if j == nil || j.Removed || seen[f.Job] {
+				continue
+			}
+
+			k := j.Slot(f.Slot)
+			set := w.AnonymousOf(j, k)
+			if v, _ := set.At(f.Path); v.Name != f.Volume || set.Node != id || !hasCopies(w, j, k) {
+				continue
+			}
+
+			seen[f.Job] = true
+			alert := ofJob(api.AlertDataNotCopied, j, since, reason.New(reason.AnonymousNoCopies, k, f.Path, f.Volume), reason.RunVolumes)
+			alert.Task = k.String()
+			out = append(out, alert)
+		}
+	}
+	return out
+}
+
+// leftInMoves adds to byJob an event for each job with a task that had to leave anonymous volumes behind, unless it has a later one.
+func leftInMoves(w *world.World, byJob map[string]Event) {
+	var sets []*record.AnonymousSet
+	for _, set := range w.Index.Anonymous {
+		if set.Left != nil {
+			sets = append(sets, set)
+		}
+	}
+	slices.SortFunc(sets, func(a, b *record.AnonymousSet) int { return a.Key.Slot - b.Key.Slot })
+
+	for _, set := range sets {
+		j, left := w.Job(set.Key.Job), set.Left
+		if j == nil || j.Removed || j.Incarnation() != set.Incarnation || left.At.UnixMilli() <= byJob[set.Key.Job].At {
+			continue
+		}
+
+		k := j.Slot(set.Key.Slot)
+		message := reason.New(reason.AnonymousLeft, k, w.NameOf(set.Node), reason.List(left.Paths), w.NameOf(left.Node), left.Why)
+		alert := ofJob(api.AlertDataLeft, j, left.At, message, reason.RunVolumes)
+		alert.Node = w.NameOf(left.Node)
+		alert.Task = k.String()
+		byJob[k.Job] = Event{alert, record.DismissalKey{Kind: alert.Kind, Name: k.Job}, left.At.UnixMilli()}
+	}
+}

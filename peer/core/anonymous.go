@@ -1,0 +1,57 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// keepsImageVolumes reports whether the volumes that a task of spec gets for the VOLUME paths of its image outlive its container.
+func keepsImageVolumes(spec *api.Job) bool {
+	return !record.LifecycleOf(spec).Batch || world.IsStep(spec) && spec.Labels[api.LabelPreStartImage] != ""
+}
+
+// mountAnonymous adds the anonymous volumes of the task that s starts to run, its specification for the driver.
+func (c *Core) mountAnonymous(s action.Start, run *runtime.Spec, now time.Time) {
+	j := c.versionToStart(s)
+	if j == nil || !c.mayHaveAnonymous(j, s.Key) {
+		return
+	}
+
+	w := c.view(now)
+	run.Anonymous = w.AnonymousMounts(j, s.Key)
+	run.Inherited = w.InheritedVolumes(&j.Spec, s.Key)
+
+	byName := j.Spec
+	byName.Volumes = world.MountsByName(&j.Spec, run.Anonymous)
+	run.Access = byName.Access().For(s.Key.Slot)
+
+	if old := c.listedContainer(run.Again); old != nil && hasOutdatedMounts(old, run) {
+		run.Again = ""
+	}
+}
+
+// mayHaveAnonymous reports whether the table has anything to say about anonymous volumes of slot k of j. It spares most starts a view of
+// the cluster.
+func (c *Core) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
+	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || c.index.Anonymous[k.Pin()].Exists()
+}
+
+// hasOutdatedMounts reports whether the exited container old lacks a volume that run names. Its data have been on another node since.
+func hasOutdatedMounts(old *runtime.Container, run *runtime.Spec) bool {
+	for _, has := range old.Anonymous {
+		if name := run.Inherited[has.Path]; !has.Shared && name != "" && name != has.Volume {
+			return true
+		}
+	}
+
+	return slices.ContainsFunc(run.Anonymous, func(wanted runtime.AnonymousMount) bool {
+		same := func(has runtime.AnonymousMount) bool { return has.Path == wanted.Path && has.Volume == wanted.Volume }
+		return wanted.Shared && !slices.ContainsFunc(old.Anonymous, same)
+	})
+}

@@ -1,0 +1,149 @@
+package record
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+)
+
+// AnonymousPrefix begins the key of every [AnonymousSet] in the table. Earlier releases pass these records on.
+const AnonymousPrefix = "av/"
+
+// An AnonymousSet records which node has the anonymous volumes of a slot, and under which names. That node writes it whenever it starts a
+// container of the slot, and hands it to another node with the volumes. It outlives the job, so that a project that is deployed again
+// finds the anonymous volumes of its file.
+type AnonymousSet struct {
+	Node    api.NodeID `json:"node"`
+	Engine  string     `json:"engine"`
+	Project string     `json:"project,omitempty"` // of the job; a job of another project ignores the record
+	// Incarnation and Epoch name the last attempt that had the volumes. Both are 0 while only steps of pre_start have used them.
+	Incarnation int64             `json:"incarnation,omitempty"`
+	Epoch       uint64            `json:"epoch,omitempty"`
+	Volumes     []AnonymousVolume `json:"volumes,omitempty"` // sorted by path
+
+	MoveTo      api.NodeID `json:"move_to,omitempty"`      // the node to which a user moves the task
+	WithoutData bool       `json:"without_data,omitempty"` // that move sends nothing
+	Error       string     `json:"error,omitempty"`        // why the volumes keep failing to migrate
+	GivenUp     bool       `json:"given_up,omitempty"`     // Node has stopped trying, and the task may start elsewhere without them
+
+	Left *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
+
+	Key     PinKey       `json:"-"`
+	Stamp   gossip.Stamp `json:"-"` // Major rises whenever Node changes
+	Removed bool         `json:"-"`
+}
+
+// An AnonymousVolume is one volume of an [AnonymousSet].
+type AnonymousVolume struct {
+	Path     string `json:"path"`               // in the container
+	Name     string `json:"name,omitempty"`     // on the engine; "" if the next container gets a new volume
+	Declared bool   `json:"declared,omitempty"` // the image declares Path as a VOLUME
+	// Named says that the volume has a [Volume] record, as that of the first task of a Compose service has. Only such a volume outlives
+	// its job.
+	Named bool `json:"named,omitempty"`
+	// Idle says that the last container did not mount the volume. It is remembered for a rollback, but ties the task to nothing.
+	Idle bool `json:"idle,omitempty"`
+}
+
+// LeftVolumes describes anonymous volumes that stayed on a node although that node was up.
+type LeftVolumes struct {
+	Node  api.NodeID `json:"node"`
+	Paths []string   `json:"paths"`
+	Why   string     `json:"why"`
+	At    time.Time  `json:"at"`
+}
+
+// AnonymousKind declares the records av/JOB/SLOT. A restored cluster has other nodes, so a restore drops them.
+var AnonymousKind = declare(Kind[PinKey, *AnonymousSet]{
+	Traits: Traits{Prefix: AnonymousPrefix, Transient: true},
+	Key:    parseAnonymousKey,
+	Decode: decodeAnonymousSet,
+})
+
+func (s *AnonymousSet) stamp() *gossip.Stamp { return &s.Stamp }
+
+// Record encodes the set for the table.
+func (s *AnonymousSet) Record(now time.Time) (gossip.Record, error) {
+	key := AnonymousPrefix + s.Key.Job + "/" + strconv.Itoa(s.Key.Slot)
+	return Encode(key, s, s.Stamp, s.Removed, now)
+}
+
+func parseAnonymousKey(key string) (PinKey, error) {
+	rest, ok := strings.CutPrefix(key, AnonymousPrefix)
+	k, err := ParsePinKey(PinPrefix + rest)
+	if !ok || err != nil {
+		return PinKey{}, fmt.Errorf("%.80q is not the key of a task's anonymous volumes", key)
+	}
+	return k, nil
+}
+
+func decodeAnonymousSet(r gossip.Record) (*AnonymousSet, error) {
+	s, key, err := decode[AnonymousSet](r, parseAnonymousKey)
+	if err != nil {
+		return nil, err
+	}
+
+	s.Key = key
+	s.Stamp = r.Stamp
+	s.Removed = r.Removed
+	return s, nil
+}
+
+// Exists reports whether s is a record that is not removed. It may be nil.
+func (s *AnonymousSet) Exists() bool { return s != nil && !s.Removed }
+
+// Predates reports whether a, an attempt at the slot, came after the one that s is about.
+func (s *AnonymousSet) Predates(a *Assignment) bool {
+	return cmp.Or(cmp.Compare(s.Incarnation, a.Key.Incarnation), cmp.Compare(s.Epoch, a.Ran())) < 0
+}
+
+// Paths lists the paths of the volumes.
+func (s *AnonymousSet) Paths() (paths []string) {
+	for _, v := range s.Volumes {
+		paths = append(paths, v.Path)
+	}
+	return paths
+}
+
+// At returns the volume at that path. The set may be nil.
+func (s *AnonymousSet) At(path string) (AnonymousVolume, bool) {
+	if s == nil {
+		return AnonymousVolume{}, false
+	}
+
+	i := slices.IndexFunc(s.Volumes, func(v AnonymousVolume) bool { return v.Path == path })
+	if i < 0 {
+		return AnonymousVolume{}, false
+	}
+	return s.Volumes[i], true
+}
+
+// Only returns a copy of s with the volumes for which keep is true, or nil if there are none. The set may be nil.
+func (s *AnonymousSet) Only(keep func(AnonymousVolume) bool) *AnonymousSet {
+	if s == nil {
+		return nil
+	}
+
+	some := *s
+	some.Volumes = slices.DeleteFunc(slices.Clone(s.Volumes), func(v AnonymousVolume) bool { return !keep(v) })
+	if len(some.Volumes) == 0 {
+		return nil
+	}
+	return &some
+}
+
+// HasDeclared reports whether the image declares the path of one of the volumes as a VOLUME.
+func (s *AnonymousSet) HasDeclared() bool {
+	return slices.ContainsFunc(s.Volumes, func(v AnonymousVolume) bool { return v.Declared })
+}
+
+// Storage returns v as users see it.
+func (v AnonymousVolume) Storage() api.Storage {
+	return api.Storage{Path: v.Path, Kind: api.StorageAnonymous, Source: v.Name, Declared: v.Declared}
+}

@@ -1,0 +1,86 @@
+package volumes
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// OnlyAnonymous returns the anonymous volumes of slot k if they are all that keeps it on a node that is up, and else nil.
+func OnlyAnonymous(w *world.World, k record.SlotKey) *record.AnonymousSet {
+	j := w.Job(k.Job).ForSlot(k.Slot)
+	set := w.AnonymousOf(j, k)
+	if set == nil || !w.Node(set.Node).Up() || w.Holders(j, k) != nil || len(w.OldDataOf(j, k)) > 0 {
+		return nil
+	}
+	return set
+}
+
+// MoveAnonymous returns the record that asks the node with the anonymous volumes of slot k to hand its task over to the node to. A move
+// to that node itself cancels an earlier one.
+func (m *Manager) MoveAnonymous(k record.SlotKey, to api.NodeID, withoutData bool, now time.Time) ([]gossip.Record, error) {
+	w := m.host.World(now)
+	set := OnlyAnonymous(w, k)
+	if set == nil {
+		return nil, api.Errorf(api.NotMovable, "the data of %s have changed meanwhile", k).WithHint("try again")
+	}
+	if err := refuseAnonymousMove(w, k, set, to); err != nil {
+		return nil, err
+	}
+
+	next := *m.index.Anonymous[k.Pin()]
+	next.MoveTo = to
+	next.WithoutData = withoutData
+	if to == set.Node {
+		next.MoveTo = ""
+		next.WithoutData = false
+	}
+	next.Error = ""
+	next.GivenUp = false
+	next.Stamp = m.writer.Next(next.Stamp)
+
+	r, err := next.Record(now)
+	return []gossip.Record{r}, err
+}
+
+// refuseAnonymousMove returns an error for the user if slot k cannot move to the node to with set, its anonymous volumes.
+func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.AnonymousSet, to api.NodeID) error {
+	switch {
+	case to == set.Node:
+		return nil
+	case to == "":
+		return api.Errorf(api.NotMovable, "%s has the data of %s, and is up: name the node to move it to", w.NameOf(set.Node), k).
+			WithHint(reason.TryMoveWithData, k)
+	case w.IsInOnlyRun(w.Job(k.Job), k):
+		return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", k).WithHint("move it when it has ended")
+	case w.WhyNoAnonymousMoves() != nil:
+		return api.Errorf(api.NotMovable, "%s", w.WhyNoAnonymousMoves()).WithHint("upgrade all nodes, and move the task then")
+	case w.IsDrainOver(w.Node(set.Node)):
+		return api.Errorf(api.NotMovable, "%s sends no more data, since its drain was forced", w.NameOf(set.Node)).
+			WithHint("run orch node resume %s, and move the task then", w.NameOf(set.Node))
+	}
+	return nil
+}
+
+// DescribeAnonymousMove tells users what becomes of the anonymous volumes of slot k when its other data move it to the node to. It
+// returns "" if it has none on another node that is up.
+func DescribeAnonymousMove(w *world.World, k record.SlotKey, to api.NodeID) string {
+	j := w.Job(k.Job).ForSlot(k.Slot)
+	set := w.AnonymousOf(j, k)
+	if set == nil || to == "" || set.Node == to {
+		return ""
+	}
+
+	paths, from := reason.List(set.Paths()), w.NameOf(set.Node)
+	switch why := w.WhyAnonymousStay(set); {
+	case !w.Node(set.Node).Up():
+		return reason.New(reason.AnonymousStay, k, paths, from, "that node is down").String()
+	case why != nil:
+		return reason.New(reason.AnonymousStay, k, paths, from, why).String()
+	}
+	return reason.New(reason.AnonymousCopied, paths, w.NameOf(to)).String()
+}
