@@ -28,6 +28,8 @@ type copying struct {
 	conn        *engine.Conn
 	container   string
 	placeholder []byte // the content of the placeholders; random, since links can give their paths other names
+	resolved    string // the path that is copied, without symbolic links
+	mounts      mountPoints
 }
 
 // archive does what a asks for with the files of the container in.
@@ -39,10 +41,18 @@ func (d *Driver) archive(ctx context.Context, in container.InspectResponse, a ap
 			return err
 		}
 		defer d.dropSecrets(context.WithoutCancel(ctx), conn, helper)
-		switch a.Action {
-		case api.ArchivePut:
+
+		x.resolved, x.mounts = x.locate(ctx, in, a)
+		if point := x.mounts.memoryAt(x.resolved); point != "" {
+			return errInMemory(a.Path, point)
+		}
+
+		switch {
+		case a.Action == api.ArchivePut && len(x.mounts.memoryBelow(x.resolved)) > 0:
+			err = x.putChecked(ctx, a.Path, c)
+		case a.Action == api.ArchivePut:
 			err = x.put(ctx, a.Path, c.Stdin)
-		case api.ArchiveGet:
+		case a.Action == api.ArchiveGet:
 			err = x.get(ctx, a.Path, c)
 		default:
 			err = x.stat(ctx, a.Path, c.Stdout)
@@ -105,13 +115,19 @@ func (x copying) put(ctx context.Context, dir string, archive io.Reader) error {
 	}
 }
 
-// get writes the archive of a path to c.Stdout, and names the secrets that it leaves out on c.Stderr. It fails if the path is a secret.
+// get writes the archive of a path to c.Stdout, and names on c.Stderr the secrets and file systems in memory that it leaves out. It fails
+// if the path is a secret.
 func (x copying) get(ctx context.Context, name string, c api.ExecClient) error {
 	content, stat, err := x.conn.CopyFromContainer(ctx, x.container, name)
 	if err != nil {
 		return err
 	}
 	defer content.Close()
+
+	for _, point := range x.mounts.memoryBelow(x.resolved) {
+		fmt.Fprintf(c.Stderr, "the files in %q are left out: Docker cannot copy from memory (tmpfs)\n", point)
+	}
+
 	from, to := tar.NewReader(content), tar.NewWriter(c.Stdout)
 	for {
 		h, err := from.Next()
@@ -120,6 +136,9 @@ func (x copying) get(ctx context.Context, name string, c api.ExecClient) error {
 		}
 		if err != nil {
 			return err
+		}
+		if x.isCovered(name, h) {
+			continue
 		}
 		copied, err := x.copyEntry(to, h, from)
 		switch {

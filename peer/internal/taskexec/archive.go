@@ -25,7 +25,7 @@ func (x *Executor) spooled(run execFunc) execFunc {
 			if _, err := io.Copy(fill, c.Stdin); err != nil {
 				return api.ExecEnd{}, err
 			}
-			return run(ctx, container, e, api.ExecClient{Stdin: file})
+			return run(ctx, container, e, api.ExecClient{Stdin: file, Stderr: c.Stderr})
 		}
 		end, err := run(ctx, container, e, api.ExecClient{Stdout: fill, Stderr: c.Stderr})
 		if err == nil {

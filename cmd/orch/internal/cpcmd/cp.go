@@ -48,7 +48,8 @@ a directory of the task. Write ./ before a local name that has a colon.
 
 Copies belong to root in the task, and to you on this machine, unless -a is given. Devices, pipes
 and sockets are left out, and so are the task's secrets, configs and single files that a deploy has
-sent. What is not in a volume is lost when the task is replaced.
+sent. Docker cannot copy into or out of a tmpfs, such as /dev/shm: use orch exec with cat or tar.
+What is not in a volume is lost when the task is replaced.
 
 The node keeps the archive in its data directory meanwhile, and needs the room for it.`,
 		Example: `  orch cp db:/tmp/dump.sql .
