@@ -37,6 +37,8 @@ const environmentText = `Environment variables that orch reads:
   ORCH_CONTEXT     the context to use if ORCH_API is not set; --context overrides it
   ORCH_TOKEN       the token for an API on another machine, or to join with; a context has its own
   ORCH_TOKEN_FILE  the name of a file with the token; overrides ORCH_TOKEN
+  DOCKER_CONTEXT   and DOCKER_HOST choose no cluster. If one names another saved context or its
+                   machine, commands such as compose down and rm need --context or --api
   XDG_CONFIG_HOME  contexts are in orch/contexts.json below it (default ~/.config)
   NO_COLOR         if set, orch prints no colours
   TERM             if it is "dumb", orch prints no colours and does not move the cursor

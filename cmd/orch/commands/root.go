@@ -45,6 +45,9 @@ func newRoot(env *cli.Env) *cobra.Command {
 		if err := cli.CheckContextFlag(env, cmd); err != nil {
 			return err
 		}
+		if err := cli.CheckDockerVariables(env, cmd); err != nil {
+			return err
+		}
 		when, _ := cmd.Flags().GetString("color")
 		return cli.CheckChoice("--color", when, "auto", "always", "never")
 	}
