@@ -21,6 +21,7 @@ import (
 
 // A bind mount that tasks only read is distributed: every machine gets its content, so that the service can run anywhere. A file of
 // up to [api.MaxSecretSize] becomes a config. Larger files and directories become images, see [Tree], unless they are private.
+// [maker.keepMounts] has the exceptions.
 
 // notInNames are characters that names of configs cannot have.
 var notInNames = regexp.MustCompile(`[^a-zA-Z0-9_.-]+`)
@@ -28,10 +29,21 @@ var notInNames = regexp.MustCompile(`[^a-zA-Z0-9_.-]+`)
 // bindMount is a file or directory of this machine, source, that a service mounts at target in its containers.
 type bindMount struct{ source, target string }
 
+// mountUse is a bind mount with its access. One service may keep data in a file that another only reads at the same target.
+type mountUse struct {
+	bindMount
+	readOnly bool
+}
+
+func useOf(v types.ServiceVolumeConfig) mountUse {
+	return mountUse{bindMount{path.Clean(v.Source), path.Clean(v.Target)}, v.ReadOnly}
+}
+
 // distribution says how the content of a bind mount gets to all machines: as one image, or as a config for each file.
 type distribution struct {
 	tree  *Tree // nil for configs
 	files []config
+	isDir bool
 }
 
 // config is a file of this machine that tasks get as a config.
@@ -43,15 +55,15 @@ type config struct {
 // findDistributed fills p.distributed with the bind mounts of all services whose content can be sent to other machines, and
 // p.private with those that a private file keeps here.
 func (p *Project) findDistributed() {
-	p.distributed, p.private = map[bindMount]distribution{}, map[bindMount]string{}
+	p.distributed, p.private = map[mountUse]distribution{}, map[bindMount]string{}
 	for _, s := range p.Services {
 		for i, v := range s.Volumes {
-			m := bindMount{path.Clean(v.Source), path.Clean(v.Target)}
+			m := useOf(v).bindMount
 			if v.Type != types.VolumeTypeBind || IsSystemPath(m.source) && !isTimeZoneFile(m.source) {
 				continue
 			}
 			if h, ok := p.distributionOf(m, v.ReadOnly, p.relative(s.Name, i, m.source)); ok {
-				p.distributed[m] = h
+				p.distributed[useOf(v)] = h
 			}
 		}
 	}
@@ -90,10 +102,10 @@ func (p *Project) distributionOf(m bindMount, readOnly, relative bool) (h distri
 		if !ok {
 			p.private[m] = private
 		}
-		return distribution{files: files}, ok
+		return distribution{files: files, isDir: info.IsDir()}, ok
 	}
 	t, err := newTree(m)
-	return distribution{tree: &t}, err == nil
+	return distribution{tree: &t, isDir: info.IsDir()}, err == nil
 }
 
 // relative reports whether a volume of a service belongs to the project: it lies in the project's directory, or
@@ -138,7 +150,7 @@ func fileOf(info fs.FileInfo, readOnly bool) api.SecretFile {
 // mountDistributed gives the job the image or the configs that replace the bind mount m, and reports whether there are any. At
 // is the path of the mount in the Compose file. If a private file keeps m on this machine, it warns.
 func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
-	h, ok := p.distributed[m]
+	h, ok := p.distributed[mountUse{m, readOnly}]
 	if !ok {
 		if file := p.private[m]; file != "" {
 			p.warn(at, "%s stays on this machine, since %s is private", m.source, file)
@@ -159,8 +171,11 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 		}
 	}
 	if !isTimeZoneFile(m.source) {
-		p.made.Copies = append(p.made.Copies,
-			Copy{Name: shorten(m.source), Where: p.where(at), ReadOnly: readOnly, bindMount: m, files: files})
+		there, _ := p.onNode(m.source) // a path that the node cannot have is refused if it has to be mounted
+		p.made.Copies = append(p.made.Copies, Copy{
+			Name: shorten(m.source), Path: there, Where: p.where(at), ReadOnly: readOnly,
+			bindMount: m, at: at, isDir: h.isDir, files: files,
+		})
 	}
 	return true
 }
@@ -181,10 +196,13 @@ func (p part) configName(source string) string {
 // Copy is a file or directory of this machine of which each task gets a copy, so that it can run anywhere.
 type Copy struct {
 	Name     string // its path from this directory
+	Path     string // the path that a mount would have on the project's node
 	Where    string // FILE:LINE of the mount, or ""
 	ReadOnly bool   // tasks cannot change the copy
 
 	bindMount
+	at    []string // the path of the mount in the Compose file
+	isDir bool
 	files []string // the paths in the container of its files, if they are configs
 }
 
@@ -201,17 +219,28 @@ func (c Copy) IsIn(job api.Job) bool {
 // MountLive replaces the copies of local files and directories in s, a service of the plan, with bind mounts of the originals,
 // so that its tasks see later changes. The service has to run on this machine then.
 func (p *Plan) MountLive(s *Service) {
-	for _, c := range s.Copies {
-		s.Trees = slices.DeleteFunc(s.Trees, func(t Tree) bool { return t.Target == c.target })
-		s.Job.Volumes = slices.DeleteFunc(s.Job.Volumes, func(v api.Volume) bool { return v.Target == c.target })
-		s.Job.Secrets = slices.DeleteFunc(s.Job.Secrets, func(f api.SecretFile) bool { return slices.Contains(c.files, f.Path) })
-		s.Job.Volumes = append(s.Job.Volumes, api.Volume{Type: "bind", Source: c.source, Target: c.target, ReadOnly: c.ReadOnly})
-		if !c.ReadOnly { // it is no data, see [isData]
-			s.Job.Scratch = append(s.Job.Scratch, c.target)
-		}
+	for _, c := range slices.Clone(s.Copies) {
+		s.mountLive(c)
 	}
-	s.Copies = nil
 	p.dropValues()
+}
+
+// mountLive replaces c with a bind mount of its original, which holds no data, see [isData].
+func (s *Service) mountLive(c Copy) {
+	s.replaceCopy(c, api.Volume{Type: "bind", Source: c.source, Target: c.target, ReadOnly: c.ReadOnly}, !c.ReadOnly)
+}
+
+// replaceCopy replaces c with the mount v.
+func (s *Service) replaceCopy(c Copy, v api.Volume, scratch bool) {
+	s.Copies = slices.DeleteFunc(slices.Clone(s.Copies), func(o Copy) bool { return o.target == c.target })
+	s.Trees = slices.DeleteFunc(s.Trees, func(t Tree) bool { return t.Target == c.target })
+	s.Job.Volumes = slices.DeleteFunc(s.Job.Volumes, func(o api.Volume) bool { return o.Target == c.target })
+	s.Job.Secrets = slices.DeleteFunc(s.Job.Secrets, func(f api.SecretFile) bool { return slices.Contains(c.files, f.Path) })
+
+	s.Job.Volumes = append(s.Job.Volumes, v)
+	if scratch {
+		s.Job.Scratch = append(s.Job.Scratch, c.target)
+	}
 }
 
 // areNested reports whether one of two clean paths lies below the other.

@@ -73,6 +73,7 @@ func (p *Project) dropManualJobs(s Source) error {
 		case slices.Contains(s.Services, name):
 			return fmt.Errorf("%s is a job without a schedule: orch run --like %[1]s runs it", name)
 		default:
+			p.manualJobs[name] = p.AllServices()[name]
 			delete(p.Services, name)
 			delete(p.DisabledServices, name)
 		}

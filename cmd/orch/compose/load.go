@@ -45,14 +45,15 @@ type Project struct {
 	Named    bool     // somebody has chosen its name, which is otherwise that of its directory
 
 	noBuild     bool
-	nodeDir     string                     // see [Source.NodeDir]
-	files       []file                     // the Compose files, and those that they include themselves
-	others      map[string]bool            // the files that include and extends name, at any depth
-	stdin       []byte                     // the file "-"
-	derived     map[string]derivation      // by the name of the service
-	distributed map[bindMount]distribution // the bind mounts whose content all machines get
-	private     map[bindMount]string       // for a bind mount that is not distributed, the private file that prevents it
-	missing     map[string]bool            // files of secrets and configs that do not exist
+	nodeDir     string                    // see [Source.NodeDir]
+	files       []file                    // the Compose files, and those that they include themselves
+	others      map[string]bool           // the files that include and extends name, at any depth
+	stdin       []byte                    // the file "-"
+	derived     map[string]derivation     // by the name of the service
+	manualJobs  types.Services            // the jobs without a schedule that the command does not need
+	distributed map[mountUse]distribution // the bind mounts whose content can be sent to all machines
+	private     map[bindMount]string      // for a bind mount that is not distributed, the private file that prevents it
+	missing     map[string]bool           // files of secrets and configs that do not exist
 }
 
 // libraryMu lets one caller at a time use compose-go, which has state for the whole process: its formats, the standard logger
@@ -60,7 +61,7 @@ type Project struct {
 var libraryMu sync.Mutex
 
 func newProject() *Project {
-	return &Project{derived: map[string]derivation{}, others: map[string]bool{}}
+	return &Project{derived: map[string]derivation{}, manualJobs: types.Services{}, others: map[string]bool{}}
 }
 
 // Load reads the files as docker compose does. Its errors are for the user.

@@ -95,13 +95,17 @@ type Value struct {
 type maker struct {
 	*Project
 	plan       Plan
+	deployed   Deployed
 	migratable map[string]api.Volume // the named volumes that replace bind mounts, by their directory; see findMigratable
 	spellings  map[string]spelling   // see [Project.pathSpellings]; nil without a NodeDir
 }
 
 // Make returns the jobs, secrets and findings for the project p. The plan can be deployed only if [Plan.Refused] is empty.
-func Make(p *Project) Plan {
-	m := &maker{Project: p, plan: Plan{Project: p.Name}}
+func Make(p *Project) Plan { return MakeFor(p, Deployed{}) }
+
+// MakeFor is like [Make] for a project that the cluster knows. What is mounted there stays mounted.
+func MakeFor(p *Project, deployed Deployed) Plan {
+	m := &maker{Project: p, plan: Plan{Project: p.Name}, deployed: deployed}
 	m.checkKeys()
 	m.checkNetworks()
 	m.resolveNetworkOwners()
@@ -120,6 +124,7 @@ func Make(p *Project) Plan {
 		m.plan.Disabled = append(m.plan.Disabled, JobName(p.Name, name))
 	}
 	m.values()
+	m.keepMounts()
 	return m.plan
 }
 

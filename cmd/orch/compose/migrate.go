@@ -33,7 +33,7 @@ func (m *maker) findMigratable() {
 		for i, v := range s.Volumes {
 			dir := path.Clean(v.Source)
 			at := []string{"services", name, "volumes", fmt.Sprint(i)}
-			_, distributed := m.distributed[bindMount{dir, path.Clean(v.Target)}]
+			_, distributed := m.distributed[useOf(v)]
 			if v.Type != types.VolumeTypeBind || distributed || IsSystemPath(dir) {
 				continue
 			}
@@ -112,7 +112,7 @@ func (m *maker) nested(dir string) string {
 	for _, s := range m.Services {
 		for _, v := range s.Volumes {
 			other := path.Clean(v.Source)
-			_, distributed := m.distributed[bindMount{other, path.Clean(v.Target)}]
+			_, distributed := m.distributed[useOf(v)]
 			if v.Type == types.VolumeTypeBind && !distributed && !IsSystemPath(other) && areNested(dir, other) {
 				return other
 			}

@@ -90,8 +90,11 @@ func (d *command) addArguments(args []string) {
 }
 
 // makePlan sets d.plan to those services of d.project that the command is about.
-func (d *command) makePlan() error {
-	d.plan = compose.Make(d.project)
+func (d *command) makePlan() error { return d.makePlanFor(compose.Deployed{}) }
+
+// makePlanFor is makePlan with what the cluster knows about the project.
+func (d *command) makePlanFor(deployed compose.Deployed) error {
+	d.plan = compose.MakeFor(d.project, deployed)
 	d.plan.SetBuildArgs(d.builds.args, d.project.Environment)
 	if len(d.source.Services) == 0 {
 		return nil
@@ -117,6 +120,11 @@ func (d *command) report(done string) error {
 	for _, text := range d.project.Warnings {
 		d.say("warning: %s", text)
 	}
+	return d.reportFindings(done)
+}
+
+// reportFindings is report for the findings of d.plan alone.
+func (d *command) reportFindings(done string) error {
 	for _, f := range d.plan.Warnings(enforcesSELinux()) {
 		d.say("warning: %s", f)
 	}
