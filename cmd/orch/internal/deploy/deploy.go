@@ -280,6 +280,9 @@ func (d *command) check(ctx context.Context, c cli.Client) error {
 	if err := d.readJobs(ctx, c); err != nil {
 		return err
 	}
+	if err := d.keepMounts(ctx, c); err != nil {
+		return err
+	}
 	if err := d.checkOrigin(); err != nil {
 		return err
 	}

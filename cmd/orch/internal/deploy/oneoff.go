@@ -107,6 +107,9 @@ func (d *command) oneOff(ctx context.Context, c cli.Client, name string, start f
 	if err := d.readJobs(ctx, c); err != nil {
 		return job, err
 	}
+	if err := d.keepMounts(ctx, c); err != nil {
+		return job, err
+	}
 	runs, idle, err := d.needsOfOneOff(name)
 	if err != nil {
 		return job, err
