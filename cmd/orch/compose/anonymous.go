@@ -33,8 +33,8 @@ func (p part) mountAnonymous(v *api.Volume) {
 	}
 }
 
-// Deployed is what a cluster has of a project.
-type Deployed struct {
+// Stored is what a cluster has of a project.
+type Stored struct {
 	Jobs    map[string]api.Job // by name
 	Volumes []api.VolumeCopy
 }
@@ -51,7 +51,7 @@ func (p *Project) HasAnonymous() bool {
 
 // NameAnonymous gives those anonymous volumes of plan the name of a shared volume that have it in the cluster, or are new and shared.
 // OneOff names a service that runs as a one-off command, and so gets new volumes in any case.
-func (p *Project) NameAnonymous(plan *Plan, has Deployed, oneOff string) {
+func (p *Project) NameAnonymous(plan *Plan, has Stored, oneOff string) {
 	for _, name := range p.ServiceNames() {
 		s := p.Services[name]
 		for _, v := range s.Volumes {
@@ -69,7 +69,7 @@ func (p *Project) NameAnonymous(plan *Plan, has Deployed, oneOff string) {
 }
 
 // takesSharedName reports whether the anonymous volume of s that can have the names of own and shared gets that of shared.
-func (p *Project) takesSharedName(s types.ServiceConfig, own, shared api.Volume, has Deployed) bool {
+func (p *Project) takesSharedName(s types.ServiceConfig, own, shared api.Volume, has Stored) bool {
 	stored := has.Jobs[JobName(p.Name, s.Name)]
 	if stored.Mounts(own.Source) != stored.Mounts(shared.Source) {
 		return stored.Mounts(shared.Source)

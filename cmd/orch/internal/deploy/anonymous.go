@@ -26,7 +26,7 @@ func (d *command) nameAnonymous(ctx context.Context, c cli.Client) error {
 	if d.source.OneOff {
 		oneOff = d.source.Services[0]
 	}
-	d.project.NameAnonymous(&d.plan, compose.Deployed{Jobs: d.jobs, Volumes: volumes}, oneOff)
+	d.project.NameAnonymous(&d.plan, compose.Stored{Jobs: d.jobs, Volumes: volumes}, oneOff)
 	return nil
 }
 
