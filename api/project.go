@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -78,6 +80,46 @@ type ReleasedService struct {
 	Changed []string        `json:"changed,omitempty"` // the fields of the job that the release has changed, and the paths of such files
 	Active  bool            `json:"active,omitempty"`  // the job has this release now
 	Spec    *Job            `json:"spec,omitempty"`    // only if one release was asked for
+	// End is "completed" or "stopped" once this version of the service has stopped running. It is empty while the version runs, if an
+	// update has replaced it, and if no node of a release that records this saw it end.
+	End ServiceEnd `json:"end,omitempty"`
+}
+
+// ServiceEnd says why a version of a service has stopped running.
+type ServiceEnd string
+
+// The ends of a service.
+const (
+	ServiceCompleted ServiceEnd = "completed" // all its tasks have exited by themselves with code 0, as those of a one-time import do
+	ServiceStopped   ServiceEnd = "stopped"   // it was stopped or removed before that
+)
+
+// builtTag matches the tag that orch deploy gives an image after a build.
+var builtTag = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// BuildID returns the short ID of the job's image if its project has built that image, and otherwise "".
+func (j Job) BuildID() string {
+	tag := j.Image[strings.LastIndexByte(j.Image, ':')+1:]
+	built := j.Labels[LabelBuild] != "" || builtTag.MatchString(tag) // only the service with the key build has the label
+	if !built || j.Pull != "never" {
+		return ""
+	}
+	return tag
+}
+
+// ImageData returns the paths that the job's image declares as VOLUME, given all volumes of the cluster. A rollback of a project treats
+// them as data. It returns nil if the project builds the image, since such a VOLUME is mostly inherited from a base image.
+func (j Job) ImageData(volumes []VolumeCopy) (paths []string) {
+	if j.BuildID() != "" {
+		return nil
+	}
+
+	for _, v := range volumes {
+		if v.Path != "" && slices.Contains(v.Jobs, j.Name) {
+			paths = append(paths, v.Path)
+		}
+	}
+	return paths
 }
 
 // ReleaseQuery says what to list of the releases of a project.

@@ -67,8 +67,9 @@ func (e *Edit) Lock(r api.LockRequest) api.ProjectLock {
 	return api.ProjectLock{Granted: !next.Removed, By: next.Deployer, Since: next.Since}
 }
 
-// Tend does what no command is there for. It marks the newest release as good once it is, and removes the releases of a project that is
-// gone, since their variables may be secret. wholeTable says that a job which the node does not know does not exist.
+// Tend does what no command is there for. It marks the newest release as good once it is, notes which services have ended, and
+// removes the releases of a project that is gone, since their variables may be secret. wholeTable says that a job which the node does not
+// know does not exist.
 func (e *Edit) Tend(wholeTable bool) {
 	switch newest := e.newest(); {
 	case newest == nil:
@@ -80,6 +81,8 @@ func (e *Edit) Tend(wholeTable bool) {
 	case e.hasBecomeGood(newest):
 		e.change(newest).Outcome = api.DeploySucceeded
 	}
+
+	e.noteEnds()
 }
 
 // change returns the next version of r, for the caller to modify.

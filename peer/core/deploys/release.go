@@ -170,6 +170,8 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		return
 	}
 	good := e.current()
+	// A rollback that keeps all mounts may change no job. It is recorded all the same, so that the next one goes further back.
+	goesFurther := good != nil && r.BackTo != 0 && r.BackTo != good.Number && r.BackTo != good.BackTo
 	r = e.change(r)
 	r.Outcome = end.Outcome
 	r.Services = slices.DeleteFunc(r.Services, func(s record.ReleasedService) bool {
@@ -182,7 +184,7 @@ func (e *Edit) End(end api.ReleaseEnd) {
 			r.BackTo = good.Number
 		}
 	}
-	if i := slices.Index(e.releases, r); i > 0 && e.repeats(r, e.releases[i-1]) {
+	if i := slices.Index(e.releases, r); i > 0 && !goesFurther && e.repeats(r, e.releases[i-1]) {
 		if before := e.releases[i-1]; before.Outcome != api.DeploySucceeded {
 			e.change(before).Outcome = r.Outcome
 		}

@@ -115,6 +115,7 @@ func (p *Project) List() []api.ProjectRelease {
 			}
 			shown.Services = append(shown.Services, api.ReleasedService{
 				Service: s.DeployedService, ETag: s.ETag, Added: s.Added, Changed: s.Changed, Active: active[s.Job] == r, Spec: spec,
+				End: s.End,
 			})
 		}
 		out = append(out, shown)

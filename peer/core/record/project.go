@@ -54,6 +54,8 @@ type ReleasedService struct {
 	Carried bool     `json:"carried,omitempty"` // the deploy leaves the job as it is
 	Added   bool     `json:"added,omitempty"`
 	Changed []string `json:"changed,omitempty"`
+
+	End api.ServiceEnd `json:"end,omitempty"` // outlasts the records of the job, so that a rollback repeats no one-time service
 }
 
 // ProjectReleaseKind declares the records r/PROJECT/ID.
