@@ -38,13 +38,19 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 	if err != nil {
 		return nil, err
 	}
+
+	volumes, err := p.service.Volumes(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	for _, listed := range list {
 		whole, err := source.ProjectReleases(ctx, project, api.ReleaseQuery{Number: listed.Number})
 		if err != nil {
 			return nil, err
 		}
 		if len(whole) > 0 { // or else it was dropped meanwhile
-			all = append(all, newRelease(whole[0], project, jobs, viewerOf(ctx)))
+			all = append(all, newRelease(whole[0], project, jobs, volumes, viewerOf(ctx)))
 		}
 	}
 	if len(all) > 0 && !slices.ContainsFunc(all[0].Services, func(s api.ReleasedService) bool { return !s.Active }) {
@@ -53,7 +59,7 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 	return all, nil
 }
 
-func newRelease(of api.ProjectRelease, project string, jobs []api.Job, who viewer) release {
+func newRelease(of api.ProjectRelease, project string, jobs []api.Job, volumes []api.VolumeCopy, who viewer) release {
 	r := release{ProjectRelease: of, Project: project}
 	allowed := who.Has(inProject(project))
 	for _, s := range r.Services {
@@ -62,7 +68,8 @@ func newRelease(of api.ProjectRelease, project string, jobs []api.Job, who viewe
 		}
 		allowed = allowed && who.mayRun(*s.Spec)
 		now := jobNamed(jobs, s.Service.Job)
-		if (now.Writes() || s.Spec.Writes()) && now.PinnedImage() != s.Spec.PinnedImage() {
+		hasData := now.Writes() || s.Spec.Writes() || len(now.ImageData(volumes)) > 0
+		if hasData && now.PinnedImage() != s.Spec.PinnedImage() {
 			r.WithData = append(r.WithData, s.Service.Name)
 		}
 	}

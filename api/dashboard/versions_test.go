@@ -235,6 +235,24 @@ func TestReleases(t *testing.T) {
 	shows(t, newShop(), "?project=shop", "shop-db", "This node keeps no releases of projects.")
 }
 
+// withImageVolume is a shop whose database has no mounts, and keeps its data in a VOLUME of its image.
+type withImageVolume struct{ *deployed }
+
+func (withImageVolume) Volumes(context.Context) ([]api.VolumeCopy, error) {
+	return []api.VolumeCopy{{Name: "0a1b", Path: "/data", Jobs: []string{"shop-db"}}}, nil
+}
+
+func TestRollbackOffersTheImageOfAServiceWithAVolume(t *testing.T) {
+	d := newDeployed()
+	for i := range d.versions {
+		d.versions[i].Volumes = nil
+	}
+	d.job = d.versions[0]
+
+	shows(t, d, "?project=shop", `data-release="1" data-with-data=""`)
+	shows(t, withImageVolume{d}, "?project=shop", `data-release="1" data-with-data="db"`)
+}
+
 func TestFilter(t *testing.T) {
 	d := newDeployed()
 	d.alerts = []api.Alert{{Job: "blog-web", Project: "blog", Message: "blog-web ends"}, {Node: "n2", Message: "n2 is away"}}

@@ -278,6 +278,9 @@ func (d *command) restartIfDue(ctx context.Context, c cli.Client, s *rollout, be
 	}
 	if j.Retried || s.staysDown(before) {
 		s.changed = true
+		if d.purpose == toRollBack && w.Job.Schedule != "" { // a rollback resumes the schedule, and begins no run
+			return c.Restart(ctx, w.Job.Name, api.WriteOptions{NoRun: true})
+		}
 		return restartJob(ctx, c, w.Job, j.Retried)
 	}
 	if !d.recreates(s.Service) || w.Job.Template != before.Job.Template {

@@ -81,7 +81,8 @@ func TestNodeDirectory(t *testing.T) {
 		testkit.Must(t, os.Rename(first, second))
 		h.want("deploy --node-directory "+n2+":"+second, exit.Done)
 		h.wantData(n2, second+"/data")
-		h.want("rollback -p shop", exit.Refused, "would start with an empty "+first+"/data")
+		h.want("rollback -p shop", exit.Done, "web keeps "+second+"/data at /data")
+		h.wantData(n2, second+"/data")
 		h.want("deploy --without-data", exit.Done, "made an empty directory")
 		h.wantData(n2, first+"/data")
 

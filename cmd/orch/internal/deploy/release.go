@@ -27,7 +27,7 @@ func (d *command) applyAsRelease(ctx context.Context, cmd *cobra.Command, c cli.
 	}
 	err := d.apply(ctx, cmd, c)
 	d.endRelease(ctx, d.outcome(ctx, err))
-	if err != nil && d.atomic && ctx.Err() == nil {
+	if err != nil && d.undoesFailure() && ctx.Err() == nil {
 		return append(cli.ErrorsIn(err), cli.ErrorsIn(d.undo(ctx, cmd, c))...)
 	}
 	return err
@@ -60,7 +60,7 @@ func (d *command) endRelease(ctx context.Context, outcome api.DeployOutcome) {
 // outcome returns what the error of apply means for the release. One that the command only gave up waiting for may still become good.
 func (d *command) outcome(ctx context.Context, err error) api.DeployOutcome {
 	fails := func(err error) bool {
-		return d.atomic || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
+		return d.undoesFailure() || exit.Code(err) != exit.Waiting && exit.Code(err) != exit.Unreachable
 	}
 	switch {
 	case err == nil && !d.detach:
@@ -71,6 +71,9 @@ func (d *command) outcome(ctx context.Context, err error) api.DeployOutcome {
 	return api.DeployUnwatched
 }
 
+// undoesFailure reports whether the command is a deploy with --atomic, and not the rollback that follows one.
+func (d *command) undoesFailure() bool { return d.atomic && d.purpose != toRollBack }
+
 // undo takes the project back to its last good release, after a deploy with --atomic has failed.
 func (d *command) undo(ctx context.Context, cmd *cobra.Command, c cli.Client) error {
 	good := currentOf(d.releases)
@@ -80,7 +83,7 @@ func (d *command) undo(ctx context.Context, cmd *cobra.Command, c cli.Client) er
 	}
 	d.say("--atomic: the deploy has failed")
 	back := Rollback{Project: d.plan.Project, Release: good.Number, WithImage: d.withImage, Timeout: d.timeout}.command(d.env)
-	back.lock = d.lock
+	back.lock, back.atomic = d.lock, true
 	patience := time.Duration(d.timeout)
 	if patience > 0 { // a migration that has just outlasted it may keep its service stopped
 		patience = max(patience, defaultTimeout)

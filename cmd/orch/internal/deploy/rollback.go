@@ -105,14 +105,15 @@ func (d *command) checkRollback(ctx context.Context, c cli.Client) error {
 			WithHint("orch history -p %s lists the others, and orch deploy tries its files again", project)
 	}
 	d.target = &found[0]
-	later := slices.DeleteFunc(all, func(r api.ProjectRelease) bool { return r.Number <= number })
+
 	if err := d.checkFailedValues(ctx, c); err != nil {
 		return err
 	}
-	if err := d.readScales(ctx, c, later); err != nil {
+	facts, err := d.readRollbackFacts(ctx, c, all)
+	if err != nil {
 		return err
 	}
-	if err := d.planRollback(later); err != nil {
+	if err := d.planRollback(facts); err != nil {
 		return err
 	}
 	return d.checkContents(ctx, c)
@@ -147,25 +148,6 @@ func (d *command) checkFailedValues(ctx context.Context, c cli.Client) error {
 	}
 	return nil
 }
-
-// readScales adds the specifications of their jobs to those of the releases in which a deploy has changed a number of tasks.
-func (d *command) readScales(ctx context.Context, c cli.Client, releases []api.ProjectRelease) error {
-	for i, r := range releases {
-		if r.Found || !slices.ContainsFunc(r.Services, isRescaled) {
-			continue
-		}
-		whole, err := Releases(ctx, c, d.plan.Project, api.ReleaseQuery{Number: r.Number})
-		if err != nil {
-			return err
-		}
-		if len(whole) > 0 {
-			releases[i] = whole[0]
-		}
-	}
-	return nil
-}
-
-func isRescaled(s api.ReleasedService) bool { return slices.Contains(s.Changed, "replicas") }
 
 // checkContents fails if an image, a directory or a file of the planned jobs is gone.
 func (d *command) checkContents(ctx context.Context, c cli.Client) error {
@@ -246,8 +228,8 @@ func (d *command) stop(ctx context.Context, c cli.Client, name, why string) erro
 	return j.UntilGone(ctx, before)
 }
 
-// withImageCommand returns the command that goes back to d.target with the images that this one has kept.
-func (d *command) withImageCommand() string {
-	names := strings.Join(slices.Concat(d.withImage, d.keptImages), ",")
+// withImageCommand returns the command that repeats this rollback, and also takes back the images of these services.
+func (d *command) withImageCommand(services []string) string {
+	names := strings.Join(slices.Concat(d.withImage, services), ",")
 	return fmt.Sprintf("orch rollback -p %s %d --with-image %s", d.plan.Project, d.target.Number, names)
 }

@@ -3,53 +3,101 @@ package deploy
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 )
 
-// planRollback makes d.plan of d.target, which the later releases have followed. The jobs that these have added become orphans.
-func (d *command) planRollback(later []api.ProjectRelease) error {
-	d.described = map[string]api.DeployedService{}
-	for _, s := range d.target.Services {
-		if s.Spec == nil {
-			return d.lacks("its version of " + s.Service.Name)
-		}
-		d.described[s.Service.Job] = s.Service
-		if !slices.Contains(d.keptValues, s.Service.Job) {
-			d.planService(s, later)
-		}
+// A rollbackService is a service of the target release that a rollback may write.
+type rollbackService struct {
+	name    string
+	exists  bool    // the cluster has its job
+	target  api.Job // its version in the target release
+	current api.Job // its present version, or its last one, with the storage of the last good release
+	next    api.Job // target with the storage of current
+
+	imageData []string // see [api.Job.ImageData]
+	stays     bool     // it keeps the version current, for the sake of its image
+	staysWith string   // the service with data whose image it shares, if that is why it stays
+}
+
+// result returns the version that the service has after the rollback.
+func (s *rollbackService) result() api.Job {
+	if s.stays {
+		return s.current
+	}
+	return s.next
+}
+
+// planRollback makes d.plan of d.target. The jobs that later releases have added become orphans.
+func (d *command) planRollback(facts rollbackFacts) error {
+	if err := d.checkWithImage(facts.history); err != nil {
+		return err
+	}
+	services, err := d.servicesToRollBack(facts)
+	if err != nil {
+		return err
+	}
+	if err := d.keepImages(services, facts.history); err != nil {
+		return err
+	}
+
+	for _, s := range services {
+		d.planService(s, facts.history)
 	}
 	for name, job := range d.jobs {
 		_, released := d.described[name]
-		added := !released && hasService(later, name, func(s api.ReleasedService) bool { return s.Added })
+		added := !released && hasService(facts.history.later(), name, func(s api.ReleasedService) bool { return s.Added })
 		if !d.plan.Has(name) && (!added || ended(job) || isStopped(job)) {
 			d.plan.Disabled = append(d.plan.Disabled, name)
 		}
 	}
 	orderServices(d.plan.Services, d.target.Services)
-	return d.checkImagesOfData(later)
+	return d.checkImagesOfData()
 }
 
-// planService adds s to the plan, unless it is a migration, or has data and would get another image.
-func (d *command) planService(s api.ReleasedService, later []api.ProjectRelease) {
-	name, job := s.Service.Name, s.Spec.Spec()
-	now, exists := d.jobs[job.Name]
-	if isMigration(*d.target, s, now) {
-		d.migrations = append(d.migrations, job.Name)
-		d.say("%s is not run again: what it has done to data stays", name)
-		return
+// servicesToRollBack returns the services of d.target, except those that run once and those in d.keptValues.
+func (d *command) servicesToRollBack(facts rollbackFacts) (services []*rollbackService, _ error) {
+	d.described = map[string]api.DeployedService{}
+	for _, released := range d.target.Services {
+		if released.Spec == nil {
+			return nil, d.lacks("its version of " + released.Service.Name)
+		}
+		d.described[released.Service.Job] = released.Service
+		if !slices.Contains(d.keptValues, released.Service.Job) && !d.skipOneTime(released, facts) {
+			services = append(services, facts.serviceOf(released))
+		}
 	}
-	if exists && (now.Writes() || job.Writes()) && !d.mayGetImage(name, job, now) {
-		d.keptImages = append(d.keptImages, name)
-		d.say("%s stays as it is, with %s, since it has data", name, now.Image)
-		return
+
+	var writers []api.Job
+	for _, s := range services {
+		writers = append(writers, s.current)
 	}
-	if jobspec.KeepCopies(&job, now) {
-		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", name, job.Name, s.Spec.Copies)
+	for _, s := range services {
+		s.next = withStorageOf(s.current, s.target, s.imageData, writers)
+	}
+	return services, nil
+}
+
+// planService adds s to the plan, unless it stays exactly as it is, and says what does not go back.
+func (d *command) planService(s *rollbackService, history releaseHistory) {
+	job := s.result()
+	now := d.jobs[job.Name]
+	d.sayImage(s)
+	d.sayStorage(s, now)
+
+	if s.stays {
+		if s.exists && len(job.Differs(now)) == 0 {
+			return
+		}
+		described := d.described[job.Name]
+		described.Image = history.imageAsWritten(job)
+		d.described[job.Name] = described
+	}
+
+	if jobspec.KeepCopies(&job, now) || job.Copies > s.target.Copies {
+		d.say("%s keeps the copies of its data: orch update %s --copies %d ends them", s.name, job.Name, s.target.Copies)
 	}
 	if jobspec.KeepGuards(&job, now, d.storedJobs()...) {
 		d.say(jobspec.KeptGuards, job.Name)
@@ -57,67 +105,35 @@ func (d *command) planService(s api.ReleasedService, later []api.ProjectRelease)
 	if warning := jobspec.UnpinnedWarning(job, now); warning != "" {
 		d.say("%s", warning)
 	}
-	rescaled := hasService(later, job.Name, func(s api.ReleasedService) bool {
-		return isRescaled(s) && s.Spec != nil && s.Spec.Replicas == now.Replicas
+	job.Replicas = d.planScale(s, job, history)
+	d.plan.Services = append(d.plan.Services, compose.Service{Name: s.name, Job: job})
+}
+
+// planScale returns how many tasks job, the next version of s, gets.
+func (d *command) planScale(s *rollbackService, job api.Job, history releaseHistory) int {
+	now := d.jobs[job.Name]
+	if now.Type != job.Type || now.Replicas == job.Replicas {
+		return job.Replicas
+	}
+
+	rescaled := hasService(history.later(), job.Name, func(r api.ReleasedService) bool {
+		return slices.Contains(r.Changed, "replicas") && r.Spec != nil && r.Spec.Replicas == now.Replicas
 	})
+	addsWriters := job.Replicas > now.Replicas && job.Writes() && !s.target.Writes()
 	switch {
-	case now.Type != job.Type || now.Replicas == job.Replicas:
+	case addsWriters:
+		d.say("%s keeps the scale %d, since further tasks would write to the same data", s.name, now.Replicas)
 	case rescaled:
-		d.say("%s is scaled from %d back to %d", name, now.Replicas, job.Replicas)
+		d.say("%s is scaled from %d back to %d", s.name, now.Replicas, job.Replicas)
+		return job.Replicas
 	default:
-		d.say("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that", name, now.Replicas, job.Name, job.Replicas)
-		job.Replicas = now.Replicas
+		d.say("%s keeps the scale %d, which no release has set: orch scale %s=%d changes that",
+			s.name, now.Replicas, job.Name, job.Replicas)
 	}
-	d.plan.Services = append(d.plan.Services, compose.Service{Name: name, Job: job})
-}
-
-// mayGetImage reports whether job, that of the named service, may run on the data that the job now has written.
-func (d *command) mayGetImage(service string, job, now api.Job) bool {
-	return job.PinnedImage() == now.PinnedImage() || slices.Contains(d.withImage, service) || slices.Contains(d.withImage, job.Name)
-}
-
-// checkImagesOfData fails if --with-image names no service, or if the rollback cannot do without it: a service would take over the data
-// of an orphan that has another image, or nothing else would go back.
-func (d *command) checkImagesOfData(later []api.ProjectRelease) error {
-	for _, name := range d.withImage {
-		named := func(s api.ReleasedService) bool { return s.Service.Name == name || s.Service.Job == name }
-		has := func(r api.ProjectRelease) bool { return slices.ContainsFunc(r.Services, named) }
-		if !has(*d.target) && !slices.ContainsFunc(later, has) {
-			return exit.Usagef("--with-image: release %d has no service %.80q", d.target.Number, name)
-		}
-	}
-	orphans := d.orphans()
-	changes, takesOver := len(orphans) > 0, false
-	for _, s := range d.plan.Services {
-		now, exists := d.jobs[s.Job.Name]
-		starts := !exists || isStopped(now)
-		changes = changes || starts || len(s.Job.Differs(now)) > 0
-		bars := func(name string) bool {
-			return s.Job.BothWrite(d.jobs[name]) != "" && !d.mayGetImage(s.Name, s.Job, d.jobs[name])
-		}
-		if starts && slices.ContainsFunc(orphans, bars) {
-			d.keptImages = append(d.keptImages, s.Name)
-			takesOver = true
-		}
-	}
-	if takesOver || len(d.keptImages) > 0 && !changes {
-		return api.Errorf(api.VolumeDiffers, "an older image may not read the newer data of %s", strings.Join(d.keptImages, ", ")).
-			WithHint("if it does: %s", d.withImageCommand())
-	}
-	return nil
+	return now.Replicas
 }
 
 func isStopped(j api.Job) bool { return j.Status != nil && j.Status.State == api.JobStopped }
-
-// isMigration reports whether s, a service of r whose job is now like that, runs once for a release: it is a batch job without a
-// schedule, or another service waits for its end, or it serves no port and has ended well.
-func isMigration(r api.ProjectRelease, s api.ReleasedService, now api.Job) bool {
-	if s.Spec.Type == api.BatchJob {
-		return s.Spec.Schedule == ""
-	}
-	complete := now.Status != nil && now.Status.State == api.JobComplete
-	return isAwaited(r, s) || complete && len(s.Spec.Ports)+len(s.Spec.Domains) == 0
-}
 
 // hasService reports whether one of the releases has the named job, such that is holds.
 func hasService(releases []api.ProjectRelease, job string, is func(api.ReleasedService) bool) bool {

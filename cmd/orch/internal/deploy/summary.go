@@ -100,7 +100,7 @@ func (d *command) sayWayBack() {
 	switch back := wayBack(d.releases); {
 	case len(d.keptImages) > 0:
 		d.say("warning: not taken back, since an older image may not read newer data: %s. If it does: %s",
-			strings.Join(d.keptImages, ", "), d.withImageCommand())
+			strings.Join(d.keptImages, ", "), d.withImageCommand(d.keptImages))
 	case len(d.followed) > 0:
 		d.say("orch deploy with the earlier files goes back")
 	case newest.State == api.ReleaseFailed && newest.BackTo != 0 && good != nil && good.Number != back:

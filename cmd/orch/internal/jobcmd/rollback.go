@@ -42,8 +42,9 @@ The files that orch deploy sent with that version come back too. A secret that w
 with orch secret create since then keeps its value, and domains keep their guards.
 
 With -p, all jobs of a project go back to its last good release before the newest, or to
-the release whose number is the argument. No migration runs again, and a service with data
-gets another image only with --with-image. Services that were added since are stopped.`,
+the release whose number is the argument. That changes code, never data: writable mounts
+stay, nothing that ran once runs again, and a service with data gets another image only
+with --with-image. Services that were added since are stopped.`,
 		Example: `  orch rollback web
   orch rollback web 3
   orch rollback -p shop
