@@ -6,7 +6,10 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/optional"
 )
+
+var taskRestarter = optional.Interface[api.TaskRestarter]{Missing: "this server restarts a task only with the stop timeout of its job"}
 
 // Routes about tasks.
 var (
@@ -24,10 +27,11 @@ var (
 		fails:  taskErrors,
 		about:  "one task (web.3), or one attempt at it (web.3@2)",
 	})
-	restartTask = nameRoute(api.Service.RestartTask, route{
+	restartTask = jsonRoute((*Server).restartTask, route{
 		id: "restartTask", method: "POST", path: "/v1/tasks/{id}/restart",
 		rights: rights{read: no, deploy: ownJobs},
-		fails:  append(slices.Clone(taskErrors), api.NotRunning, api.NotReady, api.NodeUnreachable),
+		query:  []parameter{stopTimeoutParam},
+		fails:  append(slices.Clone(taskErrors), api.NotRunning, api.NotReady, api.NodeUnreachable, api.NotSupported),
 		about:  "restart a task on its node",
 	})
 	moveTask = bodyRoute(api.Service.MoveTask, route{
@@ -50,6 +54,25 @@ func (s *Server) tasks(_ http.ResponseWriter, r *http.Request) ([]api.Task, erro
 		return nil, err
 	}
 	return s.cfg.Service.Tasks(r.Context(), f)
+}
+
+func (s *Server) restartTask(w http.ResponseWriter, r *http.Request) (api.Task, error) {
+	if err := readNoBody(w, r); err != nil {
+		return api.Task{}, err
+	}
+	var o api.WriteOptions
+	if err := readStopTimeout(r.URL.Query(), &o); err != nil {
+		return api.Task{}, err
+	}
+	if o.StopTimeout == nil {
+		return s.cfg.Service.RestartTask(r.Context(), pathName(r))
+	}
+
+	restarter, err := taskRestarter.Of(s.cfg.Service)
+	if err != nil {
+		return api.Task{}, err
+	}
+	return restarter.RestartTaskWith(r.Context(), pathName(r), api.TaskRestart{StopTimeout: o.StopTimeout})
 }
 
 // taskStates are the values of the parameter state.
@@ -82,6 +105,11 @@ func (c *Client) Task(ctx context.Context, id string) (api.Task, error) {
 // RestartTask implements api.Service.
 func (c *Client) RestartTask(ctx context.Context, id string) (api.Task, error) {
 	return restartTask.call(ctx, c, request{name: id})
+}
+
+// RestartTaskWith implements api.TaskRestarter.
+func (c *Client) RestartTaskWith(ctx context.Context, id string, o api.TaskRestart) (api.Task, error) {
+	return restartTask.call(ctx, c, request{name: id, query: stopTimeoutQuery(api.WriteOptions{StopTimeout: o.StopTimeout})})
 }
 
 // MoveTask implements api.Service.

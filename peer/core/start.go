@@ -123,7 +123,7 @@ func (f *nodeFlow) report(c *runtime.Container, err error) {
 }
 
 // restart stops the container old and starts its task again. It fetches the image first: if that fails, the old container goes on.
-func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
+func (f *nodeFlow) restart(old action.Container, grace time.Duration, spec *runtime.Spec) {
 	c := f.core
 	if err := f.fetch(effect.Fetch{Driver: old.Driver, Job: f.start.Key.Job, Spec: *spec}); err != nil {
 		c.notRestarted(f.start, err, f.Now)
@@ -131,7 +131,7 @@ func (f *nodeFlow) restart(old action.Container, spec *runtime.Spec) {
 	}
 	spec.Pull = PullAfterFetch(spec.Pull)
 	c.noteStopAsked(old.ID, f.Now)
-	err := c.endContainer(f.Flow, old, time.Duration(old.Labels.StopTimeout))
+	err := c.endContainer(f.Flow, old, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		c.log.WithField("task", old.Labels.Task()).WithError(err).Warn("restart: stop failed")
@@ -220,8 +220,8 @@ func (c *Core) SecretsOf(j *record.Job, files []api.SecretFile) (values []record
 }
 
 // RestartTask records that a running task of this node restarts in place, and returns the flow that restarts it. It fails if the task
-// does not run here, or is being replaced, started or stopped.
-func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow.Flow, error) {
+// does not run here, or is being replaced, started or stopped. StopTimeout replaces that of the job, unless it is nil.
+func (c *Core) RestartTask(k record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time) (*flow.Flow, error) {
 	id := api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}
 	a, j := c.index.Slot(k), c.index.Jobs[k.Job]
 	refuse := func(format string, args ...any) (*flow.Flow, error) {
@@ -247,8 +247,9 @@ func (c *Core) RestartTask(k record.SlotKey, epoch uint64, now time.Time) (*flow
 	}
 	s := action.Start{Key: k, Epoch: epoch, Restarts: a.Restarts + 1, Why: "asked to"}
 	old := c.listing.Containers[i]
+	grace := time.Duration(*cmp.Or(stopTimeout, &old.Labels.StopTimeout))
 	c.updateSlot(k, epoch, now, func(a *record.Assignment) { markStarting(a, s) })
-	return c.startFlow(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, spec) }).Flow, nil
+	return c.startFlow(s, func(f *nodeFlow, spec *runtime.Spec) { f.restart(old, grace, spec) }).Flow, nil
 }
 
 // notRestarted undoes the record of [Core.RestartTask]: the old container goes on, since the new one could not be started for the reason

@@ -25,12 +25,14 @@ type SlotRequest struct {
 	Slot        int    `json:"slot,omitempty"`
 }
 
-// AttemptRequest names one attempt at a slot.
+// AttemptRequest names the attempt at a slot that [RestartTask] restarts.
 type AttemptRequest struct {
 	Job         string `json:"job,omitempty"`
 	Incarnation int64  `json:"life,omitempty"`
 	Slot        int    `json:"slot,omitempty"`
 	Epoch       uint64 `json:"epoch,omitempty"`
+
+	StopTimeout *api.Duration `json:"stop_timeout,omitempty"` // in place of the job's; nil keeps that
 }
 
 // TimeResponse has the wall clock of the node that serves [Time].
