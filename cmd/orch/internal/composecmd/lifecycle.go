@@ -138,8 +138,9 @@ func newRestartCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restart [SERVICE...]",
 		Short: "Restart the services, without changes of the file",
-		Long: `Restart the services, one task after the other, and wait until they run. Changes of the file need
-orch compose up. A service with a schedule runs now only if it is named.`,
+		Long: `Restart the services, one task after the other, and wait until they run. Running tasks keep their
+containers. Changes of the file need orch compose up. A service with a schedule runs now only if it
+is named.`,
 		Example: "  orch compose restart web",
 	}
 	cmd.Flags().BoolVar(&r.noDeps, "no-deps", false, "do not restart the services that have restart: true in their depends_on")

@@ -2,14 +2,18 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -28,16 +32,15 @@ func (d *command) awaitEarlier(ctx context.Context, c cli.Client, timeout time.D
 	for _, name := range slices.Sorted(maps.Keys(d.jobs)) {
 		announce := func() {
 			waited = true
-			tell(w, "waiting for %s, which an earlier deploy has started. orch logs -f %[1]s · orch stop %[1]s ends it", name)
+			announceEarlier(w, name)
 		}
 		switch job := d.jobs[name]; {
 		case awaited[name]:
 			if err := awaitTries(ctx, w, name, announce); err != nil {
 				return err
 			}
-		case job.Labels[api.LabelPreStartOf] != "" && !job.Attended && !hasEnded(ctx, w, job):
-			announce()
-			if end, err := awaitStep(ctx, w, job); end == stepMayRun {
+		case job.Labels[api.LabelPreStartOf] != "":
+			if err := awaitEarlierStep(ctx, w, job, announce); err != nil {
 				return err
 			}
 		}
@@ -96,4 +99,94 @@ func awaitTries(ctx context.Context, w *progress.Waiter, name string, announce f
 		return leaveRunning(w, name, string(api.Running), err)
 	}
 	return nil
+}
+
+// AwaitPreStart waits until the named jobs may be started. A service that is down must not start while a step of its pre_start runs,
+// since both may write to its data. So it waits for such steps, and for the deploy that runs them, which may begin another one.
+func AwaitPreStart(ctx context.Context, c cli.Client, w *progress.Waiter, names []string) error {
+	steps, err := stepsOfStopped(ctx, c, names)
+	if err != nil || len(steps) == 0 {
+		return err
+	}
+
+	for _, step := range steps {
+		if err := awaitDeploy(ctx, c, w, step.Project()); err != nil {
+			return err
+		}
+	}
+	steps, err = stepsOfStopped(ctx, c, names)
+	if err != nil {
+		return err
+	}
+
+	for _, step := range steps {
+		if err := awaitEarlierStep(ctx, w, step, func() { announceEarlier(w, step.Name) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stepsOfStopped returns the stored steps of pre_start that belong to one of the named jobs, if that is stopped. A deploy does not stop
+// a batch job between its runs, so such a job counts too.
+func stepsOfStopped(ctx context.Context, c cli.Client, names []string) (steps []api.Job, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	jobs, err := c.Jobs(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot restart %s: %w", output.Shorten(strings.Join(names, ", "), 80), err)
+	}
+
+	for _, service := range jobs {
+		if !slices.Contains(names, service.Name) || !isStopped(service) && service.Type != api.BatchJob {
+			continue
+		}
+		for _, step := range jobs {
+			if step.Labels[api.LabelPreStartOf] == service.Name && step.Project() == service.Project() {
+				steps = append(steps, step)
+			}
+		}
+	}
+	return steps, nil
+}
+
+// awaitDeploy waits until the newest release of a project is no longer being deployed.
+func awaitDeploy(ctx context.Context, c cli.Client, w *progress.Waiter, project string) error {
+	announced := false
+	err := w.Poll(ctx, func(ctx context.Context) (bool, error) {
+		all, err := Releases(ctx, c, project, api.ReleaseQuery{})
+		if api.CodeOf(err) == api.NotSupported {
+			return true, nil
+		}
+
+		deploying := len(all) > 0 && all[0].State == api.ReleaseDeploying
+		if deploying && !announced {
+			announced = true
+			tell(w, "waiting for the deploy of %s, which runs pre_start", project)
+		}
+		return !deploying, err
+	})
+
+	if errors.Is(err, progress.ErrTimeout) {
+		tell(w, "The deploy still runs after %s, and nothing was started. orch history -p %s", w.Timeout, project)
+		return exit.Status(exit.Waiting)
+	}
+	return err
+}
+
+// awaitEarlierStep waits for the end of a stored step, and calls announce if it has not ended yet. It fails only if the step may still run.
+func awaitEarlierStep(ctx context.Context, w *progress.Waiter, step api.Job, announce func()) error {
+	if step.Attended || hasEnded(ctx, w, step) { // an attended one only fetches an image
+		return nil
+	}
+
+	announce()
+	if end, err := awaitStep(ctx, w, step); end == stepMayRun {
+		return err
+	}
+	return nil
+}
+
+func announceEarlier(w *progress.Waiter, job string) {
+	tell(w, "waiting for %s, which an earlier deploy has started. orch logs -f %[1]s · orch stop %[1]s ends it", job)
 }

@@ -31,6 +31,11 @@ type jobChange struct {
 	wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
 	// unchanged returns the message for a write that changed nothing. If it is nil, no message is printed.
 	unchanged func(api.Job) string
+
+	// prepare runs before the first write, unless it is nil.
+	prepare func(ctx context.Context, c cli.Client, names []string) error
+	// inPlace may begin to restart the job's tasks in their containers, which takes the place of write and wait. It may be nil.
+	inPlace func(ctx context.Context, c cli.Client, j *progress.Job, before progress.Status) (*progress.RollingRestart, error)
 }
 
 // register adds the flags for output and waiting to cmd, and returns it. If cmd has no RunE, its arguments become the jobs to
@@ -51,8 +56,9 @@ func (ch *jobChange) register(cmd *cobra.Command) *cobra.Command {
 // A jobWritten is a write that the cluster has accepted, with the job's status before it and the waiter for its tasks.
 type jobWritten struct {
 	api.Written
-	before progress.Status
-	job    *progress.Job
+	before  progress.Status
+	job     *progress.Job
+	restart *progress.RollingRestart // nil unless the tasks restart in place; then nothing was written
 }
 
 func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
@@ -66,31 +72,16 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 	return cli.WithClient(ch.env, cmd, func(ctx context.Context, c cli.Client) error {
 		reportEgress := jobview.WatchEgress(ctx, ch.env, c)
 		defer reportEgress()
-		write := func(ctx context.Context, name string) (w jobWritten, err error) {
-			w.job = &progress.Job{Waiter: cli.NewWaiter(ch.env, c, time.Duration(ch.timeout)), Name: name}
-			w.before, err = progress.StatusOf(ctx, c, name)
-			if err != nil {
-				return w, err
+		if ch.prepare != nil {
+			if err := ch.prepare(ctx, c, names); err != nil {
+				return err
 			}
-			w.job.After(w.before)
-			asked := ch.env.Now()
-			w.Written, err = ch.write(ctx, c, name)
-			if err == nil {
-				w.job.Timeout = cli.RolloutTimeout(cmd, w.job.Timeout, w.Job) + ch.timeToStop(cmd, w.before)
-				w.job.Stored(w.Written, ch.env.Now().Sub(asked))
-				if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it
-					fmt.Fprintln(ch.env.Stderr, ch.unchanged(w.Job))
-				}
-			}
-			return w, err
 		}
+
+		write := func(ctx context.Context, name string) (jobWritten, error) { return ch.begin(ctx, cmd, c, name) }
 		finish := func(w jobWritten) (output.List[api.Job], error) {
-			if w.Job.Schedule != "" && (ch.verb == "update" || ch.verb == "roll back") { // only the next run is affected
-				jobview.PrintNextRun(ch.env, w.Job)
-			} else if !ch.detach {
-				if err := ch.wait(ctx, w.job, w.before); err != nil {
-					return output.List[api.Job]{}, err
-				}
+			if err := ch.await(ctx, w); err != nil {
+				return output.List[api.Job]{}, err
 			}
 			if ch.verb == "remove" { // there is nothing left to ask for
 				return output.One(w.Job)
@@ -108,6 +99,50 @@ func (ch *jobChange) run(cmd *cobra.Command, names []string) error {
 		}
 		return cli.ChangeAll(ctx, ch.verb, names, out, write, finish)
 	})
+}
+
+// begin makes the change to the named job, and does not wait for its tasks.
+func (ch *jobChange) begin(ctx context.Context, cmd *cobra.Command, c cli.Client, name string) (w jobWritten, err error) {
+	w.job = &progress.Job{Waiter: cli.NewWaiter(ch.env, c, time.Duration(ch.timeout)), Name: name}
+	w.before, err = progress.StatusOf(ctx, c, name)
+	if err != nil {
+		return w, err
+	}
+	w.job.After(w.before)
+
+	w.Job = w.before.Job
+	if ch.inPlace != nil {
+		w.restart, err = ch.inPlace(ctx, c, w.job, w.before)
+	}
+	asked := ch.env.Now()
+	if err == nil && w.restart == nil {
+		w.Written, err = ch.write(ctx, c, name)
+	}
+	if err != nil {
+		return w, err
+	}
+
+	w.job.Timeout = cli.RolloutTimeout(cmd, w.job.Timeout, w.Job) + ch.timeToStop(cmd, w.before)
+	if w.restart == nil {
+		w.job.Stored(w.Written, ch.env.Now().Sub(asked))
+	}
+	if ch.unchanged != nil && w.Existed && w.Job.ETag == w.before.Job.ETag { // with another ETag, an earlier try changed it
+		fmt.Fprintln(ch.env.Stderr, ch.unchanged(w.Job))
+	}
+	return w, nil
+}
+
+// await waits for the tasks of a changed job, as far as the command does that.
+func (ch *jobChange) await(ctx context.Context, w jobWritten) error {
+	switch {
+	case w.restart != nil:
+		return w.restart.Finish(ctx, ch.detach)
+	case w.Job.Schedule != "" && (ch.verb == "update" || ch.verb == "roll back"): // only the next run is affected
+		jobview.PrintNextRun(ch.env, w.Job)
+	case !ch.detach:
+		return ch.wait(ctx, w.job, w.before)
+	}
+	return nil
 }
 
 // showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.

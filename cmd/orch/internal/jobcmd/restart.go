@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
@@ -29,6 +30,10 @@ func NewRestartCommand(env *cli.Env) *cobra.Command {
 			return j.UntilReached(ctx, before.Templates())
 		},
 	}
+	ch.inPlace = ch.restartInPlace
+	ch.prepare = func(ctx context.Context, c cli.Client, names []string) error {
+		return deploy.AwaitPreStart(ctx, c, cli.NewWaiter(env, c, time.Duration(ch.timeout)), names)
+	}
 	ch.write = func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 		return ch.endTasks(ctx, name, func(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
 			o.NoRun = noRun
@@ -44,7 +49,10 @@ func NewRestartCommand(env *cli.Env) *cobra.Command {
 		Use:   "restart JOB|TASK...",
 		Short: "Start stopped jobs, or restart the tasks of running ones",
 		Long: `Start stopped jobs, or restart the tasks of running jobs one after the other, and
-wait until all run. A single task (web.2) restarts on its node. A batch job whose
+wait until all run. A running task keeps its node, its container and its files. If a task
+of the job has failed or ended, an update is under way, or --pull always finds a newer image,
+all tasks are replaced instead. With -d, the command waits for all tasks but the last.
+A stopped service starts only after a pre_start step that still runs. A batch job whose
 tasks run at most once (--restart no) starts over, with all its tasks. orch logs still
 has what its last three runs before wrote, for a day, and orch ps --all how they ended.
 So does a job with a schedule: it runs now, unless --no-run is given, and then at its times again.`,
