@@ -96,7 +96,7 @@ var (
 		id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart",
 		rights: rights{read: no, deploy: ownJobs},
 		query:  []parameter{stopTimeoutParam, noRunParam},
-		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken),
+		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken, api.VolumeInUse),
 		about:  "start a stopped job, or replace the tasks of a running one",
 	})
 	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{

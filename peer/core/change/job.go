@@ -172,6 +172,9 @@ func Restart(name string, o api.WriteOptions) Change {
 	})
 	again := ch.next
 	ch.next = func(e *Editor, ch Change, old *record.Job, now time.Time) (*record.Job, error) {
+		if err := e.checkPreStart(old, now); err != nil {
+			return nil, err
+		}
 		if old != nil && !old.Removed && (old.Lifecycle().AtMostOnce || old.Lifecycle().Scheduled) {
 			if err := e.mayCreate(); err != nil {
 				return nil, err
