@@ -107,19 +107,31 @@ func (j Job) BuildID() string {
 	return tag
 }
 
-// ImageData returns the paths that the job's image declares as VOLUME, given all volumes of the cluster. A rollback of a project treats
-// them as data. It returns nil if the project builds the image, since such a VOLUME is mostly inherited from a base image.
-func (j Job) ImageData(volumes []VolumeCopy) (paths []string) {
+// ImageData returns the paths that the job's image declares as VOLUME and at which the job mounts nothing but an anonymous volume. A
+// rollback of a project treats them as data. It returns nil if the project builds the image, since such a VOLUME is mostly inherited from
+// a base image. Tasks and volumes may include those of other jobs.
+func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 	if j.BuildID() != "" {
 		return nil
 	}
 
+	for _, t := range tasks {
+		for _, s := range t.Storage {
+			if t.Job == j.Name && s.Declared && !s.ReadOnly {
+				paths = append(paths, s.Path)
+			}
+		}
+	}
+
+	// Nodes up to 0.5.0 report no storage of tasks.
 	for _, v := range volumes {
-		if v.Path != "" && slices.Contains(v.Jobs, j.Name) {
+		if v.Path != "" && slices.Contains(v.Jobs, j.Name) && j.LeavesToImage(v.Path) {
 			paths = append(paths, v.Path)
 		}
 	}
-	return paths
+
+	slices.Sort(paths)
+	return slices.Compact(paths)
 }
 
 // ReleaseQuery says what to list of the releases of a project.

@@ -44,13 +44,22 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 		return nil, err
 	}
 
+	hasData := map[string]bool{}
+	for _, j := range jobs {
+		tasks, err := p.service.Tasks(ctx, api.TaskFilter{Job: j.Name})
+		if err != nil && api.CodeOf(err) != api.JobNotFound {
+			return nil, err
+		}
+		hasData[j.Name] = j.Writes() || len(j.ImageData(tasks, volumes)) > 0
+	}
+
 	for _, listed := range list {
 		whole, err := source.ProjectReleases(ctx, project, api.ReleaseQuery{Number: listed.Number})
 		if err != nil {
 			return nil, err
 		}
 		if len(whole) > 0 { // or else it was dropped meanwhile
-			all = append(all, newRelease(whole[0], project, jobs, volumes, viewerOf(ctx)))
+			all = append(all, newRelease(whole[0], project, jobs, hasData, viewerOf(ctx)))
 		}
 	}
 	if len(all) > 0 && !slices.ContainsFunc(all[0].Services, func(s api.ReleasedService) bool { return !s.Active }) {
@@ -59,7 +68,7 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 	return all, nil
 }
 
-func newRelease(of api.ProjectRelease, project string, jobs []api.Job, volumes []api.VolumeCopy, who viewer) release {
+func newRelease(of api.ProjectRelease, project string, jobs []api.Job, hasData map[string]bool, who viewer) release {
 	r := release{ProjectRelease: of, Project: project}
 	allowed := who.Has(inProject(project))
 	for _, s := range r.Services {
@@ -68,8 +77,7 @@ func newRelease(of api.ProjectRelease, project string, jobs []api.Job, volumes [
 		}
 		allowed = allowed && who.mayRun(*s.Spec)
 		now := jobNamed(jobs, s.Service.Job)
-		hasData := now.Writes() || s.Spec.Writes() || len(now.ImageData(volumes)) > 0
-		if hasData && now.PinnedImage() != s.Spec.PinnedImage() {
+		if (hasData[now.Name] || s.Spec.Writes()) && now.PinnedImage() != s.Spec.PinnedImage() {
 			r.WithData = append(r.WithData, s.Service.Name)
 		}
 	}

@@ -5,11 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -99,16 +97,14 @@ func TestStepsAndOneOffsHaveTheNetworksOfTheirService(t *testing.T) {
 func TestFailedRestartKeepsTheChangeBeforeIt(t *testing.T) {
 	for change, want := range map[string]string{"update r --network n1": "1/n1/", "scale r=2": "2/back,n1/"} {
 		t.Run(change, func(t *testing.T) {
-			asOperator(t, func(t *testing.T, o *operator) {
+			asOperator(t, func(_ *testing.T, o *operator) {
 				o.orch("run --name r --network back,n1 --update-monitor 2s v1", exit.Done)
 				o.orch(change, exit.Done)
 				time.Sleep(time.Minute)
 				o.Play(func(runtime.Spec) fake.Behaviour {
 					return fake.Behaviour{Ends: true, RunFor: time.Second / 2, ExitCode: 1}
 				})
-				o.Did(o.node.Agent.Restart(t.Context(), "r", api.WriteOptions{})) // unlike the command, this writes a version
-				o.Within(time.Minute, "r has rolled back",
-					peertest.JobIs(o.Nodes, "r", func(j api.Job) bool { return j.RolledBack != nil }))
+				o.orch("restart r", exit.Failed, "went back")
 				o.answers("jobs --format {{.Replicas}}/{{range(.Labels)}}{{.}}/{{end}}", exit.Done, want)
 			})
 		})

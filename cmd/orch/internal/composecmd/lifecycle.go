@@ -161,7 +161,7 @@ func (r *restart) translate(p *project, named []string) (sc script, _ error) {
 	if len(jobs) == 0 {
 		sc.note("warning: nothing is there to restart: orch compose up -d deploys the services")
 	}
-	p.restart(&sc, line{"restart"}.value("stop-timeout", r.stopTimeout), jobs, named)
+	p.restart(&sc, line{"restart", "--in-place"}.value("stop-timeout", r.stopTimeout), jobs, named)
 	return sc, nil
 }
 

@@ -29,7 +29,8 @@ func TestRestartKeepsTheContainers(t *testing.T) {
 		want := h.containers()
 
 		for line, grace := range map[string]time.Duration{
-			"compose restart": 5 * time.Second, "compose restart -t 2 web": 2 * time.Second, "restart -d shop-web": 5 * time.Second,
+			"compose restart": 5 * time.Second, "compose restart -t 2 web": 2 * time.Second,
+			"restart --in-place -d shop-web": 5 * time.Second,
 		} {
 			since := h.Now()
 			h.want(line, exit.Done)
@@ -67,7 +68,7 @@ func TestRestartEndsAtTheFirstTaskThatFails(t *testing.T) {
 		h.Script(fake.Behaviour{Ends: true, RunFor: time.Second / 2, ExitCode: 1, Output: []string{"bad config"}})
 
 		since := h.Now()
-		h.want("restart shop-web", exit.Failed, "bad config", "Not restarted: shop-web.1")
+		h.want("restart --in-place shop-web", exit.Failed, "bad config", "Not restarted: shop-web.1")
 		if got, stops := h.containers()[1], len(h.events("shop-web", fake.Stopping, since)); got != want || stops != 1 {
 			t.Errorf("got %d stops and the second container %s, want 1 and %s", stops, got, want)
 		}

@@ -15,7 +15,7 @@ type rollbackFacts struct {
 	history releaseHistory
 	jobs    map[string]api.Job    // the project's jobs, by name
 	volumes []api.VolumeCopy      // of the whole cluster
-	tasks   map[string][]api.Task // by job: the last tasks of the target's services that are stopped or removed
+	tasks   map[string][]api.Task // by job: the tasks of the target's services, also those that have ended
 }
 
 // readRollbackFacts reads what a rollback to d.target needs. All lists the releases of the project.
@@ -42,22 +42,24 @@ func (d *command) readRollbackFacts(ctx context.Context, c cli.Client, all []api
 
 	for _, s := range d.target.Services {
 		name := s.Service.Job
-		if job, exists := d.jobs[name]; exists && !isStopped(job) {
-			continue
-		}
 		facts.tasks[name], err = c.Tasks(ctx, api.TaskFilter{Job: name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
-			return facts, fmt.Errorf("cannot find out how %s has ended: %w", name, err)
+			return facts, fmt.Errorf("cannot list the tasks of %s: %w", name, err)
 		}
 	}
 	return facts, nil
+}
+
+// imageData returns [api.Job.ImageData] for job.
+func (f rollbackFacts) imageData(job api.Job) []string {
+	return job.ImageData(f.tasks[job.Name], f.volumes)
 }
 
 // serviceOf returns a service of the target release with its current version.
 func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService {
 	name := released.Service.Job
 	now, exists := f.jobs[name]
-	s := &rollbackService{name: released.Service.Name, exists: exists, target: released.Spec.Spec(), imageData: now.ImageData(f.volumes)}
+	s := &rollbackService{name: released.Service.Name, exists: exists, target: released.Spec.Spec(), imageData: f.imageData(now)}
 	s.current = f.currentVersion(name)
 
 	// The image of a renamed service is checked when it takes over the data, see [command.checkImagesOfData].
@@ -85,7 +87,7 @@ func (f rollbackFacts) currentVersion(name string) api.Job {
 	stays := func(v api.Volume) bool {
 		return isWritable(v) && !isScratch(job, v) && sameSource(v, mountAt(now, v.Target))
 	}
-	keepsData := slices.ContainsFunc(job.Volumes, stays) || job.BothWrite(now) != "" || len(now.ImageData(f.volumes)) > 0
+	keepsData := slices.ContainsFunc(job.Volumes, stays) || job.BothWrite(now) != "" || len(f.imageData(now)) > 0
 	if job.Writes() && !keepsData {
 		return withStorageOf(job, good, nil, nil)
 	}

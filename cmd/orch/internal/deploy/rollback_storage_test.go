@@ -110,9 +110,10 @@ func TestKindOfARemovedService(t *testing.T) {
 
 func TestVolumeOfABuiltImageIsNoData(t *testing.T) {
 	volumes := []api.VolumeCopy{{Path: "/d", Jobs: []string{"shop-db"}}, {Path: "/other", Jobs: []string{"shop-web"}}}
-	for image, want := range map[string]string{"db:17": "[/d]", "shop-db:0123456789ab": "[]"} {
+	tasks := []api.Task{{Job: "shop-db", Storage: []api.Storage{{Path: "/cache"}, {Path: "/e", Declared: true}}}}
+	for image, want := range map[string]string{"db:17": "[/d /e]", "shop-db:0123456789ab": "[]"} {
 		job := api.Job{Name: "shop-db", Image: image, Pull: "never"}
-		if got := fmt.Sprint(job.ImageData(volumes)); got != want {
+		if got := fmt.Sprint(job.ImageData(tasks, volumes)); got != want {
 			t.Errorf("%s: got %s, want %s", image, got, want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // NewRestartCommand returns the command orch restart.
 func NewRestartCommand(env *cli.Env) *cobra.Command {
-	var noRun bool
+	var noRun, inPlace bool
 	ch := &jobChange{
 		env: env, verb: "restart",
 		wait: func(ctx context.Context, j *progress.Job, before progress.Status) error {
@@ -30,7 +30,6 @@ func NewRestartCommand(env *cli.Env) *cobra.Command {
 			return j.UntilReached(ctx, before.Templates())
 		},
 	}
-	ch.inPlace = ch.restartInPlace
 	ch.prepare = func(ctx context.Context, c cli.Client, names []string) error {
 		return deploy.AwaitPreStart(ctx, c, cli.NewWaiter(env, c, time.Duration(ch.timeout)), names)
 	}
@@ -48,15 +47,16 @@ func NewRestartCommand(env *cli.Env) *cobra.Command {
 	cmd := ch.register(&cobra.Command{
 		Use:   "restart JOB|TASK...",
 		Short: "Start stopped jobs, or restart the tasks of running ones",
-		Long: `Start stopped jobs, or restart the tasks of running jobs one after the other, and
-wait until all run. A running task keeps its node, its container and its files. If a task
-of the job has failed or ended, an update is under way, or --pull always finds a newer image,
-all tasks are replaced instead. With -d, the command waits for all tasks but the last.
+		Long: `Start stopped jobs, or replace the tasks of running jobs one after the other, and
+wait until all run. A single task, such as web.2, is restarted in its container and keeps
+its files. --in-place does that with each task of a job, as orch compose restart does.
+It replaces them after all if one has ended, an update is under way, or --pull always
+finds a newer image. With -d, it waits for all tasks but the last.
 A stopped service starts only after a pre_start step that still runs. A batch job whose
 tasks run at most once (--restart no) starts over, with all its tasks. orch logs still
 has what its last three runs before wrote, for a day, and orch ps --all how they ended.
 So does a job with a schedule: it runs now, unless --no-run is given, and then at its times again.`,
-		Example: "  orch restart web\n  orch restart web.2\n  orch restart -p shop",
+		Example: "  orch restart web\n  orch restart --in-place web\n  orch restart web.2\n  orch restart -p shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			tasks := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !cli.IsTask(arg) })
 			jobs := slices.DeleteFunc(slices.Clone(args), cli.IsTask)
@@ -76,10 +76,15 @@ So does a job with a schedule: it runs now, unless --no-run is given, and then a
 			if len(jobs) == 0 {
 				return nil
 			}
+
+			if inPlace {
+				ch.inPlace = ch.restartInPlace
+			}
 			return ch.run(cmd, jobs)
 		},
 	})
 	cmd.Flags().BoolVar(&noRun, "no-run", false, "let the schedule of a stopped job go on, and begin no run now")
+	cmd.Flags().BoolVar(&inPlace, "in-place", false, "keep the containers of running tasks, and so their files outside volumes")
 	return withProject(env, ch.withStopTimeout(cmd))
 }
 

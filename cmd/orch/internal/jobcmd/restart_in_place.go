@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// To the cluster, the restart of a job is an update: each task gets a new container, perhaps on another node. Users expect what docker
-// restart does, which keeps the container and its files. So the command restarts the tasks of a running service one by one.
+// To the cluster, the restart of a job is an update: each task gets a new container, perhaps on another node. docker restart keeps the
+// container and its files. To do the same, --in-place restarts the tasks of a running service one by one.
 
 // restartInPlace begins to restart the tasks of a service in their containers. It returns nil if the job has to be restarted as a whole.
 func (ch *jobChange) restartInPlace(ctx context.Context, c cli.Client, j *progress.Job,
