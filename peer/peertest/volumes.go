@@ -37,6 +37,9 @@ type VolumeEngine struct {
 	volumes map[string]runtime.Volume
 	mounts  map[string][]api.Volume // by container
 	leases  map[string]*time.Timer  // by container
+
+	kept        map[string]map[string]string  // by container and path, the name of a task volume
+	taskVolumes map[string]runtime.TaskVolume // by name; entries outlast their volumes, which SetKnown can bring back
 }
 
 var (
@@ -52,6 +55,7 @@ func newVolumeEngine(root string, h *handle) *VolumeEngine {
 	return &VolumeEngine{
 		handle: h, root: root,
 		volumes: map[string]runtime.Volume{}, mounts: map[string][]api.Volume{}, leases: map[string]*time.Timer{},
+		kept: map[string]map[string]string{}, taskVolumes: map[string]runtime.TaskVolume{},
 	}
 }
 
@@ -198,12 +202,20 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 			return c, err
 		}
 	}
-	bare := spec
-	bare.Access.Volumes = nil // the fake knows only volumes of its own
-	c, err = e.handle.Start(ctx, bare, progress)
+
+	c, err = e.handle.Start(ctx, withoutSources(spec), progress)
 	if err != nil {
 		return c, err
 	}
+	ofTask, err := e.mountTaskVolumes(spec, c)
+	if err != nil {
+		return c, err
+	}
+	for _, v := range ofTask {
+		mounts = append(mounts, v)
+		named = append(named, v.Volume)
+	}
+
 	e.mu.Lock()
 	e.mounts[c.ID] = named
 	e.mu.Unlock()
@@ -213,10 +225,21 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 	return c, e.Lease(ctx, []string{c.ID}, until)
 }
 
+// withoutSources returns spec with only the targets of its mounts, since the fake driver has none of the engine's volumes.
+func withoutSources(spec runtime.Spec) runtime.Spec {
+	spec.Access.Volumes = slices.Clone(spec.Access.Volumes)
+	for i, v := range spec.Access.Volumes {
+		spec.Access.Volumes[i] = api.Volume{Target: v.Target}
+	}
+	return spec
+}
+
 // A Mount is a volume, a view of a replica or a directory that a container has.
 type Mount struct {
 	api.Volume
 	Dir string // where its files really are; a directory of the node may be missing
+
+	OfTask bool // it is a task volume, which the engine has added to the mounts of the specification
 }
 
 // resolve returns the mounts of a container that is about to start, and has the views of replicas made.
@@ -231,11 +254,11 @@ func (e *VolumeEngine) resolve(ctx context.Context, spec runtime.Spec) (mounts [
 	for _, v := range spec.Access.Volumes {
 		switch {
 		case v.Named():
-			mounts = append(mounts, Mount{v, e.DirOf(v.Source)})
+			mounts = append(mounts, Mount{Volume: v, Dir: e.DirOf(v.Source)})
 		case v.OfCopy():
-			mounts = append(mounts, Mount{v, views[v.Source]})
+			mounts = append(mounts, Mount{Volume: v, Dir: views[v.Source]})
 		case v.OfNode():
-			mounts = append(mounts, Mount{v, filepath.Join(e.root, v.Source)})
+			mounts = append(mounts, Mount{Volume: v, Dir: filepath.Join(e.root, v.Source)})
 		}
 	}
 	return mounts, nil

@@ -62,7 +62,7 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 	c := &container{behaviour: does, volumes: volumes, ended: make(chan struct{})}
 	c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
 	c.Labels = l
-	c.Kept = does.Kept
+	c.Kept = keptPaths(spec, does.Kept)
 	c.State = runtime.Created
 	if d.containers[c.ID] == nil && d.containers[spec.Again] != nil {
 		c.ID = spec.Again

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
@@ -49,6 +50,23 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 	}
 	delete(d.volumes, name)
 	return ctx.Err()
+}
+
+// keptPaths returns those VOLUME directories of an image that the task's next container inherits, sorted.
+func keptPaths(spec runtime.Spec, declared []string) (paths []string) {
+	if !spec.Keep {
+		return nil
+	}
+
+	for _, path := range declared {
+		mounted := slices.ContainsFunc(spec.Access.Volumes, func(v api.Volume) bool { return v.Target == path })
+		scratch := slices.ContainsFunc(spec.Scratch, func(dir string) bool { return strings.HasPrefix(path+"/", dir+"/") })
+		if !mounted && !scratch {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return paths
 }
 
 // TaskVolumes returns a volume for each directory in [Behaviour.Kept] of each container.
