@@ -27,19 +27,25 @@
 // # An operator's year
 //
 // TestYear uses all features together, through the real commands, on the same machines. Each container appends to a log in each
-// of its mounts, when it starts and every few seconds. A ledger knows the newest log of each volume and directory, and what a
-// person has asked for or accepted. A failure names its check; the constants of type check say what each demands.
+// writable mount and in its own files, when it starts and every few seconds. A ledger knows what each service last wrote at each
+// path, the newest log of each volume and directory, and what the user has asked for or accepted. It learns what is data from the
+// user's flags and files, and never from orch. A failure names its check; the constants of type check say what each demands.
 //
-//	go test ./scenarios/datatest -run TestYear -years 200
-//	go test ./scenarios/datatest -run TestYear -seed 17 -shorten    # prints the steps that matter, as a test
-//	go test ./scenarios/datatest -run TestYear -years 50 -ignore stalled,empty
-//	go test ./scenarios/datatest -run TestYear -years 500 -without gate -failfast    # has to fail
+//	go test ./scenarios/datatest -run 'TestYear$' -years 200
+//	go test ./scenarios/datatest -run 'TestYear$' -years 200 -keep-going | grep ': seed '    # one line for each failed check
+//	go test ./scenarios/datatest -run 'TestYear$' -seed 17 -shorten            # prints the steps that matter, as a test
+//	go test ./scenarios/datatest -run 'TestYear$' -seed 17 -play /tmp/steps    # plays other steps on the same machines
+//	go test ./scenarios/datatest -run 'TestYear$' -years 50 -ignore stalled,empty
+//	go test ./scenarios/datatest -run 'TestYear$' -years 500 -without gate -failfast    # has to fail
+//
+// A failure prints the steps and the story of the year, in which a line with FAILED marks the moment of the finding.
 //
 // A step is a line of text:
 //
 //	orch stop a            a command, on the first machine in reach; it waits 40s unless it has a --timeout
 //	m2: orch stop a        on that machine, also if it is cut off
 //	m2: orch stop a &      the next step does not wait for it
+//	interrupt              presses Ctrl-C in the last command that still runs
 //	wait 90s
 //	crash m1               also: kill (only the agent), isolate, and boot, which ends all three
 //	forecast m1            ends all faults, and checks orch explain --without m1 by a crash; ends one year in 6 (-forecast-every)
@@ -54,7 +60,8 @@
 // A command of orch compose has its flags after its name and its services, and is judged as the command of orch that it stands for.
 //
 // $SRV is a directory that each machine has. In orch volume, $SRV/shop/data is the volume that stands for that directory. The
-// image or config "bad" fails to start, the command "sleep N" ends after N seconds, and the volume "local" is for global jobs.
+// image or config "bad" fails to start, and the images "redis" and "pg" have a VOLUME. The command "sleep N" exits after N seconds.
+// So does "import N", which overwrites the logs in its mounts.
 //
 // A case is a script. All checks run after each step, and again when all faults have ended after the last:
 //
@@ -86,7 +93,12 @@
 //   - check: what has to be true
 //   - seeds, cases: the tests
 //   - year, year_draw, year_steps: TestYear, what it draws, and how steps are played
-//   - year_ledger, year_consent: what tasks have written, and what a person has asked for or accepted
+//   - year_programs: the images and commands of containers, and what they write
+//   - year_layouts, year_paths: the mounts that the user has asked for, and what a service has to find at each path
+//   - year_ledger, year_consent: what each volume and directory has, and what a person has asked for or accepted
+//   - year_once: that one-time services and migrations run only when they may
+//   - year_storage_draw: the draws of anonymous volumes, VOLUMEs, profiles, one-time services and rollbacks
+//   - year_rules: that a year fails without each rule about data
 //   - year_check, year_copies, year_exit: what has to be true of data, of copies, and after a command
 //   - year_exit_settings, year_release: the same for commands about nodes and secrets, and for deploys
 //   - year_receiver, year_doubles, year_absence: what has to be true of messages, that nothing runs twice, and the long ending

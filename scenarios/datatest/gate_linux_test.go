@@ -17,7 +17,7 @@ import (
 )
 
 // scripted plays a script that changes files or containers behind the back of the ledger, which therefore hears of no mount. Each
-// container writes one file. Those of the image "fetch" fail while *fails is true, and the image "redis" has a VOLUME.
+// container writes one file. Those of the image "fetch" fail while *fails is true.
 func scripted(t *testing.T, machines int, script func(y *year, fails *atomic.Bool)) {
 	inYear(t, setup{machines: machines}, func(y *year) {
 		var fails atomic.Bool
@@ -25,9 +25,6 @@ func scripted(t *testing.T, machines int, script func(y *year, fails *atomic.Boo
 			b := behaviour(spec)
 			if spec.Image == "fetch" && fails.Load() {
 				b.ExitCode = 1
-			}
-			if spec.Image == "redis" {
-				b.Kept = []string{"/data"}
 			}
 			return b
 		})
@@ -182,7 +179,7 @@ func TestDataOfAReplacementAreNamed(t *testing.T) {
 			isolate m3`)
 		y.wantOn("redis", y.named("m2"))
 		y.do("boot m3")
-		y.wantAlert(api.AlertDataLeft, "data on m3. What it wrote to /data on m2 meanwhile is in volume redis-")
+		y.wantAlert(api.AlertDataLeft, "data on m3. What it wrote to /data on m2 meanwhile is in volume orch-redis-")
 		y.do("orch status --dismiss")
 		y.do("orch status").want(6, "ran twice")
 		y.do("orch status --dismiss redis")

@@ -18,10 +18,36 @@ func (y *year) absence() {
 	if *absentEvery == 0 || y.seed == 0 || y.seed%*absentEvery != 0 || len(up) < 2 {
 		return
 	}
+	if d := y.dataThatCanFailOver(); d != nil && y.seed%2 == 1 {
+		y.losePrimary(d)
+		y.checkAllClear()
+		return
+	}
+
 	m := cmp.Or(first(where(up, func(m *machine) bool { return len(m.running("")) > 0 })), up[0])
 	y.tell("the operator is away, and %s fails twice", m)
 	y.relapse(m, y.seed%2 == 0)
 	y.checkAllClear()
+}
+
+// dataThatCanFailOver returns a volume that has copies and a running writer, or nil.
+func (y *year) dataThatCanFailOver() *data {
+	return first(where(y.allData(), func(d *data) bool {
+		return d.judged() && d.home.reachable() && len(d.held) > 0 && len(y.writersOf(d)) > 0
+	}))
+}
+
+// losePrimary has the primary of d fail, and stay away for longer than the receiver may stay uninformed.
+func (y *year) losePrimary(d *data) {
+	lost := d.home
+	y.tell("the operator is away, and %s fails for long", lost)
+	lost.crash()
+	y.idle(toldWithin + news)
+
+	if now := y.homeOf(d.volume); now != nil && now != lost {
+		y.checkFailoverTold(d.volume)
+	}
+	lost.boot()
 }
 
 // relapse has m reboot slowly, and then lose its line or its power for long.

@@ -31,7 +31,8 @@ func (y *year) addressDiffers(c *call) string {
 	listed, err := c.on.Agent.FloatingAddresses(y.t.Context())
 	has := slices.ContainsFunc(listed, func(a api.FloatingAddress) bool { return a.Address == c.operand(0) })
 	added := c.verb == "address add" && has && len(holders) == 1
-	removed := c.verb == "address rm" && !has && (len(holders) == 0 || c.says("does not answer"))
+	informed := where(holders, func(n *peertest.Node) bool { return !y.named(n.Name).troubledSince(c.began) })
+	removed := c.verb == "address rm" && !has && (len(informed) == 0 || c.on.troubledSince(c.began))
 	if err == nil && (added || removed) {
 		return ""
 	}

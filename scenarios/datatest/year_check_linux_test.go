@@ -45,6 +45,13 @@ func (y *year) checkStarts() {
 	if y.mayGiveUp() {
 		return
 	}
+
+	verdicts := y.verdicts
+	y.verdicts = nil
+	for _, judge := range verdicts {
+		judge()
+	}
+
 	doubts := y.doubts
 	y.doubts = nil
 	for _, s := range doubts {
@@ -56,7 +63,9 @@ func (y *year) checkStarts() {
 		case s.was.moving && s.was.harmed && s.found != "" && s.on != s.was.home: // the move goes on with a copy
 		case !s.on.reachable(): // it may be the only one that knows of a failover
 			y.doubts = append(y.doubts, s)
-		case !y.failedOver(s):
+		case y.failedOver(s):
+			s.of.ousted = append(s.of.ousted, s.was.home)
+		default:
 			y.report(checkNewest, "%v starts with %s in %s, want %s as on %s",
 				s.container, lastWrite(s.found), s.of.key, lastWrite(s.was.newest), s.was.home)
 		}
@@ -112,7 +121,7 @@ func (y *year) checkKept() {
 		}
 		return true
 	}
-	if !y.mayGiveUp() && !y.until(time.Minute, kept) {
+	if !y.mayGiveUp() && !y.ignores(checkKept) && !y.until(time.Minute, kept) {
 		y.report(checkKept, "no listed volume or copy has the %s", lost)
 	}
 }
@@ -123,10 +132,12 @@ func (y *year) watch() {
 	asked := y.asked()
 	v := y.viewOf(asked)
 	y.noteHomes(v)
+	y.noteRemovedTasks(v)
 	if y.mayGiveUp() {
 		return
 	}
 	y.noteWishes(v)
+	y.checkUncopied(v)
 	for _, d := range where(y.allData(), (*data).judged) {
 		y.checkTakeover(d, v)
 		inTouch := len(v.volumes) > 0 && !asked.troubledSince(time.Now()) && !d.home.troubledSince(time.Now())
@@ -164,7 +175,7 @@ func (y *year) checkTakeover(d *data, v view) {
 	}
 	j := users[0]
 	shares := func(o api.Job) bool {
-		return o.Name != j.Name && slices.ContainsFunc(j.BindingVolumes(0), o.Mounts)
+		return o.Name != j.Name && slices.ContainsFunc(y.dataOfJobs(j), func(d *data) bool { return o.Mounts(d.volume) })
 	}
 	if slices.ContainsFunc(where(v.jobs, shares), func(o api.Job) bool { return o.Status.State != api.JobStopped }) {
 		return // the volumes of both fail over together, to a machine that can run either
@@ -180,9 +191,9 @@ func (y *year) checkTakeover(d *data, v view) {
 	}
 }
 
-// serves reports whether j is a service that is to run.
+// serves reports whether j is a service that is to run, and is no one-time service.
 func serves(j api.Job) bool {
-	return j.Type == api.ServiceJob && j.Replicas > 0 && j.Status.State != api.JobStopped
+	return j.Type == api.ServiceJob && j.Replicas > 0 && j.Status.State != api.JobStopped && !endsByItself(j.Command)
 }
 
 // excludes reports whether a constraint on the host name keeps j from m.

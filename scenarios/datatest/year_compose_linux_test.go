@@ -23,7 +23,7 @@ func (d dice) withFile() string {
 	if len(d.services) == 0 {
 		return none
 	}
-	return " --file $SRV/" + d.project + "/compose.yaml --project-name shop"
+	return d.shopFile()
 }
 
 // withFileOrName is withFile, or only names the project.
@@ -65,7 +65,7 @@ func (d dice) composeLifecycle() string {
 // composeOnFile draws a command that takes a service from the file as it is now.
 func (d dice) composeOnFile() string {
 	run := "run --rm" + d.withFile() + d.rarely(" --no-deps") + d.of(" db", " "+d.of(d.services...))
-	scaled := d.of(where(d.services, func(name string) bool { return name != "db" })...)
+	scaled := d.of(where(d.services, func(name string) bool { return name != "db" && name != "import" })...)
 	return "m1: orch compose " + d.of(run+" sleep 3", run+" sleep 3", run+" sleep 170 &", "scale "+scaled+d.of("=0", "=2")+d.withFile())
 }
 
@@ -96,17 +96,26 @@ func (c *call) service() string {
 	return name
 }
 
-// services returns the services of the file that c acts on: the one that it names, with those that this needs if c starts them. If it
-// names none, these are all.
-func (c *call) services() []string {
+// services returns the services of its file that c acts on.
+func (c *call) services() []string { return c.servicesIn(c.file) }
+
+// servicesIn returns the services of a file that c acts on: the one that it names, with those that this needs if c starts them. If it
+// names none, these are all whose profiles are enabled.
+func (c *call) servicesIn(file release) []string {
 	name := c.service()
 	if name == "" {
-		return slices.Collect(maps.Keys(c.file.Services))
+		return where(slices.Collect(maps.Keys(file.Services)), func(name string) bool {
+			profiles := file.Services[name].Profiles
+			return len(profiles) == 0 || slices.Contains(profiles, c.value("--profile"))
+		})
 	}
+
+	services := []string{name}
 	if c.mayDeploy() && !c.has("--no-deps") {
-		return append([]string{name}, c.file.Services[name].DependsOn...)
+		services = append(services, file.Services[name].DependsOn...)
+		services = append(services, file.Services[name].lender())
 	}
-	return []string{name}
+	return where(services, func(name string) bool { return name != "" })
 }
 
 // noteFile notes the Compose file of c, and what of it c ships.
@@ -130,20 +139,33 @@ func (c *call) composeJobsIn(v view) []api.Job {
 	services := c.services()
 	return where(v.jobs, func(j api.Job) bool {
 		service := strings.TrimPrefix(cmp.Or(j.Labels[api.LabelPreStartOf], j.Name), "shop-")
-		return j.Project() == "shop" && !j.Attended && (len(services) == 0 || slices.Contains(services, service))
+		oneOff := j.Attended || slices.ContainsFunc(c.y.history, func(o *call) bool { return o.isOneOff() && o.value("--name") == j.Name })
+		return j.Project() == "shop" && !oneOff && (len(services) == 0 || slices.Contains(services, service))
 	})
 }
 
-// volumesOfDown returns the volumes that orch compose down --volumes may delete: those that its services have in the file or in their
-// jobs. A mounted directory is never among them.
-func (y *year) volumesOfDown(c *call) []string {
+// projectVolumes are the named volumes in the Compose files of a year.
+var projectVolumes = []string{"shop_store", "shop_logs", "shop_uploads"}
+
+// volumesOfDown returns the volumes that orch compose down --volumes may delete, and those that it must delete unless another job
+// uses them. A mounted directory is never among them, and neither is a volume that only a one-off command has named.
+func (y *year) volumesOfDown(c *call) (may, must []string) {
+	whole, byName := c.service() == "", c.composeFile() == ""
 	jobs := c.jobsIn(c.before)
-	return where([]string{"shop_store", "shop_logs"}, func(volume string) bool {
-		inFile := slices.ContainsFunc(c.services(), func(service string) bool {
-			return strings.Contains(fmt.Sprint(c.file.Services[service].Volumes), strings.TrimPrefix(volume, "shop_")+":")
-		})
-		return inFile || slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Mounts(volume) })
-	})
+	for _, volume := range projectVolumes {
+		has := func(l layout) bool { return slices.Contains(slices.Collect(maps.Values(l)), volume) }
+		inFile := slices.ContainsFunc(c.services(), func(service string) bool { return has(c.file.layoutOf(service)) })
+		inJob := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Mounts(volume) })
+		earlier := slices.ContainsFunc(y.layouts["shop-"+c.service()], func(a asked) bool { return has(a.layout) })
+
+		if inFile || inJob || whole && byName {
+			must = append(must, volume)
+		}
+		if inFile || inJob || whole || earlier {
+			may = append(may, volume)
+		}
+	}
+	return may, must
 }
 
 // composeDiffers says what a command of orch compose, or a deploy, has asked for by its own words and is not so, or "".
@@ -177,11 +199,12 @@ func (y *year) composeDiffers(c *call, v view) string {
 func (y *year) volumesLeftDiffer(c *call, v view) string {
 	var doomed []string
 	if c.has("--volumes") {
-		doomed = where(y.volumesOfDown(c), func(volume string) bool { return !c.says("volume " + volume + " stays") })
+		_, must := y.volumesOfDown(c)
+		doomed = where(must, func(volume string) bool { return !c.leavesUserOf(volume, v) })
 	}
 	for _, e := range c.before.volumes {
 		switch goes := slices.Contains(doomed, e.Name); {
-		case goes && len(v.entries(e.Name)) > 0:
+		case goes && !e.Adopted && len(v.entries(e.Name)) > 0:
 			return e.Name + " is still listed"
 		case !goes && e.Used && y.dataNamed(e.Name).judged() && v.home(e.Name) == "":
 			return e.Name + " is deleted"

@@ -32,8 +32,8 @@ func (y *year) noteIntent(c *call) {
 	switch {
 	case c.verb == "move":
 		for _, d := range y.groupOf(c) {
-			home := d.home
-			c.effects = append(c.effects, func() { y.noteMove(c, d, home) })
+			home, byHand := d.home, y.isThereByHand(c, d)
+			c.effects = append(c.effects, func() { y.noteMove(c, d, home, byHand) })
 		}
 	case c.has("--without-data"):
 		c.effects = append(c.effects, func() {
@@ -46,7 +46,8 @@ func (y *year) noteIntent(c *call) {
 	case c.verb == "volume rm":
 		y.intendRemoval(c, c.operand(0), y.named(c.value("--node")))
 	case c.name == "compose down" && c.has("--volumes"):
-		for _, volume := range y.volumesOfDown(c) {
+		may, _ := y.volumesOfDown(c)
+		for _, volume := range may {
 			y.intendRemoval(c, volume, nil)
 		}
 	case c.verb == "rm" && c.has("--volumes"):
@@ -74,17 +75,15 @@ func (y *year) groupOf(c *call) []*data {
 
 // noteMove notes what a person has accepted for d, which lay on home, by a move. These are the recipes of volumes.md. A move
 // between healthy machines accepts nothing.
-func (y *year) noteMove(c *call, d *data, home *machine) {
+func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	plain := c.before.home(d.volume) == "" && filepath.IsAbs(d.key)
 	jobs := c.jobsIn(c.before)
-	if c.contested() && c.says("does not take "+d.key+" along") { // the other command may have made a plain directory of it
+	if c.contested() { // the other command may have made a plain directory of it
 		jobs = append(jobs, c.jobsIn(y.viewOf(c.on))...)
 	}
 	for _, j := range jobs {
-		plain = plain || slices.Contains(j.Data(), d.key)
+		plain = plain || slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Type == "bind" && v.Source == d.key })
 	}
-	asItIs := regexp.MustCompile(`has a volume [^:]*` + regexp.QuoteMeta(d.volume) + `[^:]* already`)
-	byHand := d.wanted == 0 && asItIs.MatchString(c.out.String())
 	d.moving = c.code != 0 || c.has("-d")
 	switch {
 	case home == nil:
@@ -97,6 +96,17 @@ func (y *year) noteMove(c *call, d *data, home *machine) {
 	}
 }
 
+// isThereByHand reports whether the target of the move c has a volume of the same name as d, which is neither a copy of d nor a former
+// home. The task uses such a volume as it is, since that is how users move data by hand.
+func (y *year) isThereByHand(c *call, d *data) bool {
+	to := y.named(c.operand(1))
+	if to == nil || d.wanted > 0 || slices.Contains(d.homes, to) {
+		return false
+	}
+	isCopy := slices.ContainsFunc(c.before.entries(d.volume), func(e api.VolumeCopy) bool { return e.Copy && e.NodeName == to.Name })
+	return !isCopy && to.Volumes.DirOf(d.volume) != ""
+}
+
 // outOfReachSince is troubledSince without the time for news.
 func (m *machine) outOfReachSince(at time.Time) bool { return m.troubled(at.Add(news), time.Now()) }
 
@@ -106,8 +116,12 @@ func (y *year) intendRemoval(c *call, name string, from *machine) {
 	for _, m := range y.those(func(m *machine) bool { return from == nil || m == from }) {
 		logs = append(logs, y.logsIn(m.partsOf(name)...)...)
 	}
+	if d := y.dataNamed(name); !d.harmed && slices.Contains(d.ousted, from) && from.Name != c.before.home(name) {
+		logs = nil // the late writes of a former primary have to be set aside
+	}
+
 	c.effects = append(c.effects, func() {
-		if c.verb == "rm" && c.says("volume "+name+" stays") {
+		if c.verb == "rm" && y.outlasts(c, name) {
 			return
 		}
 		for _, d := range y.data { // a volume that was set aside has the logs of another
@@ -124,11 +138,23 @@ func (y *year) intendRemoval(c *call, name string, from *machine) {
 	})
 }
 
+// outlasts reports whether a volume is still there after c has removed jobs with their volumes, or has to be for another job.
+func (y *year) outlasts(c *call, name string) bool {
+	after := y.viewOf(c.on)
+	listed := slices.ContainsFunc(after.entries(name), func(e api.VolumeCopy) bool { return e.Used && e.CreatedAt.Before(c.began) })
+	return listed || !c.contested() && c.leavesUserOf(name, after)
+}
+
+// leavesUserOf reports whether a job mounts a volume both before and after c.
+func (c *call) leavesUserOf(volume string, after view) bool {
+	return slices.ContainsFunc(after.jobs, func(j api.Job) bool { return j.Mounts(volume) && c.before.job(j.Name).Mounts(volume) })
+}
+
 var copiesKey = regexp.MustCompile(`x-orch-copies: (\d+)`)
 
 // noteResult notes what a command that has ended has asked for.
 func (y *year) noteResult(c *call) {
-	if c.refused() {
+	if c.refused {
 		return
 	}
 	for _, effect := range c.effects {

@@ -21,7 +21,9 @@ type wish struct {
 // observed is what has been true of copies at each look.
 type observed struct {
 	silent  time.Time            // since when too few are current, without an alert
+	short   time.Time            // since when too few are current
 	stalled time.Time            // since when one is old, without a fault
+	plain   time.Time            // since when a former one is listed as a plain volume, which has no history
 	held    map[string]time.Time // since when each machine has had one
 }
 
@@ -38,10 +40,10 @@ func (w *wish) lag() time.Duration { return cmp.Or(w.every, time.Minute) + 10*ti
 // patience is longer than an alert about a copy may take.
 func (w *wish) patience() time.Duration { return 2*w.lag() + time.Minute }
 
-// inSuspense reports whether a check of the copies fails if all stays as it is.
-func (d *data) inSuspense() bool {
-	silent := !d.silent.IsZero() && !checkCopies.ignored()
-	stalled := !d.stalled.IsZero() && !checkStalled.ignored()
+// inSuspense reports whether a check of the copies of d fails if all stays as it is.
+func (y *year) inSuspense(d *data) bool {
+	silent := !d.silent.IsZero() && !y.ignores(checkCopies)
+	stalled := !d.stalled.IsZero() && !y.ignores(checkStalled)
 	return d.judged() && (silent || stalled)
 }
 
@@ -96,6 +98,7 @@ func (y *year) upToDate(d *data, v view, age time.Duration) []api.VolumeCopy {
 func (y *year) checkCurrent(d *data, v view) {
 	current := y.upToDate(d, v, d.lag())
 	few := len(current) < d.wanted
+	lasts(&d.short, few)
 	if lasts(&d.silent, few && !y.alerted(d, v)) > d.patience() {
 		y.report(checkCopies, "%s has %d current copies, want %d or an alert", d.key, len(current), d.wanted)
 	}
@@ -141,6 +144,16 @@ func (y *year) checkHistories(d *data, v view) {
 			y.report(checkHistory, "the copy of %s on %s is deleted, and nobody has asked for that", d.key, m)
 		}
 	}
+
+	const handover = 8 * time.Second // a move turns a copy into a plain volume just before that becomes the primary
+	plain := first(where(v.entries(d.volume), func(e api.VolumeCopy) bool { return !e.Copy && !e.Used && !held[e.NodeName].IsZero() }))
+	if lasts(&d.plain, plain.Name != "") > handover {
+		y.report(checkHistory, "the copy of %s on %s has become a plain volume, and nobody has asked for that", d.key, plain.NodeName)
+	} else if plain.Name != "" {
+		d.held = held
+		return
+	}
+
 	copies := where(v.entries(d.volume), func(e api.VolumeCopy) bool { return e.Copy })
 	if len(copies) > d.wanted || time.Since(d.lowered) < 5*time.Second { // one may be about to go
 		return

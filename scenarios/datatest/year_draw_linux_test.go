@@ -23,6 +23,8 @@ type dice struct {
 	advice           []string
 	project          string   // the directory of the Compose project
 	services         []string // in its Compose file
+	database         string   // the name of the image of its service db
+	anonymous        bool     // its services mostly have anonymous volumes
 }
 
 // A theme is a kind of steps. Each year leaves out some themes, so that the others meet more often.
@@ -39,6 +41,7 @@ const (
 	ofSettings
 	ofReleases
 	ofCompose
+	ofStorage
 )
 
 // draws are what a year draws from, each as often as its weight says. A draw returns steps, one in a line. If they have the word
@@ -71,6 +74,12 @@ var draws = []struct {
 	{ofCompose, 12, dice.composeUp},
 	{ofCompose, 16, dice.composeLifecycle},
 	{ofCompose, 6, dice.composeOnFile},
+	{ofStorage, 12, dice.storageUp},
+	{ofStorage, 8, dice.regret},
+	{ofStorage, 6, dice.tool},
+	{ofStorage, 3, dice.teardown},
+	{ofStorage, 3, dice.interruptedMigration},
+	{ofStorage, 6, dice.imageWithVolume},
 	{ofNodes, 7, func(d dice) string { return "orch node drain " + d.victim() + d.rarely(" -d") }},
 	{ofNodes, 5, func(d dice) string { return "orch node " + d.of("resume ", "resume ", "cordon ") + d.of(d.up...) }},
 	{ofNodes, 1, func(d dice) string { return d.spared() + ": orch leave" }},
@@ -78,6 +87,7 @@ var draws = []struct {
 	{ofOutages, 12, func(d dice) string { return d.of("crash ", "kill ", "isolate ", "isolate ") + d.spared() }},
 	{ofOutages, 24, func(d dice) string { return d.of("", "wait 90s\n", "wait 90s\n") + "boot " + d.away() }},
 	{ofOutages, 8, dice.failover},
+	{ofOutages, 4, dice.lostPrimary},
 	{ofOutages, 2, dice.link},
 	{ofOutages, 1, func(d dice) string { return "powercut " + d.of("1m", "20m") }},
 	{ofDisks, 3, func(d dice) string { return "save " + d.victim() + "\nwait 20s" }},
@@ -85,6 +95,7 @@ var draws = []struct {
 	{ofDisks, 2, func(d dice) string { return "prune " + d.victim() + " " + d.of(volumeNames...) }},
 	{ofSideJobs, 8, dice.sideJob},
 	{ofSideJobs, 4, dice.oneOff},
+	{ofSideJobs, 4, dice.globalReader},
 	{ofVolumes, 2, func(d dice) string { return "orch volume create " + d.of(volumeNames...) + " --node " + d.of(d.up...) }},
 	{ofVolumes, 4, func(d dice) string { return "orch volume restore " + d.copied() + " --as old" + d.rarely(" --at 20s") }},
 	{ofVolumes, 2, func(d dice) string { return "orch volume rm " + d.of(volumeNames...) + d.of("", " --node "+d.victim()) }},
@@ -136,6 +147,8 @@ func (y *year) drawAll() {
 
 func (y *year) dice(r *rand.Rand) dice {
 	d := dice{Rand: r, view: y.viewOf(y.asked()), project: "shop"}
+	d.database = []string{"db", "pg"}[y.seed/2%2]
+	d.anonymous = y.seed%7 < 4
 	for _, m := range y.those(func(m *machine) bool { return !m.gone }) {
 		switch {
 		case m.Agent == nil:
@@ -324,7 +337,7 @@ func (d dice) rollback() string {
 }
 
 func (d dice) move() string {
-	name := d.jobWith(func(j api.Job) bool { return j.Writes() && !j.Attended })
+	name := d.jobWith(func(j api.Job) bool { return hasStorage(j) && !j.Attended })
 	targets := slices.Clone(d.up)
 	for _, e := range d.volumes { // most can go wrong where a machine has something of the job
 		if slices.Contains(e.Jobs, name) && slices.Contains(d.up, e.NodeName) {
@@ -388,14 +401,21 @@ func (d dice) deployWith(keys, others string) string {
 		d.of("", " --prune") + d.rarely(d.of(" --dry-run", " --without-data"))
 }
 
-// composeFile draws the step that writes a Compose file, with further keys of the service db, and further services.
+// composeFile draws the step that writes a Compose file, with further keys of the service db, and further services. In these,
+// $DATA stands for the volume or directory of db.
 func (d dice) composeFile(keys, others string) string {
-	const watched = "deploy: {update_config: {monitor: 2s}}" // waiting costs the test most
-	source := d.of("./data", "./data", "./data", "store")
-	services := fmt.Sprintf(`db: {image: "db:%s", `+watched+`, volumes: ["%s:/data"%s]%s}`, d.of("1", "1", "2"), source,
-		d.rarely(`, "logs:/logs"`), d.of("", ", x-orch-copies: 0", ", x-orch-copies: 1", ", x-orch-copies: 1")+keys)
+	const watched = "deploy: {" + quickly + "}"
+	source := d.of("./data", "./data", "store")
+	mounts := d.rarely(`, "logs:/logs"`)
+	if d.anonymous && d.IntN(8) > 0 {
+		mounts += `, "/anon"`
+	}
+
+	services := fmt.Sprintf(`db: {image: "%s:%s", `+watched+`, volumes: ["%s:/data"%s]%s}`, d.database, d.of("1", "1", "2"), source,
+		mounts, d.of("", ", x-orch-copies: 0", ", x-orch-copies: 1", ", x-orch-copies: 1")+keys)
 	services += d.of("", fmt.Sprintf(`, web: {image: "web:1", `+watched+`, volumes: ["%s:/data:ro"]}`, source))
-	file := "{services: {" + services + others + "}, volumes: {store: {}, logs: {}}, configs: {conf: {file: ./conf}}}"
+	services += strings.ReplaceAll(others, "$DATA", source)
+	file := "{services: {" + services + "}, volumes: {store: {}, logs: {}, uploads: {}}, configs: {conf: {file: ./conf}}}"
 	return "compose " + d.project + " " + file
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -12,10 +13,10 @@ import (
 
 // checkExit checks what the exit code of a command means.
 func (y *year) checkExit(c *call) {
-	exempt := c.isDetached() || c.says("so far: if these are lost")
+	exempt := c.isDetached() || c.writesJobs() && c.on.troubledSince(c.began) // the write of another node may win
 	switch {
 	case c.contested():
-	case c.refused():
+	case c.refused:
 		y.demand(checkRefusal, c, y.changed)
 	case c.code != 0 || exempt:
 	case c.verb == "node drain" || c.verb == "leave":
@@ -28,8 +29,7 @@ func (y *year) checkExit(c *call) {
 // contested reports whether a command that ran at the same time may have replaced the write of c.
 func (c *call) contested() bool {
 	return slices.ContainsFunc(c.beside, func(o *call) bool {
-		ended := !slices.Contains(c.y.calls, o)
-		harmless := o.isOneOff() && !o.isDetached() && !o.mayDeploy() || o.verb == "volume verify" || o.verb == "status" || ended && o.refused()
+		harmless := o.isOneOff() && !o.isDetached() && !o.mayDeploy() || o.verb == "volume verify" || o.verb == "status" || o.refused
 		return !harmless
 	})
 }
@@ -184,7 +184,7 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	if !serves(j) || !y.calmSince(c.began) {
 		return ""
 	}
-	if c.name == "deploy" && !c.has("--prune") && c.before.job(j.Name).ETag == j.ETag { // the file may not have it
+	if c.leavesAlone(j) {
 		return ""
 	}
 	anyVersion := c.verb == "scale" || hasCanaries(j)
@@ -197,10 +197,21 @@ func (y *year) notRunning(c *call, j api.Job) string {
 		}
 		got += len(here)
 	}
-	if got < j.Replicas && !c.says("nothing") && !c.says("unchanged") {
+	if got < j.Replicas {
 		return fmt.Sprintf("%d of %d tasks of %s run that version", got, j.Replicas, j.Name)
 	}
 	return ""
+}
+
+// leavesAlone reports whether c is about a whole project, and need not wait for its job j.
+func (c *call) leavesAlone(j api.Job) bool {
+	if c.before.job(j.Name).ETag != j.ETag {
+		return false
+	}
+	service := strings.TrimPrefix(j.Name, "shop-")
+	_, shipped := c.ships.Services[service]
+	ofProject := c.name == "deploy" || c.rollsBackProject()
+	return ofProject && !shipped || c.rollsBackProject() && c.mayKeep(service, j)
 }
 
 // isOf reports whether c has the image and the mounts that j has now.
@@ -229,7 +240,7 @@ func (y *year) notMoved(c *call, v view) string {
 	if to == nil || j.Replicas != 1 || !y.calmSince(c.began) {
 		return ""
 	}
-	if c.says(to.Name + " drains or leaves, and keeps it only until") {
+	if c.nodeBefore(to.Name).Status == api.NodeDraining { // it keeps the task only until another node takes it
 		return ""
 	}
 	started := slices.ContainsFunc(y.containers, func(o *container) bool {

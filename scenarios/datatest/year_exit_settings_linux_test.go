@@ -45,8 +45,16 @@ func (y *year) secretDiffers(c *call) string {
 
 var rebalanced = regexp.MustCompile(`(\S+): ` + string(api.MoveDone) + ` from \S+ to (\S+)`)
 
-// notRebalanced names a task that does not run where orch rebalance says, or returns "".
+// notRebalanced names a service that orch rebalance has left short of tasks, or a task that does not run where it says. Otherwise it
+// returns "".
 func (y *year) notRebalanced(c *call) string {
+	for _, j := range where(c.before.jobs, serves) {
+		running := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name && o.runs() })
+		if j.Status.State == api.JobRunning && len(running) < j.Replicas && y.calmSince(c.began) {
+			return fmt.Sprintf("%d of %d tasks of %s run", len(running), j.Replicas, j.Name)
+		}
+	}
+
 	for _, match := range rebalanced.FindAllStringSubmatch(c.out.String(), -1) {
 		task, to := match[1], match[2]
 		there := func(o *container) bool { return o.spec.Labels.Task().String() == task && o.on.Name == to && o.runs() }

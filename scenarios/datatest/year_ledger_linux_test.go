@@ -3,7 +3,6 @@ package datatest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,16 +13,19 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// ledger knows what the containers of a year have written.
+// ledger knows what the containers of a year have written: by service and path, and by the volumes and directories that the user has named.
 type ledger struct {
-	mu         sync.Mutex       // held by agents and containers; the test reads and writes while these wait
-	data       map[string]*data // by the path of a directory, or else the name of a volume
-	states     map[string]state // all that was ever written, by its log
-	containers []*container     // the last start of each
+	mu sync.Mutex // held by agents and containers; the test reads and writes while these wait
+	asks
+	trails     map[servicePath]*trail
+	data       map[string]*data      // by the path of a directory, or else the name of a volume
+	states     map[string]state      // all that was ever written, by its log
+	containers []*container          // the last start of each
+	completed  map[string]*container // by job, the last complete run of a program that overwrites
 	doubts     []doubt
+	verdicts   []func()  // see later
 	faults     []finding // of starts that nothing can excuse
 }
 
@@ -40,6 +42,7 @@ type data struct {
 	born   time.Time       // of the first start
 	since  time.Time       // when they came to this home, or a task started on other data
 	homes  []*machine      // all that they have had
+	ousted []*machine      // the former homes that a failover has replaced
 	owed   map[string]bool // logs that must be somewhere
 
 	consents []consent
@@ -54,7 +57,7 @@ type container struct {
 	on     *machine
 	id     string
 	spec   runtime.Spec
-	mounts []peertest.Mount
+	mounts []peertest.Mount // the last one stands for the files outside the others
 	began  time.Time
 }
 
@@ -65,18 +68,6 @@ type doubt struct {
 	was    data // before the start
 	found  string
 	beside *container // still writes on another machine
-}
-
-// behaviour says what the containers of a year do.
-func behaviour(spec runtime.Spec) (b fake.Behaviour) {
-	if spec.Image == "bad" || configOf(spec) == "bad" {
-		b.StartErr = errors.New("the release is bad")
-	}
-	if len(spec.Command) == 2 && spec.Command[0] == "sleep" {
-		b.RunFor, _ = time.ParseDuration(spec.Command[1] + "s") // what is no number ends at once
-		b.Ends = !spec.Options.Attended
-	}
-	return b
 }
 
 // running lists the running containers of a job, or of all if that is "".
@@ -110,15 +101,9 @@ func (y *year) calmSince(at time.Time) bool {
 	return !slices.ContainsFunc(y.machines, func(m *machine) bool { return !m.gone && m.troubledSince(at) })
 }
 
-// binds reports whether a mount ties a task to its data. A directory that it only reads does not.
-func binds(v api.Volume, scratch []string) bool {
-	onNode := v.Named() && !v.Anywhere() || v.OfNode() && !v.ReadOnly
-	return onNode && v.Source != "local" && !slices.Contains(scratch, v.Target)
-}
-
 // dataOf returns the data of a mount.
 func (l *ledger) dataOf(v api.Volume) *data {
-	d := l.dataNamed(cmp.Or(v.Directory(), v.Source))
+	d := l.dataNamed(placeOf(v))
 	if v.Named() {
 		d.volume = v.Source
 	}
@@ -138,10 +123,12 @@ func (l *ledger) dataNamed(name string) *data {
 
 // dataOfJobs returns the data to which the tasks of jobs are tied.
 func (l *ledger) dataOfJobs(jobs ...api.Job) (all []*data) {
-	for _, j := range jobs {
-		for _, v := range where(j.Volumes, func(v api.Volume) bool { return binds(v, j.Scratch) }) {
+	for _, j := range where(jobs, func(j api.Job) bool { return !l.global[j.Name] }) {
+		for _, v := range j.Volumes {
 			for slot := range max(1, j.Replicas) {
-				all = append(all, l.dataOf(v.For(slot)))
+				if l.isData(v.For(slot)) {
+					all = append(all, l.dataOf(v.For(slot)))
+				}
 			}
 		}
 	}
@@ -152,15 +139,11 @@ func (l *ledger) allData() []*data {
 	return slices.SortedFunc(maps.Values(l.data), func(a, b *data) int { return cmp.Compare(a.key, b.key) })
 }
 
-// written lists the mounts to which c writes.
-func (c *container) written() []peertest.Mount {
-	return where(c.mounts, func(v peertest.Mount) bool { return !v.ReadOnly && binds(v.Volume, c.spec.Scratch) })
-}
-
 // writersOf lists the running containers that write to d.
 func (l *ledger) writersOf(d *data) []*container {
 	return where(l.containers, func(c *container) bool {
-		return slices.ContainsFunc(c.written(), func(v peertest.Mount) bool { return l.dataOf(v.Volume) == d }) && c.runs()
+		writes := func(v peertest.Mount) bool { return !v.ReadOnly && l.holdsData(c, v) && l.dataOf(v.Volume) == d }
+		return slices.ContainsFunc(c.mounts, writes) && c.runs()
 	})
 }
 
@@ -189,23 +172,32 @@ func (l *ledger) fault(c check, format string, args ...any) {
 	l.faults = append(l.faults, finding{check: c, text: fmt.Sprintf(format, args...)})
 }
 
+// later has the goroutine of the test judge a start, once the commands that could excuse it have ended.
+func (l *ledger) later(judge func()) { l.verdicts = append(l.verdicts, judge) }
+
 // noteStart notes what a container finds, and has it write from now on. It is called by an agent.
 func (y *year) noteStart(c *container) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.containers = where(y.containers, func(o *container) bool { return o.on != c.on || o.id != c.id })
+
 	for _, v := range c.mounts {
 		has, err := read(v.Dir)
-		y.tell("%v starts with %s in %s", c, lastWrite(has[logFile]), v.Source)
+		y.tell("%v starts with %s at %s (%s)", c, lastWrite(has[logFile]), v.Target, v.Source)
 		switch {
 		case err != nil || !y.wasWritten(has):
 			y.fault(checkNewest, "%v starts with files that %s never had: %v, %v", c, v.Source, has, err)
 		case v.OfCopy():
 			y.noteReader(c, y.dataNamed(v.Source), has[logFile])
-		case binds(v.Volume, c.spec.Scratch):
+		case y.holdsData(c, v):
 			y.noteMount(c, v, has[logFile])
 		}
 	}
+	y.notePaths(c)
+	if overwrites(c.spec.Command) {
+		y.noteOverwriter(c)
+	}
+
 	y.containers = append(y.containers, c)
 	go y.work(c)
 }
@@ -234,6 +226,8 @@ func (y *year) noteMount(c *container, v peertest.Mount, found string) {
 			beside = o
 		case sameProgram && c.spec.Options.Attended:
 			y.fault(checkTwice, "%v runs the program of %v once more on %s", c, o, d.key)
+		default:
+			y.noteMigration(c, o, d)
 		}
 	}
 	switch {
@@ -270,55 +264,23 @@ func (d *data) settle(on *machine, log string) {
 		d.homes = append(d.homes, on)
 	}
 	d.home, d.newest = on, log
+	d.ousted = where(d.ousted, func(m *machine) bool { return m != on })
 }
 
-// work has a container write until it ends. The odd nanoseconds give it instants at which nothing else runs.
-func (y *year) work(c *container) {
-	const soon, later = time.Millisecond + 137, 7*time.Second + 137
-	for pause := soon; ; {
-		time.Sleep(pause)
-		switch {
-		case y.t.Context().Err() != nil:
-			return
-		case c.on.Volumes.Frozen.Load() > 0:
-			pause = 50 * soon
-		case y.writeOnce(c):
-			pause = later
-		default:
-			return
-		}
+// noteWrite notes that c has replaced the log was by now.
+func (d *data) noteWrite(c *container, was, now string) {
+	if d.home == nil { // a person has removed them
+		return
 	}
-}
 
-// writeOnce has a container write to its mounts. It reports false if the container has ended.
-func (y *year) writeOnce(c *container) bool {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	if !slices.Contains(y.containers, c) || !c.runs() {
-		return false
+	delete(d.owed, was)
+	if overwrites(c.spec.Command) { // checkOnce judges whether it may
+		maps.DeleteFunc(d.owed, func(log string, _ bool) bool { return strings.HasPrefix(was, log) })
 	}
-	for _, v := range c.written() {
-		was, err := read(v.Dir)
-		n := len(y.states)
-		now := maps.Clone(was)
-		now[logFile] += fmt.Sprintf("w%d ", n)
-		now[fmt.Sprint("note", n%3)] = fmt.Sprint(n)
-		delete(now, fmt.Sprint("note", (n+1)%3))
-		if err := errors.Join(err, store(v.Dir, was, now)); err != nil {
-			y.fault(checkKept, "%v cannot write: %v", c, err)
-		}
-		y.states[now[logFile]] = state{time.Now(), now}
-		d := y.dataOf(v.Volume)
-		if d.home == nil { // a person has removed them
-			continue
-		}
-		delete(d.owed, was[logFile])
-		d.owed[now[logFile]] = true
-		if d.home == c.on {
-			d.newest = now[logFile]
-		}
+	d.owed[now] = true
+	if d.home == c.on {
+		d.newest = now
 	}
-	return true
 }
 
 // logsIn returns the logs below directories, under whichever names.

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,8 @@ var (
 	yearSteps = flag.Int("year-steps", 20, "how many steps it draws from each")
 	shortens  = flag.Bool("shorten", false, "shorten a year that fails to the steps that matter")
 	ignored   = flag.String("ignore", "", "checks that fail no year, with commas")
+	keepGoing = flag.Bool("keep-going", false, "play each year to its end, and print one line for each check that fails")
+	replayed  = flag.String("play", "", "a file with steps, which TestYear plays in place of those of -seed")
 	without   = flag.String("without", "", "a rule that the nodes of TestYear break, see rules")
 )
 
@@ -54,7 +57,7 @@ func TestYear(t *testing.T) {
 				t.Parallel()
 			}
 			s := setup{seed: seed, machines: 3 + int(seed%5/4), bug: bug}
-			played, found := try(t, s, (*year).drawAll)
+			played, found := try(t, s, (*year).drawOrReplay)
 			if found == nil {
 				return
 			}
@@ -70,20 +73,34 @@ func TestYear(t *testing.T) {
 	}
 }
 
+// drawOrReplay does the steps of the seed, or those in the file of -play.
+func (y *year) drawOrReplay() {
+	if *replayed == "" {
+		y.drawAll()
+		return
+	}
+
+	script, err := os.ReadFile(*replayed)
+	y.must(err)
+	y.play(string(script))
+}
+
 // year is a cluster with an operator.
 type year struct {
 	*cluster
 	ledger
 	played   []string
 	calls    []*call // commands that run, or whose end has not been judged
+	history  []*call // all commands of the operator, in the order in which they began
 	last     *call   // the command that has ended last
 	dialers  map[*peertest.Agent]rest.DialFunc
-	releases map[string]release // the good ones, by their numbers
+	releases map[int]release // the good ones, by their numbers
 	story    transcript
 	watched  time.Time // when the copies were last looked at
 	receiver receiver
 	client   client
 	census   census
+	failed   []check // with -keep-going, the checks that have failed
 }
 
 // A finding is a check that has failed. It ends a year by a panic, so that a shorter year can be tried without failing the test.
@@ -119,7 +136,10 @@ func try(t *testing.T, s setup, script func(*year)) (played []string, found *fin
 
 func newYear(c *cluster) *year {
 	y := &year{cluster: c, dialers: map[*peertest.Agent]rest.DialFunc{}}
-	y.releases = map[string]release{}
+	y.releases = map[int]release{}
+	y.asks = newAsks()
+	y.trails = map[servicePath]*trail{}
+	y.completed = map[string]*container{}
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}
@@ -128,7 +148,8 @@ func newYear(c *cluster) *year {
 		_, err := m.Volumes.MakeVolume(c.t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0) // has the views of copies
 		c.must(err)
 		m.Volumes.Started = func(id string, spec runtime.Spec, mounts []peertest.Mount) {
-			y.noteStart(&container{m, id, spec, mounts, time.Now()})
+			own := peertest.Mount{Volume: api.Volume{Type: "container", Source: id, Target: "/"}, Dir: m.Volumes.FilesOf(id)}
+			y.noteStart(&container{m, id, spec, append(slices.Clip(mounts), own), time.Now()})
 		}
 	}
 	y.startWithReceiver()
@@ -145,7 +166,7 @@ func (y *year) live(script func(*year)) (found *finding) {
 		default:
 			panic(r)
 		}
-		if y.t.Failed() || testing.Verbose() {
+		if y.t.Failed() && !*keepGoing || testing.Verbose() {
 			y.t.Log(y.story.String())
 		}
 	}()
@@ -155,11 +176,18 @@ func (y *year) live(script func(*year)) (found *finding) {
 	return nil
 }
 
-// report ends the year with a finding, unless -ignore names the check.
+// report ends the year with a finding, unless -ignore names the check or -keep-going is set.
 func (y *year) report(c check, format string, args ...any) {
-	if c.ignored() {
+	if y.ignores(c) {
 		return
 	}
+	y.tell("FAILED: check %q: %s", c, fmt.Sprintf(format, args...))
+	if *keepGoing {
+		y.failed = append(y.failed, c)
+		y.t.Errorf("seed %d: check %q: %s", y.seed, c, fmt.Sprintf(format, args...))
+		return
+	}
+
 	for _, line := range []string{"orch ps", "orch volume ls", "orch status"} {
 		if m := y.asked(); m != nil {
 			shown := y.newCall(m, line)
@@ -170,12 +198,18 @@ func (y *year) report(c check, format string, args ...any) {
 	panic(&finding{c, fmt.Sprintf(format, args...), y.story.String()})
 }
 
-func (c check) ignored() bool { return slices.Contains(strings.Split(*ignored, ","), string(c)) }
+// ignores reports whether a check fails this year no more.
+func (y *year) ignores(c check) bool {
+	return slices.Contains(y.failed, c) || slices.Contains(strings.Split(*ignored, ","), string(c))
+}
+
+// clock formats a time as the story does.
+func clock(at time.Time) string { return at.UTC().Format("15:04:05.0") }
 
 // tell adds to the story of the year. Any goroutine may call it.
 func (y *year) tell(format string, args ...any) {
 	text := strings.ReplaceAll(strings.TrimSpace(fmt.Sprintf(format, args...)), "\n", "\n            | ")
-	fmt.Fprintf(&y.story, "%s  %s\n", time.Now().UTC().Format("15:04:05.0"), text)
+	fmt.Fprintf(&y.story, "%s  %s\n", clock(time.Now()), text)
 }
 
 // transcript is a text to which several goroutines write.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ type receiver struct {
 	mu      sync.Mutex
 	open    map[string]api.Alert // by id: the alerts of which its last word is that they last
 	first   string               // the first message
+	lines   []string             // of all messages
 	offline map[*machine]bool    // these do not reach it
 }
 
@@ -56,6 +58,7 @@ func (u uplink) RoundTrip(req *http.Request) (*http.Response, error) {
 	if r.first == "" {
 		r.first = body.Message
 	}
+	r.lines = append(r.lines, strings.Split(body.Message, "\n")...)
 	for _, a := range body.Firing {
 		r.open[a.ID] = a
 	}
@@ -133,7 +136,7 @@ func (y *year) checkMessages(jobs []api.Job) {
 		}
 	}
 	y.client.services = services
-	y.client.faulted = y.client.faulted || y.hasFault()
+	y.client.faulted = y.client.faulted || y.hasFault() || y.needsAttention(jobs)
 	if message != "" && !y.client.faulted {
 		y.report(checkNoise, "nothing has gone wrong, and the receiver gets: %s", message)
 	}
@@ -190,11 +193,45 @@ func (y *year) hasFault() bool {
 	return !y.calmSince(time.Time{}) || slices.ContainsFunc(y.allData(), func(d *data) bool { return d.harmed })
 }
 
+// needsAttention reports whether the operator's commands have left data in a state that deserves a message: copies lack some storage
+// of a job, a volume has had too few copies for a minute, or a volume was set aside.
+func (y *year) needsAttention(jobs []api.Job) bool {
+	for key, t := range y.trails {
+		if t.isUnnamed() && (view{jobs: jobs}).job(key.job).Copies > 0 {
+			return true
+		}
+	}
+	for _, d := range y.data {
+		if !d.short.IsZero() && time.Since(d.short) >= time.Minute {
+			return true
+		}
+	}
+	return len(y.events(api.EventVolumeSetAside)) > 0
+}
+
+// checkFailoverTold checks that the receiver has heard of the failover of a volume, with the time of the data that are left.
+func (y *year) checkFailoverTold(volume string) {
+	names := regexp.MustCompile(`\b` + regexp.QuoteMeta(volume) + `\b`)
+	timeOfDay := regexp.MustCompile(`\d\d:\d\d`)
+
+	y.receiver.mu.Lock()
+	lines := slices.Clone(y.receiver.lines)
+	y.receiver.mu.Unlock()
+
+	tells := func(line string) bool {
+		message, _, _ := strings.Cut(line, "(since ") // that is the time of the alert
+		return names.MatchString(message) && timeOfDay.MatchString(message)
+	}
+	if !slices.ContainsFunc(lines, tells) {
+		y.report(checkTold, "%s has failed over, and no message names it with a time; the receiver has got %q", volume, lines)
+	}
+}
+
 // noteMistake notes whether a command that has ended may leave something that needs attention.
 func (y *year) noteMistake(c *call) {
-	failed := c.code != 0 && !c.refused()
+	failed := c.code != 0 && !c.refused
 	unchecked := c.has("-d") || c.has("--schedule")
-	if failed || unchecked || c.has("--without-data") || c.says("warning:") {
+	if failed || unchecked || c.has("--without-data") {
 		y.client.faulted = true
 	}
 }

@@ -4,23 +4,34 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A release is what the files of a project have asked for.
 type release struct {
-	Services map[string]struct {
-		Image            string
-		Configs, Volumes []any
-		DependsOn        []string `yaml:"depends_on"`
-	}
-	file, config string
+	Services          map[string]composeService
+	dir, file, config string
 }
+
+// A composeService has the keys of a service that the checks need.
+type composeService struct {
+	Image, Command             string
+	Configs, Volumes, Profiles []string
+	DependsOn                  []string `yaml:"depends_on"`
+	VolumesFrom                []string `yaml:"volumes_from"`
+}
+
+// lender returns the service whose mounts s has too, or "".
+func (s composeService) lender() string { return strings.TrimSuffix(first(s.VolumesFrom), ":ro") }
+
+func (s composeService) runsOnce() bool { return endsByItself(strings.Fields(s.Command)) }
 
 // releaseIn reads a Compose file and the config beside it. The result has no services if the file is missing or not valid.
 func releaseIn(path string) (r release) {
@@ -29,6 +40,7 @@ func releaseIn(path string) (r release) {
 		return release{}
 	}
 	config, _ := os.ReadFile(filepath.Join(filepath.Dir(path), "conf")) // not every project has one
+	r.dir = filepath.Dir(path)
 	r.file = string(file)
 	r.config = string(config)
 	return r
@@ -39,10 +51,31 @@ func configOf(spec runtime.Spec) string {
 	return string(first(where(spec.Secrets, func(f runtime.SecretFile) bool { return f.Path == "/conf" })).Value)
 }
 
-var (
-	madeRelease   = regexp.MustCompile(`runs release (\d+)`)
-	targetRelease = regexp.MustCompile(`goes back to release (\d+)`)
-)
+// listedReleases returns the releases of the project that the node of c lists, the newest first.
+func (y *year) listedReleases(c *call) []api.ProjectRelease {
+	if c.on.Agent == nil {
+		return nil
+	}
+	all, _ := c.on.Agent.ProjectReleases(y.t.Context(), "shop", api.ReleaseQuery{}) // a node that does not answer lists none
+	return all
+}
+
+func (c *call) rollsBackProject() bool { return c.name == "rollback" && c.has("-p") }
+
+// noteTarget notes which release c is to bring back, if it is the rollback of a project. Without a number, that is the last good one
+// before the newest. If the newest is a rollback itself, noteRelease finds out.
+func (y *year) noteTarget(c *call) {
+	if !c.rollsBackProject() {
+		return
+	}
+
+	all := y.listedReleases(c)
+	if number, err := strconv.Atoi(c.args[1]); err == nil {
+		c.ships = y.releases[number]
+	} else if len(all) > 0 && all[0].BackTo == 0 {
+		c.ships = y.releases[first(where(all[1:], func(r api.ProjectRelease) bool { return r.State.Good() })).Number]
+	}
+}
 
 // noteRelease notes which release a deploy has made, or to which one a rollback has gone.
 func (y *year) noteRelease(c *call) {
@@ -50,12 +83,53 @@ func (y *year) noteRelease(c *call) {
 		clear(y.releases)
 		return
 	}
-	if match := targetRelease.FindStringSubmatch(c.out.String()); match != nil && c.verb == "rollback" {
-		c.ships = y.releases[match[1]]
+	if c.code != 0 || c.refused || c.contested() || c.verb != "deploy" && !c.rollsBackProject() {
+		return
 	}
-	if match := madeRelease.FindStringSubmatch(c.out.String()); match != nil && c.verb == "deploy" && c.code == 0 && !c.contested() {
-		y.releases[match[1]] = c.ships
+
+	switch newest := first(y.listedReleases(c)); {
+	case newest.Time.Before(c.began):
+	case c.verb == "deploy" && newest.State == api.ReleaseCurrent:
+		y.releases[newest.Number] = c.ships
+	case c.rollsBackProject():
+		y.releases[newest.Number] = y.releases[newest.BackTo]
+		if c.ships.Services == nil {
+			c.ships = y.releases[newest.BackTo]
+		}
 	}
+}
+
+// wronglyRolledBack says which image the rollback of a project must not have changed, or "".
+func (y *year) wronglyRolledBack(c *call, v view) string {
+	for _, was := range where(c.jobsIn(c.before), serves) {
+		now := v.job(was.Name)
+		if now.Image == was.Image {
+			continue
+		}
+
+		writes := slices.ContainsFunc(was.Volumes, func(m api.Volume) bool { return !m.ReadOnly && y.isData(m) })
+		if (writes || volumeOfImage(was.Image) != "") && "shop-"+c.value("--with-image") != was.Name {
+			return fmt.Sprintf("%s has data, and has gone from %s back to %s", was.Name, was.Image, now.Image)
+		}
+		for _, other := range where(c.jobsIn(v), serves) {
+			shared := c.ships.Services[strings.TrimPrefix(other.Name, "shop-")].Image == now.Image
+			if shared && other.Image == was.Image {
+				return fmt.Sprintf("%s has gone back to %s, and %s keeps their shared %s", now.Name, now.Image, other.Name, other.Image)
+			}
+		}
+	}
+	return ""
+}
+
+// mayKeep reports whether c, the rollback of a project, may leave the job of a service as it is: the service has storage and would get
+// another image, or it has been rolled back automatically.
+func (c *call) mayKeep(name string, now api.Job) bool {
+	was, want := c.before.job(now.Name), c.ships.Services[name]
+	stores := hasStorage(was) || volumeOfImage(want.Image) != "" || slices.ContainsFunc(want.Volumes, func(mount string) bool {
+		return !strings.HasSuffix(mount, ":ro")
+	})
+	keepsImage := stores && was.Image != want.Image && c.value("--with-image") != name
+	return was.Image == now.Image && (keepsImage || was.RolledBack != nil && was.ETag == now.ETag)
 }
 
 // notReleased says which task lacks the image or the files that a deploy or the rollback of a project has asked for, or "".
@@ -63,12 +137,21 @@ func (y *year) notReleased(c *call, v view) string {
 	if !y.calmSince(c.began) {
 		return ""
 	}
+	if c.rollsBackProject() {
+		if why := y.wronglyRolledBack(c, v); why != "" {
+			return why
+		}
+	}
+
 	for name, want := range c.ships.Services {
+		if want.runsOnce() {
+			continue
+		}
 		j := v.job(first(c.jobsIn(v)).Project() + "-" + name)
 		if j.Name == "" {
 			return "there is no service " + name
 		}
-		if c.verb == "rollback" && c.says(name+" stays as it is") && c.value("--with-image") != name {
+		if c.rollsBackProject() && c.mayKeep(name, j) {
 			continue
 		}
 		all := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name && !o.on.gone && o.runs() })

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -63,13 +62,18 @@ func (y *year) happen(verb, args string) {
 	case "mend":
 		y.mendLinks()
 	case "compose", "config":
-		for _, c := range y.calls { // a deploy that runs may read either version
-			c.ships.Services = nil
-		}
 		name := map[string]string{"compose": "compose.yaml", "config": "conf"}[verb]
 		dir := filepath.Join(y.mountPoint(), subject)
 		y.must(os.MkdirAll(dir, 0o755))
 		y.must(os.WriteFile(filepath.Join(dir, name), []byte(object), 0o600))
+		for _, c := range y.calls { // a deploy that runs may read either version
+			c.ships.Services = nil
+			y.noteComposeFile(c, releaseIn(c.composeFile()))
+		}
+	case "interrupt":
+		if len(y.calls) > 0 {
+			y.calls[len(y.calls)-1].interrupt()
+		}
 	case "rename":
 		y.rename(filepath.Join(y.mountPoint(), subject), filepath.Join(y.mountPoint(), object))
 	default:
@@ -175,7 +179,7 @@ func (y *year) finish() {
 	y.mendLinks()
 	y.until(commandLimit, func() bool { return len(y.calls) == 0 })
 	y.wait(news + copyEvery)
-	y.until(5*time.Minute, func() bool { return !slices.ContainsFunc(y.allData(), (*data).inSuspense) })
+	y.until(5*time.Minute, func() bool { return !slices.ContainsFunc(y.allData(), y.inSuspense) })
 	y.checkKept()
 	y.checkMoments()
 }
@@ -220,8 +224,9 @@ func (y *year) asked() *machine {
 
 // A view is what a node lists. It is empty if the node does not answer.
 type view struct {
-	jobs    []api.Job
-	volumes []api.VolumeCopy
+	jobs     []api.Job
+	volumes  []api.VolumeCopy
+	answered bool
 }
 
 func (y *year) viewOf(m *machine) view {
@@ -235,7 +240,7 @@ func (y *year) viewOf(m *machine) view {
 	if jobsErr != nil || err != nil {
 		return view{}
 	}
-	return view{jobs, volumes}
+	return view{jobs, volumes, true}
 }
 
 // job returns the job of that name, or the zero Job.
@@ -272,15 +277,19 @@ type call struct {
 	name    string // such as "run", "node drain" or "compose up"
 	verb    string // the name, or what it means: see meanings
 	began   time.Time
+	ended   time.Time // never, while it runs
 	before  view
-	beside  []*call  // the commands that ran at the same time
-	file    release  // its Compose file
-	ships   release  // of a deploy
-	effects []func() // what the ledger has to note unless the command is refused
+	nodes   []api.Node // as they were listed before it
+	beside  []*call    // the commands that ran at the same time
+	file    release    // its Compose file
+	ships   release    // of a deploy
+	effects []func()   // what the ledger has to note unless the command is refused
 
-	done chan struct{} // closed when code and out are final
-	code int
-	out  transcript
+	interrupt func()        // presses Ctrl-C
+	done      chan struct{} // closed when code and out are final
+	code      int
+	out       transcript // nothing in it may switch a check off
+	refused   bool       // it has ended, and claims to have changed nothing
 }
 
 // commandLimit is when the operator presses Ctrl-C.
@@ -304,7 +313,8 @@ func (y *year) newCall(m *machine, line string) *call {
 	r.Comma = ' '
 	words, err := r.Read()
 	y.must(err)
-	c := &call{y: y, on: m, line: line, args: words[1:], name: verbOf(words[1:]), began: time.Now(), done: make(chan struct{})}
+	c := &call{y: y, on: m, line: line, args: words[1:], name: verbOf(words[1:]), began: time.Now(), ended: never}
+	c.done = make(chan struct{})
 	c.verb = cmp.Or(meanings[c.name], c.name)
 	for i, word := range c.args {
 		if d := y.data[word]; d != nil && c.args[0] == "volume" {
@@ -323,13 +333,18 @@ func (y *year) command(m *machine, line string) *call {
 		return c
 	}
 	y.watch()
+	c.nodes, _ = m.Agent.Nodes(y.t.Context()) // a node that does not answer lists none
 	c.before = y.viewOf(m)
 	for _, other := range y.calls {
 		other.beside = append(other.beside, c)
 		c.beside = append(c.beside, other)
 	}
 	y.calls = append(y.calls, c)
+	y.history = append(y.history, c)
 	c.noteFile()
+	y.noteFlags(c)
+	y.noteComposeFile(c, c.file)
+	y.noteTarget(c)
 	y.noteIntent(c)
 	y.launch(c)
 	if !background {
@@ -354,9 +369,11 @@ func (y *year) launch(c *call) {
 	case c.name == "compose up", c.name == "compose start":
 		run.Args = append(run.Args, "--wait-timeout=40")
 	}
+
+	ctx, cancel := context.WithTimeout(y.t.Context(), commandLimit)
+	c.interrupt = cancel
 	go func() {
 		defer close(c.done)
-		ctx, cancel := context.WithTimeout(y.t.Context(), commandLimit)
 		defer cancel()
 		c.code = commands.Run(ctx, run)
 		y.tell("exit %d: %s\n%s", c.code, c.line, &c.out)
@@ -370,6 +387,9 @@ func (y *year) reap() {
 		case <-c.done:
 			y.calls = where(y.calls, func(o *call) bool { return o != c })
 			y.last = c
+			c.ended = time.Now()
+			c.refused = y.isRefusal(c)
+			y.settleLayouts(c, y.viewOf(c.on))
 			y.noteResult(c)
 			y.noteRelease(c)
 			y.noteMistake(c)
@@ -405,16 +425,25 @@ func (c *call) operand(i int) string {
 	return first(words[min(i, len(words)):])
 }
 
-// plainRefusal matches the refusals that have no exit code of their own.
-var plainRefusal = regexp.MustCompile(`error: cannot \w+ \S+: (volume \S+ is used by|a task on \S+ still has|node \S+ is failed)`)
-
-// refused reports whether the command claims to have changed nothing.
-func (c *call) refused() bool {
-	if c.says("has taken over") || c.says("by somebody meanwhile") { // it has written, and then another command has
-		return false
+// isRefusal reports whether c, which has just ended, claims to have changed nothing.
+func (y *year) isRefusal(c *call) bool {
+	switch {
+	case c.has("--dry-run"), c.code == 2, c.code == 3:
+		return true
+	case c.code == 4: // it is also the code of a command whose write another one has overtaken
+		overtaken := len(c.beside) > 0 || !y.calmSince(c.began)
+		return !overtaken || !c.writesJobs() && c.verb != "node drain" && c.verb != "leave"
+	case c.code == 1 && c.verb == "volume rm": // this refusal and the next have no exit code of their own
+		return len(first(c.before.entries(c.operand(0))).Jobs) > 0 && c.on.Agent != nil
+	case c.code == 1 && c.verb == "move":
+		return c.nodeBefore(c.operand(1)).Status == api.NodeFailed
 	}
-	plain := c.code == 1 && plainRefusal.MatchString(c.out.String())
-	return c.code >= 2 && c.code <= 4 || plain || c.has("--dry-run")
+	return false
+}
+
+// writesJobs reports whether c is a command that stores or removes jobs.
+func (c *call) writesJobs() bool {
+	return slices.Contains([]string{"run", "update", "rollback", "scale", "restart", "deploy", "promote", "stop", "rm"}, c.verb)
 }
 
 // composeFile returns the path of the file of a deploy.
@@ -438,6 +467,25 @@ func (c *call) jobsIn(v view) []api.Job {
 		project = cmp.Or(project, filepath.Base(filepath.Dir(c.composeFile())))
 	}
 	return where(v.jobs, func(j api.Job) bool { return j.Name == name || project != "" && j.Project() == project })
+}
+
+// names reports whether a job existed before c, and c names it.
+func (c *call) names(job string) bool {
+	return slices.ContainsFunc(c.jobsIn(c.before), func(j api.Job) bool { return j.Name == job })
+}
+
+// nodeBefore returns the node of that name as it was listed before c, or the zero Node.
+func (c *call) nodeBefore(name string) api.Node {
+	return first(where(c.nodes, func(n api.Node) bool { return n.Name == name }))
+}
+
+// callsBetween returns the commands that were not refused and began between two times. It includes those that still ran at the first
+// time beside another command, since their effect may have come later.
+func (y *year) callsBetween(from, to time.Time) []*call {
+	return where(y.history, func(c *call) bool {
+		later := !c.began.Before(from) || len(c.beside) > 0 && !c.ended.Before(from)
+		return later && !c.began.After(to) && !c.refused
+	})
 }
 
 // want ends the year unless the command has ended with that code, and has printed all these texts.

@@ -1,0 +1,85 @@
+package datatest
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// These tests show that the checks of a year are not blind. A general check has to fail, and no expectation of the script.
+
+func TestYearFailsWithoutEachDataRule(t *testing.T) {
+	t.Parallel()
+	plays := func(script string) func(*year) { return func(y *year) { y.play(script) } }
+
+	for rule, tt := range map[string]struct {
+		want   check
+		script func(*year)
+	}{
+		"kept-copies": {checkCopies, func(y *year) {
+			y.runCopied(y.named("m1"))
+			y.play("orch rm a\norch run --name a -v va:/va a:1")
+		}},
+		"gate": {checkNewest, plays(`
+			orch run --name a -v va:/va --constraint node.hostname==m1 a:1
+			orch update a --constraint node.hostname!=m1 --timeout 10s`)},
+		"failover-outranks": {checkKept, writeOnAnIsolatedPrimary},
+		"failover-fits": {checkFailover, func(y *year) {
+			y.do("orch volume create va --node m1")
+			y.do("orch run --name a -v va:/va --copies 1 %s -p 5003:80 a:1", soon)
+			y.wantCopies("va", 1)
+			y.do("orch run --name b -p 5003:80 --constraint node.hostname==%s b:1", y.copiesOf("va")[0])
+			y.play("crash m1\nwait 90s")
+		}},
+		"move-by-volume": {checkNewest, func(y *year) {
+			y.apart("")
+			y.do("orch move a.0 m2")
+		}},
+		"idle-volumes": {checkEmpty, plays(`
+			orch run --name a -v va:/va --constraint node.hostname==m1 a:1
+			orch stop a
+			orch node drain m1`)},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			t.Parallel()
+			wantCaught(t, tt.want, setup{machines: 3, bug: rules[rule]}, tt.script)
+		})
+	}
+}
+
+// writeOnAnIsolatedPrimary changes a job on its primary, while the other nodes fail over.
+func writeOnAnIsolatedPrimary(y *year) {
+	home := slices.MaxFunc(y.machines, func(a, b *machine) int { // its stamps win a tie
+		return strings.Compare(string(a.ID), string(b.ID))
+	})
+	to := y.runCopied(home)
+
+	y.do("isolate %s", home)
+	y.do("%s: orch volume rm va --node %s", home, to)
+	y.do("wait 80s")
+	y.do("boot %s", home)
+	y.do("wait 30s")
+	y.do("orch move a.0 %s", home)
+}
+
+func TestYearNoticesAnEmptyVolumeOfAnImage(t *testing.T) {
+	t.Parallel()
+	for emptied, want := range map[bool]check{false: "", true: checkUnnamed} {
+		_, found := try(t, setup{machines: 1}, func(y *year) {
+			y.play("orch run --name store redis:1\norch update store -e K=1\norch stop store")
+			if emptied {
+				y.must(os.RemoveAll(y.trails[servicePath{"store", 0, "/data"}].mount.Dir))
+			}
+			y.do("orch restart store").want(0)
+		})
+
+		var got check
+		if found != nil {
+			got = found.check
+		}
+		if got != want {
+			t.Errorf("emptied %t: got %v, want that the check %q fails", emptied, found, want)
+		}
+	}
+}
