@@ -24,6 +24,7 @@
 //	internal/dirsync   finds the blocks and names in which two trees differ, as rsync does
 //	internal/watch     lists changed files with fanotify, which spares dirsync a walk
 //	internal/timeline  the ancestry of a volume's data, which reveals diverged replicas
+//	internal/lineage   the moves that a volume's data has been through, which prove that old data is superseded
 //	internal/stream    gob messages to another node
 //	internal/dirtest   mutates and compares trees, for tests
 //

@@ -23,6 +23,8 @@ var (
 	Named = Reason{"a person named these data"}
 	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"the copy follows its home"}
+	// Superseded is for data that a move has left behind, once package lineage has proved that the data which replaces it is a later state.
+	Superseded = Reason{"a later state of the same data replaces it"}
 	// Pruned is for old snapshots that the retention policy gives up.
 	Pruned = Reason{"the history thins"}
 	// Unfinished is for the partial data of a transfer that never completed.

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/runtime"
@@ -149,6 +150,8 @@ type message struct {
 	Step dirsync.Step
 	End  bool // ends a round, and asks for a reply
 	Last bool // with End: the round was the final one, so the receiver installs the data
+
+	Lineage lineage.Lineage // with Last: the moves that the data has been through, including this one; nil from earlier releases
 }
 
 // reply is the receiver's response to the first message, and to each with End.

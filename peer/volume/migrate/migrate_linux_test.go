@@ -169,9 +169,8 @@ func TestWhatWasLeftIsSetAside(t *testing.T) {
 	if lost, _ := a.LostVolumes(t.Context(), []string{"db.aside1"}); len(lost) == 0 {
 		t.Error("a volume was set aside of which everything has come back")
 	}
-	for _, name := range []string{"rows", "more"} {
-		testkit.Must(t, os.Remove(filepath.Join(a.At("db"), name)))
-	}
+	testkit.Must(t, a.RemoveVolume(t.Context(), "db", 1))
+	a.make(t)
 	a.write(t, "rows", "new")
 	_, err = a.migrate(t.Context(), b, func() {})
 	testkit.Must(t, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/stream"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
@@ -175,7 +176,7 @@ func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) 
 			continue
 		}
 		if m.Last && failure == nil {
-			failure = r.finish()
+			failure = r.finish(m.Lineage)
 		}
 		if failure != nil {
 			return out.Encode(reply{Error: failure.Error()})
@@ -186,8 +187,9 @@ func (r *receiver) receiveSteps(in *gob.Decoder, out *gob.Encoder, wait func()) 
 	}
 }
 
-// finish replaces the volume's data with the received tree. It fails if somebody has begun to use the volume meanwhile.
-func (r *receiver) finish() error {
+// finish replaces the volume's data with the received tree, which has been through these moves. It fails if somebody has begun to use
+// the volume meanwhile.
+func (r *receiver) finish(moves lineage.Lineage) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	now, err := r.cfg.Engine.VolumeFiles(ctx, r.name)
@@ -210,7 +212,7 @@ func (r *receiver) finish() error {
 	err = r.target.Close()
 	r.target = nil
 	if err == nil {
-		err = r.emptyVolume(ctx)
+		err = r.emptyVolume(ctx, moves)
 	}
 	if err == nil && r.cfg.Vacate != nil {
 		err = r.cfg.Vacate(ctx, r.name)
@@ -222,19 +224,22 @@ func (r *receiver) finish() error {
 		return err
 	}
 	r.removeMarker(r.name)
-	return errors.Join(timeline.Save(r.parent, r.timeline), r.parent.RemoveMeta(paths.PromotionFile),
+	return errors.Join(timeline.Save(r.parent, r.timeline), lineage.Save(r.parent, moves), r.parent.RemoveMeta(paths.PromotionFile),
 		erase.Tree(erase.Scratch, r.parent.Root, r.parent.Sibling(paths.PartialDir)))
 }
 
 // emptyVolume sets aside the data that the volume has. It deletes them instead if the migration has just shown that the incoming data
-// include them all.
-func (r *receiver) emptyVolume(ctx context.Context) error {
+// include them all, or if the moves of the incoming data prove that it is a later state.
+func (r *receiver) emptyVolume(ctx context.Context, moves lineage.Lineage) error {
 	p := r.parent
 	if err := p.CheckReplaceable(); err != nil || p.IsEmpty(p.Data) {
 		return err
 	}
-	same := erase.Identical(r.overwrites.count)
-	if !same.Valid() {
+	why := erase.Identical(r.overwrites.count)
+	if !why.Valid() && lineage.SupersededBy(p, moves) != 0 {
+		why = erase.Superseded
+	}
+	if !why.Valid() {
 		return r.cfg.Aside.Move(ctx, r.name, p, p.Data, "what this node had in "+r.name+" before a task brought other data")
 	}
 	spare := p.Sibling(paths.SpareDir)
@@ -244,5 +249,5 @@ func (r *receiver) emptyVolume(ctx context.Context) error {
 	if err := p.Swap(p, spare); err != nil { // deleting in place could leave half of the data after a crash
 		return err
 	}
-	return erase.Tree(same, p.Root, spare)
+	return erase.Tree(why, p.Root, spare)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/stream"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
@@ -57,7 +58,8 @@ type Migration struct {
 	parent *paths.Parent
 	data   *os.Root
 	source *dirsync.Source
-	free   int64 // free bytes on the receiver's disk
+	free   int64           // free bytes on the receiver's disk
+	moves  lineage.Lineage // nil until the final round
 }
 
 // Begin starts to migrate a volume of this node to another node, and learns what that node already has. The caller must close the result.
@@ -155,6 +157,10 @@ func (s *Migration) Finish(ctx context.Context) error {
 	if len(here.Writers) > 0 {
 		return fmt.Errorf("container %s still writes to volume %s", strings.Join(here.Writers, ", "), s.name)
 	}
+	s.moves, err = lineage.AddMove(s.parent)
+	if err != nil {
+		return err
+	}
 	if err := s.round(ctx, true, func(string) {}); err != nil {
 		return err
 	}
@@ -180,6 +186,6 @@ func (s *Migration) round(ctx context.Context, last bool, progress func(string))
 	if err != nil {
 		return errors.Join(ctx.Err(), err)
 	}
-	_, err = s.call(ctx, message{End: true, Last: last})
+	_, err = s.call(ctx, message{End: true, Last: last, Lineage: s.moves})
 	return err
 }

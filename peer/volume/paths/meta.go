@@ -17,6 +17,7 @@ type MetaFile string
 // The metadata files.
 const (
 	TimelineFile     MetaFile = "orch-timeline" // the snapshot times from which a primary's data descend
+	LineageFile      MetaFile = "orch-lineage"  // the moves that the data has been through
 	LegacySentFile   MetaFile = "orch-sent"     // the last snapshot time that a primary of release 585abb0 has sent
 	PromotionFile    MetaFile = "orch-taken"    // the checksums of a primary's files at the time of its promotion
 	ReplicaStateFile MetaFile = "orch-follows"  // which primary a replica follows, and the ancestry of its data
@@ -71,5 +72,6 @@ func (p *Parent) RemoveSiblings(why erase.Reason) (err error) {
 	for _, dir := range []string{ReplicaDir, PartialDir, SpareDir} {
 		err = errors.Join(err, erase.Tree(why, p.Root, p.Sibling(dir)))
 	}
-	return errors.Join(err, p.RemoveMeta(TimelineFile, LegacySentFile, PromotionFile, ReplicaStateFile, AsideFile, transferredFile))
+	return errors.Join(err,
+		p.RemoveMeta(TimelineFile, LineageFile, LegacySentFile, PromotionFile, ReplicaStateFile, AsideFile, transferredFile))
 }

@@ -88,13 +88,14 @@ func (p *Parent) Content() (Content, error) {
 	if err != nil {
 		return Empty, err
 	}
-	if mark, err := p.fingerprint(p.Data); err != nil || !strings.Contains(string(marks), mark) {
+	if mark, err := p.Fingerprint(p.Data); err != nil || !strings.Contains(string(marks), mark) {
 		return Foreign, err
 	}
 	return Transferred, nil
 }
 
-func (p *Parent) fingerprint(dir string) (string, error) {
+// Fingerprint returns a hash of the tree dir that differs after any change to it. It reads no file contents.
+func (p *Parent) Fingerprint(dir string) (string, error) {
 	root, err := p.OpenRoot(dir)
 	if err != nil {
 		return "", err
@@ -107,12 +108,12 @@ func (p *Parent) fingerprint(dir string) (string, error) {
 // that tree counts as [Transferred] until somebody changes it. If the volume's current data count as Transferred, they still do
 // afterwards, since dir may not have replaced them yet.
 func (p *Parent) MarkTransferred(dir string) error {
-	marks, err := p.fingerprint(dir)
+	marks, err := p.Fingerprint(dir)
 	if err != nil {
 		return err
 	}
 	if was, err := p.Content(); err == nil && was == Transferred {
-		before, err := p.fingerprint(p.Data)
+		before, err := p.Fingerprint(p.Data)
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -41,6 +42,10 @@ type following struct {
 	Adopting bool              // a demotion is turning the volume's data into this replica, see Replicator.Demote
 	Adopted  string            // the paths.Parent.Identity of the data directory that is being demoted
 	TakenAt  time.Time         // when the replica was promoted, by this node's wall clock
+
+	SentIn    lineage.Move    // the replica has exactly the data that this node sent in that move; zero once it has followed a primary
+	Lineage   lineage.Lineage // of the primary's data
+	LineageAt time.Time       // the first snapshot for which Lineage holds
 }
 
 // updateReplicaState loads the persistent state of a volume's replica, calls change, and saves the result.
@@ -66,7 +71,7 @@ func (rep *Replicator) admit(ctx context.Context, m message, primary peer.ID, al
 			continue
 		}
 		err = rep.withParent(ctx, name, func(p *paths.Parent) error {
-			return rep.admitOne(ctx, admission{name, p, all[i], at, primary, m.Timelines != nil, m.timeline(i)})
+			return rep.admitOne(ctx, admission{name, p, all[i], at, primary, m.Timelines != nil, m.timeline(i), m.lineage(i)})
 		})
 		if err != nil {
 			return err
@@ -84,6 +89,7 @@ type admission struct {
 	primary      peer.ID
 	hasTimeline  bool // the primary sends timelines and can compare files; release 585abb0 does neither
 	timeline     timeline.Timeline
+	lineage      lineage.Lineage
 }
 
 func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
@@ -91,7 +97,8 @@ func (rep *Replicator) admitOne(ctx context.Context, a admission) error {
 	if _, err := a.parent.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
 	}
-	if f.Cleared.Equal(a.snapshotTime) || !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime)) {
+	inTimeline := !f.Unproven && (!a.hasTimeline || a.timeline.Has(a.snapshotTime))
+	if inTimeline || a.lineage.Has(f.SentIn) || f.Cleared.Equal(a.snapshotTime) {
 		return nil
 	}
 	known := rep.known(a.volume)
@@ -201,7 +208,7 @@ func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 			f.dirs[name] = filepath.Join(p.Name(), p.Data)
 			return updateReplicaState(p, func(state *following) {
 				if !saved {
-					*state = following{}
+					*state = following{Lineage: f.first.lineage(i), LineageAt: at}
 				}
 				state.Tenure = tenure
 				if !saved && f.first.Timelines != nil {
@@ -222,6 +229,14 @@ func (f *follower) recordFollowing(ctx context.Context, at time.Time) error {
 func (m message) timeline(i int) timeline.Timeline {
 	if i < len(m.Timelines) {
 		return m.Timelines[i]
+	}
+	return nil
+}
+
+// lineage returns the lineage of volume i in a primary's first message, or nil if the primary has sent none.
+func (m message) lineage(i int) lineage.Lineage {
+	if i < len(m.Lineages) {
+		return m.Lineages[i]
 	}
 	return nil
 }

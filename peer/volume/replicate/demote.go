@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volume/erase"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -84,7 +85,7 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 	for _, name := range demoted {
 		has, err := parents[name].Content()
 		if err == nil {
-			err = rep.adopt(ctx, name, parents[name], at, !d.Sent.IsZero() && has != paths.Foreign)
+			err = rep.adopt(ctx, name, parents[name], adoption{at: at, sent: !d.Sent.IsZero() && has != paths.Foreign})
 		}
 		if err != nil {
 			return nil, err
@@ -104,9 +105,30 @@ func (rep *Replicator) IsUnproven(ctx context.Context, volume string) (bool, err
 	return f.Unproven, err
 }
 
-// adopt turns the data of a volume into a replica with the snapshot time at, and leaves the volume empty. sent says that the data are
-// exactly those that this node has sent as that snapshot. Data without a timeline descend from no snapshot, and are set aside instead.
-func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, at time.Time, sent bool) error {
+// An adoption is what a node knows of the data that becomes a replica.
+type adoption struct {
+	at     time.Time    // the snapshot time of the new replica
+	sent   bool         // the data is exactly what this node has sent as that snapshot
+	sentIn lineage.Move // the data is exactly what this node has sent in that move, and the primary's data descends from it; or zero
+}
+
+// snapshotTime returns the time of the replica's first snapshot, which is no earlier than the timeline of the data.
+func (a adoption) snapshotTime(now time.Time, ancestry timeline.Timeline) time.Time {
+	at := a.at
+	if !a.sent && at.After(now) { // at comes from another node, whose clock is ahead
+		at = now
+	}
+
+	at = at.UTC().Truncate(time.Millisecond)
+	if at.Before(ancestry.Last()) {
+		return ancestry.Last()
+	}
+	return at
+}
+
+// adopt turns the data of a volume into a replica, and leaves the volume empty. Data that descends from no snapshot, and that no move
+// links to the primary, is set aside instead.
+func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, data adoption) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -120,20 +142,15 @@ func (rep *Replicator) adopt(ctx context.Context, name string, p *paths.Parent, 
 	if err == nil {
 		err = rep.removeReplica(ctx, name, p)
 	}
-	switch {
+	switch superseded := data.sentIn != 0 && !data.at.IsZero(); {
 	case err != nil, len(ancestry) == 0 && p.IsEmpty(p.Data):
 		return err
-	case len(ancestry) == 0:
+	case len(ancestry) == 0 && !superseded:
 		return rep.setLeftoverAside(ctx, name, p)
 	}
-	if now := rep.now(); !sent && at.After(now) { // at comes from another node, whose clock is ahead
-		at = now
-	}
-	at = at.UTC().Truncate(time.Millisecond)
-	if at.Before(ancestry.Last()) {
-		at = ancestry.Last()
-	}
-	f = following{Tenure: rep.known(name).Tenure, Timeline: ancestry.Resume(at), Unproven: !sent, Adopting: true}
+
+	at := data.snapshotTime(rep.now(), ancestry)
+	f = following{Tenure: rep.known(name).Tenure, Timeline: ancestry.Resume(at), Unproven: !data.sent, SentIn: data.sentIn, Adopting: true}
 	f.Adopted, err = p.Identity()
 	if err != nil {
 		return err
@@ -232,6 +249,6 @@ func (rep *Replicator) endAdoption(ctx context.Context, name string, p *paths.Pa
 	}
 	f.Adopting = false
 	return errors.Join(erase.Tree(erase.Scratch, p.Root, spare),
-		p.RemoveMeta(paths.TimelineFile, paths.LegacySentFile, paths.PromotionFile),
+		p.RemoveMeta(paths.TimelineFile, paths.LineageFile, paths.LegacySentFile, paths.PromotionFile),
 		p.MarkForeign(), p.SaveMeta(paths.ReplicaStateFile, f))
 }

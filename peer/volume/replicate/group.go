@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/runtime"
@@ -49,6 +50,7 @@ type volume struct {
 	data     *os.Root
 	dir      string // the host directory that the volume is bound to, or ""
 	timeline timeline.Timeline
+	lineage  lineage.Lineage
 }
 
 func (v *volume) close() { _, _ = v.data.Close(), v.parent.Close() }
@@ -183,6 +185,9 @@ func (rep *Replicator) openVolume(ctx context.Context, name string, files runtim
 	}
 	v := &volume{parent: p, data: data, dir: files.BoundDir()}
 	v.timeline, err = timeline.Load(p)
+	if err == nil {
+		v.lineage, err = lineage.Load(p)
+	}
 	if err == nil {
 		err = rep.removeReplica(ctx, name, p) // left over from when this node held a replica
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -243,9 +244,9 @@ func (rep *Replicator) damaged(ctx context.Context, volumes []string, read bool)
 	return all, err
 }
 
-// initPrimary saves the timeline of a volume that has just been promoted at the snapshot at, before any task writes to it. With read it
-// also saves checksums of its files, for later comparisons with diverged replicas. If the data are damaged, the timeline includes no
-// earlier snapshot, so that every other replica sets aside the files that it has intact.
+// initPrimary saves the timeline and lineage of a volume that has just been promoted at the snapshot at, before any task writes. With read
+// it also saves checksums of its files, for later comparisons with diverged replicas. If the data are damaged, the timeline includes
+// no earlier snapshot, so that every other replica sets aside the files that it has intact.
 func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time.Time, read, damaged bool) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
@@ -255,7 +256,11 @@ func (rep *Replicator) initPrimary(ctx context.Context, p *paths.Parent, at time
 	if damaged {
 		ancestry = timeline.Timeline(nil).Resume(at.Add(time.Millisecond))
 	}
-	if err := timeline.Save(p, ancestry); err != nil || !read {
+	moves := f.Lineage
+	if damaged || at.Before(f.LineageAt) {
+		moves = nil
+	}
+	if err := errors.Join(timeline.Save(p, ancestry), lineage.Save(p, moves)); err != nil || !read {
 		return errors.Join(err, p.RemoveMeta(paths.PromotionFile))
 	}
 	id, err := p.Identity()

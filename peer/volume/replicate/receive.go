@@ -133,7 +133,7 @@ func (rep *Replicator) receive(ctx context.Context, m message, primary peer.ID) 
 		}
 	}()
 	for i, name := range m.Volumes {
-		p, made, err := rep.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), primary)
+		p, made, err := rep.prepareVolume(ctx, api.NamedVolume(name, m.Dirs[i]), primary, m.lineage(i))
 		if err != nil {
 			return all, has, err
 		}

@@ -50,6 +50,7 @@ func (g *volumeGroup) connect(to peer.ID, u Update) *remote {
 	first := message{Volumes: g.names, Jobs: u.Jobs, Version: version}
 	for _, v := range g.volumes {
 		first.Dirs, first.Timelines = append(first.Dirs, v.dir), append(first.Timelines, v.timeline)
+		first.Lineages = append(first.Lineages, v.lineage)
 	}
 	volumes := g.volumes
 	r.setDetail("comparing files")

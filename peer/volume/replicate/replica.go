@@ -15,6 +15,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volume/erase"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/mounts"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/peer/volume/snapshot"
@@ -97,7 +98,10 @@ func statusOf(p *paths.Parent) (status replicaStatus, at time.Time, err error) {
 
 // prepareVolume makes a volume ready to have a replica next to it: it creates the volume if it is missing, and empties it if orch may. It
 // returns the parent directory, which the caller must close, and the incarnation with which the engine has labelled the volume.
-func (rep *Replicator) prepareVolume(ctx context.Context, v api.Volume, primary peer.ID) (p *paths.Parent, made int64, err error) {
+// Moves is the lineage of the primary's data.
+func (rep *Replicator) prepareVolume(
+	ctx context.Context, v api.Volume, primary peer.ID, moves lineage.Lineage,
+) (p *paths.Parent, made int64, err error) {
 	name := v.Source
 	if !api.ValidVolumeName(name) {
 		return nil, 0, fmt.Errorf("%.80q is not the name of a volume", name)
@@ -127,7 +131,7 @@ func (rep *Replicator) prepareVolume(ctx context.Context, v api.Volume, primary 
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := rep.emptyVolume(ctx, name, p); err != nil {
+	if err := rep.emptyVolume(ctx, name, p, moves); err != nil {
 		_ = p.Close()
 		return nil, 0, err
 	}
@@ -140,7 +144,7 @@ const promotionGrace = 10 * time.Minute
 
 // emptyVolume empties a volume that is to have a replica next to it. Data that orch or its tasks have left there become the replica. It
 // fails if the volume has somebody else's data, or was just promoted.
-func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Parent) error {
+func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Parent, moves lineage.Lineage) error {
 	var f following
 	if _, err := p.LoadMeta(paths.ReplicaStateFile, &f); err != nil {
 		return err
@@ -176,7 +180,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, p *paths.Pa
 		left.IsZero() && rep.known(name).Restored != "": // the former cluster may have left these data
 		return foreignDataError(refusal, p)
 	}
-	return rep.adopt(ctx, name, p, left, false)
+	return rep.adopt(ctx, name, p, adoption{at: left, sentIn: lineage.SupersededBy(p, moves)})
 }
 
 func foreignDataError(refusal error, p *paths.Parent) error {

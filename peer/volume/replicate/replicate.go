@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/tunnel"
 	"github.com/exitae337/orchestergo/peer/volume/aside"
 	"github.com/exitae337/orchestergo/peer/volume/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volume/internal/lineage"
 	"github.com/exitae337/orchestergo/peer/volume/internal/timeline"
 	"github.com/exitae337/orchestergo/peer/volume/paths"
 	"github.com/exitae337/orchestergo/runtime"
@@ -96,6 +97,7 @@ type message struct {
 	Dirs      []string            // for each volume, the host directory that it is bound to, or ""
 	Jobs      []string            // the jobs whose tasks would start on the receiver after a failover
 	Timelines []timeline.Timeline // the ancestry of each volume; nil from release 585abb0
+	Lineages  []lineage.Lineage   // the moves that each volume has been through; nil from earlier releases
 
 	Volume int // the index in Volumes of the volume that Step or Part belongs to
 	Step   dirsync.Step
