@@ -66,6 +66,7 @@ const (
 	AlertDataLeft     AlertKind = "data_left"      // a task goes on without data that it has in an anonymous volume of another node
 	AlertCopyBlocked  AlertKind = "copy_blocked"   // a copy cannot take over, or a former home cannot become a copy
 	AlertMoveStuck    AlertKind = "move_stuck"     // a volume that no task uses now should leave its node, and does not
+	AlertFailedOver   AlertKind = "failed_over"    // a copy has replaced a lost volume, whose later writes are missing
 
 	AlertDataNotCopied AlertKind = "data_not_copied" // a task with copies has files in an anonymous volume, which they lack
 )

@@ -78,7 +78,7 @@ func section(kind api.AlertKind) int {
 	case api.AlertOtherSecret: // the cause of all others that such a node has
 		return -1
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound,
-		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertDataNotCopied:
+		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertFailedOver, api.AlertDataNotCopied:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,

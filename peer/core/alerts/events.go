@@ -27,7 +27,7 @@ type Event struct {
 // Events lists the past events that nobody has dismissed, in any order.
 func Events(in Input) []Event {
 	w := in.World
-	out := slices.Concat(foundData(in), leftData(in), onlyRelays(in), crashes(in))
+	out := slices.Concat(foundData(in), leftData(in), failovers(w), onlyRelays(in), crashes(in))
 	add := func(a api.Alert, name string, at time.Time) {
 		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, at.UnixMilli()})
 	}

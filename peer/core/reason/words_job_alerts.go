@@ -64,6 +64,7 @@ const (
 	CopyHasDamage Code = "the copy of volume %s on %s has files that are missing or differ from their checksums"
 	KeptAside     Code = "volume %s on %s keeps data of volume %s that may exist nowhere else: a task can mount it to look; " +
 		"orch status --dismiss %[1]s keeps it, and orch volume rm %[1]s deletes it"
+	VolumeFailedOver Code = "volume %s failed over from %s to %s and has its data as of %s; any later writes are only on %[2]s"
 )
 
 // The commands that alerts name. They are plain format strings, whose verb is for a job, task, node or volume.

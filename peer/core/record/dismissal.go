@@ -21,7 +21,7 @@ type DismissalKey struct {
 
 // OfVolume reports whether k.Name is that of a volume, and not of a job.
 func (k DismissalKey) OfVolume() bool {
-	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound
+	return k.Kind == api.AlertDataSetAside || k.Kind == api.AlertDataFound || k.Kind == api.AlertFailedOver
 }
 
 // OfData reports whether the alert is about data, which a user has to name to dismiss it.
@@ -45,7 +45,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 	switch k.Kind {
 	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft:
 		ok = ok && api.ValidJobName(name)
-	case api.AlertDataSetAside:
+	case api.AlertDataSetAside, api.AlertFailedOver:
 		ok = ok && api.ValidVolumeName(name)
 	case api.AlertDataFound:
 		k.Name, k.Engine, _ = strings.Cut(name, "/")

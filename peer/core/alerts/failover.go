@@ -1,0 +1,48 @@
+package alerts
+
+import (
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// failoverListed is how long a failover stays listed even if the former primary is removed at once. Receivers are told within that time.
+const failoverListed = 10 * time.Minute
+
+// failovers returns an event for each volume that has failed over by itself, dismissed or not. The event ends when the former primary is
+// back, which then sets its late writes aside, or when a user has removed that node or its volume.
+func failovers(w *world.World) (out []Event) {
+	for name, records := range w.Index.Volumes {
+		primary := record.PrimaryOf(records)
+		if primary == nil || primary.Failover == nil || primary.Failover.Agreed == 0 {
+			continue
+		}
+
+		f := primary.Failover
+		old := w.Index.Volume(record.VolumeKey{Name: name, Engine: f.Engine})
+		wasBack := w.Node(f.Node).Up() || old.Exists() && !old.AwaitsDemotion
+		awaited := old.Exists() && w.Node(f.Node).IsMember()
+		recent := w.Now.Sub(f.At) < failoverListed
+		if wasBack || !awaited && !recent {
+			continue
+		}
+
+		from, to := formerName(w, f.Node, old), w.NameOf(w.NodeOfVolume(primary))
+		message := reason.New(reason.VolumeFailedOver, name, from, to, timestamp(f.SnapshotTime))
+		a := ofVolume(api.AlertFailedOver, name, demand{}, f.At, message)
+		a.Node = to
+		out = append(out, Event{a, record.DismissalKey{Kind: a.Kind, Name: name}, f.At.UnixMilli()})
+	}
+	return out
+}
+
+// formerName returns the name of the node that had the volume old, which may be nil. The cluster forgets the name of a removed member.
+func formerName(w *world.World, id api.NodeID, old *record.Volume) string {
+	if old != nil && !w.Node(id).IsMember() && old.NodeName != "" {
+		return old.NodeName
+	}
+	return w.NameOf(id)
+}
