@@ -30,6 +30,16 @@ type VolumeCopy struct {
 	Path      string    `json:"path,omitempty"`   // where a task has it, if its image keeps data there and the job does not name a volume
 	Reason    string    `json:"reason,omitempty"` // why tasks cannot use it now, or use another one
 
+	// Origin says for whom the volume was created, and so which removals delete it: "project", "manual", "adopted" or "unknown". All
+	// entries of a named volume have the same. It is empty for an entry with a Path, and in the answers of earlier releases.
+	Origin  string `json:"origin,omitempty"`
+	Project string `json:"project,omitempty"` // the project that used the volume first; it owns the volume if Origin is "project"
+	// LateWrites says that this is a former primary with writes that the present one may lack. If it is removed from its node
+	// alone, these are set aside.
+	LateWrites    bool     `json:"late_writes,omitempty"`
+	Directory     string   `json:"directory,omitempty"`      // the directory of the node that has the files, and outlasts the volume
+	DirectoryJobs []string `json:"directory_jobs,omitempty"` // the jobs that mount Directory by its path
+
 	// Copy says that the node has a copy of the volume that tasks use, in case that is lost. Shows is the moment that the copy
 	// shows; null if its node does not say so, or if the copy is not whole. When CreateVolume returns, it is the moment whose data
 	// the new volume has.

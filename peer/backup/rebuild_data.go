@@ -37,7 +37,7 @@ func (r *rebuild) addVolumes() {
 		if bound || !mounted {
 			r.add((&record.Volume{
 				Node: record.FormerNode, NodeName: data.Node, Project: old.Project, Driver: old.Driver, Options: old.Options,
-				Key: record.VolumeKey{Name: name, Engine: record.FormerEngine}, Stamp: r.stamp(),
+				Origin: record.OriginOf(all), Key: record.VolumeKey{Name: name, Engine: record.FormerEngine}, Stamp: r.stamp(),
 			}).Record(r.Now))
 		}
 	}

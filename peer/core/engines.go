@@ -219,7 +219,7 @@ func (c *Core) SplitEngine(done *Comparison, id string, now time.Time) (s Split,
 func spare(v record.Volume, now time.Time) *record.Volume {
 	out := &record.Volume{
 		Node: v.Node, NodeName: v.NodeName, Shared: v.Shared, Incarnation: v.Incarnation, Project: v.Project, Driver: v.Driver,
-		Options: v.Options, Key: v.Key, Stamp: v.Stamp,
+		Options: v.Options, Origin: v.Origin, Key: v.Key, Stamp: v.Stamp,
 	}
 	if !v.Shared {
 		out.Leave(now)

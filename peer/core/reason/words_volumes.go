@@ -31,7 +31,7 @@ const (
 	OwnInTheWay Code = "%s has a volume %s of its own, which no task uses: once you do not need that, " +
 		"orch volume rm %[2]s --node %[1]s makes way for a copy"
 	ReplicaNodeAway Code = "that node has been away since %s"
-	LateWrites      Code = "may have writes that the new home lacks, which its first update sets aside" // orch volume rm looks for this
+	LateWrites      Code = "may have writes that the new home lacks, which its first update sets aside" // released commands look for this
 )
 
 // Why a primary sends nothing to its replicas, and what a user can do if it has lost its data or its node is lost.
@@ -76,7 +76,7 @@ const (
 		"orch volume rm %s --node %s removes this entry"
 	AsideGone Code = "gone: Docker does not have it any more, as after docker volume prune; " +
 		"orch volume rm %s --node %s removes this entry"
-	InDirectory Code = "its files are in the directory %s" // orch volume rm looks for these words
+	InDirectory Code = "its files are in the directory %s" // released commands look for these words
 	MountedBy   Code = "%s, mounted by %s"
 	OnlyScratch Code = "scratch: a task that starts on another node does not find these data"
 	VolumeFault Code = "volume %s on %s: %s"
@@ -85,6 +85,7 @@ const (
 // Why a task that reads replicas of volumes waits, is refused, or has ended.
 const (
 	NoReplicaHere    Code = "has no copy of volume %s"
+	WritesToReplica  Code = "keeps a copy of volume %s, which the task would write to: mount it read-only, or use another volume"
 	ReplicaNotWhole  Code = "has no whole copy of volume %s yet"
 	ReplicaPromoted  Code = "node %s has begun to use its copy of volume %s, so nobody can read that any more"
 	NoReplicas       Code = "no machine has a copy of volume %s: orch update %s --copies 1 keeps one"

@@ -109,6 +109,12 @@ type Volume struct {
 	Unfinished bool `json:"unfinished,omitempty"`
 
 	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
+	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Earlier releases drop it when they write a record, so
+	// read it with [OriginOf].
+	Origin string `json:"origin,omitempty"`
+	// ForReaders says that the volume was created empty for tasks that only read it, and that it does not bind. See
+	// [Volume.IsPlaceholder].
+	ForReaders bool `json:"for_readers,omitempty"`
 
 	// Driver and Options are what the volume was created with. Earlier releases do not record them, and then Driver is "".
 	Driver  string            `json:"driver,omitempty"`
@@ -192,7 +198,8 @@ func PrimaryOf(records []*Volume) *Volume {
 // sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
 	primary := PrimaryOf(records)
-	return (primary == nil || primary.WasLeft()) && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+	lacks := primary == nil || primary.WasLeft() || primary.IsPlaceholder()
+	return lacks && slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
 }
 
 // MayHaveLateWrites reports whether v was the primary until a failover, and has not yet set aside what the new primary lacks. For a

@@ -16,6 +16,8 @@ type ReplicaDemand struct {
 	Every    api.Duration `json:"every,omitempty"` // the interval between snapshots
 	MaxPause api.Duration `json:"pause,omitempty"` // for how long tasks may be paused to take one
 	Group    string       `json:"group,omitempty"` // the first of the volumes with which tasks have last used this one
+	// ForReaders is how many of the replicas only jobs that read the volume have asked for. Such a job can give up only these.
+	ForReaders int `json:"for_readers,omitempty"`
 }
 
 // An Ask is the number of replicas for which one job asks.

@@ -66,6 +66,10 @@ func (v *Volume) IsReplica() bool {
 // IsOriginal reports whether v exists and is no replica.
 func (v *Volume) IsOriginal() bool { return v.Exists() && !v.IsReplica() }
 
+// IsPlaceholder reports whether v exists only so that a reader, such as a global job, has something to mount on this engine. No task
+// has written to it, so it neither stands in for a primary nor keeps a replica away.
+func (v *Volume) IsPlaceholder() bool { return v.IsOriginal() && v.ForReaders && v.Unused }
+
 // IsOutdated reports whether v is an original that tasks have left, or that a user has given up.
 func (v *Volume) IsOutdated() bool { return v.IsOriginal() && (v.WasLeft() || v.IsGivenUp()) }
 
@@ -87,6 +91,7 @@ func (v *Volume) Promote(priority int) {
 	v.Replica = false
 	v.Shared = false
 	v.Unused = false
+	v.ForReaders = false
 	v.Damaged = false
 	v.Refusal = ""
 	v.Diverged = false
@@ -163,10 +168,11 @@ func (v *Volume) AdoptReplica() {
 	v.Priority = GivenUp
 }
 
-// UndoReplica turns v back into the former primary whose data it still has. It stays given up.
+// UndoReplica turns v back into the volume whose data it still has. It stays given up.
 func (v *Volume) UndoReplica() {
 	v.Replica = false
 	v.Unused = false
+	v.ForReaders = false
 }
 
 // MarkPresent records that the engine has the volume, so that no task may start with an empty one in its place.
@@ -176,7 +182,10 @@ func (v *Volume) MarkPresent() { v.MayBeEmpty = false }
 func (v *Volume) MarkUnused() { v.Unused = true }
 
 // MarkUsed records that v may have data, and so has to outlast a task that fails to start.
-func (v *Volume) MarkUsed() { v.Unused = false }
+func (v *Volume) MarkUsed() {
+	v.Unused = false
+	v.ForReaders = false
+}
 
 // Restore returns the version of the removed volume record v that undoes the removal.
 func (w Writer) Restore(v *Volume) *Volume {

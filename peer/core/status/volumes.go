@@ -42,8 +42,8 @@ func showVolume(w *world.World, v *record.Volume, jobs []string) api.VolumeCopy 
 	}
 	out := api.VolumeCopy{
 		Name: v.Key.Name, Node: n.ID, NodeName: w.NameOf(n.ID), Engine: v.Key.Engine, CreatedAt: time.UnixMilli(int64(v.Stamp.Major)).UTC(),
-		Used: v == primary || v.Shared || w.Index.OnEachNode(v.Key.Name), Shared: v.Shared,
-		Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
+		Used: w.IsUsed(v), Shared: v.Shared, Adopted: v.Incarnation == 0, Jobs: jobs, Copy: v.IsReplica(),
+		Origin: cmp.Or(record.OriginOf(w.Index.Volumes[v.Key.Name]), api.OriginUnknown), Project: w.Index.ProjectOfVolume(v.Key.Name),
 	}
 	if !n.Member && n.Name == "" {
 		out.NodeName = cmp.Or(v.NodeName, out.NodeName)
@@ -165,7 +165,7 @@ func showRecorded(w *world.World, shown api.VolumeCopy, k record.SlotKey, v reco
 }
 
 // AdviseOnVolumes adds advice to the reasons of the entries of a list: whether a replica or an old primary can be removed,
-// or that a node should be upgraded.
+// or that a node should be upgraded. It also sets their LateWrites, which depends on their snapshot times.
 func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	for i := range all {
 		shown := &all[i]
@@ -173,6 +173,7 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 		if !v.Exists() {
 			continue
 		}
+		shown.LateWrites = w.HasLateWrites(v, shown.Shows)
 		advice := whyIrreplaceable(v, shown.Shows)
 		var upgrade *reason.Reason
 		if slices.ContainsFunc(w.Index.Volumes[shown.Name], (*record.Volume).IsReplica) {
@@ -183,23 +184,28 @@ func AdviseOnVolumes(w *world.World, all []api.VolumeCopy) {
 	}
 }
 
-// NameDirectories ends the reason of each entry of a list that a user could remove with the directory for which it stands, if any,
-// and the jobs that have that by its path. The directory outlasts the volume.
+// NameDirectories gives each entry of a list the directory for which it stands, if any, and the jobs that have that by its path. The
+// directory outlasts the volume, so it also ends the reason of each entry that a user could remove.
 func NameDirectories(w *world.World, all []api.VolumeCopy) {
-	for i, shown := range all {
+	for i := range all {
+		shown := &all[i]
 		v := w.Index.Volume(record.VolumeKey{Name: shown.Name, Engine: shown.Engine})
-		if !v.IsOriginal() || v.Awaited() || shown.Used && len(shown.Jobs) > 0 {
+		if !v.IsOriginal() || v.Awaited() {
 			continue
 		}
-		dir := api.Volume{Type: "volume", Options: v.Options}.Directory()
-		if dir == "" {
+		shown.Directory = api.Volume{Type: "volume", Options: v.Options}.Directory()
+		if shown.Directory == "" {
 			continue
 		}
-		where := reason.New(reason.InDirectory, dir)
-		if jobs := jobsPinnedTo(w, shown.Node, dir); len(jobs) > 0 {
+
+		where := reason.New(reason.InDirectory, shown.Directory)
+		if jobs := jobsPinnedTo(w, shown.Node, shown.Directory); len(jobs) > 0 {
+			shown.DirectoryJobs = jobs
 			where = reason.New(reason.MountedBy, where, jobs)
 		}
-		all[i].Reason = reason.Join(shown.Reason, where.String())
+		if !shown.Used || len(shown.Jobs) == 0 {
+			shown.Reason = reason.Join(shown.Reason, where.String())
+		}
 	}
 }
 

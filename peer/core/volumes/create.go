@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rights"
@@ -23,6 +24,9 @@ import (
 type ToMake struct {
 	api.Volume
 	Project     string         // the Compose project of the job, or ""
+	Origin      string         // for whom the volume is created if it is new, see [record.Volume.Origin]
+	Unbound     bool           // the volume does not bind the task to a node, as for a global job or scratch space
+	OnlyRead    bool           // the task mounts the volume only read-only
 	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
 	Find        bool           // the volume must exist already: the engine had it before, or its data are on the network
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
@@ -68,7 +72,13 @@ func (m *Manager) volumesFor(spec *api.Job, index int, now time.Time) ([]ToMake,
 				continue
 			}
 		}
-		todo := ToMake{Volume: v, Project: spec.Project(), Incarnation: m.index.NextVolumeIncarnation(key, now)}
+		todo := ToMake{
+			Volume: v, Project: spec.Project(), Origin: originFor(spec, v), Incarnation: m.index.NextVolumeIncarnation(key, now),
+			Unbound: !slices.Contains(binding, v.Source), OnlyRead: !spec.WritesVolume(v.Source),
+		}
+		if todo.Unbound && !todo.OnlyRead && own.IsReplica() {
+			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, v.Source)}
+		}
 		shared := len(records) > 0 && records[0].Shared
 		todo.Find = had || shared && !v.Anywhere() && !spec.StaysOnNode(v.Source)
 		switch {
@@ -101,21 +111,37 @@ func (m *Manager) RecordVolumes(made []Made) (out []*record.Volume) {
 		if v.Driver != "local" && len(v.Options) == 0 {
 			v.Options = got.ToMake.Options // Docker does not know how its plugins made volumes from other machines
 		}
-		v.Project, v.Stamp = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project), m.writer.First(uint64(got.Incarnation))
-		if old := m.index.Volume(v.Key); !old.Exists() {
-			if got.Made == got.Incarnation { // else the engine had it already
-				v.MarkUnused()
-			}
-		} else {
-			if old.IsSettled() && old.Driver != "" && old.Shared == v.Shared {
-				continue
-			}
+		v.Stamp = m.writer.First(uint64(got.Incarnation))
+		m.setOwner(v, got)
+
+		switch old := m.index.Volume(v.Key); {
+		case !old.Exists() && got.Made == got.Incarnation:
+			v.MarkUnused()
+			v.ForReaders = got.Unbound && got.OnlyRead
+		case !old.Exists(): // the engine had it already
+		case m.keepsRecord(old, got):
+			continue
+		default:
 			v.Succeed(old)
 			v.Stamp = m.writer.Next(old.Stamp)
 		}
 		out = append(out, v)
 	}
 	return out
+}
+
+// keepsRecord reports whether old, the record of a volume on this node, stays as it is when a task starts with that volume.
+func (m *Manager) keepsRecord(old *record.Volume, got Made) bool {
+	switch {
+	case got.Unbound && old.IsReplica():
+		// The task mounts the empty volume beside the replica. As an original, that would take the replica's files and end its history.
+		return !m.bug.ReadersReplaceReplicas()
+	case got.Unbound && got.OnlyRead && old.IsGivenUp():
+		return true
+	case old.IsPlaceholder() && !got.OnlyRead:
+		return false
+	}
+	return old.IsSettled() && old.Driver != "" && old.Shared == got.Shared
 }
 
 // WithdrawVolumes returns the removals of the volumes that this node has just made for slot k, if another node made one of them a moment

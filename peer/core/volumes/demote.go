@@ -116,7 +116,7 @@ func (m *Manager) AsideName(volume string, now time.Time) string {
 func (m *Manager) NoteAside(v api.Volume, made int64, of record.Aside, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: v.Source, Engine: m.engine}
 	next := &record.Volume{
-		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Key: key,
+		Node: m.self, NodeName: m.name, Driver: "local", Options: v.Options, Incarnation: made, Origin: api.OriginManual, Key: key,
 		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if old := m.index.Volume(key); old.Exists() {

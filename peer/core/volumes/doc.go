@@ -21,7 +21,8 @@
 // # Creation
 //
 // Before a task starts, its node makes the task's volumes and stores their records. If two nodes do so at once, the later one
-// withdraws. Volumes with which no task ever ran are given up again. See create.go.
+// withdraws. Volumes with which no task ever ran are given up again. See create.go. A record also says for whom the volume was
+// created, which decides what a removal of jobs deletes: see origin.go.
 //
 // # Migration
 //
@@ -47,6 +48,9 @@
 // A replica has a history of snapshots that no other machine has. So it is deleted only if a user removes it, or lowers the number
 // in the job that asked for it. It stays if that job is removed and another one asks for fewer, or if it is surplus because its node
 // is back after it was replaced.
+//
+// Reading a volume does not change its replication. A global or scratch reader mounts the empty volume beside a replica, and leaves
+// the record alone. A task that would write there does not run on that node.
 //
 // # Quorum and leases
 //

@@ -135,6 +135,7 @@ func (m *Manager) NoteStall(now time.Time) {
 // for it, before the next call.
 func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordListed(w.Now)
+	m.claimVolumes(w)
 	return slices.Concat(m.dueDiscards(w.Now), m.dueMigrations(w), m.checkReplicas(w), m.dueRenewal(w), m.dueExtensions(w),
 		m.duePromotions(w), m.dueDemotions(w))
 }

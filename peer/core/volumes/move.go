@@ -282,13 +282,14 @@ func (m *Manager) movedToReplica(
 // have the volume: a task then starts with an empty one.
 func (m *Manager) primaryRecord(key record.VolumeKey, on api.Node, chosen int, now time.Time) *record.Volume {
 	next := record.Volume{
-		Node: on.ID, NodeName: on.Name, Project: m.index.ProjectOfVolume(key.Name), Key: key,
+		Node: on.ID, NodeName: on.Name, Key: key,
 		Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}
 	if old := m.index.Volume(key); old.Exists() {
 		next = *old
 		next.Stamp = m.writer.Next(old.Stamp)
 	}
+	next.Inherit(m.index.Volumes[key.Name])
 	next.Promote(chosen)
 	return &next
 }

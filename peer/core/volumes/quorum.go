@@ -160,14 +160,17 @@ func byAge(w *world.World) (out []*world.Node) {
 }
 
 // leaseTimeOf returns how long grants for a volume should last: the longest FailoverAfter among the jobs that mount it and want replicas.
-// Without such a job it is the present lease time, or two minutes.
+// Jobs that only read it count only if all replicas are for them. Without such a job it is the present lease time, or two minutes.
 func (m *Manager) leaseTimeOf(primary *record.Volume) (out api.Duration) {
 	if primary.Quorum != nil {
 		out = primary.Quorum.LeaseTime
 	}
+	forWriters := primary.Demand != nil && primary.Demand.Count > primary.Demand.ForReaders
 	longest := api.Duration(0)
 	for _, name := range m.index.JobsMounting(primary.Key.Name) {
-		if j := m.index.Jobs[name]; j.Spec.Copies > 0 {
+		j := m.index.Jobs[name]
+		counts := !forWriters || j.Spec.WritesVolume(primary.Key.Name)
+		if j.Spec.Copies > 0 && counts {
 			longest = max(longest, j.Spec.FailoverAfter)
 		}
 	}

@@ -115,7 +115,8 @@ func (m *Manager) WithdrawReplica(k record.VolumeKey, now time.Time) ([]gossip.R
 }
 
 // RemoveVolume returns the records that remove a named volume from a node, or from all nodes if node is "". While jobs mount the volume
-// it refuses to remove the data that they use, such as the primary.
+// it refuses to remove the data that they use, such as the primary. A user who names a node has not given up the late writes of a
+// former primary there, so that node sets them aside.
 func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]gossip.Record, error) {
 	if len(m.index.Unreadable) > 0 {
 		return nil, api.Errorf(api.NewerRelease, "node %s cannot read all jobs, and one of them may use volume %s", m.name, name).
@@ -127,7 +128,7 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		if node != "" && !slices.Contains(w.NodesWith(v), node) {
 			continue
 		}
-		if len(by) > 0 && (v.Shared || v == w.PrimaryOf(name) || m.index.OnEachNode(name)) {
+		if len(by) > 0 && w.IsUsed(v) {
 			return nil, api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(by, ", ")).
 				WithHint(reason.TryRemoveJob)
 		}
@@ -138,6 +139,9 @@ func (m *Manager) RemoveVolume(name string, node api.NodeID, now time.Time) ([]g
 		gone := m.writer.Remove(v)
 		if len(by) > 0 {
 			gone.MarkUnused()
+		}
+		if node != "" && v.IsOriginal() && w.HasLateWrites(v, nil) {
+			gone.Unfinished = true
 		}
 		out = append(out, gone)
 	}

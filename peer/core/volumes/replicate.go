@@ -199,13 +199,13 @@ func (m *Manager) AcceptsReplica(volume string, from api.NodeID, now time.Time) 
 }
 
 // canHoldReplica reports whether n is fit for a replica of a volume group: it is a member that has not been away for long, and could run
-// the group's tasks if the primary were lost.
+// the tasks that write if the primary were lost.
 func (m *Manager) canHoldReplica(w *world.World, g record.VolumeGroup, n *world.Node) bool {
 	longAway := !n.Up() && w.Now.Sub(n.AbsentSince) >= replaceAfter
 	if !n.IsMember() || n.State == world.StateLeaving || longAway {
 		return false
 	}
-	return !slices.ContainsFunc(w.FailoverSlots(g), func(k record.SlotKey) bool {
+	return !slices.ContainsFunc(w.WriterSlots(g), func(k record.SlotKey) bool {
 		j := m.index.Jobs[k.Job]
 		return !slices.Contains(n.Drivers, j.Spec.Driver) && n.Up() || w.WhyMisfit(j, n) != nil || w.WhyCannotRead(n, k) != nil
 	})
@@ -233,14 +233,15 @@ func (m *Manager) replicaRecord(name string, on *world.Node, now time.Time) (v *
 	if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil {
 		next.Options = primary.Options
 	}
+	next.Inherit(m.index.Volumes[name])
 	next.BecomeReplica()
 	return &next, true
 }
 
-// refusedReplica returns the record that undoes the replica v, whose engine has refused the first snapshot. If v is an old primary, it
-// goes back to being that, and keeps its data.
+// refusedReplica returns the record that undoes the replica v, whose engine has refused the first snapshot. If v is an old primary or
+// was created for readers, it goes back to being an original, and keeps its data.
 func (m *Manager) refusedReplica(v *record.Volume) *record.Volume {
-	if !v.WasLeft() {
+	if !v.WasLeft() && !v.ForReaders {
 		return m.writer.Withdraw(v)
 	}
 	next := *v

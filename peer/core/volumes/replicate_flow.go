@@ -193,33 +193,50 @@ func (f *volumeFlow) assignReplicas(t *replication, on ...*world.Node) *reason.R
 }
 
 // nodeForReplica finds a node for one more replica by a dry auction, leaving out the engines in have. It prefers a node with room for the
-// group's tasks.
+// group's tasks, and then one that could run them all. At last it settles for one that could run the tasks that write.
 func (f *volumeFlow) nodeForReplica(t *replication, have []string) (to api.NodeID, why *reason.Reason) {
-	for _, room := range []bool{true, false} {
+	for _, need := range []replicaNeed{roomForAll, fitForAll, fitForWriters} {
 		w := f.m.host.World(f.Now)
-		nodes, why := f.m.replicaCandidates(w, t, have)
+		nodes, lack := f.m.replicaCandidates(w, t, have)
 		if len(nodes) == 0 {
-			return "", why
+			return "", lack
 		}
-		if len(w.FailoverSlots(t.VolumeGroup)) == 0 { // there is no task to bid for
+
+		slots := w.FailoverSlots(t.VolumeGroup)
+		if len(slots) == 0 { // there is no task to bid for
 			if i := slices.IndexFunc(nodes, func(id api.NodeID) bool { return w.Node(id).TakesTasks() }); i >= 0 {
 				return nodes[i], nil
 			}
-			return "", why
+			return "", lack
 		}
-		ask := &effect.DryAuction{Lot: f.m.replicaLot(w, t, nodes, have, room)}
+		if need == fitForWriters {
+			writers := w.WriterSlots(t.VolumeGroup)
+			if len(writers) == len(slots) {
+				break
+			}
+			slots = writers
+		}
+
+		ask := &effect.DryAuction{Lot: f.m.replicaLot(w, slots, nodes, have, need == roomForAll)}
 		if err := f.Do(ask); err != nil {
 			return "", reason.FromText(err.Error())
 		}
 		if len(ask.Result.Placed) > 0 {
 			return ask.Result.Placed[0].Node, nil
 		}
-		if !room {
-			return "", reason.New(reason.NoBidder, refusalOf(ask.Result))
-		}
+		why = reason.New(reason.NoBidder, refusalOf(ask.Result))
 	}
-	return "", nil
+	return "", why
 }
+
+// A replicaNeed is what an auction for a replica asks of a node, with regard to the tasks of the volume group.
+type replicaNeed int
+
+const (
+	roomForAll replicaNeed = iota
+	fitForAll
+	fitForWriters
+)
 
 // refusalOf returns why an auction has found no node.
 func refusalOf(r bidding.Result) string {
@@ -230,10 +247,10 @@ func refusalOf(r bidding.Result) string {
 	return refused
 }
 
-// replicaLot returns a dry auction, which awards nothing, that asks which of the nodes could run the tasks of a volume group. Have
+// replicaLot returns a dry auction, which awards nothing, that asks which of the nodes could run the tasks in slots. Have
 // lists the engines that have a replica. Without room, the tasks' resources and ports do not count.
-func (m *Manager) replicaLot(w *world.World, t *replication, nodes []api.NodeID, have []string, room bool) bidding.Lot {
-	j, slot := m.index.CombinedJob(w.FailoverSlots(t.VolumeGroup))
+func (m *Manager) replicaLot(w *world.World, slots []record.SlotKey, nodes []api.NodeID, have []string, room bool) bidding.Lot {
+	j, slot := m.index.CombinedJob(slots)
 	if !room {
 		j.Spec.Resources, j.Spec.Ports = api.Resources{}, nil
 	}
@@ -257,7 +274,7 @@ func (m *Manager) replicaCandidates(w *world.World, t *replication, have []strin
 		case !n.CanMigrate():
 			why = reason.New(reason.ReleaseCannotMigrate, w.NameOf(n.ID))
 		case !m.canHoldReplica(w, t.VolumeGroup, n):
-			why = cmp.Or(w.WhyCannotRead(n, w.FailoverSlots(t.VolumeGroup)...), why)
+			why = cmp.Or(w.WhyCannotRead(n, w.WriterSlots(t.VolumeGroup)...), why)
 		case w.Now.Before(t.refusedUntil[n.Engine()]):
 			why = reason.New(reason.OfTask, w.NameOf(n.ID), t.failures[n.Engine()])
 		case blocked:
@@ -277,6 +294,8 @@ func blocksReplica(v *record.Volume, node string) (blocks bool, why *reason.Reas
 		return false, nil
 	case v.Removed:
 		return !v.Replica && v.Incarnation != 0, nil
+	case v.IsPlaceholder():
+		return false, nil
 	case !v.Replica && v.Incarnation != 0 && !v.WasLeft():
 		return true, reason.New(reason.OwnInTheWay, node, v.Key.Name)
 	case v.AwaitsDemotion:
@@ -302,8 +321,12 @@ func (f *volumeFlow) updateReplicas(t *replication) error {
 	if len(e.To) == 0 {
 		return nil
 	}
+	writers := w.WriterSlots(t.VolumeGroup)
 	for _, k := range w.FailoverSlots(t.VolumeGroup) {
-		if !slices.Contains(e.Jobs, k.Job) {
+		// A node takes no update until it has the images of these jobs. That of a reader which does not run may not exist.
+		a := w.Slots(k)
+		needed := slices.Contains(writers, k) || a != nil && a.State == api.Running
+		if needed && !slices.Contains(e.Jobs, k.Job) {
 			e.Jobs = append(e.Jobs, k.Job)
 		}
 	}
@@ -344,7 +367,10 @@ func (m *Manager) correctedReplicas(engine string, made map[string]int64, curren
 		next.Incarnation = cmp.Or(made[name], v.Incarnation)
 		next.Damaged = v.Damaged && !current
 		next.Refusal = ""
-		if next.Incarnation != v.Incarnation || next.Damaged != v.Damaged || v.Refusal != "" {
+		if made[name] == 0 && v.WasLeft() { // an earlier release has demoted an adopted volume, and kept no record of the adoption
+			next.Origin = api.OriginAdopted
+		}
+		if !reflect.DeepEqual(&next, v) {
 			next.Stamp = m.writer.Next(v.Stamp)
 			recs = append(recs, &next)
 		}

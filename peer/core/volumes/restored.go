@@ -80,7 +80,7 @@ func (m *Manager) Take(name string, got runtime.Volume, has Contents, now time.T
 		return nil, err
 	}
 	own = &record.Volume{
-		Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made, Project: former.Project,
+		Node: m.self, NodeName: m.name, Shared: got.Shared, Incarnation: got.Made, Project: former.Project, Origin: former.Origin,
 		Driver: cmp.Or(got.Driver, "local"), Options: got.Options,
 		Key: key, Stamp: m.writer.First(uint64(m.index.NextVolumeIncarnation(key, now))),
 	}

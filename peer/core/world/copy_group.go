@@ -78,6 +78,24 @@ func (w *World) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	})
 }
 
+// WriterSlots lists those of [World.FailoverSlots] that write to a volume of g which is to have replicas, or all of them if none does.
+// A replica's node has to be able to run only these, so the constraints of a reader cannot leave a volume without replicas.
+func (w *World) WriterSlots(g record.VolumeGroup) []record.SlotKey {
+	all := w.FailoverSlots(g)
+	if len(all) < 2 {
+		return all
+	}
+
+	replicated := slices.DeleteFunc(slices.Clone(g.Volumes), func(name string) bool { return w.WantedReplicas(name) == 0 })
+	writers := slices.DeleteFunc(slices.Clone(all), func(k record.SlotKey) bool {
+		return !slices.ContainsFunc(replicated, w.Index.Jobs[k.Job].Spec.WritesVolume)
+	})
+	if len(writers) == 0 {
+		return all
+	}
+	return writers
+}
+
 // startsOnReplicas reports whether tasks of j, which may be nil, may start again, and replicas can have all their data.
 func startsOnReplicas(j *record.Job) bool {
 	if j == nil || j.Lifecycle().AtMostOnce || len(j.Spec.Data()) > 0 {

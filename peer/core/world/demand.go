@@ -16,9 +16,44 @@ import (
 //
 // Lowered reports that a user has reduced the number in a job, and the primary has yet to act on that. Nothing else lets
 // it delete replicas, each of which has a history that no other machine has.
+//
+// A job that only reads the volume can ask for more replicas, and give these up again. It changes neither the number nor the times
+// that the other jobs have asked for.
 func (w *World) DemandOf(name string) (d record.ReplicaDemand, lowered bool) {
-	kept := w.keptDemand(name)
-	d = w.askedDemand(name)
+	kept, asking := w.keptDemand(name), w.askingJobs(name)
+	d, lowered = w.settleDemand(name, asking, kept)
+	if w.Bug.ReadersLowerDemand() {
+		return d, lowered
+	}
+
+	writers := slices.DeleteFunc(asking, func(j *record.Job) bool { return onlyReads(j, name) })
+	floor, _ := w.settleDemand(name, writers, w.withoutReaders(name, kept))
+	if d.Count < floor.Count {
+		d.Ask = floor.Ask
+	}
+	if floor.Count > 0 {
+		d.Every, d.MaxPause = floor.Every, floor.MaxPause
+	}
+	d.ForReaders = d.Count - floor.Count
+	return d, lowered && d.Count < kept.Count
+}
+
+// onlyReads reports whether j, which may be nil, mounts the named volume, and only read-only.
+func onlyReads(j *record.Job, volume string) bool {
+	return j != nil && j.Spec.Mounts(volume) && !j.Spec.WritesVolume(volume)
+}
+
+// withoutReaders returns the recorded demand for the named volume without the part of the jobs that only read it.
+func (w *World) withoutReaders(name string, kept record.ReplicaDemand) record.ReplicaDemand {
+	kept.Asks = slices.DeleteFunc(slices.Clone(kept.AllAsks()), func(a record.Ask) bool { return onlyReads(w.Index.Jobs[a.Job], name) })
+	kept.Ask = record.Ask{Count: kept.Count - kept.ForReaders}
+	return kept
+}
+
+// settleDemand returns the demand for the named volume that follows from the jobs that ask for replicas now, and from the recorded one.
+// Lowered is as for [World.DemandOf].
+func (w *World) settleDemand(name string, asking []*record.Job, kept record.ReplicaDemand) (d record.ReplicaDemand, lowered bool) {
+	d = strictestDemand(asking)
 	lowered = d.Count < kept.Count && slices.ContainsFunc(kept.AllAsks(), func(a record.Ask) bool {
 		return lowers(w.Index.Jobs[a.Job], a, name)
 	})
@@ -54,15 +89,19 @@ func (w *World) WantedReplicas(volumes ...string) (count int) {
 	return count
 }
 
-// askedDemand returns the strictest of what the jobs that mount the named volume ask for now.
-func (w *World) askedDemand(name string) (d record.ReplicaDemand) {
-	var asking []*record.Job
+// askingJobs lists the jobs that ask for replicas of the named volume now, sorted.
+func (w *World) askingJobs(name string) (asking []*record.Job) {
 	for job, j := range w.Index.Jobs {
 		if j.Spec.Copies > 0 && !j.Removed && j.Spec.Mounts(name) && !w.Index.IsScratch(name, []string{job}) {
 			asking = append(asking, j)
 		}
 	}
 	slices.SortFunc(asking, record.CompareJobs)
+	return asking
+}
+
+// strictestDemand returns the strictest of what the jobs ask for.
+func strictestDemand(asking []*record.Job) (d record.ReplicaDemand) {
 	for _, j := range asking {
 		ask := record.Ask{Job: j.Spec.Name, Incarnation: j.Incarnation(), Count: j.Spec.Copies}
 		if ask.Count > d.Count {

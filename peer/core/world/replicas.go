@@ -68,7 +68,10 @@ func (w *World) ReplicationError(name string) string {
 // replicaNodes lists the nodes that have a replica of the named volume.
 func (w *World) replicaNodes(name string) (out []*Node) {
 	for _, v := range w.Volumes(name) {
-		if n := w.NodeOfEngine(v.Key.Engine); v.Replica && n != nil {
+		if !v.Replica {
+			continue
+		}
+		if n := w.NodeOfEngine(v.Key.Engine); n != nil {
 			out = append(out, n)
 		}
 	}
@@ -77,6 +80,7 @@ func (w *World) replicaNodes(name string) (out []*Node) {
 
 // LacksReplicas names a volume of which slot k of j reads a replica and the node id has none, or returns nil. Such a task,
 // a backup for example, runs only on nodes with the replica and needs nothing of the primary. See [api.Volume.OfCopy].
+// It also names a volume of which the node has a replica that the task would block by writing beside it.
 func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
 	if j == nil || w.Volumes == nil {
 		return nil
@@ -84,6 +88,23 @@ func (w *World) LacksReplicas(j *record.Job, k record.SlotKey, id api.NodeID) *r
 	for _, name := range j.Spec.CopiesRead(k.Slot) {
 		if why := w.lacksReplica(name, id); why != nil {
 			return why
+		}
+	}
+	return w.whyBlocksReplica(j, k, id)
+}
+
+// whyBlocksReplica names a volume that slot k of j writes to on any node, as a global job or as scratch space, and of which the node id
+// has a replica. It returns nil if there is none. A replica can be neither updated nor promoted while its volume has files or writers.
+func (w *World) whyBlocksReplica(j *record.Job, k record.SlotKey, id api.NodeID) *reason.Reason {
+	for _, v := range j.Spec.Volumes {
+		if !v.Named() || v.ReadOnly {
+			continue
+		}
+
+		name := v.For(k.Slot).Source
+		hasReplica := slices.ContainsFunc(w.replicaNodes(name), func(n *Node) bool { return n.ID == id })
+		if hasReplica && !slices.Contains(j.Spec.BindingVolumes(k.Slot), name) {
+			return reason.New(reason.WritesToReplica, name)
 		}
 	}
 	return nil
@@ -210,6 +231,24 @@ func (w *World) whyLeaseLasts(old, primary *record.Volume, a *record.Assignment)
 		return reason.New(reason.OldPrimaryStops, on, w.NameOf(n.ID))
 	}
 	return nil
+}
+
+// IsUsed reports whether the tasks that mount a volume use its record v, as opposed to a replica or old data.
+func (w *World) IsUsed(v *record.Volume) bool {
+	return v == w.PrimaryOf(v.Key.Name) || v.Shared || !v.IsReplica() && w.Index.OnEachNode(v.Key.Name)
+}
+
+// HasLateWrites reports whether v is a former primary that may have writes which the present one lacks. For a replica, snapshot is the
+// time that its node reports, or nil if that node does not answer.
+func (w *World) HasLateWrites(v *record.Volume, snapshot *time.Time) bool {
+	switch v.Role() {
+	case record.RoleDiverged:
+		return snapshot == nil || v.MayHaveLateWrites(snapshot)
+	case record.RoleLeft: // it could not become a replica, so no update has set its writes aside
+		primary := w.PrimaryOf(v.Key.Name)
+		return primary != nil && primary.Failover != nil && primary.Failover.Engine == v.Key.Engine
+	}
+	return v.MayHaveLateWrites(snapshot)
 }
 
 // AsideName returns the name of the volume in which a node keeps the diverged data that it had in a volume at that time.

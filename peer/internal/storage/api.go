@@ -123,7 +123,7 @@ func (m *Manager) removalOf(name string, from api.NodeID, all []api.VolumeCopy) 
 	w := m.state.View()
 	for _, shown := range all {
 		v := w.Index.Volume(record.VolumeKey{Name: name, Engine: shown.Engine})
-		if v.IsReplica() && v.MayHaveLateWrites(shown.Shows) && slices.Contains(w.NodesWith(v), from) {
+		if v.IsReplica() && shown.LateWrites && slices.Contains(w.NodesWith(v), from) {
 			return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 				return c.Volumes().WithdrawReplica(v.Key, now)
 			}

@@ -102,6 +102,9 @@ func (d *command) createVolumes(ctx context.Context, c cli.Client) {
 			if made {
 				creation := api.VolumeCreation{Name: v.Source, Node: string(to.Node), Driver: v.Driver,
 					Options: v.Options, Project: d.plan.Project}
+				if v.External { // the project must not own it
+					creation.Project = ""
+				}
 				_, err := c.CreateVolume(ctx, creation)
 				made = err == nil
 			}

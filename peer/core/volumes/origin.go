@@ -1,0 +1,73 @@
+package volumes
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This file records for whom a volume was created. Commands that remove jobs with their volumes decide by that record.
+
+// originFor returns the origin that the volume of the mount v gets if it is created for spec, or "" if the mount does not tell.
+func originFor(spec *api.Job, v api.Volume) string {
+	switch {
+	case !spec.DeclaresVolume(v.Source):
+		return ""
+	case spec.Project() != "":
+		return api.OriginProject
+	case v.Directory() != "": // a deploy registers such a volume without naming its project
+		return ""
+	case !spec.WritesVolume(v.Source): // a reader can start before the project that writes the volume
+		return ""
+	}
+	return api.OriginManual
+}
+
+// setOwner sets the project and the origin in v, a new record of the volume got.
+func (m *Manager) setOwner(v *record.Volume, got Made) {
+	others := m.index.Volumes[got.Source]
+	if len(others) == 0 {
+		v.Origin = got.Origin
+	}
+
+	v.Inherit(slices.Concat(others, []*record.Volume{v}))
+	v.Project = cmp.Or(m.index.ProjectOfVolume(got.Source), got.Project)
+}
+
+// claimVolumes completes the origin of the volumes whose primary is on this node. A volume of unknown origin becomes the own of the
+// project that used it first, once a service of that project declares it.
+func (m *Manager) claimVolumes(w *world.World) {
+	var names []string
+	for k, v := range m.index.VolumeRecords {
+		if k.Engine == m.engine && v.IsOriginal() && v.Origin == "" && m.isClaimed(w, v) {
+			names = append(names, k.Name)
+		}
+	}
+
+	slices.Sort(names)
+	for _, name := range names {
+		m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(v *record.Volume) {
+			v.Inherit(m.index.Volumes[name])
+			v.Origin = cmp.Or(v.Origin, api.OriginProject)
+		})
+	}
+}
+
+// isClaimed reports whether v is a primary that this node manages, and that a job of its recorded project declares.
+func (m *Manager) isClaimed(w *world.World, v *record.Volume) bool {
+	name := v.Key.Name
+	project := m.index.ProjectOfVolume(name)
+	if project == "" || v != record.PrimaryOf(m.index.Volumes[name]) {
+		return false
+	}
+
+	for _, j := range m.index.Jobs {
+		if !j.Removed && j.Spec.Project() == project && j.Spec.DeclaresVolume(name) {
+			return m.manages(w, v) && w.IsCurrent()
+		}
+	}
+	return false
+}
