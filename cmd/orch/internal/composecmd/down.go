@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // down has the flags of orch compose down.
@@ -33,8 +34,9 @@ stay too. The releases of the project go with its last job, so orch rollback can
 
 -v also deletes the named and anonymous volumes of the services, with their copies and history on
 all nodes, and the secrets and configs that the project has sent. It works after a down as well.
-External volumes, mounted directories and whatever other jobs use are never deleted. On a terminal
-it asks first.`,
+With -p and no -f, it deletes every volume that was created for the project. External and adopted
+volumes, those of other projects or of orch volume create, mounted directories and whatever other
+jobs use are never deleted. On a terminal it asks first.`,
 		Example: "  orch compose down\n  orch compose down -v --remove-orphans",
 	}
 	f := cmd.Flags()
@@ -112,14 +114,20 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 	removed := namesOf(jobs)
 	stays := func(job string) bool { return !slices.Contains(removed, job) }
 	var volumes []string
-	for _, name := range p.ownVolumes(services, jobs) {
-		at := slices.IndexFunc(p.volumes, func(v api.VolumeCopy) bool { return v.Name == name })
-		if users := filter(p.volumes[at].Jobs, stays); len(users) > 0 {
-			sc.note("warning: volume %s stays: %s uses it", name, strings.Join(users, ", "))
-		} else {
-			volumes = append(volumes, name)
-			sc.results = append(sc.results, p.describeRemoval(name))
+	removal := p.removal(services, jobs)
+	for _, v := range removal.Decide(p.volumes) {
+		switch v.Fate {
+		case preview.Deleted:
+			volumes = append(volumes, v.Name)
+			sc.results = append(sc.results, p.describeRemoval(v.Name))
+		case preview.KeptExternal, preview.KeptDirectory: // nobody expects down to delete these
+		default:
+			sc.note("warning: %s", v.WhyKept())
 		}
+	}
+	if removal.Whole && p.file == nil && preview.LacksOwners(p.volumes) {
+		sc.note("warning: the node that answers runs an earlier release, and cannot tell which unused volumes belong to %s. "+
+			"To delete them, run this command with the Compose file", p.name)
 	}
 	sc.add(line{"volume", "rm"}, volumes)
 	if len(volumes) > 0 && !d.yes {
@@ -146,41 +154,27 @@ func (p *project) describeRemoval(name string) string {
 	return text
 }
 
-// ownVolumes returns the volumes of the cluster that belong to these services, or to all enabled ones if there are none, or to jobs.
-func (p *project) ownVolumes(services []string, jobs []api.Job) (names []string) {
-	planned := p.plannedMounts(services)
-	mounts := slices.Clone(planned)
-	for _, job := range p.jobs {
-		mounts = append(mounts, mountsOf(job)...)
+// removal describes the removal of jobs with the volumes of these services, or of all enabled ones if there are none.
+func (p *project) removal(services []string, jobs []api.Job) preview.Removal {
+	r := preview.Removal{
+		Jobs: jobs, Project: p.name, Whole: p.byName && len(services) == 0,
+		OnlyDeclared: !p.byName, KeepsDirectories: true,
 	}
-	for _, v := range p.volumes {
-		isPlanned := slices.ContainsFunc(planned, func(m api.Volume) bool { return m.Source == v.Name })
-		isMounted := slices.ContainsFunc(jobs, func(job api.Job) bool { return slices.Contains(v.Jobs, job.Name) })
-		isForeign := slices.ContainsFunc(mounts, func(m api.Volume) bool { return m.Source == v.Name && !p.owns(m) })
-		if (isPlanned || isMounted) && !isForeign {
-			names = append(names, v.Name)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// plannedMounts returns the named volumes that the files give these services, or all enabled ones if there are none.
-func (p *project) plannedMounts(services []string) (mounts []api.Volume) {
 	if p.file == nil {
-		return nil
+		return r
+	}
+
+	for _, declared := range p.file.Volumes {
+		if declared.External {
+			r.External = append(r.External, declared.Name)
+		}
 	}
 	for _, s := range compose.Make(p.file).Services {
 		if cli.Matches(services, cmp.Or(s.StepOf, s.Name)) {
-			mounts = append(mounts, mountsOf(s.Job)...)
+			r.Declared = append(r.Declared, filter(mountsOf(s.Job), p.declares)...)
 		}
 	}
-	if p.byName { // -p need not mean the file that lies here, so a volume with a name of its own may be another project's
-		return filter(mounts, func(m api.Volume) bool {
-			return m.External || strings.HasPrefix(m.Source, p.name+"_") || strings.HasPrefix(m.Source, p.name+"-")
-		})
-	}
-	return mounts
+	return r
 }
 
 // mountsOf returns the named volumes of all tasks of job.
@@ -191,17 +185,17 @@ func mountsOf(job api.Job) (mounts []api.Volume) {
 	return mounts
 }
 
-// owns reports whether docker compose would have made the volume of a mount. It has not made an external one, nor the named volume that
-// stands for a mounted directory with copies, which orch rm --volumes would remove.
-func (p *project) owns(m api.Volume) bool {
-	if p.file != nil {
-		for _, declared := range p.file.Volumes {
-			if declared.Name == m.Source {
-				return !bool(declared.External) && !m.External
-			}
+// declares reports whether the files declare the volume of a mount for this project. They do not declare the named volume that stands
+// for a mounted directory with copies.
+func (p *project) declares(m api.Volume) bool {
+	for key, declared := range p.file.Volumes {
+		if declared.Name == m.Source {
+			// -p need not mean the file in this directory, so a volume with a name of its own may be another project's.
+			hasOwnName := declared.Name != p.name+"_"+key
+			return !p.byName || !hasOwnName
 		}
 	}
-	return !m.External && m.Directory() == ""
+	return m.Directory() == ""
 }
 
 // isExternalValue reports whether the files call a secret or config of that name external.

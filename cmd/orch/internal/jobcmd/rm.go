@@ -2,7 +2,6 @@ package jobcmd
 
 import (
 	"context"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,12 +13,12 @@ import (
 // NewRemoveCommand returns the command orch rm.
 func NewRemoveCommand(env *cli.Env) *cobra.Command {
 	var force, volumes, dryRun bool
-	var names []string
+	removal := &volumeRemoval{env: env}
 	ch := &jobChange{
 		env: env, verb: "remove", wait: untilGone,
 		write: func(ctx context.Context, c cli.Client, name string) (api.Written, error) {
 			if volumes {
-				return removeWithVolumes(ctx, env, c, name, names[slices.Index(names, name)+1:], api.WriteOptions{Force: force})
+				return removal.removeJob(ctx, c, name, api.WriteOptions{Force: force})
 			}
 			return c.Remove(ctx, name, api.WriteOptions{Force: force})
 		},
@@ -28,7 +27,7 @@ func NewRemoveCommand(env *cli.Env) *cobra.Command {
 		Use:        "rm JOB...",
 		SuggestFor: []string{"delete", "remove", "down"},
 		Short:      "Remove jobs and their tasks",
-		Long:       "Remove jobs, and wait until their tasks have ended. Their named volumes stay, unless\n--volumes is given. That asks no question: it names what it deletes, as --dry-run does beforehand.\nA new job of that name runs where the removed one had its directories, for four weeks, or for\none if it was a batch job.",
+		Long:       "Remove jobs, and wait until their tasks have ended. Their named volumes stay, unless\n--volumes is given. That asks no question: it names what it deletes, as --dry-run does beforehand.\nExternal and adopted volumes always stay, as do those of other projects and those that the jobs\nonly read.\nA new job of that name runs where the removed one had its directories, for four weeks, or for\none if it was a batch job.",
 		Example: `  orch rm web
   orch rm -p shop --volumes                              # all that orch deploy made, with its data
   orch jobs -q -f label=stage=test | xargs orch rm`,
@@ -38,13 +37,22 @@ func NewRemoveCommand(env *cli.Env) *cobra.Command {
 		"also remove their named volumes with all data, and what orch deploy stored for them, unless other jobs use it")
 	preview.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		removal.names = args
 		if dryRun {
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, c cli.Client) error {
-				return preview.RemoveJobs(ctx, env, c, args, volumes)
+				return removal.dryRun(ctx, c, volumes)
 			})
 		}
-		names = args
 		return ch.run(cmd, args)
 	}
-	return withProject(env, cmd)
+
+	// withProject turns no arguments into all jobs of the project, which hides that the whole project is meant.
+	run := withProject(env, cmd).RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			removal.project = cmd.Flag("project").Value.String()
+		}
+		return run(cmd, args)
+	}
+	return cmd
 }

@@ -9,42 +9,108 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
-// removeWithVolumes removes a job, with the named volumes and the secrets from orch deploy that no other job uses. External volumes
-// always stay. It prints what it removes, and which volumes stay, except those used only by the jobs in later, which the same command
-// removes next.
-func removeWithVolumes(ctx context.Context, env *cli.Env, c cli.Client, name string, later []string,
-	o api.WriteOptions) (api.Written, error) {
-	all, err := c.Volumes(ctx)
+// A volumeRemoval is one run of orch rm --volumes. It decides the fate of all volumes before the first job is removed.
+type volumeRemoval struct {
+	env     *cli.Env
+	names   []string // the jobs to remove
+	project string   // the project if the command removes all of it, and otherwise ""
+
+	decided bool
+	before  []api.VolumeCopy  // the volumes of the cluster before the command
+	pending []preview.Verdict // not carried out yet
+	removed []api.Job
+}
+
+// removal returns what the command removes. Jobs that do not exist are left out.
+func (r *volumeRemoval) removal(ctx context.Context, c cli.Client) (preview.Removal, error) {
+	all, err := c.Jobs(ctx)
 	if err != nil {
+		return preview.Removal{}, fmt.Errorf("cannot list the jobs: %w", err)
+	}
+
+	removal := preview.Removal{Project: r.project, Whole: r.project != ""}
+	for _, name := range r.names {
+		if i := slices.IndexFunc(all, func(j api.Job) bool { return j.Name == name }); i >= 0 {
+			removal.Jobs = append(removal.Jobs, all[i])
+		}
+	}
+	return removal, nil
+}
+
+// dryRun prints what the command would do, with or without --volumes.
+func (r *volumeRemoval) dryRun(ctx context.Context, c cli.Client, withVolumes bool) error {
+	for _, name := range r.names {
+		if _, err := c.Job(ctx, name); err != nil {
+			return fmt.Errorf("cannot remove %s: %w", name, err)
+		}
+	}
+
+	removal, err := r.removal(ctx, c)
+	if err != nil {
+		return err
+	}
+	removal.Whole = removal.Whole && withVolumes
+	return preview.RemoveJobs(ctx, r.env, c, removal, withVolumes)
+}
+
+func (r *volumeRemoval) decide(ctx context.Context, c cli.Client) error {
+	if r.decided {
+		return nil
+	}
+
+	removal, err := r.removal(ctx, c)
+	if err != nil {
+		return err
+	}
+	r.before, err = c.Volumes(ctx)
+	if err != nil {
+		return err
+	}
+	r.pending = removal.Decide(r.before)
+	r.decided = true
+	return nil
+}
+
+// removeJob removes a job, the volumes that waited only for that, and the secrets from orch deploy that no other job uses. It prints what
+// it removes, and which volumes stay.
+func (r *volumeRemoval) removeJob(ctx context.Context, c cli.Client, name string, o api.WriteOptions) (api.Written, error) {
+	if err := r.decide(ctx, c); err != nil {
 		return api.Written{}, err
 	}
 	w, err := c.Remove(ctx, name, o)
 	if err != nil {
 		return w, err
 	}
-	done := ""
-	for _, v := range all {
-		switch {
-		case v.Name == done || !slices.Contains(v.Jobs, name):
-		case slices.ContainsFunc(w.Job.Volumes, func(m api.Volume) bool { return m.External && m.Source == v.Name }):
-			fmt.Fprintf(env.Stderr, "volume %s stays: it is external. orch volume rm %s removes it\n", v.Name, v.Name)
-		case len(v.Jobs) > 1:
-			others := slices.DeleteFunc(slices.Clone(v.Jobs), func(job string) bool { return job == name || slices.Contains(later, job) })
-			if len(others) > 0 {
-				fmt.Fprintf(env.Stderr, "volume %s stays: %s uses it\n", v.Name, strings.Join(others, ", "))
-			}
-		default:
-			if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
-				return w, fmt.Errorf("the job is removed, but not its volume %s: %w", v.Name, err)
-			}
-			tellRemoved(env, v.Name, all)
-			tellWhatStays(env, w.Job, v.Name, all)
+	r.removed = append(r.removed, w.Job)
+
+	due := slices.DeleteFunc(slices.Clone(r.pending), func(v preview.Verdict) bool { return !r.isDue(v) })
+	r.pending = slices.DeleteFunc(r.pending, r.isDue)
+	for _, v := range due {
+		if v.Fate != preview.Deleted {
+			fmt.Fprintln(r.env.Stderr, output.Clean(v.WhyKept()))
+			continue
 		}
-		done = v.Name
+		if _, err := c.RemoveVolume(ctx, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
+			return w, fmt.Errorf("the job is removed, but not its volume %s: %w", v.Name, err)
+		}
+		tellRemoved(r.env, v.Name, r.before)
+		tellWhatStays(r.env, w.Job, v.Name, r.before)
 	}
-	return w, removeValues(ctx, env, c, w.Job)
+	return w, removeValues(ctx, r.env, c, w.Job)
+}
+
+// isDue reports whether all jobs are removed that a volume waits for: its users or, if it has none, all jobs of the command.
+func (r *volumeRemoval) isDue(v preview.Verdict) bool {
+	awaited := v.Users
+	if len(awaited) == 0 {
+		awaited = r.names
+	}
+	return !slices.ContainsFunc(awaited, func(name string) bool {
+		return !slices.ContainsFunc(r.removed, func(j api.Job) bool { return j.Name == name })
+	})
 }
 
 // removeValues removes the secrets and configs that orch deploy has made for a removed job. Their names
@@ -97,22 +163,15 @@ func IsSentOnlyBy(s api.Secret, project string) bool {
 
 // tellRemoved prints that the named volume is removed, and on which nodes that deletes data. All has the volumes as they were before.
 func tellRemoved(env *cli.Env, name string, all []api.VolumeCopy) {
-	var deleted, adopted []string
+	var nodes []string
 	for _, v := range all {
-		switch {
-		case v.Name != name:
-		case v.Adopted:
-			adopted = append(adopted, v.NodeName)
-		default:
-			deleted = append(deleted, v.NodeName)
+		if v.Name == name && !v.Adopted {
+			nodes = append(nodes, v.NodeName)
 		}
 	}
 	line := "volume " + name + " is removed"
-	if len(deleted) > 0 {
-		line += ", with its data on " + strings.Join(deleted, ", ")
-	}
-	if len(adopted) > 0 {
-		line += "; orch did not make it on " + strings.Join(adopted, ", ") + ", so the data stay there"
+	if len(nodes) > 0 {
+		line += ", with its data on " + strings.Join(nodes, ", ")
 	}
 	fmt.Fprintln(env.Stderr, output.Clean(line))
 }

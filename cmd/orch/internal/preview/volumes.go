@@ -13,50 +13,63 @@ import (
 
 // The commands of this file name what they remove, and start no task on other data. So the list of volumes says all about them.
 
-// RemoveJobs prints what orch rm would do to the named volumes of the jobs, with or without --volumes.
-func RemoveJobs(ctx context.Context, env *cli.Env, c cli.Client, names []string, withVolumes bool) error {
+// RemoveJobs prints what orch rm would do to the volumes of the jobs of r, with or without --volumes.
+func RemoveJobs(ctx context.Context, env *cli.Env, c cli.Client, r Removal, withVolumes bool) error {
 	all, err := c.Volumes(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot list the volumes: %w", err)
 	}
-	var mounts []api.Volume
-	for _, name := range names {
-		job, err := c.Job(ctx, name)
-		if err != nil {
-			return fmt.Errorf("cannot remove %s: %w", name, err)
-		}
-		say(env, "dry run: remove %s", name)
-		mounts = append(mounts, job.Volumes...)
+
+	for _, job := range r.Jobs {
+		say(env, "dry run: remove %s", job.Name)
 	}
-	for _, v := range all {
-		others := slices.DeleteFunc(slices.Clone(v.Jobs), func(job string) bool { return slices.Contains(names, job) })
-		external := slices.ContainsFunc(mounts, func(m api.Volume) bool { return m.External && m.Source == v.Name })
-		switch {
-		case len(others) == len(v.Jobs):
-		case withVolumes && !external && len(others) == 0:
-			sayRemoved(env, v)
-		default:
-			say(env, "dry run: %s stays", describe(v))
+	for _, v := range r.Decide(all) {
+		if withVolumes && v.Fate != Deleted {
+			say(env, "dry run: %s", v.WhyKept())
+			continue
+		}
+		for _, entry := range v.Entries {
+			if withVolumes {
+				sayRemoved(env, entry)
+			} else {
+				say(env, "dry run: %s stays", describe(entry))
+			}
 		}
 	}
 	return nil
 }
 
-// RemoveVolumes prints what orch volume rm would remove from a node, or from all if that is "".
-func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []string, node string) error {
+// VolumesOn lists the volumes of a node, or of all nodes if that is "".
+func VolumesOn(ctx context.Context, c cli.Client, node string) ([]api.VolumeCopy, error) {
 	all, err := c.Volumes(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot list the volumes: %w", err)
+		return nil, fmt.Errorf("cannot list the volumes: %w", err)
 	}
-	if node != "" {
-		n, err := c.Node(ctx, node)
-		if err != nil && api.CodeOf(err) != api.NodeNotFound { // volumes outlast the membership of their node
-			return err
-		}
-		all = slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return v.Node != n.ID && v.NodeName != node })
+	if node == "" {
+		return all, nil
 	}
+
+	n, err := c.Node(ctx, node)
+	if err != nil && api.CodeOf(err) != api.NodeNotFound { // volumes outlast the membership of their node
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(v api.VolumeCopy) bool { return v.Node != n.ID && v.NodeName != node }), nil
+}
+
+// Named returns the entries of one volume.
+func Named(all []api.VolumeCopy, name string) []api.VolumeCopy {
+	return slices.DeleteFunc(slices.Clone(all), func(v api.VolumeCopy) bool { return v.Name != name })
+}
+
+// RemoveVolumes prints what orch volume rm would remove from a node, or from all if that is "".
+func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []string, node string) error {
+	all, err := VolumesOn(ctx, c, node)
+	if err != nil {
+		return err
+	}
+
 	for _, name := range names {
-		own := slices.DeleteFunc(slices.Clone(all), func(v api.VolumeCopy) bool { return v.Name != name })
+		own := Named(all, name)
 		if len(own) == 0 {
 			return api.Errorf(api.VolumeNotFound, "there is no volume %.80q to remove", name).WithHint("orch volume ls lists the volumes")
 		}
@@ -64,15 +77,33 @@ func RemoveVolumes(ctx context.Context, env *cli.Env, c cli.Client, names []stri
 			return api.Errorf(api.VolumeInUse, "volume %s is used by %s", name, strings.Join(own[i].Jobs, ", ")).
 				WithHint("orch rm removes a job")
 		}
-		for _, v := range own {
-			if late := LateWritesOf(v, node); late != "" {
-				say(env, "dry run: %s", late)
+		if err := CheckLateWrites(own); err != nil && node != "" {
+			return err
+		}
+
+		for _, v := range complete(own) {
+			if node != "" && setsAside(v) {
+				say(env, "dry run: %s", describeAside(v))
 			} else {
 				sayRemoved(env, v)
 			}
 		}
 	}
 	return nil
+}
+
+// RemovedVolume prints which data outlasts the entries that orch volume rm has removed from a node, or from all if that is "".
+func RemovedVolume(env *cli.Env, removed []api.VolumeCopy, node string) {
+	for _, v := range complete(removed) {
+		switch {
+		case node != "" && setsAside(v):
+			say(env, "warning: %s", describeAside(v))
+		case v.Directory != "":
+			say(env, "on %s, the files of %s stay in %s", v.NodeName, v.Name, describeDirectory(v))
+		case v.Adopted:
+			say(env, "orch did not make %s on %s, and leaves its data there: docker volume rm %[1]s deletes it", v.Name, v.NodeName)
+		}
+	}
 }
 
 // RemovedNode warns of the volumes whose newest data are on a node that the cluster forgets. All is the list of volumes.
@@ -93,8 +124,8 @@ func sayRemoved(env *cli.Env, v api.VolumeCopy) {
 	switch {
 	case v.Copy:
 		say(env, "dry run: %s is deleted with its history", describe(v))
-	case DirectoryOf(v) != "":
-		say(env, "dry run: %s is removed, but its files stay in %s", describe(v), DirectoryOf(v))
+	case v.Directory != "":
+		say(env, "dry run: %s is removed, but its files stay in %s", describe(v), describeDirectory(v))
 	case v.Adopted:
 		say(env, "dry run: %s is forgotten; orch did not make it, and leaves its data", describe(v))
 	default:
@@ -102,25 +133,23 @@ func sayRemoved(env *cli.Env, v api.VolumeCopy) {
 	}
 }
 
-// LateWritesOf says what becomes of writes that only v, an old primary, may have when it is removed from the named node. It returns "" if
-// v has none, if its files stay anyway, or if node is "", since the whole volume is given up then.
-func LateWritesOf(v api.VolumeCopy, node string) string {
-	const late = "may have writes that the new home lacks" // the API has no field for that
-	switch {
-	case node == "" || !strings.Contains(v.Reason, late):
-		return ""
-	case v.Copy:
-		return fmt.Sprintf("%s %s, so it is set aside as a volume of its own, which orch volume ls lists", describe(v), late)
-	case v.Adopted || DirectoryOf(v) != "":
-		return ""
-	}
-	return fmt.Sprintf("%s %s, and is deleted with them", describe(v), late)
+const lateWrites = "may have writes that the new primary lacks"
+
+// setsAside reports whether v is set aside when it is removed from its node alone: it has late writes, and its files do not stay anyway.
+func setsAside(v api.VolumeCopy) bool {
+	filesStay := !v.Copy && (v.Adopted || v.Directory != "")
+	return v.LateWrites && !filesStay
 }
 
-// DirectoryOf describes the directory that stays when v is removed, or returns "" if the node names none.
-func DirectoryOf(v api.VolumeCopy) string {
-	_, dir, _ := strings.Cut(v.Reason, "its files are in the directory ") // the API has no field for that
-	return dir
+func describeAside(v api.VolumeCopy) string {
+	return fmt.Sprintf("%s %s, so it is set aside as a volume of its own, which orch volume ls lists", describe(v), lateWrites)
+}
+
+func describeDirectory(v api.VolumeCopy) string {
+	if len(v.DirectoryJobs) == 0 {
+		return v.Directory
+	}
+	return v.Directory + ", mounted by " + strings.Join(v.DirectoryJobs, ", ")
 }
 
 func describe(v api.VolumeCopy) string {

@@ -175,7 +175,8 @@ Volumes that were set aside have names of their own, and stay. So does a directo
 for which a volume stands.
 
 With --node, only what that node has is removed, and the copies on other nodes stay. That also
-works while jobs use the volume, for a copy or other data that their tasks do not use.`,
+works while jobs use the volume, for a copy or other data that their tasks do not use. Writes
+that only a former primary has are set aside as a volume of their own.`,
 		Example: `  orch volume rm pgdata
   orch volume rm pgdata --node vps2`,
 	}
@@ -191,22 +192,27 @@ works while jobs use the volume, for a copy or other data that their tasks do no
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c cli.Client) error {
 			write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-				return c.RemoveVolume(ctx, name, node)
+				return removeVolume(ctx, c, name, node)
 			}
 			return cli.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
-				for _, v := range records {
-					if late := preview.LateWritesOf(v, node); late != "" {
-						fmt.Fprintf(env.Stderr, "warning: %s\n", output.Clean(late))
-					} else if dir := preview.DirectoryOf(v); dir != "" {
-						fmt.Fprintf(env.Stderr, "on %s, the files of %s stay in %s\n", output.Clean(v.NodeName), v.Name, output.Clean(dir))
-					} else if v.Adopted {
-						fmt.Fprintf(env.Stderr, "orch did not make %s on %s, and leaves its data there: docker volume rm %s deletes it\n",
-							v.Name, output.Clean(v.NodeName), v.Name)
-					}
-				}
+				preview.RemovedVolume(env, records, node)
 				return output.All(records)
 			})
 		})
 	}
 	return cli.WithFormat[api.VolumeCopy](env, cmd, f, "name")
+}
+
+// removeVolume removes a volume from a node, or from all if that is "". It refuses to lose the late writes of a former primary.
+func removeVolume(ctx context.Context, c cli.Client, name, node string) ([]api.VolumeCopy, error) {
+	if node != "" {
+		all, err := preview.VolumesOn(ctx, c, node)
+		if err != nil {
+			return nil, err
+		}
+		if err := preview.CheckLateWrites(preview.Named(all, name)); err != nil {
+			return nil, err
+		}
+	}
+	return c.RemoveVolume(ctx, name, node)
 }
