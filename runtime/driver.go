@@ -92,6 +92,8 @@ type Spec struct {
 	// Since is the first epoch since which all attempts of the task have been on this node. Unnamed volumes of earlier attempts are out
 	// of date, and are not inherited.
 	Since uint64
+	// KeepEmpty lists the named volumes that must not get the files which the image has at their targets.
+	KeepEmpty []string
 	// Again is the ID of an exited container of an earlier attempt, or "". If the driver still has that container and can reuse it, it
 	// restarts that one in place of creating a new one.
 	Again string

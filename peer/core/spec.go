@@ -45,6 +45,7 @@ func (c *Core) specToRun(s action.Start) (runtime.Spec, time.Duration) {
 		Access: spec.Access().For(k.Slot), Options: spec.ContainerOptions, Check: spec.Healthcheck, Project: spec.Labels[api.LabelProject],
 		Keep: keepsImageVolumes(&spec), Scratch: spec.UserScratch(), Writes: !record.LifecycleOf(&spec).Batch && spec.Writes(),
 		Since: cmp.Or(a.Since, s.Epoch), Again: c.reusableContainer(j, a, s), Network: c.networkFor(&spec, k.Slot),
+		KeepEmpty: c.Volumes().KeptEmpty(&spec, k.Slot),
 	}, time.Duration(j.Spec.StartTimeout)
 }
 

@@ -77,3 +77,12 @@ func (p *plan) confine(a api.Access, netRaw bool) {
 		}
 	}
 }
+
+// keepEmpty stops the engine from filling the named volumes with what the image has at their targets.
+func (p *plan) keepEmpty(volumes []string) {
+	for i, m := range p.host.Mounts {
+		if m.Type == mount.TypeVolume && slices.Contains(volumes, m.Source) {
+			p.host.Mounts[i].VolumeOptions = &mount.VolumeOptions{NoCopy: true}
+		}
+	}
+}

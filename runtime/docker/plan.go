@@ -78,6 +78,7 @@ func planOf(spec runtime.Spec, netRaw bool) (plan, error) {
 		Resources:     container.Resources{PidsLimit: &pids},
 	}
 	p.confine(spec.Access, netRaw)
+	p.keepEmpty(spec.KeepEmpty)
 	p.apply(spec.Options)
 	if err := p.useNetwork(spec); err != nil {
 		return plan{}, err
