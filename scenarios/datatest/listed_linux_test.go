@@ -58,6 +58,7 @@ func TestPrunedVolumeIsNotSaidToKeepData(t *testing.T) {
 		old, to := c.primary(), c.spare()
 		c.must(c.orch("move %s %s", task, to))
 		c.awaitTaskOn(to)
+		c.must(os.Remove(filepath.Join(to.Volumes.OwnDir(volume), "orch-lineage"))) // else the old data is replaced, as superseded
 		c.deleteMost()
 		c.must(c.orch("move %s %s", task, old))
 		c.awaitTaskOn(old)

@@ -67,7 +67,7 @@ func TestOldHomeWithAVolumeInTheWayKeepsItsLateWrites(t *testing.T) {
 }
 
 func TestRemovedCopyOfAnOldHomeKeepsItsLateWrites(t *testing.T) {
-	for maker, whileAway := range map[string]string{"orch": "that the new home lacks, and is deleted with them", "user": "leaves its data"} {
+	for maker, whileAway := range map[string]string{"orch": "so it is set aside", "user": "leaves its data"} {
 		t.Run(maker, func(t *testing.T) {
 			inYear(t, setup{machines: 3}, func(y *year) {
 				old := y.named("m1")

@@ -1,10 +1,13 @@
 package datatest
 
 import (
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/volume/paths"
 )
 
 // These tests compare what users are told about data with what happens.
@@ -52,8 +55,9 @@ func TestLeftoverOfAMoveIsCalledUnchanged(t *testing.T) {
 		y.play(`
 			orch volume create va --node m1
 			orch run --name a -v va:/va a:1
-			orch move a.0 m2
-			orch update a --copies 1 --copy-every 10s`)
+			orch move a.0 m2`)
+		y.must(os.Remove(filepath.Join(y.named("m2").Volumes.OwnDir("va"), string(paths.LineageFile)))) // as an earlier release has none
+		y.do("orch update a --copies 1 --copy-every 10s")
 		y.wantCopies("va", 1)
 		y.do("orch volume ls --no-trunc").want(0, "unchanged since a move copied all of it")
 	})

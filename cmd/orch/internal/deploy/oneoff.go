@@ -19,19 +19,16 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// labelOneOff marks a one-off command of a project, which is none of its services.
-const labelOneOff = "orch.one-off"
-
 // MarkOneOff labels job as a one-off command, if it belongs to a project.
 func MarkOneOff(job *api.Job) {
 	if job.Labels[api.LabelProject] != "" {
 		job.Labels = maps.Clone(job.Labels)
-		job.Labels[labelOneOff] = "true"
+		job.Labels[api.LabelOneOff] = "true"
 	}
 }
 
 // IsOneOff reports whether job is a one-off command of a project.
-func IsOneOff(job api.Job) bool { return job.Labels[labelOneOff] != "" }
+func IsOneOff(job api.Job) bool { return job.Labels[api.LabelOneOff] != "" }
 
 // sparesOneOff reports whether the named job is a one-off command that stays. Only --prune removes one, once it has ended.
 func (d *command) sparesOneOff(name string) bool {
