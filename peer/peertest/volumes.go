@@ -38,7 +38,6 @@ type VolumeEngine struct {
 	mounts  map[string][]api.Volume // by container
 	leases  map[string]*time.Timer  // by container
 
-	kept        map[string]map[string]string  // by container and path, the name of a task volume
 	taskVolumes map[string]runtime.TaskVolume // by name; entries outlast their volumes, which SetKnown can bring back
 }
 
@@ -55,7 +54,7 @@ func newVolumeEngine(root string, h *handle) *VolumeEngine {
 	return &VolumeEngine{
 		handle: h, root: root,
 		volumes: map[string]runtime.Volume{}, mounts: map[string][]api.Volume{}, leases: map[string]*time.Timer{},
-		kept: map[string]map[string]string{}, taskVolumes: map[string]runtime.TaskVolume{},
+		taskVolumes: map[string]runtime.TaskVolume{},
 	}
 }
 

@@ -62,7 +62,7 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 	c := &container{behaviour: does, volumes: volumes, ended: make(chan struct{})}
 	c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
 	c.Labels = l
-	c.Kept = keptPaths(spec, does.Kept)
+	c.Anonymous = d.anonymousOf(spec, does.Kept)
 	c.State = runtime.Created
 	if d.containers[c.ID] == nil && d.containers[spec.Again] != nil {
 		c.ID = spec.Again
@@ -74,11 +74,14 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 	case old != nil:
 		c.before = old
 		c.Labels = old.Labels
+		c.Anonymous = old.Anonymous
 		c.output = old.output
 	default:
 		d.starts[name]++
 		c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
 	}
+
+	c.Kept = declaredPaths(c.Anonymous)
 	d.containers[c.ID] = c
 	d.history = append(d.history, Entry{At: time.Now(), Event: Starting, ID: c.ID, Labels: l})
 	return c, nil

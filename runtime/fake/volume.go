@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
@@ -51,40 +49,3 @@ func (d *Driver) RemoveVolume(ctx context.Context, name string, made int64) erro
 	delete(d.volumes, name)
 	return ctx.Err()
 }
-
-// keptPaths returns those VOLUME directories of an image that the task's next container inherits, sorted.
-func keptPaths(spec runtime.Spec, declared []string) (paths []string) {
-	if !spec.Keep {
-		return nil
-	}
-
-	for _, path := range declared {
-		mounted := slices.ContainsFunc(spec.Access.Volumes, func(v api.Volume) bool { return v.Target == path })
-		scratch := slices.ContainsFunc(spec.Scratch, func(dir string) bool { return strings.HasPrefix(path+"/", dir+"/") })
-		if !mounted && !scratch {
-			paths = append(paths, path)
-		}
-	}
-	slices.Sort(paths)
-	return paths
-}
-
-// TaskVolumes returns a volume for each directory in [Behaviour.Kept] of each container.
-func (d *Driver) TaskVolumes(ctx context.Context) (out []runtime.TaskVolume, _ error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(d.containers)) {
-		c := d.containers[id]
-		for i, path := range c.Kept {
-			l := c.Labels
-			out = append(out, runtime.TaskVolume{
-				Name: fmt.Sprintf("%s-%d-%d-%d", l.Job, l.Slot, l.Epoch, i), Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot,
-				Since: l.Epoch, Path: path, Made: c.StartedAt, Running: c.State == runtime.Running,
-			})
-		}
-	}
-	return out, ctx.Err()
-}
-
-// RemoveTaskVolume does nothing, since such a volume goes with its container.
-func (d *Driver) RemoveTaskVolume(ctx context.Context, _ string) error { return ctx.Err() }

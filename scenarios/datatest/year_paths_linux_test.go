@@ -210,7 +210,8 @@ func (y *year) restartThatCaused(g gap) *call {
 
 	c := calls[len(calls)-1]
 	j := c.before.job(g.spec.Labels.Job)
-	restarts := (c.name == "restart" || c.name == "compose restart") && c.names(j.Name) && len(c.beside) == 0
+	inPlace := c.name == "compose restart" || c.name == "restart" && c.has("--in-place")
+	restarts := inPlace && c.names(j.Name) && len(c.beside) == 0
 	steady := serves(j) && j.Status.State == api.JobRunning && g.was.by.isOf(j) && j.NetworkMode == ""
 	node := c.nodeBefore(g.was.by.on.Name)
 	if restarts && steady && node.Status == api.NodeReady && !node.Cordoned && y.calmSince(c.began) {
