@@ -131,6 +131,12 @@ func (y *year) watch() {
 	y.watched = time.Now()
 	asked := y.asked()
 	v := y.viewOf(asked)
+	if !y.mayGiveUp() { // before noteHomes, which follows a failover that has lost no write
+		for _, d := range where(y.allData(), (*data).judged) {
+			y.checkTakeover(d, v)
+		}
+	}
+
 	y.noteHomes(v)
 	y.noteRemovedTasks(v)
 	if y.mayGiveUp() {
@@ -139,7 +145,6 @@ func (y *year) watch() {
 	y.noteWishes(v)
 	y.checkUncopied(v)
 	for _, d := range where(y.allData(), (*data).judged) {
-		y.checkTakeover(d, v)
 		inTouch := len(v.volumes) > 0 && !asked.troubledSince(time.Now()) && !d.home.troubledSince(time.Now())
 		if d.wanted == 0 || !inTouch || v.home(d.volume) != d.home.Name {
 			d.observed = observed{}

@@ -182,7 +182,7 @@ func (y *year) report(c check, format string, args ...any) {
 		return
 	}
 	y.tell("FAILED: check %q: %s", c, fmt.Sprintf(format, args...))
-	if *keepGoing {
+	if *keepGoing && y.seed != 0 { // scripts have no seed, and some expect a finding
 		y.failed = append(y.failed, c)
 		y.t.Errorf("seed %d: check %q: %s", y.seed, c, fmt.Sprintf(format, args...))
 		return
