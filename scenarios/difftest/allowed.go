@@ -1,0 +1,75 @@
+package difftest
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/docker/docker/api/types/container"
+)
+
+// An allowance is a way in which orch may differ from Docker Compose.
+type allowance struct {
+	text   string // as the manual has it
+	covers func(c comparison, d difference) bool
+}
+
+// allowances is the complete list. Any other difference is a bug.
+var allowances = []allowance{
+	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
+	{"A file that has text when it is first deployed may be shipped as a copy. A write to it is then a file outside volumes.", lostInCopy},
+	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `down -v` deletes it.", keptLonger},
+	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
+	{"`cp` may fail on a tmpfs, where Docker silently copies nothing.", refusedTmpfs},
+}
+
+func (c comparison) allows(d difference) bool {
+	return slices.ContainsFunc(allowances, func(a allowance) bool { return a.covers(c, d) })
+}
+
+// mayLoseFiles reports whether orch may have given a task a new container in this step, although Docker has kept its own.
+func (c comparison) mayLoseFiles(task taskID) bool {
+	_, wasRunning := c.previous.running()[task]
+	return !wasRunning || c.step.kind == drain || c.step.kind == move && c.orch.result.succeeded()
+}
+
+func lostOutsideVolumes(c comparison, d difference) bool {
+	viewer, isService := c.docker.running()[d.fact.viewer]
+	return d.kind == missingLine && isService && viewer.placeOf(d.fact.file).kind == inContainer && c.mayLoseFiles(viewer.task)
+}
+
+// lostInCopy covers a write to a shipped file, unless the container that wrote it should still exist.
+func lostInCopy(c comparison, d difference) bool {
+	isCopy := func(at place) bool { return at.kind == inHostFile && c.shipped[at.id] }
+	if d.kind != missingLine || !slices.ContainsFunc(c.places[d.fact.line], isCopy) {
+		return false
+	}
+
+	task := d.fact.viewer
+	recreated := c.previous.running()[task].ID != c.docker.running()[task].ID
+	return !d.fact.isOwnWrite() || recreated || c.mayLoseFiles(task)
+}
+
+// keptLonger covers a line in a container that Docker has replaced, or in an anonymous volume that Docker has abandoned but not deleted.
+func keptLonger(c comparison, d difference) bool {
+	return d.kind == extraLine && slices.ContainsFunc(c.places[d.fact.line], func(at place) bool {
+		switch at.kind {
+		case inContainer:
+			return !slices.ContainsFunc(c.docker.instances, func(i instance) bool { return i.ID == at.id })
+		case inAnonymous:
+			isMounted := c.docker.servicesMount(func(m container.MountPoint) bool { return m.Name == at.id })
+			return !isMounted && slices.Contains(c.docker.volumes, at.id)
+		}
+		return false
+	})
+}
+
+// setAsideName matches the name of a volume with data that was set aside: it ends in a node and a time.
+var setAsideName = regexp.MustCompile(`\.\w+-\d{8}-\d{6}`)
+
+func setAside(_ comparison, d difference) bool {
+	return d.kind == extraVolume && setAsideName.MatchString(d.volume)
+}
+
+func refusedTmpfs(c comparison, d difference) bool {
+	return d.kind == onlyOrchFails && c.step.path == tmpfsPath
+}

@@ -1,0 +1,20 @@
+// Package difftest compares orch compose on a cluster with the real Docker Compose on one engine.
+//
+// A seed generates a small project and a sequence of commands, which both sides run. After each step, every running container appends a
+// unique line to a file in each of its paths, and prints all files that it sees. These lines, the existing volumes, the running
+// containers and the success of the command must be the same on both sides, except for the list in allowed.go. On the cluster, tasks
+// are also moved and nodes are drained, while Docker Compose does nothing.
+//
+// The package has no model of what a command does to data: the expected result is whatever Docker Compose did. It reads the state of
+// both sides from their Docker engines, and asks orch only whether a command has finished.
+//
+// The generator leaves out three things that orch does not offer: a task with volumes that are on different nodes, cp with a stopped
+// service, and an edit of a shipped file without a deploy.
+//
+// TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
+//
+//	go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 1h
+//	go test ./scenarios -run SameAsDockerCompose -diff.seed 17
+//
+// A seed fixes the project and the steps, but not the node that wins an auction, so a replay can take another path.
+package difftest

@@ -1,0 +1,90 @@
+package scenarios_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+	"github.com/exitae337/orchestergo/scenarios/difftest"
+)
+
+var (
+	diffSeeds = flag.Uint64("diff.seeds", 0, "TestSameAsDockerCompose: play the seeds from 1 to `N`")
+	diffSeed  = flag.String("diff.seed", "", "TestSameAsDockerCompose: play these `SEEDS`, separated by commas")
+)
+
+// TestSameAsDockerCompose runs generated projects and commands with orch compose on three machines, and with Docker Compose on a fourth.
+// Package difftest describes what it compares.
+func TestSameAsDockerCompose(t *testing.T) {
+	parallelLong(t)
+	seeds := chosenDiffSeeds(t)
+	ctx := deadline(t, 3*patience) // only for the setup
+	net := newNetwork(t)
+	busybox, plugins := needBusyboxAndCompose(t)
+
+	reference, _ := unpluggedMachine(t, dockertest.Classic, "reference")
+	reference.must("mkdir $HOME/.docker && ln -s " + plugins + " $HOME/.docker/cli-plugins && docker compose version")
+
+	// The agents keep the default profile. With the fast one, they take each other for dead when the cores are busy.
+	first := net.machine(difftest.FirstNode, "203.0.113.1/24")
+	first.agent(ctx, "orch start --allow host-mounts")
+	nodes := []difftest.Machine{first.forDiff(busybox)}
+	for i := 2; i <= 3; i++ {
+		m := net.machine(fmt.Sprint("m", i), fmt.Sprintf("203.0.113.%d/24", i))
+		m.agent(ctx, "orch join 203.0.113.1 --allow host-mounts --token-file -", first.types(ctx, "orch token").stdout)
+		nodes = append(nodes, m.forDiff(busybox))
+	}
+
+	difftest.Run(t, reference.forDiff(busybox), nodes, seeds)
+}
+
+func chosenDiffSeeds(t *testing.T) []uint64 {
+	t.Helper()
+	var seeds []uint64
+	for seed := range *diffSeeds {
+		seeds = append(seeds, seed+1)
+	}
+	for text := range strings.FieldsFuncSeq(*diffSeed, func(r rune) bool { return r == ',' }) {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		must(t, err)
+		seeds = append(seeds, seed)
+	}
+
+	if len(seeds) == 0 {
+		return difftest.DefaultSeeds
+	}
+	return seeds
+}
+
+// needBusyboxAndCompose returns the program busybox, and the directory with the plugin of Docker Compose 2. Without them the test is
+// skipped, or fails if the variable CI is true.
+func needBusyboxAndCompose(t *testing.T) (busybox []byte, plugins string) {
+	t.Helper()
+	missing := t.Skip
+	if os.Getenv("CI") == "true" {
+		missing = t.Fatal
+	}
+
+	busybox, err := difftest.FindBusybox()
+	if err != nil {
+		missing(err)
+	}
+	installation, err := dockertest.Find(dockertest.Current)
+	if err != nil || installation.Dir == "" {
+		missing("Docker Compose 2 is not installed: run sudo .ci/get-docker")
+	}
+	return busybox, filepath.Join(installation.Dir, "cli-plugins")
+}
+
+// forDiff imports the images of package difftest, and returns the machine in the form that this package takes.
+func (m *machine) forDiff(busybox []byte) difftest.Machine {
+	m.t.Helper()
+	converted := difftest.Machine{Name: m.name, Engine: m.Client(), Root: filepath.Join("/proc", m.PID(), "root"), Shell: m.shell}
+	must(m.t, converted.ImportImages(m.t.Context(), busybox))
+	return converted
+}
