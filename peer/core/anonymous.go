@@ -42,7 +42,8 @@ func (c *Core) mayHaveAnonymous(j *record.Job, k record.SlotKey) bool {
 	return len(j.Spec.Scratch) > 0 || world.SharesAnonymous(&j.Spec) || c.index.Anonymous[k.Pin()].Exists()
 }
 
-// hasOutdatedMounts reports whether the exited container old lacks a volume that run names. Its data have been on another node since.
+// hasOutdatedMounts reports whether the exited container old has other anonymous volumes than run names: its data have been on another
+// node since, or the task whose volumes it shares has changed.
 func hasOutdatedMounts(old *runtime.Container, run *runtime.Spec) bool {
 	for _, has := range old.Anonymous {
 		if name := run.Inherited[has.Path]; !has.Shared && name != "" && name != has.Volume {
@@ -50,8 +51,11 @@ func hasOutdatedMounts(old *runtime.Container, run *runtime.Spec) bool {
 		}
 	}
 
-	return slices.ContainsFunc(run.Anonymous, func(wanted runtime.AnonymousMount) bool {
-		same := func(has runtime.AnonymousMount) bool { return has.Path == wanted.Path && has.Volume == wanted.Volume }
-		return wanted.Shared && !slices.ContainsFunc(old.Anonymous, same)
-	})
+	isMissing := func(from, in []runtime.AnonymousMount) bool {
+		return slices.ContainsFunc(from, func(m runtime.AnonymousMount) bool {
+			same := func(other runtime.AnonymousMount) bool { return other.Path == m.Path && other.Volume == m.Volume }
+			return m.Shared && !slices.ContainsFunc(in, same)
+		})
+	}
+	return isMissing(run.Anonymous, old.Anonymous) || isMissing(old.Anonymous, run.Anonymous)
 }

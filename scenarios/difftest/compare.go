@@ -172,8 +172,9 @@ func moveProblems(st step, node string, before, after observation) []string {
 		return nil
 	}
 
+	// A move that a constraint forbids stays pending, as the help of orch move says.
 	var problems []string
-	if after.result.code == exitWaiting {
+	if after.result.code == exitWaiting && !st.project.needsConstraint(st.project.service(st.task.service)) {
 		problems = append(problems, "the move was neither finished nor refused")
 	}
 	if !st.project.mayRefuseMove(st.project.service(st.task.service)) {

@@ -22,6 +22,10 @@ type Plan struct {
 	NodeDir  NodeDir   // where the paths are that Services mount; the zero value means this machine
 	Values   []Value
 	Findings []Finding
+
+	// WantedHere has the named volumes of disabled services that write to a path of the project's node, as a backup does. Those services
+	// can run later only if these volumes are on that node.
+	WantedHere []string
 }
 
 // Jobs returns the jobs of the services.
@@ -123,6 +127,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 	for _, name := range p.DisabledServiceNames() {
 		m.plan.Disabled = append(m.plan.Disabled, JobName(p.Name, name))
 	}
+	m.plan.WantedHere = m.volumesWantedHere()
 	m.values()
 	m.keepMounts()
 	return m.plan

@@ -125,6 +125,28 @@ func (m *maker) inactiveWriters(s types.ServiceConfig) (all []writer) {
 	return all
 }
 
+// volumesWantedHere returns [Plan.WantedHere].
+func (m *maker) volumesWantedHere() (names []string) {
+	for _, name := range sorted(m.DisabledServices) {
+		s := m.DisabledServices[name]
+		if len(m.inactiveWriters(s)) == 0 {
+			continue
+		}
+
+		mounts := slices.Clone(s.Volumes)
+		for _, text := range s.VolumesFrom {
+			from, _, _ := strings.Cut(text, ":")
+			mounts = append(mounts, m.Services[from].Volumes...)
+		}
+		for _, v := range mounts {
+			if v.Type == types.VolumeTypeVolume && !isAnonymous(v) {
+				names = append(names, cmp.Or(m.Volumes[v.Source].Name, m.Name+"_"+v.Source))
+			}
+		}
+	}
+	return names
+}
+
 // mountedPath returns the path of its node that v mounts, directly or as a volume. It returns "" if there is none, or if all nodes have it.
 func mountedPath(v api.Volume) string {
 	source := cmp.Or(v.Directory(), v.Source)

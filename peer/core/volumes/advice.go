@@ -185,13 +185,34 @@ func OwnReplicas(w *world.World) (out [][]string) {
 }
 
 // RefuseMove returns an error for a user's move of slot k to the node to, which may be "", if that node cannot read its job. Unless
-// withoutData is set, it also refuses while a volume of the slot is half filled, since the task would go on waiting.
+// withoutData is set, it also refuses a move after which the task would only wait: while a volume of the slot is half filled, or if
+// [refuseLeavingDirectories] does.
 func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData bool) error {
 	if why := w.WhyCannotRead(w.Node(to), w.GroupOf(k).Slots...); why != nil && !isHome(w, k, to) {
 		return api.Errorf(api.NotMovable, "%s", why)
 	}
 	if held := w.GateAtHome(w.Job(k.Job), k).In(world.DataUnfilled); held != nil && !withoutData {
 		return api.Errorf(api.NotMovable, "%s %s", k, held.Why)
+	}
+	if withoutData || to == "" {
+		return nil
+	}
+	return refuseLeavingDirectories(w, k, to)
+}
+
+// refuseLeavingDirectories returns an error if the move of slot k would stop a task that cannot start on the node to. That is a running
+// task of its group which is constrained to the node of its directories, as orch deploy does for bind mounts.
+func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) error {
+	for _, slot := range append([]record.SlotKey{k}, w.GroupOf(k).Slots...) {
+		j, a := w.Job(slot.Job), w.Slots(slot)
+		if j == nil || a == nil || a.State != api.Running || a.Owner() == to || !w.Node(a.Owner()).Up() || w.Pin(j, slot) == nil {
+			continue
+		}
+
+		if misfit := w.WhyMisfit(j, w.Node(to)); misfit != nil {
+			return api.Errorf(api.NotMovable, "%s mounts directories of %s, and %s %s", slot, w.NameOf(a.Owner()), w.NameOf(to), misfit).
+				WithHint("stop %s, copy the directories to %s, move the task, and deploy it there", slot.Job, w.NameOf(to))
+		}
 	}
 	return nil
 }

@@ -276,7 +276,7 @@ func (d *command) restartIfDue(ctx context.Context, c cli.Client, s *rollout, be
 	if before.Job.Name == "" {
 		return w, nil
 	}
-	if j.Retried || s.staysDown(before) {
+	if j.Retried || s.staysDown(before, w.Job) {
 		s.changed = true
 		if d.purpose == toRollBack && w.Job.Schedule != "" { // a rollback resumes the schedule, and begins no run
 			return c.Restart(ctx, w.Job.Name, api.WriteOptions{NoRun: true})
@@ -341,6 +341,9 @@ func (d *command) remove(ctx context.Context, c cli.Client, names []string) erro
 }
 
 // staysDown reports whether the job of s, which had the status before, needs a restart to run after it was written.
-func (s *rollout) staysDown(before progress.Status) bool {
+func (s *rollout) staysDown(before progress.Status, written api.Job) bool {
+	if written.ID != before.Job.ID && written.Schedule == "" {
+		return false // a changed batch job is a new one, which is not stopped
+	}
 	return before.Stopped() || ended(before.Job) && !s.changed && s.Job.Schedule == ""
 }

@@ -415,7 +415,7 @@ func (d *command) printDryRun(ctx context.Context, cmd *cobra.Command, c cli.Cli
 		}
 		if d.recreates(s) && planned.Template == d.jobs[s.Job.Name].Template {
 			line = "restart " + s.Job.Name
-			planned.Plan.Slots = asReplaced(planned.Plan.Slots)
+			planned.Plan.Slots = d.asReplaced(planned.Plan.Slots)
 		}
 		slots = append(slots, planned.Plan.Slots...)
 		what = append(what, line)

@@ -179,7 +179,7 @@ func (d *command) needsOfOneOff(name string) (runs map[string]bool, idle []strin
 				return nil, nil, err
 			}
 			runs[s.Name] = true
-		case !deployed || progress.Status{Job: stored}.Stopped():
+		case !deployed || isStopped(stored) || hasExited(stored):
 			idle = append(idle, s.Name)
 		default:
 			continue
@@ -189,6 +189,13 @@ func (d *command) needsOfOneOff(name string) (runs map[string]bool, idle []strin
 		}
 	}
 	return runs, idle, nil
+}
+
+// hasExited reports whether all tasks of a service have ended. Docker Compose starts such a dependency again for a one-off command. A batch
+// job is different: it never repeats what is complete.
+func hasExited(j api.Job) bool {
+	complete := j.Status != nil && j.Status.State == api.JobComplete
+	return j.Type == api.ServiceJob && (complete || ended(j))
 }
 
 // awaitConditions waits until the deployed services are healthy or have ended, as far as those in runs depend on that.

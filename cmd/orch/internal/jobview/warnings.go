@@ -54,6 +54,28 @@ func WarnOfTwoWriters(ctx context.Context, env *cli.Env, c cli.Client, advice st
 	}
 }
 
+// WarnOfSplitVolumes warns on stderr if the first task of job cannot start, since its volumes are on different machines. If the request
+// for the volumes fails, it prints nothing.
+func WarnOfSplitVolumes(ctx context.Context, env *cli.Env, c cli.Client, job api.Job) {
+	needed := job.BindingVolumes(0)
+	if len(needed) < 2 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	all, _ := c.Volumes(ctx)
+	all = slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !v.Used || v.Shared || !slices.Contains(needed, v.Name) })
+
+	apart := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Engine != all[0].Engine })
+	if apart < 0 {
+		return
+	}
+	a, b := all[0], all[apart]
+	fmt.Fprintf(env.Stderr, "warning: %s cannot start, since the volume %s is on %s and %s is on %s. Use orch move %[1]s.0 NODE to bring them together\n",
+		job.Name, a.Name, output.Clean(a.NodeName), b.Name, output.Clean(b.NodeName))
+}
+
 // WarnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it
 // prints nothing.
 func WarnOfPorts(ctx context.Context, env *cli.Env, c cli.Client, jobs ...api.Job) {

@@ -12,10 +12,17 @@ import (
 // An Auction returns the node on which the cluster would place a task of job, or "" if no node would take it. It stores nothing.
 type Auction func(job api.Job) api.NodeID
 
-// GroupsWithVolumes returns the groups for [Planner.Colocate]: those with a volume that ties them to a machine, and with either
-// several services or one that mounts a path of the local machine.
+// GroupsWithVolumes returns the groups for [Planner.Colocate]: those with a volume that ties them to a machine, and with several
+// services or a reason to be on the local machine.
 func (p *Planner) GroupsWithVolumes() []Group {
-	return slices.DeleteFunc(p.groups(), func(g Group) bool { return len(g.volumes()) == 0 || len(g) == 1 && g[0].Here() == "" })
+	return slices.DeleteFunc(p.groups(), func(g Group) bool {
+		return len(g.volumes()) == 0 || len(g) == 1 && g[0].Here() == "" && !p.isWantedHere(g)
+	})
+}
+
+// isWantedHere reports whether a disabled service would need a volume of g on p.Self.
+func (p *Planner) isWantedHere(g Group) bool {
+	return p.Local && slices.ContainsFunc(g.volumes(), func(v api.Volume) bool { return slices.Contains(p.Plan.WantedHere, v.Source) })
 }
 
 // Colocate makes sure that the services of each group start on one machine. It gives each service the constraints of the whole
@@ -27,7 +34,7 @@ func (p *Planner) Colocate(groups []Group, c Cluster, auction Auction) ([]NewVol
 		have := g.primaries(c.Volumes)
 		if split, err := p.checkSplit(g, have, c.Nodes); err != nil {
 			return nil, err
-		} else if split || len(g) == 1 {
+		} else if split || len(g) == 1 && !p.isWantedHere(g) {
 			continue
 		}
 		if err := p.mergeConstraints(g, len(have) > 0, c.Nodes); err != nil {

@@ -67,7 +67,7 @@ func (p *Planner) placeVolumes(g Group, have []api.VolumeCopy, nodes []api.Node,
 }
 
 // chooseNode returns the node that would win one task with the reservations, volumes and ports of all services of g together,
-// or "" if no node would take it.
+// or "" if no node would take it. It prefers p.Self if a disabled service would need the volumes there.
 func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.NodeID {
 	i := slices.IndexFunc(g, func(s *compose.Service) bool { return p.Plan.Has(s.Job.Name) && s.Job.NetworkOf() == "" })
 	if i < 0 {
@@ -98,6 +98,14 @@ func (p *Planner) chooseNode(g Group, nodes []api.Node, auction Auction) api.Nod
 		if !binds(g[i], v.For(0).Source) {
 			v.Target = fmt.Sprintf("/orch-volume-%d", k)
 			job.Volumes = append(slices.Clip(job.Volumes), v)
+		}
+	}
+
+	if p.isWantedHere(g) {
+		here := job
+		here.Constraints = append(slices.Clip(job.Constraints), OnNode(p.Self.ID))
+		if node := auction(here); node != "" {
+			return node
 		}
 	}
 	return auction(job)

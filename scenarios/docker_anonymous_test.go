@@ -1,0 +1,154 @@
+package scenarios_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
+)
+
+// anonymousProject has each kind of anonymous storage. The images are those of package difftest: "state" has the VOLUME /w/state, and
+// "nested" has /w/data/db.
+const anonymousProject = `name: shop
+x-service: &service
+  pull_policy: never
+  environment: {RELEASE: "${RELEASE:-1}"}
+  deploy: {update_config: {monitor: 0s}}
+services:
+  cache:
+    <<: *service
+    image: plain
+    volumes: [/w/cache]
+  web:
+    <<: *service
+    image: plain
+    scale: 4
+    volumes: [/w/cache]
+  db:
+    <<: *service
+    image: nested
+    volumes: ["data:/w/data"]
+  state:
+    <<: *service
+    image: state
+    volumes: [/w/state]
+  files:
+    <<: *service
+    image: plain
+    volumes: [/w/files]
+  reader:
+    <<: *service
+    image: plain
+    volumes_from: [files]
+  backup:
+    <<: *service
+    image: plain
+    volumes_from: [cache, db]
+    profiles: [tools]
+volumes:
+  data:
+`
+
+// anonymousPaths has, by task of anonymousProject, the path at which it keeps data.
+var anonymousPaths = map[string]string{
+	"shop-cache.0": "/w/cache", "shop-db.0": "/w/data/db", "shop-state.0": "/w/state", "shop-files.0": "/w/files",
+	"shop-web.0": "/w/cache", "shop-web.1": "/w/cache", "shop-web.2": "/w/cache", "shop-web.3": "/w/cache",
+}
+
+// TestAnonymousVolumesAfterUpgrade deploys a project with release 0.5.0, upgrades its three machines, and checks on real engines that its
+// anonymous volumes keep their names and follow their tasks.
+func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
+	parallelLong(t)
+	old := releasetest.V05.Binary(t)
+	ctx := deadline(t, 6*patience)
+	net := newNetwork(t)
+	busybox, _ := needBusyboxAndCompose(t)
+
+	var machines []*machine
+	for i := range 3 {
+		m := net.machine(fmt.Sprint("m", i+1), fmt.Sprintf("203.0.113.%d/24", i+1))
+		m.forDiff(busybox)
+		if i == 0 {
+			m.agent(ctx, old+" start")
+		} else {
+			m.agent(ctx, old+" join 203.0.113.1 --token-file -", machines[0].types(ctx, "orch token").stdout)
+		}
+		machines = append(machines, m)
+	}
+
+	first := machines[0]
+	const inProject = "cd /var/lib/shop && "
+	first.must("mkdir /var/lib/shop && cat >/var/lib/shop/compose.yaml", anonymousProject)
+	first.must(inProject + old + " deploy")
+	for task, path := range anonymousPaths {
+		first.must(fmt.Sprintf("orch exec %s visit %[1]s %s", task, path))
+	}
+
+	const listContainers = "orch ps --format '{{.ID}} {{.ContainerID}}'"
+	containers := first.types(ctx, listContainers).stdout
+	for _, m := range machines {
+		m.must("kill -TERM $(cat /run/agent)")
+		m.ends(engineTime)
+		m.agent(ctx, "orch start")
+	}
+
+	first.must(inProject + "orch deploy")
+	if got := first.types(ctx, listContainers).stdout; got != containers {
+		t.Errorf("after the upgrade and a deploy of the same file, the containers are\n%swant\n%s", got, containers)
+	}
+
+	first.must(inProject + "RELEASE=2 orch deploy")
+	checkAnonymousData(ctx, first, "an update")
+
+	backup := first.types(ctx, inProject+"RELEASE=2 orch compose run --rm --no-deps -T cache visit one-off /w/cache")
+	if strings.Contains(backup.stdout, "shop-cache.0") || backup.code != 0 {
+		t.Errorf("a one-off command of cache exits with %d and sees\n%swant a new anonymous volume", backup.code, backup.stdout)
+	}
+
+	// The volumes of two services can be shared only on one node.
+	home := nodeOfTask(ctx, first, "shop-db.0")
+	target := machines[(slices.IndexFunc(machines, func(m *machine) bool { return m.name == home })+1)%3].name
+	first.must("orch move shop-db.0 " + target)
+	first.must("orch move shop-cache.0 " + target)
+	checkAnonymousData(ctx, first, "a move")
+
+	backup = first.types(ctx, inProject+"RELEASE=2 orch compose run --rm -T backup visit backup")
+	if !strings.Contains(backup.stdout, "/w/cache/log:shop-cache.0") || !strings.Contains(backup.stdout, "/w/data/db/log:shop-db.0") {
+		t.Errorf("backup sees\n%swant the data of cache and db", backup.stdout)
+	}
+
+	for _, m := range machines[:2] {
+		if drain := first.types(ctx, "orch node drain "+m.name); drain.code != 0 || strings.Contains(drain.stderr, "warning") {
+			t.Errorf("the drain of %s exits with %d and prints\n%swant 0 and no warning", m.name, drain.code, drain.stderr)
+		}
+	}
+	first.must("orch wait shop-cache shop-web shop-db shop-state shop-files")
+	checkAnonymousData(ctx, first, "two drains")
+
+	names := strings.Fields(machines[2].types(ctx, "docker volume ls -q").stdout)
+	for _, want := range []string{"shop-cache_w_cache", "shop-state_w_state", "shop_files_w_files"} {
+		if !slices.Contains(names, want) {
+			t.Errorf("m3 has the volumes %q, want %s among them", names, want)
+		}
+	}
+}
+
+// checkAnonymousData checks that each task of anonymousProject finds the line that it has written.
+func checkAnonymousData(ctx context.Context, m *machine, after string) {
+	m.t.Helper()
+	for task, path := range anonymousPaths {
+		got, want := m.types(ctx, "orch exec "+task+" visit look").stdout, path+"/log:"+task
+		if !strings.Contains(got, want) {
+			m.t.Errorf("after %s, %s sees\n%swant %s", after, task, got, want)
+		}
+	}
+}
+
+// nodeOfTask returns the name of the node that runs a task.
+func nodeOfTask(ctx context.Context, m *machine, task string) string {
+	m.t.Helper()
+	return strings.TrimSpace(m.types(ctx, "orch inspect --format '{{.NodeName}}' "+task).stdout)
+}
