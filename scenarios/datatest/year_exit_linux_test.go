@@ -217,7 +217,10 @@ func (c *call) leavesAlone(j api.Job) bool {
 // isOf reports whether c has the image and the mounts that j has now.
 func (c *container) isOf(j api.Job) bool {
 	same := func(has, wanted api.Volume) bool { return has.Source == wanted.For(c.spec.Labels.Slot).Source }
-	return c.spec.Labels.Job == j.Name && c.spec.Image == j.Image && slices.EqualFunc(c.spec.Access.Volumes, j.Volumes, same)
+
+	// The engine chooses the anonymous volumes of further tasks, and judgeUnnamed checks these.
+	byName := where(j.Volumes, func(v api.Volume) bool { return !c.mountAt(v.Target).OfTask })
+	return c.spec.Labels.Job == j.Name && c.spec.Image == j.Image && slices.EqualFunc(c.spec.Access.Volumes, byName, same)
 }
 
 // notEnded says what is left of jobs that were stopped or removed, or "".

@@ -37,6 +37,7 @@ var rules = map[string]planted.Bug{
 	"failover-fits":     planted.PromotesUnfit,
 	"move-by-volume":    planted.MovesAllOrNothing,
 	"idle-volumes":      planted.ForgetsIdleVolumes,
+	"anonymous":         planted.ForgetsAnonymous,
 	"relapse":           planted.HidesRelapses,
 	"all-clear":         planted.NeverEndsAlerts,
 	"current-view":      planted.ActsAfterBoot,

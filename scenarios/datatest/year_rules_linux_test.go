@@ -40,6 +40,9 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			orch run --name a -v va:/va --constraint node.hostname==m1 a:1
 			orch stop a
 			orch node drain m1`)},
+		"anonymous": {checkUnnamed, plays(`
+			orch run --name store --constraint node.hostname==m1 redis:1
+			orch update store --constraint node.hostname==m2`)},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()

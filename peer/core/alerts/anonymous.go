@@ -3,6 +3,8 @@ package alerts
 import (
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -35,13 +37,20 @@ func hasCopies(w *world.World, j *record.Job, k record.SlotKey) bool {
 	})
 }
 
-// aboutUncopied returns an alert for each job of which a node reports [UncopiedData] that the table still confirms.
+// aboutUncopied returns an alert for each job of which a node reports [UncopiedData] that the table still confirms. It names all such
+// volumes of one task.
 func aboutUncopied(in Input) (out []api.Alert) {
-	w, seen := in.World, map[string]bool{}
+	type finding struct {
+		slot    record.SlotKey
+		since   time.Time
+		volumes []string
+	}
+
+	w, byJob := in.World, map[string]*finding{}
 	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
 		for f, since := range facts[UncopiedData](in.Reports[id]) {
 			j := w.Job(f.Job)
-			if j == nil || j.Removed || seen[f.Job] {
+			if j == nil || j.Removed {
 				continue
 			}
 
@@ -51,11 +60,22 @@ func aboutUncopied(in Input) (out []api.Alert) {
 				continue
 			}
 
-			seen[f.Job] = true
-			alert := ofJob(api.AlertDataNotCopied, j, since, reason.New(reason.AnonymousNoCopies, k, f.Path, f.Volume), reason.RunVolumes)
-			alert.Task = k.String()
-			out = append(out, alert)
+			if byJob[f.Job] == nil {
+				byJob[f.Job] = &finding{slot: k, since: since}
+			}
+			if found := byJob[f.Job]; found.slot == k {
+				found.volumes = append(found.volumes, reason.New(reason.AnonymousVolumeAt, f.Path, f.Volume).String())
+			}
 		}
+	}
+
+	for _, job := range slices.Sorted(maps.Keys(byJob)) {
+		found := byJob[job]
+		slices.Sort(found.volumes)
+		message := reason.New(reason.AnonymousNoCopies, found.slot, strings.Join(found.volumes, ", "))
+		alert := ofJob(api.AlertDataNotCopied, w.Job(job), found.since, message, reason.RunVolumes)
+		alert.Task = found.slot.String()
+		out = append(out, alert)
 	}
 	return out
 }

@@ -26,6 +26,7 @@ const (
 	PlanAnonymousKept Code = "%s keeps its anonymous volume at %s on %s"
 	PlanAnonymousLeft Code = "%s will no longer see its data at %s, which stays in the volume %s on %s"
 	PlanAnonymousHint Code = "to keep the data, mount that volume: -v %s:%s, or name: %[1]s below the volume in a Compose file"
-	AnonymousNoCopies Code = "%s has copies, but they lack its data at %s, which is in the anonymous volume %s. " +
-		"A failover would lose it: mount that volume by name, or mark the path as scratch"
+	AnonymousVolumeAt Code = "%s (volume %s)"
+	AnonymousNoCopies Code = "%s has copies, but they lack its anonymous volumes, which a failover would lose: %s. " +
+		"Mount each volume by name, or mark its path as scratch"
 )
