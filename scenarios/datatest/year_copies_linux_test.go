@@ -146,7 +146,10 @@ func (y *year) checkHistories(d *data, v view) {
 	}
 
 	const handover = 8 * time.Second // a move turns a copy into a plain volume just before that becomes the primary
-	plain := first(where(v.entries(d.volume), func(e api.VolumeCopy) bool { return !e.Copy && !held[e.NodeName].IsZero() }))
+	plain := first(where(v.entries(d.volume), func(e api.VolumeCopy) bool {
+		hasMovedThere := e.Used && y.named(e.NodeName) == d.home
+		return !e.Copy && !held[e.NodeName].IsZero() && !hasMovedThere
+	}))
 	if lasts(&d.plain, plain.Name != "") > handover {
 		y.report(checkHistory, "the copy of %s on %s has become a plain volume, and nobody has asked for that", d.key, plain.NodeName)
 	} else if plain.Name != "" {

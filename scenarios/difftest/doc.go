@@ -13,7 +13,7 @@
 //
 // TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
 //
-//	go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 1h
+//	go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 2h
 //	go test ./scenarios -run SameAsDockerCompose -diff.seed 17
 //
 // A seed fixes the project and the steps, but not the node that wins an auction, so a replay can take another path.

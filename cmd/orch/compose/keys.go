@@ -157,7 +157,7 @@ var keys = []key{
 	honoured("services.volumes.tmpfs.size", ""),
 	honoured("services.volumes.tmpfs.mode", ""),
 	refused("services.volumes.image", "images cannot be mounted"),
-	honoured("services.volumes_from", "only from services; `container:` is refused"),
+	honoured("services.volumes_from", "runs on the node of that service's first task; `container:` is refused"),
 	refused("services.volume_driver", "write the driver below volumes"),
 	honoured("services.tmpfs", "").sets(func(p part) { p.job.Tmpfs = append(p.job.Tmpfs, p.Tmpfs...) }),
 	honoured("services.x-orch-copies",

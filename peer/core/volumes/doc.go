@@ -1,4 +1,4 @@
-// Package volumes makes a node's decisions about named volumes: it creates, migrates, replicates, promotes, demotes and deletes
+// Package volumes makes a node's decisions about volumes: it creates, migrates, replicates, promotes, demotes and deletes
 // them. It moves no bytes and does no I/O. At each tick [Manager.Reconcile] returns actions, and [Manager.Flow] turns each into a
 // flow, whose effects the node executes. The rest of the node is behind [Host].
 //
@@ -35,6 +35,12 @@
 // A primary that has lost data sends nothing: a volume is gone, its disk is not mounted, or it is behind a replica. If a user moves
 // its tasks, it stops them and hands over to a replica, see fallback.go. A user can also move a task without the primary's help, to a
 // replica or to empty volumes: move.go has the records for that, and advice.go the choice of the replica and the texts for users.
+//
+// # Anonymous volumes
+//
+// The node that starts a task records its anonymous volumes in one [record.AnonymousSet], see anonymous.go. They have no replicas, and
+// do not bind the task. While their node can send them, the task starts only there. If it has to leave, they migrate first, together
+// with its group if it has one: see migrate_anonymous.go. After three failures the task goes without them, and the record says so.
 //
 // # Replication
 //
