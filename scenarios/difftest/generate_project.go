@@ -23,6 +23,7 @@ func generateProject(d dice, seed uint64) project {
 	if len(p.services) == 1 || d.chance(50) {
 		p.services = append(p.services, generateHelper(d, pick(d, p.services...)))
 	}
+	p.limitSources()
 	if d.chance(30) {
 		p.addOneTime(d)
 	}
@@ -34,6 +35,15 @@ func generateProject(d dice, seed uint64) project {
 		p.addFileBinds(d)
 	}
 	return p
+}
+
+// limitSources leaves one replica to each service that another one has in volumes_from. Of several, Docker Compose takes any.
+func (p *project) limitSources() {
+	for i, s := range p.services {
+		if p.hasService(func(other service) bool { return other.volumesFrom == s.name }) {
+			p.services[i].replicas = 1
+		}
+	}
 }
 
 func generateService(d dice, name string) service {
@@ -165,6 +175,7 @@ func (p *project) change(d dice, withProfile bool) (files map[string]string) {
 		s.image = pick(d, others...)
 	case roll < 50 && mayRemount:
 		s.replicas = 3 - s.replicas
+		p.limitSources()
 	case roll < 75:
 		s.release++
 	default:

@@ -53,7 +53,7 @@ func (s step) oneOffName() string {
 func (s step) localName() string { return fmt.Sprintf("cp-%d", s.number) }
 
 // DefaultSeeds are the seeds that CI plays. They were chosen so that together they have every kind of step and of mount.
-var DefaultSeeds = []uint64{6, 21, 60}
+var DefaultSeeds = []uint64{6, 7, 21}
 
 // stepsPerSeed does not count the creation of volumes, the drain and the final down.
 const stepsPerSeed = 12

@@ -11,7 +11,7 @@ import (
 )
 
 // maxWorkers is how many seeds run at a time. A seed mostly waits for commands, so it takes several to keep a core busy.
-const maxWorkers = 6
+const maxWorkers = 15
 
 // Run plays each seed as a subtest. The reference machine needs docker compose. The nodes must form a cluster that allows host mounts,
 // with FirstNode first. All machines need the images of [Machine.ImportImages].
