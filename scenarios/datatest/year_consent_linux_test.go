@@ -85,6 +85,11 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 		plain = plain || slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Type == "bind" && v.Source == d.key })
 	}
 	d.moving = c.code != 0 || c.has("-d")
+
+	// orch does not move a plain directory, and only the named task follows the user to another machine's.
+	mountsIt := func(j api.Job) bool { return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Source == d.key }) }
+	d.forked = d.forked || plain && !c.refused && len(where(c.before.jobs, mountsIt)) > 1
+
 	switch {
 	case home == nil:
 	case c.on.isolated || slices.ContainsFunc(c.on.cuts, func(s span) bool { return s.to.After(c.began) }):

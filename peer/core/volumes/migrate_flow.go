@@ -87,7 +87,8 @@ func (f *volumeFlow) migrate(a action.Migrate, t *migration) error {
 	found := &effect.InspectVolumes{}
 	if len(a.Volumes) > 0 {
 		var err error
-		if found, err = f.inspectPrimary(a.VolumeGroup); err != nil {
+		found, err = f.inspectPrimary(a.VolumeGroup)
+		if err != nil {
 			return err
 		}
 		if why := m.whyNoSource(a.VolumeGroup, found, f.Now); why != nil {
