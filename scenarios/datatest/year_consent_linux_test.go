@@ -87,7 +87,9 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	d.moving = c.code != 0 || c.has("-d")
 
 	// orch does not move a plain directory, and only the named task follows the user to another machine's.
-	mountsIt := func(j api.Job) bool { return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Source == d.key }) }
+	mountsIt := func(j api.Job) bool {
+		return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Source == d.key })
+	}
 	d.forked = d.forked || plain && !c.refused && len(where(c.before.jobs, mountsIt)) > 1
 
 	switch {

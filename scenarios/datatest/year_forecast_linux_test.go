@@ -45,7 +45,7 @@ func (y *year) forecast(m *machine) {
 	y.must(json.NewDecoder(strings.NewReader("{" + body)).Decode(&loss))
 	judged := where(loss.Tasks, func(t api.TaskFate) bool { // a program that ends or fails by itself has no sure fate
 		j := asked.before.job(t.Job)
-		return serves(j) && j.Status.State == api.JobRunning
+		return serves(j) && j.Status.State == api.JobRunning && !hasRival(j, asked.before)
 	})
 	m.crash()
 	y.wait(90 * time.Second)
@@ -58,6 +58,15 @@ func (y *year) forecast(m *machine) {
 		}
 	}
 	y.revive(m)
+}
+
+// hasRival reports whether another service waits for a host port of j. The forecast leaves out tasks that wait, and after a failover
+// either may get the port.
+func hasRival(j api.Job, v view) bool {
+	return slices.ContainsFunc(v.jobs, func(other api.Job) bool {
+		collides := slices.ContainsFunc(other.Ports, func(p api.Port) bool { return slices.ContainsFunc(j.Ports, p.Collides) })
+		return other.Name != j.Name && collides && serves(other) && other.Status.State != api.JobRunning
+	})
 }
 
 // runs reports whether some machine in reach runs the task.
