@@ -3,6 +3,7 @@ package runtime
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -35,4 +36,9 @@ type TaskVolume struct {
 func TaskVolumeName(v TaskVolume, transfer string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", v.Incarnation, v.Path, transfer))
 	return fmt.Sprintf("orch-%s-%d-%x", v.Job, v.Slot, sum[:8])
+}
+
+// IsTaskVolumeName reports whether name has the form of those that the task volumes of that slot of a job have.
+func IsTaskVolumeName(name, job string, slot int) bool {
+	return strings.HasPrefix(name, fmt.Sprintf("orch-%s-%d-", job, slot))
 }

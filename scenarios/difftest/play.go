@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// maxWorkers is how many seeds run at a time. A seed mostly waits for commands, so it takes several to keep a core busy.
-const maxWorkers = 15
+// maxWorkers is how many seeds run at a time. A seed mostly waits for commands, so it takes several to keep a core busy. With
+// many more, the first node's engine answers too slowly.
+const maxWorkers = 8
 
 // Run plays each seed as a subtest. The reference machine needs docker compose. The nodes must form a cluster that allows host mounts,
 // with FirstNode first. All machines need the images of [Machine.ImportImages].

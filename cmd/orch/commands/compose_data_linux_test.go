@@ -42,6 +42,18 @@ services:
 	})
 }
 
+func TestOneTimeServiceRunsAgainOnRequest(t *testing.T) {
+	compose := composeIn(t, "\nservices: {import: {image: import, volumes: ['data:/d']}}\nvolumes: {data: }")
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		r.must(compose + "up -d")
+
+		since := r.Now()
+		r.must(compose + "run -d import")
+		r.WantStarts(since, 1, "the one-off command")
+	})
+}
+
 func TestDetachedRunWarnsOfVolumesOnTwoNodes(t *testing.T) {
 	withVolumes(t, func(_ *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")

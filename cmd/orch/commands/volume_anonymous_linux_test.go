@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -237,6 +238,27 @@ func TestAdviceForAVolumeOfTheImageKeepsItsData(t *testing.T) {
 		if got, want := len(r.Nodes[node].Volumes.Writers(volume)), 1; got != want || r.read(node, volume) != "shop-db.0" {
 			t.Errorf("got %d writers of %s and the data %q, want 1 and shop-db.0", got, volume, r.read(node, volume))
 		}
+	})
+}
+
+func TestNameOfAVolumeFromBeforeItsMoveIsRefused(t *testing.T) {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must("run --name db pg")
+		node, former := r.mounted("db.0", "/pg/data")
+		r.must("move db.0 " + r.after(node))
+		_, current := r.mounted("db.0", "/pg/data")
+
+		r.run("update db -v "+former+":/pg/data").Want(t, exit.Refused, "-v "+current+":/pg/data")
+		r.must("update db -v " + current + ":/pg/data")
+	})
+}
+
+func TestDownDeletesSharedAnonymousVolumes(t *testing.T) {
+	compose := composeIn(t, "\nservices: {db: {image: pg, volumes: [/d]}, backup: {image: backup, volumes_from: [db]}}")
+	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
+		r.must(compose + "up -d")
+		r.must(compose + "down -v")
+		r.wantVolumes("")
 	})
 }
 

@@ -53,19 +53,23 @@ func (p *Project) HasAnonymous() bool {
 // OneOff names a service that runs as a one-off command, and so gets new volumes in any case.
 func (p *Project) NameAnonymous(plan *Plan, has Stored, oneOff string) {
 	for _, name := range p.ServiceNames() {
-		s := p.Services[name]
-		for _, v := range s.Volumes {
-			if !isAnonymous(v) || p.IsStep(name) {
-				continue
-			}
-
-			own := api.AnonymousVolume(JobName(p.Name, name), path.Clean(v.Target))
-			shared := api.AnonymousVolume(p.Name+"_"+name, own.Target)
-			if p.takesSharedName(s, own, shared, has) {
+		for _, shared := range p.SharedNames(name) {
+			own := api.AnonymousVolume(JobName(p.Name, name), shared.Target)
+			if p.takesSharedName(p.Services[name], own, shared, has) {
 				plan.mountShared(JobName(p.Name, name), own, shared, oneOff)
 			}
 		}
 	}
+}
+
+// SharedNames returns the anonymous volumes of the named service under the names that they have as shared volumes.
+func (p *Project) SharedNames(service string) (all []api.Volume) {
+	for _, v := range p.Services[service].Volumes {
+		if isAnonymous(v) && !p.IsStep(service) {
+			all = append(all, api.AnonymousVolume(p.Name+"_"+service, path.Clean(v.Target)))
+		}
+	}
+	return all
 }
 
 // takesSharedName reports whether the anonymous volume of s that can have the names of own and shared gets that of shared.

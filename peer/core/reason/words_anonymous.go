@@ -26,7 +26,8 @@ const (
 	PlanAnonymousKept Code = "%s keeps its anonymous volume at %s on %s"
 	PlanAnonymousLeft Code = "%s will no longer see its data at %s, which stays in the volume %s on %s"
 	PlanAnonymousHint Code = "to keep the data, mount that volume: -v %s:%s, or name: %[1]s below the volume in a Compose file"
+	PlanAnonymousOld  Code = "%s would not start on its data at %s: they have moved from the volume %s to %s on %s"
 	AnonymousVolumeAt Code = "%s (volume %s)"
 	AnonymousNoCopies Code = "%s has copies, but they lack its anonymous volumes, which a failover would lose: %s. " +
-		"Mount each volume by name, or mark its path as scratch"
+		"Mount each volume by name, and mark it as scratch if it may be lost"
 )

@@ -4,6 +4,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // ofAnonymous returns an entry for each anonymous volume that the slot has now: the next version keeps it, or leaves it behind.
@@ -16,13 +17,17 @@ func (p slotPreview) ofAnonymous() (out []api.PlanData) {
 	node := p.w.NameOf(set.Node)
 	for _, v := range set.Volumes {
 		mount := api.Volume{Source: v.Name}
-		switch {
+		hint := reason.New(reason.PlanAnonymousHint, v.Name, v.Path)
+		switch former := p.formerNameAt(v.Path); {
 		case v.Name == "":
 		case p.keeps(v):
 			out = append(out, p.entry(api.DataKept, mount, reason.New(reason.PlanAnonymousKept, p.slot, v.Path, node), nil))
+		case former != "":
+			detail := reason.New(reason.PlanAnonymousOld, p.slot, v.Path, former, v.Name, node)
+			out = append(out, p.entry(api.DataOther, mount, detail, hint))
 		default:
 			detail := reason.New(reason.PlanAnonymousLeft, p.slot, v.Path, v.Name, node)
-			out = append(out, p.entry(api.DataLeft, mount, detail, reason.New(reason.PlanAnonymousHint, v.Name, v.Path)))
+			out = append(out, p.entry(api.DataLeft, mount, detail, hint))
 		}
 	}
 	return out
@@ -32,4 +37,15 @@ func (p slotPreview) ofAnonymous() (out []api.PlanData) {
 func (p slotPreview) keeps(v record.AnonymousVolume) bool {
 	sameJob := p.next.Incarnation() == p.old.Incarnation()
 	return p.next.Spec.Mounts(v.Name) || p.next.Spec.Keeps(v.Storage()) && (sameJob || v.Named)
+}
+
+// formerNameAt returns the name of the volume that the next version mounts at path, if that was once an anonymous volume of the slot, and
+// otherwise "". Its user has copied the name before a move.
+func (p slotPreview) formerNameAt(path string) string {
+	for _, v := range p.next.Spec.Volumes {
+		if v.Target == path && v.Named() && runtime.IsTaskVolumeName(v.Source, p.slot.Job, p.slot.Slot) {
+			return v.Source
+		}
+	}
+	return ""
 }

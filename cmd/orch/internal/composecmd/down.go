@@ -172,6 +172,7 @@ func (p *project) removal(services []string, jobs []api.Job) preview.Removal {
 	for _, s := range compose.Make(p.file).Services {
 		if cli.Matches(services, cmp.Or(s.StepOf, s.Name)) {
 			r.Declared = append(r.Declared, filter(mountsOf(s.Job), p.declares)...)
+			r.Declared = append(r.Declared, p.file.SharedNames(s.Name)...)
 		}
 	}
 	return r

@@ -12,7 +12,7 @@ import (
 // The hints that commands and flags share.
 const (
 	createHint    = "a task gets its container when it starts. orch compose build and orch compose pull prepare the images"
-	anonymousHint = "anonymous volumes stay. To delete them and the named ones, run orch compose down -v SERVICE"
+	anonymousHint = "no volume is deleted. orch compose down -v SERVICE deletes the anonymous and the named ones"
 	watchHint     = "after a change, orch compose up -d builds and replaces what differs"
 )
 

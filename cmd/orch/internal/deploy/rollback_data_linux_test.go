@@ -63,6 +63,15 @@ func TestRollbackKeepsMounts(t *testing.T) {
 	})
 }
 
+func TestRollbackKeepsAReaderOnTheDataOfAnAddedService(t *testing.T) {
+	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+		h.release("web: image: web:1, volumes: ['old:/d:ro']")
+		h.release("web: image: web:2, volumes: ['new:/d:ro']", "app: image: app:1, volumes: ['new:/d']")
+		h.want("rollback -p shop", exit.Done, "web keeps shop_new at /d")
+		h.wantService("web", "web:1 shop_new:/d")
+	})
+}
+
 func TestRollbackPassesAReleaseThatOnlyChangedAMount(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, environment: [V=1], volumes: ['old:/d']")

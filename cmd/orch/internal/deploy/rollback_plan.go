@@ -70,7 +70,7 @@ func (d *command) servicesToRollBack(facts rollbackFacts) (services []*rollbackS
 		}
 	}
 
-	var writers []api.Job
+	writers := d.storedJobs() // a service that the rollback stops has left data too
 	for _, s := range services {
 		writers = append(writers, s.current)
 	}

@@ -101,7 +101,7 @@ func runOnce(job *api.Job) {
 	}
 }
 
-// mayRun reports whether the program of j may be running: j is a service that is not stopped, or a batch job in a run.
+// mayRun reports whether the program of j may be running: j is a service that has neither stopped nor ended, or a batch job in a run.
 func mayRun(j api.Job) bool {
 	switch {
 	case j.Status == nil:
@@ -109,7 +109,7 @@ func mayRun(j api.Job) bool {
 	case j.Type == api.BatchJob:
 		return j.Status.Running > 0
 	}
-	return j.Status.State != api.JobStopped
+	return j.Status.State != api.JobStopped && j.Status.State != api.JobComplete && !j.Status.Over
 }
 
 // writtenByBoth returns a volume or directory that the first tasks of both jobs write to and that is no scratch, or "".
