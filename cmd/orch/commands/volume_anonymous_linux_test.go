@@ -138,6 +138,27 @@ func TestAnonymousVolumesMoveWithTheirTask(t *testing.T) {
 	}
 }
 
+func TestAnonymousVolumeFollowsAMovedDirectory(t *testing.T) {
+	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
+		r.must("run --name db -v /srv/db:/s --constraint node.hostname==n0 pg")
+		r.writeAt("db.0", "/pg/data")
+
+		r.must("move db.0 n1")
+		r.awaitTask("db", 1)
+		r.wantAt("db.0", "/pg/data", "db.0")
+	})
+}
+
+func TestRollbackNamesTheVolumeOfARemovedService(t *testing.T) {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must(composeIn(t, "\nservices: {db: {image: pg}, web: {image: web}}") + "up -d")
+		_, volume := r.mounted("shop-db.0", "/pg/data")
+
+		r.must(composeIn(t, "\nservices: {web: {image: web}}") + "up -d --remove-orphans")
+		r.must("rollback -p shop", "db starts with a new volume at /pg/data", volume)
+	})
+}
+
 func TestDrainTakesTheVolumeOfAStoppedTask(t *testing.T) {
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.must("run --name db pg")

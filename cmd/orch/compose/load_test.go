@@ -71,10 +71,12 @@ func TestVolumesOfOthers(t *testing.T) {
   web: {image: x, volumes_from: ["php:ro"], volumes: ["cache:/www"]}
 volumes: {pages: , logs: , cache: }
 `
-	plan := planOf(t, content)
+	project := read(t, write(t, "compose.yaml", content), compose.Source{})
+	plan := compose.Make(project)
+	project.NameAnonymous(&plan, compose.Stored{}, "")
 	for i, want := range []string{
 		"data: shop_data_var_lib_mysql:/var/lib/mysql shop_pages:/www",
-		"php: shop_logs:/var/log shop_data_var_lib_mysql:/var/lib/mysql shop_pages:/www",
+		"php: shop_logs:/var/log shop_pages:/www shop_data_var_lib_mysql:/var/lib/mysql",
 		"web: shop_cache:/www shop_logs:/var/log:ro shop_data_var_lib_mysql:/var/lib/mysql:ro",
 	} {
 		got := plan.Services[i].Name + ":"

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -20,7 +21,7 @@ func (e *Editor) checkPreStart(j *record.Job, now time.Time) error {
 		isStep := step.Spec.Labels[api.LabelPreStartOf] == j.Spec.Name && step.Spec.Project() == j.Spec.Project()
 		if isStep && !step.Removed && !step.Spec.Attended && mayRun(e.World(now), step) { // an attended one only fetches an image
 			return api.Errorf(api.VolumeInUse, "job %s cannot start while its pre_start step %s runs", j.Spec.Name, name).
-				WithHint("orch restart %s waits for the step, and orch stop %s ends it", j.Spec.Name, name)
+				WithHint(reason.TryAwaitStep, j.Spec.Name, name)
 		}
 	}
 	return nil

@@ -115,3 +115,6 @@ const (
 	ReplicaNewer  Code = "%s has newer copies, or as new ones and more room"
 	TooFewAgree   Code = "%d members agree that its node is gone, and %d have to, for volume %s"
 )
+
+// TryAwaitStep is the hint for a service that cannot start beside its step of pre_start.
+const TryAwaitStep = "orch restart %s waits for the step, and orch stop %s ends it"

@@ -201,9 +201,15 @@ func RefuseMove(w *world.World, k record.SlotKey, to api.NodeID, withoutData boo
 }
 
 // refuseLeavingDirectories returns an error if the move of slot k would stop a task that cannot start on the node to. That is a running
-// task of its group which is constrained to the node of its directories, as orch deploy does for bind mounts.
+// task of its group which is constrained to the node of its directories, as orch deploy does for bind mounts. Its directories would count
+// as moved at once, while its named volumes never follow.
 func refuseLeavingDirectories(w *world.World, k record.SlotKey, to api.NodeID) error {
-	for _, slot := range append([]record.SlotKey{k}, w.GroupOf(k).Slots...) {
+	g := w.GroupOf(k)
+	if len(g.Volumes) == 0 {
+		return nil
+	}
+
+	for _, slot := range g.Slots {
 		j, a := w.Job(slot.Job), w.Slots(slot)
 		if j == nil || a == nil || a.State != api.Running || a.Owner() == to || !w.Node(a.Owner()).Up() || w.Pin(j, slot) == nil {
 			continue

@@ -244,7 +244,7 @@ func TestTranslation(t *testing.T) {
 		{call{untidy, "start", ""}, "restart shop-db", ""},
 		{call{running, "start", ""}, "", ""},
 		{call{stopped, "start", ""}, "restart shop-db; restart shop-web; restart --no-run shop-report", ""},
-		{call{stopped, "restart", ""}, "restart --in-place shop-db; restart --in-place shop-web; restart --in-place --no-run shop-report", ""},
+		{call{stopped, "restart", ""}, "restart --in-place shop-db; restart --in-place shop-web; restart --no-run shop-report", ""},
 		{call{stopped, "start report", ""}, "restart shop-report", ""},
 		{call{stopped, "up -d", ""}, "restart --no-run shop-report; deploy", ""},
 		{call{elsewhere, "up -d --take-over --without-data", ""}, "deploy --without-data --take-over", ""},

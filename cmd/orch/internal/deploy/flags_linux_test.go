@@ -184,7 +184,7 @@ func TestRunStartsWhatItDependsOn(t *testing.T) {
 		h.wantWorks("shop-migrate app:1", "shop-tools tools:1")
 		h.file(file, 2)
 		run("")
-		h.wantWorks("shop-tools tools:1")
+		h.wantWorks("shop-migrate app:1", "shop-tools tools:1") // as with docker compose, a dependency that has exited runs again
 		if got := h.job("shop-db").Image; got != "db:1" {
 			t.Errorf("db has the image %s, want the one that it had", got)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // rollbackFacts is what the cluster knows of a project's past and of its data. A rollback is planned from it without further requests.
@@ -61,6 +62,11 @@ func (f rollbackFacts) serviceOf(released api.ReleasedService) *rollbackService 
 	now, exists := f.jobs[name]
 	s := &rollbackService{name: released.Service.Name, exists: exists, target: released.Spec.Spec(), imageData: f.imageData(now)}
 	s.current = f.currentVersion(name)
+	for _, v := range f.volumes {
+		if !exists && v.Path != "" && runtime.IsTaskVolumeName(v.Name, name, 0) {
+			s.left = append(s.left, v)
+		}
+	}
 
 	// The image of a renamed service is checked when it takes over the data, see [command.checkImagesOfData].
 	if renamed := f.history.renamed(s.current); renamed != "" {

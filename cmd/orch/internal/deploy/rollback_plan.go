@@ -17,6 +17,8 @@ type rollbackService struct {
 	current api.Job // its present version, or its last one, with the storage of the last good release
 	next    api.Job // target with the storage of current
 
+	left []api.VolumeCopy // if its job was removed: the anonymous volumes of that job, which a new one does not get
+
 	imageData []string // see [api.Job.ImageData]
 	stays     bool     // it keeps the version current, for the sake of its image
 	staysWith string   // the service with data whose image it shares, if that is why it stays
@@ -86,6 +88,7 @@ func (d *command) planService(s *rollbackService, history releaseHistory) {
 	now := d.jobs[job.Name]
 	d.sayImage(s)
 	d.sayStorage(s, now)
+	d.sayLeftVolumes(s)
 
 	if s.stays {
 		if s.exists && len(job.Differs(now)) == 0 {

@@ -185,6 +185,14 @@ func (d *command) sayStorage(s *rollbackService, now api.Job) {
 	}
 }
 
+// sayLeftVolumes warns of the anonymous volumes that s had before it was removed.
+func (d *command) sayLeftVolumes(s *rollbackService) {
+	for _, v := range s.left {
+		d.say("warning: %s starts with a new volume at %s. What it wrote there before its removal is in the volume %s on %s",
+			s.name, v.Path, v.Name, v.NodeName)
+	}
+}
+
 // mountAt returns the mount of job at that path in the task, or the zero value.
 func mountAt(job api.Job, path string) api.Volume {
 	if i := slices.IndexFunc(job.Volumes, func(v api.Volume) bool { return v.Target == path }); i >= 0 {
