@@ -139,8 +139,9 @@ func TestAnonymousVolumesMoveWithTheirTask(t *testing.T) {
 }
 
 func TestAnonymousVolumeFollowsAMovedDirectory(t *testing.T) {
+	dir := t.TempDir()
 	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
-		r.must("run --name db -v /srv/db:/s --constraint node.hostname==n0 pg")
+		r.must("run --name db -v " + dir + ":/s --constraint node.hostname==n0 pg")
 		r.writeAt("db.0", "/pg/data")
 
 		r.must("move db.0 n1")

@@ -49,6 +49,7 @@ func (m *Manager) MoveAnonymous(k record.SlotKey, to api.NodeID, withoutData boo
 
 // refuseAnonymousMove returns an error for the user if slot k cannot move to the node to with set, its anonymous volumes.
 func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.AnonymousSet, to api.NodeID) error {
+	misfit := w.WhyMisfit(w.Job(k.Job), w.Node(to))
 	switch {
 	case to == set.Node:
 		return nil
@@ -57,6 +58,8 @@ func refuseAnonymousMove(w *world.World, k record.SlotKey, set *record.Anonymous
 			WithHint(reason.TryMoveWithData, k)
 	case w.IsInOnlyRun(w.Job(k.Job), k):
 		return api.Errorf(api.NotMovable, "%s runs at most once, and still uses its volumes", k).WithHint("move it when it has ended")
+	case misfit != nil:
+		return api.Errorf(api.NotMovable, "%s %s", w.NameOf(to), misfit).WithHint(reason.TryConstraint, k.Job)
 	case w.WhyNoAnonymousMoves() != nil:
 		return api.Errorf(api.NotMovable, "%s", w.WhyNoAnonymousMoves()).WithHint("upgrade all nodes, and move the task then")
 	case w.IsDrainOver(w.Node(set.Node)):

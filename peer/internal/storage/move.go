@@ -79,6 +79,9 @@ func (mv *move) run(ctx context.Context) error {
 	if err := volumes.RefuseMove(w, mv.slot, mv.to.ID, mv.withoutData); err != nil {
 		return err
 	}
+	if err := mv.checkPaths(ctx, w); err != nil {
+		return err
+	}
 	if set := volumes.OnlyAnonymous(w, mv.slot); set != nil {
 		return mv.withAnonymous(ctx, w, set)
 	}
