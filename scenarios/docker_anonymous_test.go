@@ -89,11 +89,19 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 
 	const listContainers = "orch ps --format '{{.ID}} {{.ContainerID}}'"
 	containers := first.types(ctx, listContainers).stdout
-	for _, m := range machines {
+	upgrade := func(m *machine) {
 		m.must("kill -TERM $(cat /run/agent)")
 		m.ends(engineTime)
 		m.agent(ctx, "orch start")
 	}
+
+	// A node of 0.5.0 would start the task without its volume.
+	upgrade(first)
+	if move := first.types(ctx, "orch move shop-cache.0 "+nextNode(ctx, machines, "shop-cache.0")); move.code != 4 {
+		t.Errorf("a move in a mixed cluster exits with %d and prints\n%swant a refusal", move.code, move.stderr)
+	}
+	upgrade(machines[1])
+	upgrade(machines[2])
 
 	first.must(inProject + "orch deploy")
 	if got := first.types(ctx, listContainers).stdout; got != containers {
@@ -109,8 +117,7 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 	}
 
 	// The volumes of two services can be shared only on one node.
-	home := nodeOfTask(ctx, first, "shop-db.0")
-	target := machines[(slices.IndexFunc(machines, func(m *machine) bool { return m.name == home })+1)%3].name
+	target := nextNode(ctx, machines, "shop-db.0")
 	first.must("orch move shop-db.0 " + target)
 	first.must("orch move shop-cache.0 " + target)
 	checkAnonymousData(ctx, first, "a move")
@@ -147,8 +154,9 @@ func checkAnonymousData(ctx context.Context, m *machine, after string) {
 	}
 }
 
-// nodeOfTask returns the name of the node that runs a task.
-func nodeOfTask(ctx context.Context, m *machine, task string) string {
-	m.t.Helper()
-	return strings.TrimSpace(m.types(ctx, "orch inspect --format '{{.NodeName}}' "+task).stdout)
+// nextNode returns the name of the machine after the one that runs a task.
+func nextNode(ctx context.Context, machines []*machine, task string) string {
+	name := strings.TrimSpace(machines[0].types(ctx, "orch inspect --format '{{.NodeName}}' "+task).stdout)
+	at := slices.IndexFunc(machines, func(m *machine) bool { return m.name == name })
+	return machines[(at+1)%len(machines)].name
 }

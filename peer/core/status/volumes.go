@@ -131,7 +131,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 		CreatedAt: v.Made.UTC(), Jobs: []string{}, Path: v.Path,
 	}
 	if slot, recorded, ok := w.SlotWithAnonymous(v.Name, w.Engine); ok {
-		return showRecorded(w, out, slot, recorded)
+		return showRecorded(out, slot, recorded)
 	}
 
 	out.Reason = fmt.Sprintf("%s of %s", v.Path, k)
@@ -154,7 +154,7 @@ func TaskVolume(w *world.World, v runtime.TaskVolume) api.VolumeCopy {
 }
 
 // showRecorded completes shown, the entry for v, a recorded anonymous volume of slot k.
-func showRecorded(w *world.World, shown api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
+func showRecorded(shown api.VolumeCopy, k record.SlotKey, v record.AnonymousVolume) api.VolumeCopy {
 	shown.Jobs = []string{k.Job}
 	shown.Reason = fmt.Sprintf("%s of %s", v.Path, k)
 	shown.Used = !v.Idle

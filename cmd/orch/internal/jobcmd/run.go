@@ -137,9 +137,7 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		jobview.WarnOfTwoWriters(ctx, r.env, c, "orch update %s --on-partition freeze", job)
-		if r.detach {
-			jobview.WarnOfSplitVolumes(ctx, r.env, c, job)
-		}
+		jobview.WarnOfSplitVolumes(ctx, r.env, c, job)
 		j := &progress.Job{Waiter: cli.NewWaiter(r.env, c, time.Duration(r.timeout)), Name: job.Name,
 			Stable: time.Duration(r.stable), WaitForRoom: r.waitForRoom, ShowPlacement: true, Healthy: true}
 		j.Stored(written, r.env.Now().Sub(asked))
