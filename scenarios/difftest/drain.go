@@ -2,9 +2,13 @@ package difftest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/runtime/timing"
 )
 
 // A drainer lets concurrent seeds share their drains. A drain affects every project on the node, so it only begins when all seeds that
@@ -72,16 +76,13 @@ func (d *drainer) drainIfAllWait(ctx context.Context) {
 }
 
 func (d *drainer) drainAndResume(ctx context.Context, node string) (result, error) {
-	drained, err := d.drainUntilQuiet(ctx, node)
-	if err != nil {
-		return drained, err
-	}
+	drained, drainErr := d.drainUntilQuiet(ctx, node)
 
 	resumed, err := d.orch.command(ctx, "/", "node resume "+node)
 	if err == nil && !resumed.succeeded() {
 		err = fmt.Errorf("orch node resume %s: exit code %d: %s", node, resumed.code, resumed.output)
 	}
-	return drained, err
+	return drained, errors.Join(drainErr, err)
 }
 
 // inMotion matches the state or reason code of a task that is on its way to another node.
@@ -90,8 +91,8 @@ var inMotion = regexp.MustCompile(`\b(copies_data|accepted|starting|stopping)\b`
 // drainUntilQuiet returns when all tasks that can leave the node have done so. The command waits until its timeout for a task that only
 // a constraint keeps there, so it gets a short one, and is repeated as long as tasks move.
 func (d *drainer) drainUntilQuiet(ctx context.Context, node string) (result, error) {
-	const rounds = 20
-	for range rounds {
+	const limit = 5 * time.Minute
+	for deadline := time.Now().Add(limit); time.Now().Before(deadline) && timing.Sleep(ctx, time.Second); {
 		drained, err := d.orch.command(ctx, "/", "node drain --timeout 8s "+node)
 		if err != nil || drained.code != exitWaiting {
 			return drained, err
@@ -105,5 +106,5 @@ func (d *drainer) drainUntilQuiet(ctx context.Context, node string) (result, err
 			return drained, nil
 		}
 	}
-	return result{}, fmt.Errorf("tasks are still moving after %d rounds of orch node drain %s", rounds, node)
+	return result{}, fmt.Errorf("tasks are still moving after %s of orch node drain %s", limit, node)
 }

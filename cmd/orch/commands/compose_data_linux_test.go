@@ -2,9 +2,12 @@ package commands_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -29,6 +32,7 @@ func TestOneOffCommandStartsAnExitedDependencyAgain(t *testing.T) {
 services:
   migrate: {image: migrate}
   web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}
+  tools: {image: tools, depends_on: [web], profiles: [tools]}
 `)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.Play(func(spec runtime.Spec) fake.Behaviour {
@@ -36,9 +40,11 @@ services:
 		})
 		r.must(compose + "up -d")
 
-		since := r.Now()
-		r.must(compose + "run -d web")
-		r.WantStarts(since, 2, "migrate and the one-off command")
+		for _, service := range []string{"web", "tools"} {
+			since := r.Now()
+			r.must(compose + "run -d " + service)
+			r.WantStarts(since, 2, "migrate and the one-off command of "+service)
+		}
 	})
 }
 
@@ -98,4 +104,28 @@ volumes: {data: }
 			})
 		})
 	}
+}
+
+func TestProfileOfAWriterDoesNotRestartItsReader(t *testing.T) {
+	dir := t.TempDir()
+	testkit.Must(t, os.Mkdir(filepath.Join(dir, "shared"), 0o755))
+	testkit.Write(t, filepath.Join(dir, "shared", "log"), "initial")
+	testkit.Write(t, filepath.Join(dir, "db.state"), "")
+	testkit.Write(t, filepath.Join(dir, "compose.yaml"), `
+name: shop
+x-orch-node-directory: n0:`+dir+`
+services:
+  db: {image: db, volumes: ["./shared:/view:ro", "./db.state:/state"]}
+  backup: {image: backup, volumes: ["./shared:/shared"], profiles: [tools]}
+`)
+
+	compose := "compose -f " + filepath.Join(dir, "compose.yaml") + " "
+	withVolumes(t, func(_ *testing.T, r *volumeRig) {
+		r.must(compose + "up -d")
+		testkit.Write(t, filepath.Join(dir, "db.state"), "text")
+
+		since := r.Now()
+		r.must(compose + "--profile tools up -d")
+		r.WantStarts(since, 1, "backup")
+	})
 }

@@ -60,12 +60,6 @@ func (p *Project) NameAnonymous(plan *Plan, has Stored, oneOff string) {
 			}
 		}
 	}
-
-	for _, s := range plan.Services {
-		if len(s.Job.VolumesFrom()) > 0 { // releases up to 0.5.0 listed shared volumes in another order
-			keepOrder(s.Job.Volumes, has.Jobs[s.Job.Name].Volumes)
-		}
-	}
 }
 
 // SharedNames returns the anonymous volumes of the named service under the names that they have as shared volumes.

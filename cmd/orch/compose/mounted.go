@@ -52,7 +52,6 @@ func (m *maker) keepMounts() {
 
 		p.warnOfPastMounts(kept)
 		p.replaceCopies(kept)
-		keepOrder(s.Job.Volumes, p.storedJob().Volumes)
 		m.plan.dropValues()
 	}
 }
@@ -224,7 +223,16 @@ func (p part) mountKept(c Copy, k keptMount) {
 	}
 }
 
-// keepOrder sorts those of volumes whose targets stored has as they are there, since another order would replace the tasks.
+// KeepMountOrder lists the mounts of each service in the order of its deployed job, since another order would replace the tasks. The
+// order depends on which paths could have been copied, and on the release that has deployed the job.
+func (p *Plan) KeepMountOrder(deployed map[string]api.Job) {
+	for _, s := range p.Services {
+		owner := JobName(p.Project, cmp.Or(s.StepOf, s.Name)) // the stored job of a step may be that of another step
+		keepOrder(s.Job.Volumes, deployed[owner].Volumes)
+	}
+}
+
+// keepOrder sorts those of volumes whose targets stored has as they are there.
 func keepOrder(volumes, stored []api.Volume) {
 	rank := func(v api.Volume) int {
 		return slices.IndexFunc(stored, func(o api.Volume) bool { return o.Target == v.Target })

@@ -38,6 +38,12 @@ func (d *command) keepMounts(ctx context.Context, c cli.Client) error {
 	return d.reportFindings("deployed")
 }
 
+// keepMountOrder is the step for [compose.Plan.KeepMountOrder]. It follows the last step that adds mounts.
+func (d *command) keepMountOrder(context.Context, cli.Client) error {
+	d.plan.KeepMountOrder(d.jobs)
+	return nil
+}
+
 // readDeployed returns what the cluster knows about the mounts of the project.
 func (d *command) readDeployed(ctx context.Context, c cli.Client) (compose.Deployed, error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)

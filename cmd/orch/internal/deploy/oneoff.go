@@ -73,6 +73,7 @@ type Run struct {
 // run, sends the images and files, and runs the jobs that it depends on.
 func (r Run) Job(env *cli.Env, cmd *cobra.Command) (job api.Job, err error) {
 	d := r.command(env)
+	d.restartsExited = true
 	if r.Pull != "" {
 		if err := d.pull.Set(r.Pull); err != nil {
 			return job, exit.Usagef("--pull: %s", err)
@@ -110,6 +111,9 @@ func (d *command) oneOff(ctx context.Context, c cli.Client, name string, start f
 	runs, idle, err := d.needsOfOneOff(name)
 	if err != nil {
 		return job, err
+	}
+	if d.restartsExited {
+		idle = append(idle, d.exitedDependencies(name)...)
 	}
 	if len(idle) > 0 {
 		if err := start(idle); err != nil {
@@ -179,7 +183,7 @@ func (d *command) needsOfOneOff(name string) (runs map[string]bool, idle []strin
 				return nil, nil, err
 			}
 			runs[s.Name] = true
-		case !deployed || isStopped(stored) || hasExited(stored):
+		case !deployed || isStopped(stored):
 			idle = append(idle, s.Name)
 		default:
 			continue
@@ -191,11 +195,25 @@ func (d *command) needsOfOneOff(name string) (runs map[string]bool, idle []strin
 	return runs, idle, nil
 }
 
-// hasExited reports whether all tasks of a service have ended. Docker Compose starts such a dependency again for a one-off command. A batch
-// job is different: it never repeats what is complete.
-func hasExited(j api.Job) bool {
-	complete := j.Status != nil && j.Status.State == api.JobComplete
-	return j.Type == api.ServiceJob && (complete || ended(j))
+// exitedDependencies lists the services that the named one depends on, also by way of others, and whose tasks have all exited. It leaves
+// out batch jobs, which never repeat what is complete.
+func (d *command) exitedDependencies(name string) (exited []string) {
+	needed := map[string]bool{name: true}
+	for _, s := range slices.Backward(d.plan.Services) { // each comes after what it depends on
+		if !needed[s.Name] {
+			continue
+		}
+		for _, after := range s.After {
+			needed[after.Service] = true
+		}
+
+		stored := d.jobs[s.Job.Name]
+		complete := stored.Status != nil && stored.Status.State == api.JobComplete
+		if s.Name != name && stored.Type == api.ServiceJob && (complete || ended(stored)) {
+			exited = append(exited, s.Name)
+		}
+	}
+	return exited
 }
 
 // awaitConditions waits until the deployed services are healthy or have ended, as far as those in runs depend on that.
