@@ -158,7 +158,7 @@ func (y *year) volumesOfDown(c *call) (may, must []string) {
 		inJob := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Mounts(volume) })
 		earlier := slices.ContainsFunc(y.layouts["shop-"+c.service()], func(a asked) bool { return has(a.layout) })
 
-		if inFile || inJob || whole && byName {
+		if inFile || byName && (inJob || whole) { // as with Docker, a volume that the file no longer has stays
 			must = append(must, volume)
 		}
 		if inFile || inJob || whole || earlier {

@@ -162,9 +162,16 @@ func (y *year) noteBorrowedGap(g gap) {
 	if g.was.source == ofImage {
 		sameMount = g.now.isUnnamed() || g.now.source == unmounted
 	}
-	if sameMount {
+	if sameMount && !(g.was.source == anonymous && y.precedesMove(g)) {
 		y.later(func() { y.judgeUnnamed(checkBorrowed, g) })
 	}
+}
+
+// precedesMove reports whether g is at a step of pre_start that runs on another machine than its service did, with data that the service
+// has not had. The same deploy moves the service there, and only then its anonymous volumes.
+func (y *year) precedesMove(g gap) bool {
+	isNew := func(v peertest.Mount) bool { return y.holdsData(g.container, v) && g.was.by.mountAt(v.Target).Source != v.Source }
+	return g.stepOf() != "" && g.on != g.was.by.on && slices.ContainsFunc(g.mounts, isNew)
 }
 
 // judgeUnnamed reports a gap in an anonymous volume or a VOLUME, unless a fault or the user has caused it. Such storage has no copies.
@@ -237,9 +244,13 @@ func (y *year) noteRemovedTasks(v view) {
 // checkUncopied checks that an alert names each anonymous volume and VOLUME of a job with copies.
 func (y *year) checkUncopied(v view) {
 	const patience = 2 * time.Minute
+	hasCopies := func(volume string) bool { // as an anonymous volume that volumes_from shares
+		return slices.ContainsFunc(v.entries(volume), func(e api.VolumeCopy) bool { return e.Copy })
+	}
+
 	for key, t := range y.trails {
 		j := v.job(key.job)
-		due := t.isUnnamed() && j.Copies > 0 && len(y.dataOfJobs(j)) > 0 && t.by.runs() && y.calmSince(time.Now())
+		due := t.isUnnamed() && !hasCopies(t.mount.Source) && j.Copies > 0 && len(y.dataOfJobs(j)) > 0 && t.by.runs() && y.calmSince(time.Now())
 		if lasts(&t.uncopied, due && !y.alertNames(key)) > patience {
 			y.report(checkUncopied, "%s has copies, which lack %s at %s, and no alert names that path", key.job, t.source, key.path)
 		}

@@ -63,7 +63,7 @@ func (f *forecast) findTakers(s *seeker) {
 
 // passesGate reports whether t, which no data bind, may start with what n has in its mounts.
 func (f *forecast) passesGate(t *task, n *node) bool {
-	return len(t.job.Spec.Volumes) == 0 || f.Gate(t.job, t.Key, n.ID, world.Seen{}).Held() == nil
+	return len(t.job.Spec.Volumes) == 0 || f.Gate(t.job, t.Key, n.ID, world.Seen{AnonymousLost: true}).Held() == nil
 }
 
 // nodesWithData returns the other nodes that have the data of s, which h has now, or would after a failover of the slots of its group. It

@@ -40,6 +40,8 @@ type Seen struct {
 	Empty      []string          // these are to be filled, and have no file
 	Incomplete []string          // the replicas of these have no snapshot
 	Writers    map[string]string // by volume, a running container of an earlier cluster
+
+	AnonymousLost bool // the node with the anonymous volumes counts as lost, as in a forecast
 }
 
 // A Verdict is what [World.Gate] says about one mount.
@@ -91,7 +93,7 @@ func (w *World) Gate(j *record.Job, k record.SlotKey, node api.NodeID, seen Seen
 	judge(j.Spec.CopiesRead(k.Slot), g.replicaVerdict)
 	judge(g.volumes(), g.volumeVerdict)
 	judge(append(j.Spec.Data(), w.Pin(j, k).AnonymousOf(&j.Spec)...), g.directoryVerdict)
-	if set := w.FollowingAnonymous(j, k); set != nil && set.Node != node {
+	if set := w.FollowingAnonymous(j, k); set != nil && set.Node != node && !seen.AnonymousLost {
 		all = append(all, Verdict{set.Volumes[0].Name, DataElsewhere, w.describeAnonymous(set)})
 	}
 	return all
