@@ -170,7 +170,9 @@ func (y *year) noteBorrowedGap(g gap) {
 // precedesMove reports whether g is at a step of pre_start that runs on another machine than its service did, with data that the service
 // has not had. The same deploy moves the service there, and only then its anonymous volumes.
 func (y *year) precedesMove(g gap) bool {
-	isNew := func(v peertest.Mount) bool { return y.holdsData(g.container, v) && g.was.by.mountAt(v.Target).Source != v.Source }
+	isNew := func(v peertest.Mount) bool {
+		return y.holdsData(g.container, v) && g.was.by.mountAt(v.Target).Source != v.Source
+	}
 	return g.stepOf() != "" && g.on != g.was.by.on && slices.ContainsFunc(g.mounts, isNew)
 }
 
