@@ -165,13 +165,30 @@ func (e *VolumeEngine) Users(name string, writing bool) []runtime.Container {
 	})
 }
 
-// Writers lists the running containers that may write to a volume.
+// Writers lists the running containers that may write to a volume, also by mounting the directory to which it is bound.
 func (e *VolumeEngine) Writers(name string) (ids []string) {
 	if outsider, ok := e.Outsiders.Load(name); ok {
 		ids = append(ids, fmt.Sprint(outsider))
 	}
 	for _, c := range e.Users(name, true) {
 		if c.State == runtime.Running {
+			ids = append(ids, c.ID)
+		}
+	}
+	return append(ids, e.bindWriters(name)...)
+}
+
+// bindWriters lists the running containers with a writable bind mount of the directory to which a volume is bound.
+func (e *VolumeEngine) bindWriters(name string) (ids []string) {
+	v, _ := e.volume(name)
+	dir := runtime.VolumeFiles{Volume: v}.BoundDir()
+	writes := func(m api.Volume) bool { return m.OfNode() && !m.ReadOnly && m.Source == dir }
+	all, _ := e.Driver.List(context.Background()) // it fails only with its context
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, c := range all {
+		if c.State == runtime.Running && slices.ContainsFunc(e.mounts[c.ID], writes) {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -210,13 +227,14 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 	if err != nil {
 		return c, err
 	}
+	sources := slices.DeleteFunc(slices.Clone(spec.Access.Volumes), func(v api.Volume) bool { return !v.Named() && !v.OfNode() })
 	for _, v := range ofTask {
 		mounts = append(mounts, v)
-		named = append(named, v.Volume)
+		sources = append(sources, v.Volume)
 	}
 
 	e.mu.Lock()
-	e.mounts[c.ID] = named
+	e.mounts[c.ID] = sources
 	e.mu.Unlock()
 	if e.Started != nil {
 		e.Started(c.ID, spec, mounts)

@@ -67,7 +67,8 @@ func (c *container) mountAt(path string) peertest.Mount {
 // stepOf returns the job for which c runs a step of pre_start, or "".
 func (c *container) stepOf() string {
 	job, _, isStep := strings.Cut(c.spec.Labels.Job, "-pre-start")
-	if !isStep || !endsByItself(c.spec.Command) { // orch also starts containers of that name to fetch images
+	isOneOff := strings.Contains(c.spec.Labels.Job, "-run-")
+	if !isStep || isOneOff || !endsByItself(c.spec.Command) { // orch also starts containers of that name to fetch images
 		return ""
 	}
 	return job

@@ -54,7 +54,7 @@ func (s side) perform(ctx context.Context, st step) (result, error) {
 	name := st.oneOffName()
 	followUps := []string{"wait " + name, "logs " + name}
 	if s.isOrch() {
-		followUps = []string{"wait --for complete " + name, "logs --raw " + name + ".0"}
+		followUps = []string{"wait --for complete " + name, "logs --raw --tail all " + name + ".0"}
 	}
 	for _, args := range followUps {
 		next, err := s.command(ctx, dir, args)
