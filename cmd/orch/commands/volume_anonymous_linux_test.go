@@ -349,6 +349,20 @@ func TestVolumesFromSeesAVolumeThatIsAddedLater(t *testing.T) {
 	})
 }
 
+func TestAnonymousVolumeDoesNotDrawAOneOffCommandFromItsDirectory(t *testing.T) {
+	const file = "\nx-orch-node-directory: n0:%s\nservices: {db: {image: pg, volumes: [%s]}}"
+	dir := t.TempDir()
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must("node cordon n0")
+		r.must(composeIn(t, fmt.Sprintf(file, dir, "")) + "up -d")
+		r.must("node resume n0")
+		r.must("stop shop-db")
+
+		r.must(composeIn(t, fmt.Sprintf(file, dir, "./data:/d")) + "run -d --name dump db dump")
+		r.awaitTask("dump", 0)
+	})
+}
+
 func TestPreStartSeesTheAnonymousVolumesOfItsService(t *testing.T) {
 	const file = "\nservices: {db: {image: 'pg:%d', volumes: [/d], pre_start: [{command: ['true']}]}}"
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {

@@ -150,6 +150,13 @@ func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) 
 	if t.Home == "" { // a job that has never run has no task, or no home
 		return nil
 	}
+
+	// The home of a stopped task may be only that of its anonymous volumes, which job does not get.
+	binds := func(s api.Storage) bool { return s.Kind != api.StorageAnonymous }
+	if len(t.Storage) > 0 && !slices.ContainsFunc(t.Storage, binds) {
+		return nil
+	}
+
 	job.Constraints = nil
 	if len(job.Data()) > 0 {
 		job.Constraints = []string{"node.id==" + string(t.Home)}
