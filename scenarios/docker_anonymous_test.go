@@ -92,7 +92,7 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 	upgrade := func(m *machine) {
 		m.must("kill -TERM $(cat /run/agent)")
 		m.ends(engineTime)
-		m.agent(ctx, "orch start")
+		m.agent(ctx, "orch start --allow host-mounts")
 	}
 
 	// A node of 0.5.0 would start the task without its volume.
@@ -126,6 +126,13 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 	if !strings.Contains(backup.stdout, "/w/cache/log:shop-cache.0") || !strings.Contains(backup.stdout, "/w/data/db/log:shop-db.0") {
 		t.Errorf("backup sees\n%swant the data of cache and db", backup.stdout)
 	}
+
+	// Only the first machine has the project's directory.
+	first.must("orch run --name tied --pull never --constraint node.hostname==m1 -v /var/lib/shop:/shop state")
+	if move := first.types(ctx, "orch move tied.0 m2"); move.code != 4 || !strings.Contains(move.stderr, "which m2 does not have") {
+		t.Errorf("a move away from a directory exits with %d and prints\n%swant a refusal", move.code, move.stderr)
+	}
+	first.must("orch rm tied")
 
 	for _, m := range machines[:2] {
 		if drain := first.types(ctx, "orch node drain "+m.name); drain.code != 0 || strings.Contains(drain.stderr, "warning") {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -145,7 +144,6 @@ func newYear(c *cluster) *year {
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}
-	c.must(os.MkdirAll(filepath.Join(c.mountPoint(), "files"), 0o755)) // jobs mount it, and a move looks for it
 	c.nodes.Play(behaviour)
 	for _, m := range c.machines {
 		_, err := m.Volumes.MakeVolume(c.t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0) // has the views of copies

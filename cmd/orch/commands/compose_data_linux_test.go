@@ -73,14 +73,12 @@ func TestMoveDoesNotStopATaskThatCannotStartThere(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("run --name db -v app:/d -v /srv/db:/s --constraint node.hostname==n0 db")
 		r.must("run --name reader -v app:/d reader")
-		r.must("run --name files -v /no/such/path:/s --constraint node.hostname==n0 files")
 		r.must(compose + "up -d")
 
 		since := r.Now()
 		for _, task := range []string{"db.0", "reader.0"} {
 			r.run("move "+task+" n1").Want(t, exit.Refused, "db.0 mounts directories of n0", "stop db")
 		}
-		r.run("move files.0 n1").Want(t, exit.Refused, "/no/such/path, which n1 does not have")
 		r.run("move shop-web.0 n1").Want(t, exit.Refused, "n1 does not meet the constraint")
 		r.Pass(time.Minute)
 		r.WantStarts(since, 0, "refused moves")

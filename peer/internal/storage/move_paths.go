@@ -17,9 +17,14 @@ func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
 		return nil
 	}
 
+	lacks := func(node api.NodeID, path string) bool {
+		has, err := rpc.PreparePath.Call(ctx, mv.state.RPC, node, rpc.PathRequest{Path: path})
+		return err == nil && has.Found == api.PathMissing
+	}
+
 	for _, path := range j.Spec.Data() {
-		has, err := rpc.PreparePath.Call(ctx, mv.state.RPC, mv.to.ID, rpc.PathRequest{Path: path})
-		if err == nil && has.Found == api.PathMissing {
+		// If the path is missing even where the task runs, the agents do not see the file systems of their engines.
+		if lacks(mv.to.ID, path) && !lacks(a.Owner(), path) {
 			return api.Errorf(api.NotMovable, "%s mounts %s, which %s does not have and a move does not copy", mv.slot, path, mv.to.Name).
 				WithHint("stop %s, copy that path to %s, and move the task then", mv.slot.Job, mv.to.Name)
 		}
