@@ -71,7 +71,7 @@ type command struct {
 	followed   map[string]bool      // the jobs that have changed with their secrets, see setSecrets
 	ports      portHandover
 
-	restartsExited bool // a one-off command starts its dependencies again that have exited, as with docker compose
+	restartsExited bool // a one-off command restarts dependencies that have exited, as with docker compose
 
 	newPasswords bool     // the command has set a secret that the option auth of a domain names
 	inForce      []string // those of these secrets that have replaced the passwords of a domain

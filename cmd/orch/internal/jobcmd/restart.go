@@ -50,9 +50,9 @@ func NewRestartCommand(env *cli.Env) *cobra.Command {
 		Long: `Start stopped jobs, or replace the tasks of running jobs one after the other, and
 wait until all run. A single task, such as web.2, is restarted in its container and keeps
 its files. --in-place does that with each task of a job, as orch compose restart does.
-It replaces them after all if one has ended, an update is under way, or --pull always
+It falls back to replacing them if one has ended, an update is under way, or --pull always
 finds a newer image. With -d, it waits for all tasks but the last.
-A stopped service starts only after a pre_start step that still runs. A batch job whose
+A stopped service waits for its pre_start step, if that still runs. A batch job whose
 tasks run at most once (--restart no) starts over, with all its tasks. orch logs still
 has what its last three runs before wrote, for a day, and orch ps --all how they ended.
 So does a job with a schedule: it runs now, unless --no-run is given, and then at its times again.`,

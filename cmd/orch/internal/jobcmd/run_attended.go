@@ -151,7 +151,7 @@ func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) 
 		return nil
 	}
 
-	// The home of a stopped task may be only that of its anonymous volumes, which job does not get.
+	// A stopped task has a home even if it has only anonymous volumes. A one-off command gets new ones, so it need not follow these.
 	binds := func(s api.Storage) bool { return s.Kind != api.StorageAnonymous }
 	if len(t.Storage) > 0 && !slices.ContainsFunc(t.Storage, binds) {
 		return nil
