@@ -88,7 +88,7 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 
 	// orch does not move a plain directory, and only the named task follows the user to another machine's.
 	mountsIt := func(j api.Job) bool {
-		return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Source == d.key })
+		return slices.ContainsFunc(j.Volumes, func(v api.Volume) bool { return v.Source == d.key || v.Directory() == d.key })
 	}
 	d.forked = d.forked || plain && !c.refused && len(where(c.before.jobs, mountsIt)) > 1
 

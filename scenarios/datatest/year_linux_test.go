@@ -38,6 +38,8 @@ var rules = map[string]planted.Bug{
 	"move-by-volume":    planted.MovesAllOrNothing,
 	"idle-volumes":      planted.ForgetsIdleVolumes,
 	"anonymous":         planted.ForgetsAnonymous,
+	"directory-lease":   planted.DirectoryNeedsNoLease,
+	"group-lease":       planted.JoinsWithoutLease,
 	"relapse":           planted.HidesRelapses,
 	"all-clear":         planted.NeverEndsAlerts,
 	"current-view":      planted.ActsAfterBoot,

@@ -194,8 +194,14 @@ func (y *year) hasFault() bool {
 }
 
 // needsAttention reports whether the operator's commands have left data in a state that deserves a message: copies lack some storage
-// of a job, a volume has had too few copies for a minute, or a volume was set aside.
+// of a job, a volume has had too few copies for a minute, constraints leave too few machines for them, or a volume was set aside.
 func (y *year) needsAttention(jobs []api.Job) bool {
+	for _, j := range jobs {
+		allowed := where(y.machines, func(m *machine) bool { return !excludes(j, m) })
+		if j.Copies > 0 && len(allowed) <= j.Copies {
+			return true
+		}
+	}
 	for key, t := range y.trails {
 		if t.isUnnamed() && (view{jobs: jobs}).job(key.job).Copies > 0 {
 			return true

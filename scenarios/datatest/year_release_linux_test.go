@@ -2,6 +2,7 @@ package datatest
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -92,11 +93,23 @@ func (y *year) noteRelease(c *call) {
 	case c.verb == "deploy" && newest.State == api.ReleaseCurrent:
 		y.releases[newest.Number] = c.ships
 	case c.rollsBackProject():
-		y.releases[newest.Number] = y.releases[newest.BackTo]
 		if c.ships.Services == nil {
 			c.ships = y.releases[newest.BackTo]
 		}
+		y.releases[newest.Number] = c.withKeptImages(y.releases[newest.BackTo], y.viewOf(c.on))
 	}
+}
+
+// withKeptImages returns the release that the rollback c to target has made: a service with data has kept its image in it.
+func (c *call) withKeptImages(target release, v view) release {
+	target.Services = maps.Clone(target.Services)
+	for name, service := range target.Services {
+		if now := v.job("shop-" + name); now.Name != "" && c.mayKeep(name, now) {
+			service.Image = now.Image
+			target.Services[name] = service
+		}
+	}
+	return target
 }
 
 // wronglyRolledBack says which image the rollback of a project must not have changed, or "".

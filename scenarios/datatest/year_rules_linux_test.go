@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // These tests show that the checks of a year are not blind. A general check has to fail, and no expectation of the script.
@@ -43,6 +44,16 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 		"anonymous": {checkUnnamed, plays(`
 			orch run --name store --constraint node.hostname==m1 redis:1
 			orch update store --constraint node.hostname==m2`)},
+		"directory-lease": {checkTwice, plays(`
+			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"], x-orch-copies: 1, x-orch-failover-after: 1m}}}
+			m1: orch deploy $SRV/shop/compose.yaml -p shop
+			wait 20s
+			isolate m1
+			wait 10s
+			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"]}}}
+			m1: orch deploy $SRV/shop/compose.yaml -p shop
+			wait 90s`)},
+		"group-lease": {checkTwice, addSidecarAndMove},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
@@ -64,6 +75,55 @@ func writeOnAnIsolatedPrimary(y *year) {
 	y.do("boot %s", home)
 	y.do("wait 30s")
 	y.do("orch move a.0 %s", home)
+}
+
+// addSidecarAndMove cuts a primary off as soon as the volume of a new sidecar has a replica, and moves the group by hand.
+func addSidecarAndMove(y *year) {
+	home := y.named("m1")
+	to := y.runCopied(home)
+
+	y.do("orch run -d --name side --network container:a -v vb:/vb side:1")
+	for len(y.copiesOf("vb")) == 0 {
+		time.Sleep(100 * time.Millisecond)
+	}
+	time.Sleep(500 * time.Millisecond)
+
+	y.do("isolate %s", home)
+	y.do("wait 10s")
+	y.do("%[1]s: orch move a.0 %[1]s -d", to)
+	y.do("wait 150s")
+}
+
+func TestNoFailoverToANodeThatFitsOnlyASidecar(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		to := y.runCopied(y.named("m1"))
+		y.do("orch run --name side --network container:a side:1")
+		y.do("orch run --name b -p 5003:80 --constraint node.hostname==%s b:1", to)
+		y.do("orch update a -p 5003:80")
+		y.play("crash m1\nwait 90s")
+	})
+}
+
+func TestComposeStartFailsIfAServiceCannotStart(t *testing.T) {
+	inYear(t, setup{machines: 1}, func(y *year) {
+		y.do(`compose shop {services: {proxy: {image: "bad"}}}`)
+		y.do("orch deploy $SRV/shop/compose.yaml -p shop").want(6)
+		if start := y.do("orch compose start --file $SRV/shop/compose.yaml --project-name shop"); start.code == 0 {
+			y.report(checkScript, "compose start has exit code 0, want a failure")
+		}
+	})
+}
+
+func TestComposeRunUsesTheDirectoryThatTheFileHasNow(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.play(`
+			orch volume create shop_store --node m2
+			compose shop {services: {db: {image: "db:1", volumes: ["store:/data"]}}, volumes: {store: {}}}
+			m1: orch deploy $SRV/shop/compose.yaml -p shop
+			compose shop {services: {db: {image: "db:1", volumes: ["./data:/data"]}}}
+			m1: orch compose run --rm --file $SRV/shop/compose.yaml --project-name shop db sleep 3
+			m1: orch deploy $SRV/shop/compose.yaml -p shop`)
+	})
 }
 
 func TestYearNoticesAnEmptyVolumeOfAnImage(t *testing.T) {

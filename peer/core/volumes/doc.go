@@ -75,6 +75,7 @@
 //     half of the new ones know of the change, the primary needs half of the old ones, and a failover more than half of both.
 //   - A removed member is gone for good, as the user who removes it vouches. If all remaining voters have granted, nobody is left who
 //     could have granted the volume to another node.
+//   - A task that writes to the directory of a volume through a bind mount needs the volume's lease too.
 //   - An agent that is stalled or dead cannot stop its tasks. The fence, a separate process, does so when their leases end: see
 //     lease.go.
 //

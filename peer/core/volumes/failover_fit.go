@@ -60,7 +60,7 @@ func (m *Manager) HasRoom(volumes []string, now time.Time) bool {
 // last writes in vain, or if a container is in the way. It notes the reason in the records of its replicas, for users.
 func (m *Manager) checkFit(volumes []string, now time.Time) error {
 	w := m.host.World(now)
-	slots := wantedSlots(w, w.CopyGroupOf(volumes[0]))
+	slots := withoutSidecars(w, wantedSlots(w, w.CopyGroupOf(volumes[0])))
 	why := m.whyBlocked(volumes).String()
 	if all := m.refusals(slots, now); len(all) > 0 && len(all) == len(slots) && !m.bug.PromotesUnfit() {
 		why = reason.Cut(all[0], maxStatusText)
@@ -72,6 +72,15 @@ func (m *Manager) checkFit(volumes []string, now time.Time) error {
 		return errors.New(why)
 	}
 	return nil
+}
+
+// withoutSidecars returns the slots, except for those that use the network of another one of them. A node that can run only a sidecar
+// can run nothing.
+func withoutSidecars(w *world.World, slots []record.SlotKey) []record.SlotKey {
+	return slices.DeleteFunc(slices.Clone(slots), func(k record.SlotKey) bool {
+		owner := w.Index.Jobs[k.Job].Spec.NetworkOf()
+		return slices.ContainsFunc(slots, func(other record.SlotKey) bool { return other.Job == owner })
+	})
 }
 
 // noteRefusal sets or clears the Refusal of this node's replicas. The first text stays, since its figures keep changing.

@@ -209,12 +209,31 @@ func (m *Manager) quorumVolumesOf(k record.SlotKey) (out []*record.Volume) {
 	if j == nil || a == nil || m.engine == "" {
 		return nil
 	}
-	for _, name := range j.SpecFor(a).BindingVolumes(k.Slot) {
+
+	spec := j.SpecFor(a)
+	for _, name := range spec.BindingVolumes(k.Slot) {
 		if primary := record.PrimaryOf(m.index.Volumes[name]); primary != nil && primary.Quorum != nil && primary.Key.Engine == m.engine {
 			out = append(out, primary)
 		}
 	}
+
+	// A bind mount of a volume's directory writes to the same data, which the other nodes may fail over.
+	directories := spec.Data()
+	if len(directories) == 0 || m.bug.DirectoryNeedsNoLease() {
+		return out
+	}
+	for _, primary := range m.withQuorum() {
+		if holdsAny(primary, directories) && !slices.Contains(out, primary) {
+			out = append(out, primary)
+		}
+	}
 	return out
+}
+
+// holdsAny reports whether the volume v keeps its data in a directory of the node that is, or contains, one of the paths.
+func holdsAny(v *record.Volume, paths []string) bool {
+	dir := api.Volume{Type: "volume", Driver: v.Driver, Options: v.Options}.Directory()
+	return dir != "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path+"/", dir+"/") })
 }
 
 // MayWrite reports whether this node's leases let the task of slot k write to its volumes, with a safety margin left. Runs says that the

@@ -19,6 +19,8 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 	m.dropLeftQuorums(w)
 	replicated := m.index.ReplicatedVolumes()
 	m.keepDemands(w, replicated)
+
+	replicated = m.withGroups(w, replicated)
 	names := slices.Clone(replicated)
 	for _, primary := range m.withQuorum() {
 		names = append(names, primary.Key.Name)
@@ -41,6 +43,18 @@ func (m *Manager) UpdateQuorums(w *world.World) {
 		}
 		m.host.Put(next.Record, w.Now)
 	}
+}
+
+// withGroups returns the volumes, and those that are replicated together with one whose primary is here. A volume that has just joined
+// a group thus gets its quorum before its first replica.
+func (m *Manager) withGroups(w *world.World, volumes []string) []string {
+	all := slices.Clone(volumes)
+	for _, name := range volumes {
+		if m.isSource(w, name) && !m.bug.JoinsWithoutLease() {
+			all = append(all, w.CopyGroupOf(name).Volumes...)
+		}
+	}
+	return all
 }
 
 // dropLeftQuorums removes the quorum from the records of old primaries on this node, once no container writes to them. That tells the new
@@ -69,10 +83,30 @@ func (m *Manager) dropLeftQuorums(w *world.World) {
 
 // mayFailOver reports whether a replica of a volume may be promoted without a user. It may not if its group is to have no replicas,
 // since these get stale, if no task could use them, or if something is mounted below the volume, since no replica has those data.
+// Nor may it if only bind mounts write to its directory: their tasks cannot fail over, so a lease would only stop them.
 func (m *Manager) mayFailOver(w *world.World, primary *record.Volume) bool {
 	g := w.CopyGroupOf(primary.Key.Name)
 	usable := len(g.Slots) == 0 || len(w.FailoverSlots(g)) > 0
-	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0 && !awaitsUpgrade(w, g)
+	return len(primary.Mounts) == 0 && usable && policyOf(w, g).count > 0 && !awaitsUpgrade(w, g) && !m.onlyBindMountsWrite(primary)
+}
+
+// onlyBindMountsWrite reports whether jobs write to the directory of a volume, and none does so through the volume.
+func (m *Manager) onlyBindMountsWrite(primary *record.Volume) bool {
+	if len(primary.Options) == 0 { // most volumes have no directory, and need no search of the jobs
+		return false
+	}
+
+	found := false
+	for _, j := range m.index.Jobs {
+		if j.Removed {
+			continue
+		}
+		if j.Spec.WritesVolume(primary.Key.Name) {
+			return false
+		}
+		found = found || holdsAny(primary, j.Spec.Data())
+	}
+	return found
 }
 
 // awaitsUpgrade reports whether all replicas of a group for which no job asks are on nodes of earlier releases. These

@@ -67,7 +67,8 @@ func (f *volumeFlow) replicate(t *replication) *reason.Reason {
 	if stays != nil {
 		return reason.New(reason.FewReplicas, 0, t.count, stays)
 	}
-	if len(t.snapshotTimes) == 0 {
+	isNew := func(name string) bool { return len(ReplicaNodes(m.host.World(f.Now), []string{name})) == 0 }
+	if len(t.snapshotTimes) == 0 || slices.ContainsFunc(t.Volumes, isNew) {
 		if err := f.awaitQuorum(t.VolumeGroup); err != nil {
 			return reason.FromText(err.Error())
 		}

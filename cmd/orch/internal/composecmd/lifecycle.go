@@ -1,6 +1,7 @@
 package composecmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,9 +39,20 @@ var resume = line{"restart", "--no-run"}
 // isPaused reports whether job has a schedule and is stopped.
 func isPaused(job api.Job) bool { return job.Schedule != "" && isStopped(job) }
 
-// start adds to sc what starts those of jobs that have ended, with command. A schedule only goes on, unless its service is named.
+// start adds to sc the command that starts the jobs that have ended. Like Docker Compose, it also retries a service that has failed to
+// start, and so fails if that fails again. A schedule only resumes, unless its service is named.
 func (p *project) start(sc *script, command line, jobs []api.Job, named []string) {
-	p.restart(sc, command, filter(jobs, hasEnded), named)
+	p.restart(sc, command, filter(jobs, needsStart), named)
+}
+
+// needsStart reports whether job has ended, or is a service whose tasks have all failed.
+func needsStart(job api.Job) bool {
+	return hasEnded(job) || job.Type != api.BatchJob && job.Status != nil && job.Status.State == api.JobFailed
+}
+
+// isStarting reports whether job is a service that has no running task yet, and that the cluster is about to start.
+func isStarting(job api.Job) bool {
+	return job.Type != api.BatchJob && job.Status != nil && job.Status.State == api.JobPending && !needsStart(job)
 }
 
 // restart is like start for all of jobs, also those that run.
@@ -80,6 +92,7 @@ func (st *start) translate(p *project, services []string) (sc script, _ error) {
 		return sc, api.Errorf(api.JobNotFound, "%s has no services to start", p.name).WithHint("orch compose up -d deploys them")
 	}
 	p.start(&sc, line{"restart"}.value("timeout", st.timeout), jobs, services)
+	sc.add(line{"wait"}.value("timeout", cmp.Or(st.timeout, "120s")), namesOf(filter(jobs, isStarting)))
 	return sc, nil
 }
 

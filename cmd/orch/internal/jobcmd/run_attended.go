@@ -151,9 +151,12 @@ func (r *runCommand) followData(cmd *cobra.Command, like api.Job, job *api.Job) 
 		return nil
 	}
 
-	// A stopped task has a home even if it has only anonymous volumes. A one-off command gets new ones, so it need not follow these.
-	binds := func(s api.Storage) bool { return s.Kind != api.StorageAnonymous }
-	if len(t.Storage) > 0 && !slices.ContainsFunc(t.Storage, binds) {
+	// The home may be that of other data: of anonymous volumes, which a one-off command does not get, or of a mount that the Compose file
+	// has replaced since the deploy. Earlier releases list no storage.
+	isMounted := func(s api.Storage) bool {
+		return s.Kind != api.StorageAnonymous && slices.ContainsFunc(job.Storage(0), func(own api.Storage) bool { return own.Source == s.Source })
+	}
+	if len(t.Storage) > 0 && !slices.ContainsFunc(t.Storage, isMounted) {
 		return nil
 	}
 

@@ -1,0 +1,13 @@
+package planted
+
+// The bugs in the rule that every writer of replicated data has a lease.
+const (
+	DirectoryNeedsNoLease Bug = 140 + iota
+	JoinsWithoutLease
+)
+
+// DirectoryNeedsNoLease reports whether a task may write to the directory of a replicated volume without a lease, through a bind mount.
+func (b Bug) DirectoryNeedsNoLease() bool { return b == DirectoryNeedsNoLease }
+
+// JoinsWithoutLease reports whether a volume that joins a replicated group gets its replicas before its quorum.
+func (b Bug) JoinsWithoutLease() bool { return b == JoinsWithoutLease }
