@@ -34,6 +34,35 @@ type ImageLoader interface {
 	LoadImage(ctx context.Context, load ImageLoad, archive io.Reader) error
 }
 
+// An ImageLayerCounter tells a client which layers it need not send to an [ImageLoader]. The [Service] of a node and that of package rest
+// are ImageLayerCounters.
+type ImageLayerCounter interface {
+	// CountImageLayers returns how many of the lowest layers of an image the engine of the node that is asked has.
+	CountImageLayers(ctx context.Context, image ImageLayers) (PresentLayers, error)
+}
+
+// ImageLayers lists the layers of an image.
+type ImageLayers struct {
+	Layers []string `json:"layers"` // from the bottom up, as RootFS.Layers of docker image inspect has them
+}
+
+// Validate returns an Invalid error unless each layer is a digest.
+func (l ImageLayers) Validate() error {
+	for _, layer := range l.Layers {
+		if !wellFormedDigest.MatchString(layer) {
+			return Errorf(Invalid, "%.80q is not the digest of a layer", layer).WithHint("docker image inspect lists them as RootFS.Layers")
+		}
+	}
+	return nil
+}
+
+// PresentLayers says how many layers of an image a node has.
+type PresentLayers struct {
+	// Present counts from the bottom. An archive may lack the files of these layers, if it has a file omitted.json that maps their
+	// names to their sizes. If the engine needs them after all, loading fails with Invalid.
+	Present int `json:"present"`
+}
+
 // ImageLoad says which image a client sends.
 type ImageLoad struct {
 	Image string `json:"image"`        // the name that it gets, such as "app:1"

@@ -13,6 +13,10 @@ type ListedImage struct {
 	Created time.Time `json:"created"`
 	Size    int64     `json:"size"`
 	Jobs    []string  `json:"jobs,omitempty"` // those whose tasks on this node run it now
+
+	Content    string   `json:"content,omitempty"`    // as in [Image]; may be empty for an image from a registry
+	OtherIDs   []string `json:"other_ids,omitempty"`  // as in [Image]
+	Unverified bool     `json:"unverified,omitempty"` // the engine may have made up the Digests
 }
 
 // CatalogDriver is a Driver that can say which images there are, in its engine and in registries.

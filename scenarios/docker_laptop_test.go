@@ -54,6 +54,16 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 
 	laptop.must(admin + "deploy -p shop built.yaml")
 	laptop.prints(ctx, admin+"logs shop-web", 2, "hello from the laptop") // one task on each node
+
+	// After a change of the top layer, neither the upload nor the transfer between the nodes has the lower one.
+	app := newLayeredApp(t)
+	deploy := strings.Replace(admin, dir, app.dir, 1) + "deploy -p layers"
+	app.write("version", "1")
+	laptop.must(deploy)
+	app.write("version", "2")
+	laptop.sendsLittle(deploy, vps1, vps2)
+	laptop.prints(ctx, admin+"exec layers-web /tiny cat /version", 1, "2")
+
 	laptop.must("docker image prune --all --force")
 	says(t, "the same without the image", laptop.types(ctx, admin+"deploy -p shop built.yaml").stderr, "has not changed")
 

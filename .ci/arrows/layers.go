@@ -20,7 +20,7 @@ var (
 
 	// I/O that knows nothing of a node. The utilities lie among strangers, since the top level is fixed.
 	utilities = newLayer("utilities", "api/certs", "runtime/atomicfile", "runtime/disk",
-		"runtime/mountinfo", "peer/volume/mounts")
+		"runtime/mountinfo", "runtime/oci", "peer/volume/mounts")
 	streams  = newLayer("streams", "api/attach", "api/forward").on(types)
 	httpAPI  = newLayer("HTTP", "api/...").on(streams, utilities)
 	links    = newLayer("links", "gossip/...").on(protocols, utilities)

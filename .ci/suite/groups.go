@@ -86,8 +86,8 @@ var groups = []group{
 		owns:   func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
 	},
 	{
-		name: "classic", target: "test-all", about: "what only works with Docker's classic image store so far", docker: dockertest.Classic,
-		owns: needsClassicStore,
+		name: "classic", target: "test-all", about: "the tests of images again, on Docker's classic image store", docker: dockertest.Classic,
+		repeats: onClassicStore,
 	},
 	{
 		name: "oldest", target: "test-all", about: "a short run on the oldest supported Docker", docker: dockertest.Oldest,
@@ -133,11 +133,9 @@ func runsLong(t test) bool {
 // its tests run every command.
 func slowToLink(t test) bool { return t.linksLibp2p && !t.in("cmd/orch/commands") }
 
-// needsClassicStore reports whether t fails with the containerd image store. There, orch takes a local image for one from a registry
-// if no registry answers, and does not know that a pull deletes the tag's previous image.
-func needsClassicStore(t test) bool {
-	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied") ||
-		t.is("scenarios", "TestDockerImagePush", "TestDockerImagePruned")
+// onClassicStore reports whether t also runs with the classic image store. These tests cover what differs between the stores.
+func onClassicStore(t test) bool {
+	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied", "TestStaleLoginOfTheNode")
 }
 
 // onOldestDocker reports whether t also runs on Docker 20.10. These tests cover the calls that differ between the API versions.

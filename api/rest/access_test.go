@@ -40,7 +40,7 @@ var whoMay = map[access]string{
 	{own: true}: `moveTask execInTask attachTask forwardPort`,
 
 	{}: `
-		setDomainSettings setRequestLogSettings renewDomain createVolume listTokens createToken removeToken
+		setDomainSettings setRequestLogSettings renewDomain createVolume countImageLayers listTokens createToken removeToken
 		listReceivers addReceiver removeReceiver turnReceiverOn turnReceiverOff testReceiver addAddress removeAddress
 		restoreJob forgetNode drainNode cordonNode resumeNode labelNode rebalance joinCluster rotateSecret leaveCluster
 		getIsolation setIsolation preparePath`,

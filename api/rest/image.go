@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -22,6 +23,7 @@ var (
 
 var (
 	imageLoader  = optional.Interface[api.ImageLoader]{Missing: "this server takes no images"}
+	layerCounter = optional.Interface[api.ImageLayerCounter]{Missing: "this server does not count the layers of images"}
 	imageChecker = optional.Interface[api.ImageChecker]{Missing: "this server does not look for images"}
 )
 
@@ -43,6 +45,13 @@ var (
 		fails:   []api.Code{api.NotReady, api.TooMany},
 		about:   "give this node an image, which it removes once no job needs it; the body is what docker save writes for image_id, as application/x-tar",
 	})
+	countImageLayers = jsonRoute((*Server).countImageLayers, route{
+		id: "countImageLayers", method: "POST", path: "/v1/images/layers",
+		rights: rights{read: no, deploy: no},
+		in:     api.ImageLayers{}, example: `{"layers":["sha256:` + strings.Repeat("9f", 32) + `"]}`,
+		fails: []api.Code{api.NotReady, api.NotSupported},
+		about: "count how many of the lowest layers of an image this node has, so that an upload can leave them out; changes nothing",
+	})
 	listMissingImages = readRoute(optional.Read(imageChecker, api.ImageChecker.MissingImages), route{
 		id: "listMissingImages", method: "GET", path: "/v1/images/missing",
 		rights: allRoles,
@@ -52,7 +61,7 @@ var (
 )
 
 func init() {
-	register(200, pushImage, loadImage, listMissingImages)
+	register(200, pushImage, loadImage, countImageLayers, listMissingImages)
 }
 
 // mediaTar is the media type of an archive in a request.
@@ -136,6 +145,24 @@ func (b longBody) Read(p []byte) (n int, err error) {
 func (c *Client) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
 	_, err := loadImage.call(ctx, c, request{query: parameters("image", load.Image, "image_id", load.ID), archive: archive})
 	return err
+}
+
+// countImageLayers answers how many of the layers in the body the node has.
+func (s *Server) countImageLayers(w http.ResponseWriter, r *http.Request) (api.PresentLayers, error) {
+	image, err := readValid[api.ImageLayers](s, w, r)
+	if err != nil {
+		return api.PresentLayers{}, err
+	}
+	counter, err := layerCounter.Of(s.cfg.Service)
+	if err != nil {
+		return api.PresentLayers{}, err
+	}
+	return counter.CountImageLayers(r.Context(), image)
+}
+
+// CountImageLayers implements api.ImageLayerCounter.
+func (c *Client) CountImageLayers(ctx context.Context, image api.ImageLayers) (api.PresentLayers, error) {
+	return countImageLayers.call(ctx, c, request{body: image})
 }
 
 // MissingImages implements api.ImageChecker.

@@ -43,6 +43,7 @@ var examples = map[string]any{
 	"Explanation":       exampleExplanation(),
 	"ExecEntry":         api.ExecEntry{End: &api.ExecEnd{ExitCode: 0}},
 	"ImageLoad":         api.ImageLoad{Image: "app:1", ID: "sha256:" + strings.Repeat("9f", 32)},
+	"PresentLayers":     api.PresentLayers{Present: 1},
 	"ImageCopy":         api.ImageCopy{Node: nodeB, NodeName: "n2", Progress: "40% of 104MiB from n1"},
 	"Joined":            api.Joined{Cluster: oneCluster()},
 	"Generation":        generations()[0],

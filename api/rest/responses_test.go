@@ -214,3 +214,7 @@ func (f *fake) Ready(context.Context) error { return f.call("ready") }
 func (f *fake) Version(context.Context) (api.Version, error) {
 	return reply(f, oneVersion(), "version")
 }
+
+func (f *fake) CountImageLayers(_ context.Context, image api.ImageLayers) (api.PresentLayers, error) {
+	return api.PresentLayers{Present: len(image.Layers)}, nil
+}

@@ -105,19 +105,19 @@ func copyFile(from, to string) error {
 
 // putWaiter makes the program that waits for a client the entry point of an attended task's container, with the task's own entry point
 // and command as its arguments. It does nothing for other tasks. The engine must have the image.
-func putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
+func (d *Driver) putWaiter(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if p.waiter == nil {
 		return nil
 	}
-	of, err := conn.ImageInspect(ctx, p.config.Image)
+	image, err := d.defaultsOf(ctx, conn, p.config.Image)
 	if err != nil {
 		return err
 	}
 	entry, command := p.config.Entrypoint, p.config.Cmd
-	if len(entry) == 0 && of.Config != nil { // as docker run puts them together
-		entry = of.Config.Entrypoint
+	if len(entry) == 0 { // as docker run puts them together
+		entry = image.entrypoint
 		if len(command) == 0 {
-			command = of.Config.Cmd
+			command = image.cmd
 		}
 	}
 	if len(entry) == 1 && entry[0] == "" { // the job has removed that of the image

@@ -3,6 +3,7 @@ package docker_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -10,7 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
 // helperScript is a credential helper. What it does depends on the registry that it reads.
@@ -29,6 +34,35 @@ hung.io) exec sleep 1000;;
 *) echo 'credentials not found in native keychain'; exit 1;;
 esac
 `
+
+// TestStaleLoginOfTheNode has a registry that denies the node's own login, and accepts that of the cluster. The image stores report the
+// denial in different words.
+func TestStaleLoginOfTheNode(t *testing.T) {
+	cli := dockertest.Client(t)
+	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli)}
+	registry := newRegistry(t, r)
+	registry.mu.Lock()
+	registry.password = "current"
+	registry.mu.Unlock()
+
+	dir := t.TempDir()
+	t.Setenv("DOCKER_CONFIG", dir)
+	testkit.Write(t, filepath.Join(dir, "config.json"), fmt.Sprintf(`{"auths":{%q:{"username":"u","password":"stale"}}}`, registry.host))
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node})
+	spec := runtime.Spec{Image: registry.push("app:1"), Pull: "missing"}
+
+	if err := d.Prepare(t.Context(), spec, nil); !errors.Is(err, runtime.ErrRefused) {
+		t.Errorf("with only the stale login: got %v, want %v", err, runtime.ErrRefused)
+	}
+
+	d.UseLogins(func(string) (api.Login, bool) { return api.Login{Username: "u", Password: "current"}, true })
+	if _, err := d.Digest(t.Context(), spec.Image); err != nil {
+		t.Errorf("Digest with the login of the cluster: %v", err)
+	}
+	if err := d.Prepare(t.Context(), spec, nil); err != nil {
+		t.Errorf("Prepare with the login of the cluster: %v", err)
+	}
+}
 
 func TestCredentialHelpers(t *testing.T) {
 	dir := t.TempDir()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,13 +66,15 @@ func TestDigest(t *testing.T) {
 		t.Errorf("the registry is down, and the image is here: Prepare: %v", err)
 	}
 	awaitImage(t, d, pinned, true)
+	found, err := d.FindImage(t.Context(), pinned)
+	testkit.Must(t, err)
 	c, err := cli.ContainerCreate(t.Context(), &container.Config{
-		Image: pinned, Labels: map[string]string{"orch.cluster": r.cluster},
+		Image: found.ID, Labels: map[string]string{"orch.cluster": r.cluster},
 	}, nil, nil, nil, "")
 	if err != nil {
 		t.Fatalf("the engine cannot use %s: %v", pinned, err)
 	}
-	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}))
+	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{RemoveVolumes: true}))
 	tidy(t, d, pinned)
 	if got := r.imagesOf(t, registry.host); len(got) != 1 {
 		t.Errorf("there are %q, want only the one that a job needs", got)
@@ -99,33 +102,51 @@ func TestDigestOfAnImageMadeHere(t *testing.T) {
 
 // TestImageOfContainerd has engines that give each image a digest, whether or not it came from a registry.
 func TestImageOfContainerd(t *testing.T) {
-	const name = "ghcr.io/a/b"
+	const name = "registry.test:5000/a/b"
+	const unknown = "an error"
 	for _, tt := range []struct {
 		what, version, identity string
-		there                   bool   // the registry has this very image
+		registry                int    // its status for this very image
+		pushed                  bool   // with orch image push
 		want                    string // the digest
 	}{
-		{"pulled", "1.53", `{"Pull":[{"Repository":"ghcr.io/a/b"}]}`, false, two},
-		{"pulled under another name", "1.53", `{"Pull":[{"Repository":"ghcr.io/a/c"}]}`, true, ""},
-		{"built", "1.53", `{"Build":[{"Ref":"x"}]}`, true, ""},
-		{"imported", "1.54", `null`, true, ""},
-		{"pulled, with an older engine", "1.52", `null`, true, two},
-		{"built, with an older engine", "1.51", `null`, false, ""},
+		{"pulled", "1.53", `{"Pull":[{"Repository":"registry.test:5000/a/b"}]}`, http.StatusNotFound, false, two},
+		{"pulled, recorded without the port", "1.53", `{"Pull":[{"Repository":"registry.test/a/b"}]}`, http.StatusNotFound, false, two},
+		{"pulled under another name", "1.53", `{"Pull":[{"Repository":"registry.test/a/c"}]}`, http.StatusOK, false, ""},
+		{"built", "1.53", `{"Build":[{"Ref":"x"}]}`, http.StatusOK, false, ""},
+		{"imported", "1.54", `null`, http.StatusOK, false, ""},
+		{"pulled, with an older engine", "1.52", `null`, http.StatusOK, false, two},
+		{"built, with an older engine", "1.51", `null`, http.StatusNotFound, false, ""},
+		{"no answer", "1.51", `null`, http.StatusInternalServerError, false, unknown},
+		{"no answer about a pushed image", "1.51", `null`, http.StatusInternalServerError, true, one},
 	} {
 		f := newFake(t)
 		f.version = tt.version
 		f.handle("GET /images/{name...}",
 			http.StatusOK, fmt.Sprintf(`{"Id":%q,"RepoDigests":[%q],"Identity":%s}`, one, name+"@"+one, tt.identity))
+		f.handle("POST /images/"+one+"/tag", http.StatusCreated, "")
 		f.handle("GET /distribution/"+name+":v1/json", http.StatusOK, fmt.Sprintf(`{"Descriptor":{"digest":%q}}`, two))
-		f.handle("GET /distribution/"+name+"@"+one+"/json", map[bool]int{
-			true: http.StatusOK, false: http.StatusNotFound,
-		}[tt.there], `{"message":"manifest unknown"}`)
+		f.handle("GET /distribution/"+name+"@"+one+"/json", tt.registry, `{"message":"not here"}`)
 		d := f.driver(t)
-		if got, err := d.Digest(t.Context(), name+":v1"); err != nil || got != tt.want {
+
+		found, err := d.FindImage(t.Context(), name+":v1")
+		testkit.Must(t, err)
+		if slices.ContainsFunc(f.seen, func(call string) bool { return strings.Contains(call, "/distribution/") }) {
+			t.Errorf("%s: FindImage has asked the registry", tt.what)
+		}
+		if tt.pushed {
+			testkit.Must(t, d.NameImage(t.Context(), found, name+":v1"))
+		}
+
+		got, err := d.Digest(t.Context(), name+":v1")
+		if err != nil {
+			got = unknown
+		}
+		if got != tt.want {
 			t.Errorf("%s: Digest = %q, %v, want %q", tt.what, got, err, tt.want)
 		}
-		if found, err := d.FindImage(t.Context(), name+":v1"); err != nil || len(found.Digests) > 0 != (tt.want != "") {
-			t.Errorf("%s: FindImage = %+v, %v, want a digest: %v", tt.what, found, err, tt.want != "")
+		if found, err := d.FindImage(t.Context(), name+":v1"); err != nil || len(found.Digests) > 0 != (tt.want == two) {
+			t.Errorf("%s: FindImage = %+v, %v, want a digest: %v", tt.what, found, err, tt.want == two)
 		}
 	}
 }

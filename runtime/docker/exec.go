@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -220,11 +221,27 @@ func (x *execution) next(tty bool) (stream string, data []byte, err error) {
 // first piece of that. If the command has run, the Reason of the result is "".
 func (x *execution) failure(ctx context.Context, tty bool, said []byte) (api.ExecEnd, error) {
 	state, err := x.inspect(ctx)
-	if err != nil || state.Running || state.Pid != 0 {
+	if err != nil || !x.neverRan(ctx, state) {
 		return api.ExecEnd{}, err
 	}
 	said = append(said, x.rest(tty)...)
 	return notRun(string(bytes.TrimSpace(said[:min(len(said), maxReason)]))), nil
+}
+
+// neverRan reports whether the command with that state has ended without a process. Docker keeps the PID of a command that has run.
+// Podman clears it, so there the exit code has to tell.
+func (x *execution) neverRan(ctx context.Context, state container.ExecInspect) bool {
+	if state.Running || state.Pid != 0 {
+		return false
+	}
+
+	isPodman := false
+	_ = x.d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error { // without an answer it counts as Docker
+		version, err := conn.ServerVersion(ctx)
+		isPodman = slices.ContainsFunc(version.Components, func(c types.ComponentVersion) bool { return c.Name == "Podman Engine" })
+		return err
+	})
+	return !isPodman
 }
 
 // rest reads the rest of the engine's message about a command that could not be run, up to about maxReason bytes.
@@ -261,7 +278,7 @@ func (x *execution) awaitEnd(ctx context.Context) (api.ExecEnd, error) {
 		switch {
 		case err != nil:
 			return api.ExecEnd{}, err
-		case !state.Running && state.Pid == 0:
+		case x.neverRan(ctx, state):
 			return notRun("the docker engine did not run the command, and does not say why"), nil
 		case !state.Running:
 			return api.ExecEnd{ExitCode: state.ExitCode}, nil

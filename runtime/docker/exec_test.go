@@ -45,6 +45,35 @@ func TestExecBeforeItsProcessIsKnown(t *testing.T) {
 	}
 }
 
+// TestExecWithoutAPID has a command end without a PID. On Docker it has never run, while Podman clears the PID of every command that ends.
+func TestExecWithoutAPID(t *testing.T) {
+	for engine, want := range map[string]api.ExecEnd{
+		"Podman Engine": {ExitCode: 3},
+		"Engine":        {ExitCode: api.ExitCannotInvoke, Reason: "output"},
+	} {
+		f := newFake(t)
+		f.has("running")
+		f.handle("GET /version", http.StatusOK, fmt.Sprintf(`{"Components":[{"Name":%q}]}`, engine))
+		f.handle("POST /containers/"+fakeID+"/exec", http.StatusCreated, `{"Id":"x"}`)
+		f.handle("GET /exec/x/json", http.StatusOK, `{"Running":false,"Pid":0,"ExitCode":3}`)
+		f.mux.HandleFunc("POST /exec/x/start", func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // closing with unread data would reset the connection
+			c, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer c.Close()
+			fmt.Fprint(c, "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\noutput\n")
+		})
+
+		got, err := f.driver(t).Exec(t.Context(), fakeID, api.Exec{Command: []string{"sh"}, TTY: true}, api.ExecClient{Stdout: io.Discard})
+		if err != nil || got != want {
+			t.Errorf("%s: got %+v, %v, want %+v", engine, got, err, want)
+		}
+	}
+}
+
 // leaving is a client that goes at the first output.
 type leaving context.CancelFunc
 

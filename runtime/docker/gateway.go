@@ -48,6 +48,22 @@ func gatewayMAC(network string) string {
 	return net.HardwareAddr{2, sum[0], sum[1], sum[2], sum[3], sum[4]}.String() // 2 marks those that no manufacturer gives
 }
 
+// hasOtherMAC reports whether the gateway container runs with another MAC address than [gatewayMAC], which the bridge filter would drop.
+// That happens after an upgrade of the engine: Docker 26 ignores the address of a container that Docker 20.10 has created.
+func hasOtherMAC(in container.InspectResponse) bool {
+	if in.NetworkSettings == nil {
+		return false
+	}
+
+	for name, endpoint := range in.NetworkSettings.Networks {
+		isOwn := endpoint != nil && in.Name == "/"+gatewayName(name)
+		if isOwn && endpoint.MacAddress != "" && endpoint.MacAddress != gatewayMAC(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // gatewayPath returns the folder that the gateway shares with the agent. The gateway has no right to open a
 // folder of another user, so everybody may open this one. The folder around it is the agent's alone.
 func (d *Driver) gatewayPath() string { return filepath.Join(d.cfg.Gateway, "run") }
@@ -88,9 +104,10 @@ func (d *Driver) runningGateway(ctx context.Context, addresses netip.Prefix) (ru
 	if err != nil {
 		return nil, err
 	}
-	if !in.State.Running || in.HostConfig != nil && ignoresARP(in.HostConfig.Sysctls) {
+	if !in.State.Running || in.HostConfig != nil && ignoresARP(in.HostConfig.Sysctls) || hasOtherMAC(in) {
 		return nil, nil
 	}
+
 	g, err := d.awaitGateway(ctx, wakeTime)
 	if err == nil && g.Addresses() == addresses {
 		return g, nil
@@ -191,7 +208,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 			config.MacAddress = gatewayMAC(name) //nolint:staticcheck // earlier engines know no other way
 		} else {
 			own := &network.EndpointSettings{MacAddress: gatewayMAC(name)}
-			moveToEndpoint(host.Sysctls, conn.ClientVersion(), own)
+			host.Sysctls, own.DriverOpts = splitSysctls(host.Sysctls, conn.ClientVersion())
 			networks = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{name: own}}
 		}
 		for {

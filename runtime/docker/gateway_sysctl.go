@@ -4,9 +4,6 @@ import (
 	"maps"
 	"os"
 	"strings"
-
-	"github.com/docker/docker/api/types/network"
-	"github.com/docker/docker/api/types/versions"
 )
 
 // ignoreARP is the sysctl that says for which of its addresses a machine answers ARP requests. A new network namespace inherits the
@@ -20,15 +17,6 @@ func gatewaySettings() map[string]string {
 		"net.ipv4.conf.eth0.arp_ignore":       "0",
 		"net.ipv4.tcp_tw_reuse":               "1", // otherwise its ports suffice for only 470 connections to a task per second
 		"net.ipv4.ip_unprivileged_port_start": "0",
-	}
-}
-
-// moveToEndpoint moves the sysctl of the gateway's interface eth0 from settings to the endpoint e, where engines want it since version
-// 1.46 of their API. For an older api it does nothing.
-func moveToEndpoint(settings map[string]string, api string, e *network.EndpointSettings) {
-	if !versions.LessThan(api, "1.46") {
-		delete(settings, "net.ipv4.conf.eth0.arp_ignore")
-		e.DriverOpts = map[string]string{"com.docker.network.endpoint.sysctls": "net.ipv4.conf.IFNAME.arp_ignore=0"}
 	}
 }
 

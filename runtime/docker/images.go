@@ -2,13 +2,18 @@ package docker
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io"
 	"os"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
 var (
@@ -48,13 +53,27 @@ func (d *Driver) FindImage(ctx context.Context, name string) (runtime.Image, err
 	return d.images.Find(ctx, name)
 }
 
+// FindImageContent returns a complete image with that content hash, or an error that wraps runtime.ErrNoImage.
+func (d *Driver) FindImageContent(ctx context.Context, content string) (runtime.Image, error) {
+	return d.images.FindContent(ctx, content)
+}
+
+// CountImageLayers returns how many of the lowest of these layers an archive for LoadImage can leave out.
+func (d *Driver) CountImageLayers(ctx context.Context, layers []string) (int, error) {
+	return d.images.CountLayers(ctx, layers)
+}
+
+// AddImageIDs lets jobs pin the image with that ID by the IDs that other engines have for it.
+func (d *Driver) AddImageIDs(ctx context.Context, id string, others []string) error {
+	return d.images.AddIDs(ctx, id, others)
+}
+
 // SaveImage returns an archive of the image with that ID, as docker save writes it, without tags. The caller closes it.
 func (d *Driver) SaveImage(ctx context.Context, id string) (io.ReadCloser, error) {
 	return d.images.Save(ctx, id)
 }
 
-// LoadImage adds the image with that ID from an archive of SaveImage, and returns the ID that the image has on this engine. It fails
-// with runtime.ErrOtherImage if the archive holds anything else.
+// LoadImage adds the image with that ID from an archive of SaveImage, and returns the ID that the image has on this engine.
 func (d *Driver) LoadImage(ctx context.Context, id string, archive *os.File) (string, error) {
 	return d.images.Load(ctx, id, archive)
 }
@@ -82,6 +101,57 @@ func (d *Driver) RemoveFiles(ctx context.Context) error {
 		return err
 	}
 	return d.images.RemoveFiles(ctx)
+}
+
+// An imageDefaults has the settings of an image that the driver needs before it creates a container.
+type imageDefaults struct {
+	entrypoint, cmd []string
+	volumes         map[string]struct{}
+}
+
+// defaultsOf returns the settings of the image that the engine knows by ref. Docker 28 reports none for an image that lacks blobs,
+// although it can run it. They are then read from a temporary container, since a task must not miss a VOLUME.
+func (d *Driver) defaultsOf(ctx context.Context, conn *engine.Conn, ref string) (imageDefaults, error) {
+	in, err := conn.ImageInspect(ctx, ref)
+	if err != nil {
+		return imageDefaults{}, err
+	}
+
+	isHidden := in.Os == "" && in.Descriptor != nil // only the containerd store has a descriptor
+	switch {
+	case isHidden:
+		return d.defaultsOfContainer(ctx, conn, ref)
+	case in.Config == nil:
+		return imageDefaults{}, nil
+	}
+	return imageDefaults{in.Config.Entrypoint, in.Config.Cmd, in.Config.Volumes}, nil
+}
+
+// defaultsOfContainer returns the settings that a container of the image ref gets from it.
+func (d *Driver) defaultsOfContainer(ctx context.Context, conn *engine.Conn, ref string) (imageDefaults, error) {
+	config := &container.Config{Image: ref, Labels: map[string]string{labelHelper: d.cfg.Cluster}}
+	host := &container.HostConfig{NetworkMode: "none"}
+	name := d.secretsName() + "-" + rand.Text()
+	created, err := conn.ContainerCreate(ctx, config, host, nil, nil, name)
+
+	hasCommand := !cerrdefs.IsInvalidArgument(err) // the engine creates no container without one
+	if !hasCommand {
+		config.Cmd = []string{"none"}
+		created, err = conn.ContainerCreate(ctx, config, host, nil, nil, name)
+	}
+	if err != nil {
+		return imageDefaults{}, err
+	}
+	defer func() { _ = conn.ContainerRemove(ctx, created.ID, container.RemoveOptions{RemoveVolumes: true}) }()
+
+	temporary, err := conn.ContainerInspect(ctx, created.ID)
+	if err != nil {
+		return imageDefaults{}, err
+	}
+	if !hasCommand {
+		temporary.Config.Cmd = nil
+	}
+	return imageDefaults{temporary.Config.Entrypoint, temporary.Config.Cmd, temporary.Config.Volumes}, nil
 }
 
 // useTransferred makes p name its image by the ID under which it was transferred from another node. It reports whether that changed p,

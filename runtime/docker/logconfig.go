@@ -24,11 +24,14 @@ import (
 // createContainer creates p's container, with limits for its log if the engine has none. After an error, made.ID names a container that
 // the caller has to remove, or is "".
 func (d *Driver) createContainer(ctx context.Context, conn *engine.Conn, p plan) (made container.CreateResponse, err error) {
+	sysctls, networks := p.endpointSysctls(conn.ClientVersion())
 	create := func(c container.LogConfig) (container.CreateResponse, error) {
 		host := *p.host
 		host.LogConfig = c
-		return conn.ContainerCreate(ctx, p.config, &host, nil, nil, p.name)
+		host.Sysctls = sysctls
+		return conn.ContainerCreate(ctx, p.config, &host, networks, nil, p.name)
 	}
+
 	if p.host.LogConfig.Type != "" { // the job says it
 		return create(p.host.LogConfig)
 	}

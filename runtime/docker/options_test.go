@@ -46,6 +46,10 @@ func TestOptionsFromInside(t *testing.T) {
 			"sysctl", api.ContainerOptions{Sysctls: map[string]string{"net.core.somaxconn": "1234"}},
 			[]string{"cat", "/proc/sys/net/core/somaxconn"}, `^1234\n`,
 		},
+		{
+			"ethsysctl", api.ContainerOptions{Sysctls: map[string]string{"net.ipv4.conf.eth0.arp_announce": "2"}},
+			[]string{"cat", "/proc/sys/net/ipv4/conf/eth0/arp_announce"}, `^2\n`,
+		},
 		{"shm", api.ContainerOptions{ShmSize: 1 << 20}, []string{"cat", "/proc/mounts"}, `shm /dev/shm tmpfs \S*size=1024k`},
 		{"groups", api.ContainerOptions{User: "1000:1000", GroupAdd: []string{"4321"}},
 			[]string{"cat", "/proc/self/status"}, `Groups:\t.*4321`},

@@ -1,6 +1,7 @@
 package docker_test
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
@@ -33,6 +35,7 @@ type aRegistry struct {
 	mu        sync.Mutex        // guards the fields below
 	blobs     map[string][]byte // by digest; manifests too
 	manifests map[string]string // digests, by "name/tag"
+	password  string            // the only one that it accepts; "" if it needs no login
 }
 
 // newRegistry starts a registry. When the test ends, the images that came from it are removed from the engine of g.
@@ -60,7 +63,7 @@ func newRegistry(t *testing.T, g rig) *aRegistry {
 		w.Header().Set("Content-Length", fmt.Sprint(len(b)))
 		_, _ = w.Write(b) // the engine may have hung up
 	})
-	server := httptest.NewServer(mux)
+	server := httptest.NewServer(r.withLogin(mux))
 	t.Cleanup(server.Close)
 	r.close = server.Close
 	r.host = strings.TrimPrefix(server.URL, "http://")
@@ -72,10 +75,41 @@ func newRegistry(t *testing.T, g rig) *aRegistry {
 	return r
 }
 
+// withLogin returns a handler that asks for a login once the registry has a password, and denies access with another one.
+func (r *aRegistry) withLogin(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		r.mu.Lock()
+		want := r.password
+		r.mu.Unlock()
+
+		_, password, hasLogin := q.BasicAuth()
+		switch {
+		case want == "", password == want:
+			next.ServeHTTP(w, q)
+		case !hasLogin:
+			w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		default:
+			reply(w, http.StatusForbidden, `{"errors":[{"code":"DENIED","message":"denied"}]}`)
+		}
+	})
+}
+
 // push gives a new image that name, such as "app:1", and returns the full name.
 func (r *aRegistry) push(name string) string {
 	r.t.Helper()
-	layer := archive(r.t, map[string]string{"file": rand.Text()})
+	return r.pushLayer(name, archive(r.t, map[string]string{"file": rand.Text()}))
+}
+
+// labelRegistry is the label with the host of the registry that an image is from.
+const labelRegistry = "test.registry"
+
+// createdAt is the creation time of the images of a registry.
+var createdAt = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+
+// pushLayer is like push, for an image with that layer.
+func (r *aRegistry) pushLayer(name string, layer *bytes.Buffer) string {
+	r.t.Helper()
 	type object = map[string]any
 	encode := func(v any) []byte {
 		b, err := json.Marshal(v)
@@ -94,7 +128,8 @@ func (r *aRegistry) push(name string) string {
 	}
 	files := of(layerType, layer.Bytes())
 	config := encode(object{
-		"architecture": runtime.GOARCH, "os": "linux", "config": object{"Cmd": []string{"/file"}},
+		"architecture": runtime.GOARCH, "os": "linux", "created": createdAt,
+		"config": object{"Cmd": []string{"/file"}, "Volumes": object{"/data": object{}}, "Labels": object{labelRegistry: r.host}},
 		"rootfs": object{"type": "layers", "diff_ids": []any{files["digest"]}},
 	})
 	r.manifests[name] = store(encode(object{

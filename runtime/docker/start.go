@@ -210,11 +210,11 @@ func (d *Driver) create(caller context.Context, p plan) (runtime.Container, erro
 	var id string
 	err := d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
 		p.clampCPUs(conn.System.NCPU)
-		if err := putWaiter(ctx, conn, &p); err != nil {
+		if err := d.putWaiter(ctx, conn, &p); err != nil {
 			return err
 		}
 		d.swept.Do(func() { d.sweepHelpers(ctx, conn) })
-		if err := keepData(ctx, conn, &p); err != nil {
+		if err := d.keepData(ctx, conn, &p); err != nil {
 			return err
 		}
 		mounts, err := d.mountImages(ctx, conn, &p)

@@ -51,12 +51,12 @@ func volumeName(l runtime.Labels, since uint64, target string) string {
 // keepData adds the task's anonymous volumes to the plan, and a volume for each VOLUME directory of the image. Each is that of the task's
 // previous container if there was one. If the task has data, the container also gets the previous hostname: some programs name their files
 // after it.
-func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
+func (d *Driver) keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 	if !p.keep && len(p.anonymous) == 0 {
 		return nil
 	}
 
-	in, err := conn.ImageInspect(ctx, p.config.Image)
+	image, err := d.defaultsOf(ctx, conn, p.config.Image)
 	if err != nil {
 		return err
 	}
@@ -73,8 +73,8 @@ func keepData(ctx context.Context, conn *engine.Conn, p *plan) error {
 
 	own, shared := p.mountAnonymous(before)
 	var keeps []string
-	if p.keep && in.Config != nil {
-		keeps = p.mountDeclared(slices.Sorted(maps.Keys(in.Config.Volumes)), own, before)
+	if p.keep {
+		keeps = p.mountDeclared(slices.Sorted(maps.Keys(image.volumes)), own, before)
 	}
 	config.Labels[labelKeep] = strings.Join(keeps, ":")
 	config.Labels[labelAnonymous] = strings.Join(own, ":")

@@ -30,7 +30,8 @@ func (r rig) imagesOf(t *testing.T, registry string) map[string]string {
 	testkit.Must(t, err)
 	found := map[string]string{}
 	for _, i := range list {
-		if strings.Contains(strings.Join(append(i.RepoDigests, i.RepoTags...), " "), registry+"/") {
+		// The containerd store drops all names of an image whose tag has moved, so only its label tells where it is from.
+		if i.Labels[labelRegistry] == registry || strings.Contains(strings.Join(append(i.RepoDigests, i.RepoTags...), " "), registry+"/") {
 			found[i.ID] = strings.TrimPrefix(strings.ReplaceAll(strings.Join(i.RepoTags, " "), registry+"/", ""), "<none>:<none>")
 		}
 	}
@@ -101,7 +102,7 @@ func TestTidy(t *testing.T) {
 	}, nil, nil, nil, "")
 	testkit.Must(t, err)
 	left("a container has it", []string{"app:latest", "hand:1"})
-	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{}))
+	testkit.Must(t, cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{RemoveVolumes: true}))
 	left("nothing needs it", []string{"hand:1"})
 
 	two := registry.push("two:1")

@@ -40,6 +40,7 @@ var rules = map[string]planted.Bug{
 	"anonymous":         planted.ForgetsAnonymous,
 	"directory-lease":   planted.DirectoryNeedsNoLease,
 	"group-lease":       planted.JoinsWithoutLease,
+	"demotion":          planted.SkipsDemotion,
 	"relapse":           planted.HidesRelapses,
 	"all-clear":         planted.NeverEndsAlerts,
 	"current-view":      planted.ActsAfterBoot,

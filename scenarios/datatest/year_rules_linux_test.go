@@ -54,6 +54,7 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			m1: orch deploy $SRV/shop/compose.yaml -p shop
 			wait 90s`)},
 		"group-lease": {checkTwice, addSidecarAndMove},
+		"demotion":    {checkKept, removeOldPrimaryOfAGrownGroup},
 	} {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
@@ -92,6 +93,25 @@ func addSidecarAndMove(y *year) {
 	y.do("wait 10s")
 	y.do("%[1]s: orch move a.0 %[1]s -d", to)
 	y.do("wait 150s")
+}
+
+// removeOldPrimaryOfAGrownGroup fails a volume over to a node whose job also has another volume, which has its replica on the old
+// primary. It then removes what that node has, while it is still down.
+func removeOldPrimaryOfAGrownGroup(y *year) {
+	y.do("orch node cordon m3")
+	y.do("orch volume create vc --node m2")
+	y.do("orch run --name c -v vc:/vc --copies 1 %s c:1", soon)
+	y.runCopied(y.named("m1"))
+	y.wantCopies("vc", 1)
+
+	y.play(`
+		orch update c -v vc:/vc -v va:/va -d
+		wait 17s
+		crash m1
+		wait 90s
+		orch volume rm va --node m1
+		boot m1
+		wait 30s`)
 }
 
 func TestNoFailoverToANodeThatFitsOnlyASidecar(t *testing.T) {

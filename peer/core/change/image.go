@@ -7,7 +7,10 @@ import (
 
 // AskRegistry is the error of [Editor.Next] and [core.Core.DryRun] if a change depends on which digest the registry has for an
 // image. The caller has to ask the driver, and then to try again with the result in Change.Digest, and with Change.CanAsk false.
-type AskRegistry struct{ Driver, Image string }
+type AskRegistry struct {
+	Driver, Image string
+	Digest        string // the one that the job has for that image so far, or ""
+}
 
 // Error names the image that has to be looked up.
 func (e *AskRegistry) Error() string {
@@ -35,8 +38,10 @@ func (e *Editor) resolveVersions(ch Change, spec, old *api.Job) error {
 	case spec.Digest != "", spec.Pull == "never":
 	case ch.Digest != "":
 		spec.Digest = ch.Digest
+	case ch.CanAsk && same:
+		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: old.Digest}
 	case ch.CanAsk:
-		return &AskRegistry{spec.Driver, spec.Image}
+		return &AskRegistry{Driver: spec.Driver, Image: spec.Image}
 	case same:
 		spec.Digest = old.Digest
 	}

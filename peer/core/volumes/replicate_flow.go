@@ -182,6 +182,10 @@ func (f *volumeFlow) assignReplicas(t *replication, on ...*world.Node) *reason.R
 	var recs []*record.Volume
 	for _, n := range on {
 		for _, name := range t.Volumes {
+			// An old primary becomes a replica only by its own demotion. A plain replica could be deleted with its late writes.
+			if f.m.index.Volume(record.VolumeKey{Name: name, Engine: n.Engine()}).Role() == record.RoleDemoting && !f.m.bug.SkipsDemotion() {
+				continue
+			}
 			if v, news := f.m.replicaRecord(name, n, f.Now); news {
 				recs = append(recs, v)
 			}

@@ -57,7 +57,9 @@ func (s Stock) compare(j Job) comparison {
 // needsRegistry reports whether a registry says what the tag means. That is not so for an image that was built or loaded on a node:
 // the registry may have a stranger's under that name.
 func (c comparison) needsRegistry() bool {
-	isPulled := func(h Held) bool { return len(h.digestsIn(c.name.repository)) > 0 }
+	isPulled := func(h Held) bool { // a job gets a digest only from a registry that has confirmed its image
+		return len(h.digestsIn(c.name.repository)) > 0 && (!h.Unverified || c.job.Digest != "")
+	}
 	switch {
 	case c.job.Pull == "never":
 		return false
@@ -129,9 +131,13 @@ func (c comparison) byNodes(at time.Time) api.JobImage {
 }
 
 // successorOf returns the newest image that has taken the tag from r. An older image does so only if the tag means r nowhere, since a
-// node may have missed a push. Engines may give one image different IDs, so between nodes the time of the build tells images apart.
+// node may have missed a push. Engines may give one image different IDs, so images are told apart by their content. Nodes of 0.5.0 do
+// not report that, so for them the time of the build has to do.
 func (c comparison) successorOf(r Held) (Held, bool) {
 	isSame := func(t Held) bool {
+		if t.Content != "" && r.Content != "" {
+			return t.Content == r.Content
+		}
 		return t.ID == r.ID || t.Node != r.Node && t.Created.Equal(r.Created) && !c.isBeside(t, r)
 	}
 	others := slices.DeleteFunc(slices.Clone(c.tagged), isSame)

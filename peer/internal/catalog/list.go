@@ -64,7 +64,8 @@ func (h Held) digestsIn(repository string) (digests []string) {
 // is reports whether a task with the image n would run h. A digest, which may be an ID, comes before the tag.
 func (h Held) is(n name) bool {
 	if n.digest != "" {
-		return h.ID == n.digest || slices.ContainsFunc(h.Digests, func(one string) bool { return strings.HasSuffix(one, "@"+n.digest) })
+		isID := h.ID == n.digest || slices.Contains(h.OtherIDs, n.digest)
+		return isID || slices.ContainsFunc(h.Digests, func(one string) bool { return strings.HasSuffix(one, "@"+n.digest) })
 	}
 	return n.tag != "" && slices.Contains(h.Tags, n.repository+":"+n.tag)
 }

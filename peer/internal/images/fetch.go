@@ -47,59 +47,85 @@ func (i *Images) fetchMounted(ctx context.Context, job, image string, progress f
 	return err
 }
 
-// fetchImage gets an image of a task, if the node lacks it: from a registry or, if none gives it, from another
-// node. An image that came from no registry is transferred from a node at once.
+// fetchImage gets an image of a task, if the node lacks it: from a registry or, if none gives it, from another node. An image that is not
+// known to come from a registry is transferred from a node at once, since a registry may have a stranger's image under its name.
 //
 // With pull "always" a registry has to answer, since only that knows whether there is something newer.
 func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
-	if spec.Image == "" || spec.Pull == "always" || i.has(ctx, spec.Image) {
+	if spec.Image == "" || spec.Pull == "always" {
 		return nil
 	}
+	if _, err := i.cfg.Engine.FindImage(ctx, spec.Image); !errors.Is(err, runtime.ErrNoImage) {
+		return err
+	}
+
 	nodes := i.cfg.Nodes(job)
 	near := nodes[:min(maxFindRequests, len(nodes))]
 	found := i.Find(ctx, spec.Image, near)
+
 	var pullErr error
-	if spec.Pull != "never" && (len(found) == 0 || len(found[0].Digests) > 0) {
+	if registryComesFirst(spec, found) {
 		pullErr = pull(ctx, i.cfg.Engine, spec, len(found) > 0, progress)
 		if !errors.Is(pullErr, runtime.ErrNoImage) || errors.Is(pullErr, runtime.ErrNoPlatform) {
 			return pullErr
 		}
 	}
+
 	for more := range slices.Chunk(nodes[len(near):], maxFindRequests) {
-		if len(found) > 0 || ctx.Err() != nil {
+		if slices.ContainsFunc(found, Source.canSend) || ctx.Err() != nil {
 			break
 		}
-		found = i.Find(ctx, spec.Image, more)
+		found = append(found, i.Find(ctx, spec.Image, more)...)
 	}
-	name, _, pinned := strings.Cut(spec.Image, "@")
+	if len(found) == 0 {
+		return nowhereError(job, spec.Image, pullErr)
+	}
+
+	err := i.fetchFromNodes(ctx, spec.Image, found, progress)
 	switch {
-	case len(found) > 0:
-	case pullErr == nil, disk.IsFull(pullErr):
-		return pullErr // with pull "never", Start says what is wrong
-	case pinned: // it was there when the job was written, so what the registry says of a pushed image would mislead
-		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)",
-			name, Advice(job, spec.Image), pullErr)
-	default:
-		return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, spec.Image))
-	}
-	i.cfg.Log.WithField("image", spec.Image).WithField("from", i.cfg.NameOf(found[0].Node)).Info("copying an image from another node")
-	err := i.Transfer(ctx, spec.Image, found, func(detail string) { progress(api.Pulling, detail) })
-	if err != nil && pullErr != nil {
-		err = fmt.Errorf("%w; nor from another node: %w", pullErr, err)
+	case err == nil:
+		return nil
+	case pullErr != nil:
+		return fmt.Errorf("%w; nor from another node: %w", pullErr, err)
+	case spec.Pull != "never" && isPinned(spec.Image) && pull(ctx, i.cfg.Engine, spec, true, progress) == nil:
+		return nil // the digest guarantees that this is the same image
 	}
 	return err
 }
 
-// has reports whether the engine has an image. The driver's list may be older than a docker image prune, so it counts only if the
-// engine does not deny it.
-func (i *Images) has(ctx context.Context, name string) bool {
-	if !i.cfg.Engine.HasImage(name) {
-		return false
+// registryComesFirst reports whether to ask the registry for the image of spec before the nodes that were found to have it.
+func registryComesFirst(spec runtime.Spec, found []Source) bool {
+	return spec.Pull != "never" && (len(found) == 0 || len(found[0].Digests) > 0)
+}
+
+func isPinned(image string) bool { return strings.Contains(image, "@") }
+
+// nowhereError returns the error for an image of a job that no node has. PullErr is that of the registry, or nil if it was not asked.
+func nowhereError(job, image string, pullErr error) error {
+	name, _, _ := strings.Cut(image, "@")
+	switch {
+	case pullErr == nil, disk.IsFull(pullErr):
+		return pullErr // with pull "never", Start says what is wrong
+	case isPinned(image): // it was there when the job was written, so what the registry says of a pushed image would mislead
+		return fmt.Errorf("no node has image %s any more, and no registry gives it: if it was pushed, %s (%w)", name, Advice(job, image), pullErr)
 	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout)
-	defer cancel()
-	_, err := i.cfg.Engine.FindImage(ctx, name)
-	return !errors.Is(err, runtime.ErrNoImage)
+	return fmt.Errorf("%w; no node has it either: %s", pullErr, Advice(job, image))
+}
+
+// fetchFromNodes is like [Images.Transfer], but never takes a tag from an image that was built or pulled here during the transfer.
+func (i *Images) fetchFromNodes(ctx context.Context, name string, from []Source, progress func(api.TaskState, string)) error {
+	i.cfg.Log.WithField("image", name).WithField("from", i.cfg.NameOf(from[0].Node)).Info("copying an image from another node")
+	image, err := i.fetchOnce(ctx, from, func(detail string) { progress(api.Pulling, detail) })
+	if err != nil {
+		return err
+	}
+
+	if !isPinned(name) {
+		if _, err := i.cfg.Engine.FindImage(ctx, name); !errors.Is(err, runtime.ErrNoImage) {
+			return err
+		}
+	}
+	return i.name(ctx, image, name, from[0])
 }
 
 // pull gets the image of spec from a registry. If another node has it too, it does not wait long for a

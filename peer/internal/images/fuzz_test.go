@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -112,6 +113,27 @@ func (p pair) answerWith(id protocol.ID, answer []byte) {
 				return io.EOF
 			}
 		}})
+}
+
+// TestTransferEndsIfItGetsNoFurther has a source that starts again each time, and always breaks off at the same place.
+func TestTransferEndsIfItGetsNoFurther(t *testing.T) {
+	withPair(t, func(t *testing.T, p pair) {
+		var requests atomic.Int32
+		serve := func(_ context.Context, s *p2p.Stream) error {
+			requests.Add(1)
+			_, _ = s.NextBytes()
+			_, err := s.Write(frames(`{}`, "the first bytes"))
+			return err
+		}
+		p.other.Tunnel.Handle(fetchProtocol, p2p.Handler{Streams: p2p.NewStreamLimit(8, 8), Limits: anyFrame, Serve: serve})
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		source := images.Source{Node: p.other.Host.ID(), Image: runtime.Image{ID: idOf(nil)}}
+		if err := p.Transfer(ctx, "app:1", []images.Source{source}, func(string) {}); err == nil || ctx.Err() != nil {
+			t.Errorf("got %v after %d requests, want that the transfer gives up", err, requests.Load())
+		}
+	})
 }
 
 // FuzzFetchQuestion checks that a node sends a whole archive, or the rest of one whose start the other

@@ -20,6 +20,7 @@ import (
 const (
 	findProtocol  protocol.ID = "/orch/images/find/1"  // on the main connection: who has an image
 	fetchProtocol protocol.ID = "/orch/images/fetch/1" // on a data connection: an archive
+	idsProtocol   protocol.ID = "/orch/images/ids/1"   // on the main connection: the IDs that engines have for an image
 	takeProtocol  protocol.ID = "/orch/images/take/1"  // on a data connection: asks the receiver to fetch an image from the sender
 )
 
@@ -50,16 +51,20 @@ type Config struct {
 type Images struct {
 	cfg Config
 
-	mu        sync.Mutex           // guards the map
-	transfers map[string]*transfer // by the ID of the image
+	mu        sync.Mutex               // guards the maps
+	transfers map[string]*transfer     // incoming, by [transferKey]
+	saved     map[string]*savedArchive // outgoing, by the ID of the image
 }
 
 // Open begins to serve other nodes.
 func Open(cfg Config) *Images {
-	i := &Images{cfg: cfg, transfers: map[string]*transfer{}}
+	i := &Images{cfg: cfg, transfers: map[string]*transfer{}, saved: map[string]*savedArchive{}}
 	i.removeStaleParts()
 	cfg.Tunnel.Handle(findProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveFind,
+	})
+	cfg.Tunnel.Handle(idsProtocol, p2p.Handler{
+		Streams: p2p.NewStreamLimit(1024, 64), Limits: frameLimits, Timeout: 2 * findTimeout, Serve: i.serveIDs,
 	})
 	cfg.Tunnel.Handle(fetchProtocol, p2p.Handler{
 		Streams: p2p.NewStreamLimit(maxSaves, maxSavesPerNode), Limits: frameLimits, Serve: i.serveFetch,
@@ -121,9 +126,9 @@ func (i *Images) serveFind(ctx context.Context, s *p2p.Stream) error {
 	return s.Send(findResponse{&found})
 }
 
-// partPath returns the path of the partial archive of the image with that ID.
-func (i *Images) partPath(id string) string {
-	return filepath.Join(i.cfg.Dir, filepath.Base(id)+".tar")
+// partPath returns the path of the file into which the transfer with that key downloads.
+func (i *Images) partPath(key string) string {
+	return filepath.Join(i.cfg.Dir, filepath.Base(key)+".tar")
 }
 
 // removeStaleParts removes partial archives that no transfer has resumed within partRetention. If files remain, it
@@ -149,8 +154,8 @@ func (i *Images) removeStaleParts() {
 
 // isTransferring reports whether a transfer writes the file at path. The caller holds i.mu.
 func (i *Images) isTransferring(path string) bool {
-	for id := range i.transfers {
-		if i.partPath(id) == path {
+	for key := range i.transfers {
+		if i.partPath(key) == path {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package images_test
 
 import (
+	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -36,6 +37,11 @@ type engine struct {
 	saves  int
 	read   int64                 // bytes that were read of the archives
 	breaks func(read int64) bool // says whether an archive breaks off
+
+	present    int   // how many of the lowest layers of any image it claims to have
+	incomplete bool  // it cannot save its images
+	refusal    error // of each load
+	loads      []int // the sizes of the archives that it was given
 }
 
 func newEngine() *engine {
@@ -55,7 +61,7 @@ func (e *engine) build(name string, size int) (id string) {
 }
 
 // HasImage answers as a driver does whose list is out of date.
-func (e *engine) HasImage(string) bool { return true }
+func (e *engine) HasImage(name string) bool { return e.named(name) == "" }
 
 func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error) {
 	e.mu.Lock()
@@ -68,7 +74,7 @@ func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error
 	if !ok {
 		return runtime.Image{}, runtime.ErrNoImage
 	}
-	return runtime.Image{ID: id, Size: int64(len(archive)), Arch: "amd64"}, nil
+	return runtime.Image{ID: id, Size: int64(len(archive)), Arch: "amd64", Layers: []string{id}, Incomplete: e.incomplete}, nil
 }
 
 func (e *engine) SaveImage(_ context.Context, id string) (io.ReadCloser, error) {
@@ -101,14 +107,33 @@ func (e *engine) LoadImage(_ context.Context, id string, archive *os.File) (stri
 	if err != nil {
 		return "", err
 	}
-	if idOf(b) != id {
-		return "", runtime.ErrOtherImage
-	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.loads = append(e.loads, len(b))
+	switch {
+	case e.refusal != nil:
+		return "", e.refusal
+	case bytes.Contains(b, []byte("omitted.json")):
+		return "", runtime.ErrNeedsAllLayers
+	case idOf(b) != id:
+		return "", runtime.ErrOtherImage
+	}
 	e.has[id] = b
 	return id, nil
 }
+
+func (e *engine) FindImageContent(context.Context, string) (runtime.Image, error) {
+	return runtime.Image{}, runtime.ErrNoImage
+}
+
+func (e *engine) CountImageLayers(context.Context, []string) (int, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.present, nil
+}
+
+func (e *engine) AddImageIDs(context.Context, string, []string) error { return nil }
 
 func (e *engine) AdoptImage(context.Context, string) error { return nil }
 
@@ -173,6 +198,86 @@ func TestFetchGetsAnImageThatWasJustPruned(t *testing.T) {
 	testkit.Must(t, n[0].Fetch(t.Context(), "app", runtime.Spec{Image: "app:1", Pull: "never"}, func(api.TaskState, string) {}))
 	if got := n[0].named("app:1"); got != want {
 		t.Errorf("got the image %q, want %q", got, want)
+	}
+}
+
+func TestFetchKeepsAnImageThatWasJustBuilt(t *testing.T) {
+	n := newNodes(t, 2)
+	n[1].build("app:1", size)
+	want := n[0].build("app:1", size+1)
+	testkit.Must(t, n[0].Fetch(t.Context(), "app", runtime.Spec{Image: "app:1", Pull: "never"}, func(api.TaskState, string) {}))
+	if got := n[0].named("app:1"); got != want {
+		t.Errorf("got the image %q, want %q", got, want)
+	}
+}
+
+func TestFetchKeepsAnImageThatIsBuiltDuringTheTransfer(t *testing.T) {
+	n := newNodes(t, 2)
+	n[1].build("app:1", size)
+	build := sync.OnceValue(func() string {
+		n[0].mu.Lock()
+		defer n[0].mu.Unlock()
+		return n[0].build("app:1", size+1)
+	})
+
+	testkit.Must(t, n[0].Fetch(t.Context(), "app", runtime.Spec{Image: "app:1", Pull: "never"}, func(api.TaskState, string) { build() }))
+	if got, want := n[0].named("app:1"), build(); got != want {
+		t.Errorf("got the image %q, want %q", got, want)
+	}
+}
+
+func TestTransferEndsIfTheEngineRefusesTheImage(t *testing.T) {
+	n := newNodes(t, 2)
+	n[1].build("app:1", size)
+	n[0].refusal = errors.New("no space left on device")
+
+	found := n[0].Find(t.Context(), "app:1", []peer.ID{n[1].host.ID()})
+	err := n[0].Transfer(t.Context(), "app:1", found, func(string) {})
+	if !errors.Is(err, n[0].refusal) || n[1].saved() != 1 {
+		t.Errorf("got %v after %d transfers, want the engine's error after one", err, n[1].saved())
+	}
+	n[0].noParts(t)
+}
+
+func TestTransferSkipsASourceThatCannotSave(t *testing.T) {
+	n := newNodes(t, 3)
+	n[1].build("app:1", size)
+	n[1].incomplete = true
+	n[2].build("app:1", size)
+
+	both := n[0].Find(t.Context(), "app:1", []peer.ID{n[1].host.ID(), n[2].host.ID()})
+	if err := n[0].Transfer(t.Context(), "app:1", both[:1], func(string) {}); !errors.Is(err, runtime.ErrIncomplete) {
+		t.Errorf("from the first source: got %v, want %v", err, runtime.ErrIncomplete)
+	}
+	if err := n[0].Transfer(t.Context(), "app:1", both, func(string) {}); err != nil || n[1].saved() > 0 {
+		t.Errorf("from both: got %v and %d transfers from the first, want success and none", err, n[1].saved())
+	}
+}
+
+// TestWholeImageFollowsAPartialOne has two engines that claim to have the only layer of an image, and then need it after all.
+func TestWholeImageFollowsAPartialOne(t *testing.T) {
+	n := newNodes(t, 3)
+	var archive bytes.Buffer
+	out := tar.NewWriter(&archive)
+	for name, content := range map[string]string{"layer.tar": strings.Repeat("x", size), "manifest.json": `[{"Layers":["layer.tar"]}]`} {
+		testkit.Must(t, out.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))}))
+		_, err := io.WriteString(out, content)
+		testkit.Must(t, err)
+	}
+	testkit.Must(t, out.Close())
+	id := idOf(archive.Bytes())
+	n[0].has[id] = archive.Bytes()
+	image, err := n[0].FindImage(t.Context(), id)
+	testkit.Must(t, err)
+
+	for _, to := range n[1:] {
+		to.mu.Lock()
+		to.present = 1
+		to.mu.Unlock()
+		testkit.Must(t, n[0].Push(t.Context(), to.host.ID(), "app:1", image, func(string) {}))
+		if got := to.named("app:1"); got != id || len(to.loads) != 2 || to.loads[0] > size/100 {
+			t.Errorf("got the image %q after archives of %v bytes, want %s after a small one and a whole one", got, to.loads, id)
+		}
 	}
 }
 

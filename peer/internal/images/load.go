@@ -31,8 +31,11 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 	if errors.Is(err, runtime.ErrOtherImage) {
 		return api.Errorf(api.Invalid, "%.300s", err).WithHint("docker save ID writes the archive")
 	}
+	if errors.Is(err, runtime.ErrNeedsAllLayers) {
+		return api.Errorf(api.Invalid, "cannot load %s: %.300s", load.Image, err).WithHint("send the archive with all its layers")
+	}
 	if err != nil {
 		return fmt.Errorf("load %s: %w", load.Image, err)
 	}
-	return i.cfg.Engine.NameImage(ctx, runtime.Image{ID: localID}, load.Image)
+	return i.cfg.Engine.NameImage(ctx, runtime.Image{ID: localID, OtherIDs: []string{id}}, load.Image)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/p2p"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -26,11 +27,14 @@ type fetchRequest struct {
 	ID   string `json:"id"`
 	Have int64  `json:"have,omitempty"` // how many bytes of it the other node has already
 	Sum  string `json:"sum,omitempty"`  // SHA-256 of those bytes, in hex
+
+	Skip int `json:"skip,omitempty"` // how many of the lowest layers the receiver has
 }
 
 // fetchResponse precedes the archive of an image, which follows as frames of bytes. An empty frame ends it.
 type fetchResponse struct {
 	From  int64  `json:"from,omitempty"` // offset at which the archive is resumed: the request's Have, or 0
+	Size  int64  `json:"size,omitempty"` // of an archive from which layers were left out; 0 for the whole image
 	Busy  bool   `json:"busy,omitempty"`
 	Error string `json:"error,omitempty"`
 }
@@ -44,12 +48,12 @@ func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
 	if err := s.Receive(&q); err != nil {
 		return err
 	}
-	archive, from, err := i.save(ctx, q)
+	archive, from, err := i.resume(ctx, q)
 	if err != nil {
 		return s.Send(fetchResponse{Error: err.Error()})
 	}
 	defer archive.Close()
-	if err := s.Send(fetchResponse{From: from}); err != nil {
+	if err := s.Send(fetchResponse{From: from, Size: archive.size}); err != nil {
 		return err
 	}
 	buf := make([]byte, frameSize)
@@ -70,22 +74,24 @@ func (i *Images) serveFetch(ctx context.Context, s *p2p.Stream) error {
 	}
 }
 
-// save opens the archive that q asks for, after the part that the other node has. If that part is not
-// from the same archive, it begins at the start.
-func (i *Images) save(ctx context.Context, q fetchRequest) (archive io.ReadCloser, from int64, err error) {
+// resume opens the archive that q asks for, after the part that the other node has. If that part is not from the same archive, it begins
+// at the start.
+func (i *Images) resume(ctx context.Context, q fetchRequest) (archive outgoingArchive, from int64, err error) {
 	if !strings.HasPrefix(q.ID, "sha256:") {
-		return nil, 0, fmt.Errorf("%.80q is no ID of an image", q.ID)
+		return archive, 0, fmt.Errorf("%.80q is not the ID of an image", q.ID)
 	}
-	archive, err = i.cfg.Engine.SaveImage(ctx, q.ID)
+	archive, err = i.openArchive(ctx, q.ID, q.Skip)
 	if err != nil || q.Have <= 0 {
 		return archive, 0, err
 	}
+
 	sum := sha256.New()
 	if _, err := io.CopyN(sum, archive, q.Have); err == nil && hex.EncodeToString(sum.Sum(nil)) == q.Sum {
 		return archive, q.Have, nil
 	}
+
 	_ = archive.Close()
-	archive, err = i.cfg.Engine.SaveImage(ctx, q.ID)
+	archive, err = i.openArchive(ctx, q.ID, q.Skip)
 	return archive, 0, err
 }
 
@@ -154,6 +160,13 @@ func (i *Images) serveTake(ctx context.Context, s *p2p.Stream) error {
 func (i *Images) take(ctx context.Context, from peer.ID, q takeRequest, tell func(string)) error {
 	if !q.Image.For(i.cfg.Arch) {
 		return fmt.Errorf("the image is for %.20s, and this node is %s", q.Image.Arch, i.cfg.Arch)
+	}
+
+	// The name of an image of files is a hash of them. Its content differs, since each node that packs them adds the time.
+	if api.IsFilesImage(q.Name) {
+		if local, err := i.cfg.Engine.FindImage(ctx, q.Name); err == nil && !local.Incomplete {
+			return nil
+		}
 	}
 	return i.Transfer(ctx, q.Name, []Source{{from, q.Image}}, tell)
 }

@@ -1,30 +1,16 @@
 package images
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/disk"
-	"github.com/exitae337/orchestergo/runtime/timing"
 )
-
-const (
-	retryDelay  = time.Second // after a transfer broke, or while the sources are busy
-	maxFailures = 5           // failed transfers in a row without any data, before giving up
-)
-
-// errBusy means that the source node is at its limit of concurrent image transfers.
-var errBusy = errors.New("it sends images to other nodes already")
 
 // transfer is an image that is on its way to this node.
 type transfer struct {
@@ -34,43 +20,76 @@ type transfer struct {
 	err     error
 }
 
+// transferKey returns the key under which concurrent transfers of an image are merged.
+func transferKey(image runtime.Image) string { return cmp.Or(image.Content, image.ID) }
+
+// canSend reports whether the node's engine can save the image.
+func (s Source) canSend() bool { return !s.Incomplete }
+
 // Transfer fetches an image into the local engine from one of the sources, and lets tasks use it under name.
 // Sources whose image differs from that of the first are not used. If a transfer of the image is in progress,
 // Transfer waits for that one. It calls tell often with progress messages.
 func (i *Images) Transfer(ctx context.Context, name string, from []Source, tell func(string)) error {
-	image := from[0].Image
-	from = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return s.ID != image.ID })
-	localID, err := i.fetchOnce(ctx, from, tell)
+	image, err := i.fetchOnce(ctx, from, tell)
 	if err != nil {
 		return err
 	}
-	image.ID = localID
-	return i.cfg.Engine.NameImage(ctx, image, name)
+	return i.name(ctx, image, name, from[0])
 }
 
-// fetchOnce calls fetch, or waits for a transfer of the same image that is in progress. It returns the image's
-// local ID.
-func (i *Images) fetchOnce(ctx context.Context, from []Source, tell func(string)) (localID string, err error) {
-	id := from[0].ID
+// name lets tasks use a transferred image under a name, and exchanges its IDs with the other nodes.
+func (i *Images) name(ctx context.Context, image runtime.Image, name string, source Source) error {
+	if err := i.cfg.Engine.NameImage(ctx, image, name); err != nil {
+		return err
+	}
+	i.exchangeIDs(ctx, image, source)
+	return nil
+}
+
+// fetchOnce gets the image of the first source, or waits for a transfer of it that is in progress. It returns the image with its local
+// ID, and with those of the sources as other IDs.
+func (i *Images) fetchOnce(ctx context.Context, from []Source, tell func(string)) (runtime.Image, error) {
+	image := from[0].Image
+	from = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return !s.Same(image) })
+
+	localID, err := i.merge(ctx, transferKey(image), tell, func(tell func(string)) (string, error) { return i.fetch(ctx, from, tell) })
+	if err != nil {
+		return runtime.Image{}, err
+	}
+
+	image.ID = localID
+	image.OtherIDs = nil
+	for _, s := range from {
+		image.OtherIDs = append(image.OtherIDs, s.IDs()...)
+	}
+	slices.Sort(image.OtherIDs)
+	image.OtherIDs = slices.Compact(image.OtherIDs)
+	return image, nil
+}
+
+// merge calls fetch and returns its result, unless a transfer with that key is in progress. Then it returns the result of that one.
+func (i *Images) merge(ctx context.Context, key string, tell func(string), fetch func(tell func(string)) (string, error)) (string, error) {
 	for {
 		i.mu.Lock()
-		t, exists := i.transfers[id]
+		t, exists := i.transfers[key]
 		if !exists {
 			t = &transfer{done: make(chan struct{})}
-			i.transfers[id] = t
+			i.transfers[key] = t
 		}
 		i.mu.Unlock()
+
 		if !exists {
-			t.localID, t.err = i.fetch(ctx, from, func(detail string) {
+			t.localID, t.err = fetch(func(detail string) {
 				t.detail.Store(detail)
 				tell(detail)
 			})
 			i.mu.Lock()
-			delete(i.transfers, id)
+			delete(i.transfers, key)
 			i.mu.Unlock()
 			close(t.done)
 			return t.localID, t.err
 		}
+
 		if err := t.wait(ctx, tell); err != nil {
 			return "", err
 		}
@@ -100,134 +119,36 @@ func (t *transfer) wait(ctx context.Context, tell func(string)) error {
 	}
 }
 
-// fetch gets an image from the sources, which all have the same one, and returns its local ID. When a transfer
-// breaks, it resumes with the next source.
+// fetch gets an image from the sources, which all have the same one, and returns its local ID. It downloads nothing if the engine has
+// the image, under whichever ID.
 func (i *Images) fetch(ctx context.Context, from []Source, tell func(string)) (localID string, err error) {
-	if localID, err := i.cfg.Engine.FindImage(ctx, from[0].ID); err == nil {
-		return localID.ID, nil
+	image := from[0].Image
+	if local, ok := i.findSame(ctx, image); ok {
+		return local.ID, nil
 	}
-	for failures := 0; ; {
-		s := from[0]
-		name := i.cfg.NameOf(s.Node)
-		localID, got, err := i.fetchFrom(ctx, s, func(detail string) { tell(detail + " from " + name) })
-		switch {
-		case err == nil:
-			return localID, nil
-		case ctx.Err() != nil:
-			time.AfterFunc(partRetention, i.removeStaleParts)
-			return "", ctx.Err()
-		}
-		err = fmt.Errorf("get the image from %s: %w", name, err)
-		log := i.cfg.Log.WithError(err).WithField("image", s.ID)
-		from = from[1:]
-		switch {
-		case errors.Is(err, runtime.ErrOtherImage):
-			log.Warn("a node has sent another image than it was asked for")
-			if len(from) == 0 {
-				return "", err
-			}
-			continue
-		case errors.Is(err, errBusy):
-			tell("waiting for " + name + ", which sends images to other nodes")
-		default:
-			failures++
-			if got > 0 {
-				failures = 0
-			}
-			if failures == maxFailures {
-				time.AfterFunc(partRetention, i.removeStaleParts)
-				return "", err
-			}
-			log.Info("an image did not arrive yet, trying again")
-		}
-		from = append(from, s)
-		timing.Sleep(ctx, retryDelay)
+
+	d := &download{images: i, path: i.partPath(transferKey(image)), tell: tell}
+	d.sources = slices.DeleteFunc(slices.Clone(from), func(s Source) bool { return !s.canSend() })
+	if len(d.sources) == 0 {
+		return "", fmt.Errorf("get the image from %s: %w", i.cfg.NameOf(from[0].Node), runtime.ErrIncomplete)
 	}
+
+	if len(image.Layers) > 0 {
+		d.skip, _ = i.cfg.Engine.CountImageLayers(ctx, image.Layers) // after an error, all layers are sent
+	}
+	return d.run(ctx)
 }
 
-// fetchFrom gets an image from one source and loads it into the engine. It returns the image's local ID, and how
-// many bytes came from that source.
-func (i *Images) fetchFrom(ctx context.Context, s Source, tell func(string)) (localID string, got int64, err error) {
-	if err := os.MkdirAll(i.cfg.Dir, 0o700); err != nil {
-		return "", 0, err
+// findSame returns a complete image of the local engine that has the same content as image.
+func (i *Images) findSame(ctx context.Context, image runtime.Image) (runtime.Image, bool) {
+	local, err := i.cfg.Engine.FindImage(ctx, image.ID)
+	if err == nil && !local.Incomplete {
+		return local, true
 	}
-	part, err := os.OpenFile(i.partPath(s.ID), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return "", 0, err
+	if image.Content == "" {
+		return runtime.Image{}, false
 	}
-	defer part.Close()
-	got, err = i.receive(ctx, part, s, tell)
-	if err != nil {
-		return "", got, err
-	}
-	tell("unpacking " + api.Bytes(s.Size).String())
-	defer func() { _ = os.Remove(part.Name()) }() // if that fails, removeStaleParts tries again
-	localID, err = i.cfg.Engine.LoadImage(ctx, s.ID, part)
-	return localID, got, err
-}
 
-// receive downloads the archive of an image into part, resuming after the bytes that part has already.
-func (i *Images) receive(ctx context.Context, part *os.File, s Source, tell func(string)) (got int64, err error) {
-	sum := sha256.New()
-	have, err := io.Copy(sum, part)
-	if err != nil {
-		return 0, err
-	}
-	if free, err := freeDisk(i.cfg.Dir); err == nil && free < s.Size-have {
-		return 0, fmt.Errorf("%s has only %s free, and the image needs %s", i.cfg.Dir, api.Bytes(free), api.Bytes(s.Size-have))
-	}
-	stream, err := i.cfg.Tunnel.Open(ctx, s.Node, frameLimits, fetchProtocol)
-	if err != nil {
-		return 0, err
-	}
-	defer stream.Bind(ctx)(&err)
-	if err := stream.Send(fetchRequest{ID: s.ID, Have: have, Sum: hex.EncodeToString(sum.Sum(nil))}); err != nil {
-		return 0, err
-	}
-	var a fetchResponse
-	_ = stream.SetReadDeadline(time.Now().Add(idleTimeout))
-	switch err := stream.Receive(&a); {
-	case err != nil:
-		return 0, err
-	case a.Busy:
-		return 0, errBusy
-	case a.Error != "":
-		return 0, fmt.Errorf("%.300s", a.Error)
-	case a.From != have:
-		if _, err := part.Seek(0, io.SeekStart); err != nil {
-			return 0, err
-		}
-		if err := part.Truncate(0); err != nil {
-			return 0, err
-		}
-		have = 0
-	}
-	var told time.Time
-	for {
-		_ = stream.SetReadDeadline(time.Now().Add(idleTimeout))
-		b, err := stream.NextBytes()
-		if err != nil || len(b) == 0 { // an empty frame is the end
-			return got, err
-		}
-		if _, err := part.Write(b); err != nil {
-			return got, err
-		}
-		got += int64(len(b))
-		if now := time.Now(); now.Sub(told) >= progressInterval {
-			told = now
-			tell(progress(have+got, s.Size))
-		}
-	}
-}
-
-// progress returns the progress message of a transfer. It stops at 99%, since an archive is a little larger than
-// its image.
-func progress(have, size int64) string {
-	return fmt.Sprintf("%d%% of %s", min(99, 100*have/max(1, size)), api.Bytes(size))
-}
-
-// freeDisk returns how many bytes the disk with a folder has free.
-func freeDisk(dir string) (int64, error) {
-	room, err := disk.RoomAt(dir)
-	return room.Free, err
+	local, err = i.cfg.Engine.FindImageContent(ctx, image.Content)
+	return local, err == nil
 }

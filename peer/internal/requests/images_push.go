@@ -68,7 +68,22 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	return work.Wait()
 }
 
-var _ api.ImageLoader = (*Requests)(nil) // the server of the API looks for it
+// The server of the API looks for these interfaces.
+var (
+	_ api.ImageLoader       = (*Requests)(nil)
+	_ api.ImageLayerCounter = (*Requests)(nil)
+)
+
+// CountImageLayers returns how many layers of an image the engine of this node has, see api.ImageLayerCounter.
+func (rq *Requests) CountImageLayers(ctx context.Context, image api.ImageLayers) (api.PresentLayers, error) {
+	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	if d == nil {
+		return api.PresentLayers{}, api.Errorf(api.NotSupported, "node %s runs no containers", rq.cfg.Name)
+	}
+
+	count, err := d.CountImageLayers(ctx, image.Layers)
+	return api.PresentLayers{Present: count}, err
+}
 
 // LoadImage gives the engine of this node an image of a client, see api.ImageLoader.
 func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {

@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -35,5 +36,21 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error, r
 			*refused = err.Error()
 		}
 	}
+
+	if engine, ok := d.(runtime.ImageDriver); ok && pinsSameContent(ctx, engine, ask, ch.Digest) {
+		ch.Digest = ask.Digest
+	}
 	return true
+}
+
+// pinsSameContent reports whether digest is the ID of a local image, and the job's present digest is only another ID of the same content.
+// The job then keeps its digest, so that neither a request to a node with another image store nor a rebuild of the same files replaces
+// its tasks. Digests of registries are never equivalent: they also stand for the images of other platforms.
+func pinsSameContent(ctx context.Context, engine runtime.ImageDriver, ask *change.AskRegistry, digest string) bool {
+	if digest == "" || ask.Digest == "" || digest == ask.Digest {
+		return false
+	}
+
+	image, err := engine.FindImage(ctx, ask.Image)
+	return err == nil && image.ID == digest && len(image.Digests) == 0 && slices.Contains(image.OtherIDs, ask.Digest)
 }

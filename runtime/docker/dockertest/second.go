@@ -45,6 +45,18 @@ func (s *Second) Configure(daemonJSON string) {
 	}
 }
 
+// Install replaces the programs of a stopped engine with those of another flavor, and keeps its data. It resets daemon.json.
+func (s *Second) Install(flavor Flavor) {
+	s.t.Helper()
+	installation, err := Find(flavor)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	s.installation = installation
+	s.Configure("{}")
+}
+
 // Start starts the engine again and returns when it answers.
 func (s *Second) Start() {
 	s.t.Helper()

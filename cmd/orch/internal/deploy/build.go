@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/runtime/oci"
 )
 
 // askForProcessor is how long a [Build] waits for a node to say which processor it has.
@@ -127,10 +129,7 @@ func (d *command) image(ctx context.Context, s *compose.Service, inCluster bool)
 		s.Job.Labels[api.LabelBuild] = hash
 	}
 	if hash != "" && old.Labels[api.LabelBuild] == hash && !d.buildsAgain() {
-		if inCluster {
-			return old.Image, nil
-		}
-		if known, err := d.docker(ctx, nil, "images", "--quiet", old.Image); err == nil && known != "" {
+		if inCluster || d.hasName(ctx, old.Image) {
 			return old.Image, nil
 		}
 	}
@@ -152,9 +151,15 @@ func (d *command) builtBefore(ctx context.Context, s *compose.Service, hash stri
 	return note, d.hasImage(ctx, s.Job.Image, note.ID)
 }
 
+// hasName reports whether the local engine has an image of that name. Unlike docker image inspect, it prints no error if not.
+func (d *command) hasName(ctx context.Context, name string) bool {
+	known, err := d.docker(ctx, nil, "images", "--quiet", name)
+	return err == nil && known != ""
+}
+
 // hasImage reports whether name means the image with that ID in the local engine.
 func (d *command) hasImage(ctx context.Context, name, id string) bool {
-	if known, err := d.docker(ctx, nil, "images", "--quiet", name); err != nil || known == "" { // inspect would print an error
+	if !d.hasName(ctx, name) {
 		return false
 	}
 	has, err := d.imageID(ctx, name)
@@ -200,10 +205,46 @@ func (d *command) imageID(ctx context.Context, name string) (string, error) {
 	return d.docker(ctx, nil, "image", "inspect", "--format", "{{.Id}}", name)
 }
 
+// imageContent returns the content of the image that has this name in the local engine.
+func (d *command) imageContent(ctx context.Context, name string) (oci.Content, error) {
+	inspected, err := d.docker(ctx, nil, "image", "inspect", "--format", "{{json .}}", name)
+	if err != nil {
+		return oci.Content{}, err
+	}
+	return oci.ContentOf([]byte(inspected))
+}
+
 // tag gives the image of s a name that ends with a prefix of its ID, and returns that. So the job changes exactly when the image does.
+// With the containerd store each build has a new ID, because of its attestation. So an image with the content of the deployed one keeps
+// that one's name.
 func (d *command) tag(ctx context.Context, s *compose.Service, id string) (string, error) {
+	repository := compose.Repository(s.Job.Image)
 	hash := strings.TrimPrefix(id, "sha256:")
-	name := compose.Repository(s.Job.Image) + ":" + hash[:min(12, len(hash))]
+	name := repository + ":" + hash[:min(12, len(hash))]
+
+	deployed := d.jobs[s.Job.Name].Image
+	isEarlierBuild := deployed != name && compose.Repository(deployed) == repository && buildTag.MatchString(deployed)
+	if isEarlierBuild && d.hasSameContent(ctx, deployed, id) {
+		return deployed, nil
+	}
+
 	_, err := d.docker(ctx, nil, "tag", id, name)
 	return name, err
+}
+
+// buildTag matches the names that [command.tag] gives.
+var buildTag = regexp.MustCompile(`:[0-9a-f]{12}$`)
+
+// hasSameContent reports whether the local engine has an image of that name with the same content as the image id.
+func (d *command) hasSameContent(ctx context.Context, name, id string) bool {
+	if !d.hasName(ctx, name) {
+		return false
+	}
+	named, err := d.imageContent(ctx, name)
+	if err != nil {
+		return false
+	}
+
+	built, err := d.imageContent(ctx, id)
+	return err == nil && built.Hash == named.Hash
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/runtime/oci"
 )
 
 // checkUpload fails if an image is built on this machine and has to be uploaded to a node, but the token is not that of an admin.
@@ -49,9 +51,68 @@ func (d *command) distributeImage(ctx context.Context, c cli.Client, image, serv
 		if err != nil {
 			return err
 		}
-		return upload(ctx, c, api.ImageLoad{Image: image, ID: id},
-			func(w io.Writer) error { return d.dockerTo(ctx, nil, nil, w, "save", id) })
+
+		load := api.ImageLoad{Image: image, ID: id}
+		if d.uploadNewLayers(ctx, c, load) {
+			return nil
+		}
+		return upload(ctx, c, load, func(w io.Writer) error { return d.dockerTo(ctx, nil, nil, w, "save", id) })
 	})
+}
+
+// uploadNewLayers uploads an image without the layers that the node has, and reports whether that has worked. It does not if the node has
+// none of them, runs an earlier release, or needs them after all. The whole image has to be sent then, which also reports any lasting error.
+func (d *command) uploadNewLayers(ctx context.Context, c cli.Client, load api.ImageLoad) bool {
+	present, err := d.presentLayers(ctx, c, load.ID)
+	if err != nil || present == 0 {
+		return false
+	}
+
+	file, err := os.CreateTemp("", "orch-image-")
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	_ = os.Remove(file.Name()) // so that nothing is left if the command is killed
+
+	return upload(ctx, c, load, func(w io.Writer) error { return d.saveWithoutLayers(ctx, w, load.ID, present, file) }) == nil
+}
+
+// presentLayers returns how many of the lowest layers of the local image id the node has.
+func (d *command) presentLayers(ctx context.Context, c cli.Client, id string) (int, error) {
+	counter, err := cli.As[api.ImageLayerCounter](c)
+	if err != nil {
+		return 0, err
+	}
+	content, err := d.imageContent(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+
+	layers, err := counter.CountImageLayers(ctx, api.ImageLayers{Layers: content.Layers})
+	return layers.Present, err
+}
+
+// saveWithoutLayers writes an archive of the image id without its lowest count layers to w. It keeps the whole archive in temp meanwhile.
+func (d *command) saveWithoutLayers(ctx context.Context, w io.Writer, id string, count int, temp *os.File) error {
+	if err := d.dockerTo(ctx, nil, nil, temp, "save", id); err != nil {
+		return err
+	}
+	info, err := temp.Stat()
+	if err != nil {
+		return err
+	}
+
+	archive, err := oci.ReadArchive(temp, info.Size())
+	if err != nil {
+		return err
+	}
+	partial, _, err := archive.WithoutLayers(count)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(w, partial)
+	return err
 }
 
 // distribute has the node that answers transfer an image to all other nodes. If that node lacks the image, as when deploy runs on a

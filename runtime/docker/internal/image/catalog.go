@@ -29,13 +29,26 @@ func (s *Store) List(ctx context.Context) (images []runtime.ListedImage, err err
 
 func (s *Store) listed(ctx context.Context, conn *engine.Conn, in imagetypes.Summary) runtime.ListedImage {
 	isNone := func(name string) bool { return strings.HasPrefix(name, "<none>") } // how engines before 25 write that there is no name
-	digests, _ := knownDigests(ctx, conn, in.ID, slices.DeleteFunc(in.RepoDigests, isNone))
+	digests := slices.DeleteFunc(in.RepoDigests, func(name string) bool { return isNone(name) || name == in.ID })
+	o := s.originOf(ctx, conn, in.ID, digests)
 	out := runtime.ListedImage{
-		ID: in.ID, Tags: slices.DeleteFunc(in.RepoTags, isNone), Digests: s.notes.digestsOf(in.ID, digests),
-		Created: time.Unix(in.Created, 0).UTC(), Size: in.Size,
+		ID: in.ID, OtherIDs: s.notes.otherIDs(in.ID), Tags: slices.DeleteFunc(in.RepoTags, isNone), Digests: o.digests,
+		Size: in.Size,
 	}
-	if len(out.Digests) == 0 { // only the time tells which of two builds is the later one, and the list has whole seconds
-		exact, _ := conn.ImageInspect(ctx, in.ID) // it may have been removed meanwhile
+	if in.Created > 0 { // the engine does not know the time of an incomplete image
+		out.Created = time.Unix(in.Created, 0).UTC()
+	}
+
+	// An image that went from node to node counts as a local one until a registry confirms it.
+	if len(o.digests) == 0 && !s.notes.wasTransferred(in.ID) {
+		out.Digests = o.unverified
+		out.Unverified = len(o.unverified) > 0
+	}
+
+	// Only the exact time tells which of two builds is the later one. The list has whole seconds.
+	if len(o.digests) == 0 {
+		exact, _ := inspect(ctx, conn, in.ID) // it may have been removed meanwhile
+		out.Content = exact.content.Hash
 		if created, err := time.Parse(time.RFC3339Nano, exact.Created); err == nil {
 			out.Created = created.UTC()
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	cerrdefs "github.com/containerd/errdefs"
+
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
@@ -15,18 +17,15 @@ import (
 // ID, by which they find it. Otherwise it returns "" for an image that was built or loaded here. Its name may be in
 // the registry too, with something older.
 func (s *Store) Digest(ctx context.Context, image string) (digest string, err error) {
-	made := false
-	err = s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) error {
-		if here, err := conn.ImageInspect(ctx, image); err == nil &&
-			!slices.ContainsFunc(s.digestsOf(ctx, conn, here), func(one string) bool { return sameRepository(one, image) }) {
-			if s.notes.idOf(image) == here.ID {
-				digest = here.ID
-			}
-			made = true
-		}
-		return nil
-	})
-	if err == nil && !made {
+	isLocal := false
+	if _, pinned := split(image); pinned == "" {
+		err = s.engine.Do(ctx, 0, func(ctx context.Context, conn *engine.Conn) (err error) {
+			digest, isLocal, err = s.localPin(ctx, conn, image)
+			return err
+		})
+	}
+
+	if err == nil && !isLocal {
 		err = s.credentials.Try(ctx, image, func(auth string) (err error) {
 			digest, err = s.askThroughEngine(ctx, image, auth)
 			return err
@@ -36,6 +35,33 @@ func (s *Store) Digest(ctx context.Context, image string) (digest string, err er
 		return "", fmt.Errorf("image %s: %w", image, err)
 	}
 	return digest, nil
+}
+
+// localPin reports whether the engine has an image with that tag which came from no registry. If that image was transferred between nodes,
+// it also returns its ID. It fails if only the registry can tell, and does not answer.
+func (s *Store) localPin(ctx context.Context, conn *engine.Conn, tag string) (id string, isLocal bool, err error) {
+	in, err := conn.ImageInspect(ctx, tag)
+	if cerrdefs.IsNotFound(err) {
+		return "", false, nil
+	}
+	if err != nil {
+		return "", false, err
+	}
+
+	o := s.originOf(ctx, conn, in.ID, in.RepoDigests)
+	isOfTag := func(name string) bool { return sameRepository(name, tag) }
+	inRegistry := slices.ContainsFunc(o.digests, isOfTag)
+	if at := slices.IndexFunc(o.unverified, isOfTag); at >= 0 {
+		inRegistry, err = s.verify(ctx, conn, in.ID, o.unverified[at])
+	}
+
+	switch {
+	case inRegistry:
+		return "", false, nil
+	case s.notes.namedID(tag) == in.ID: // a user has pushed this very image, so it is the right one also if the registry is down
+		return in.ID, true, nil
+	}
+	return "", err == nil, err
 }
 
 // askThroughEngine has the engine ask the registry of an image for its digest, with these credentials.

@@ -27,6 +27,7 @@ type cachedList struct {
 // Has reports whether the engine had the image at most half a minute ago. If the list
 // is older, it asks the engine, and waits a tenth of a second. If that is not enough, it
 // answers by the old list. So an engine that hangs delays bids only once in half a minute.
+// The answer is only good for bids: whatever changes an image asks [Store.Find].
 func (s *Store) Has(name string) bool {
 	name, ok := canonical(name)
 	if !ok {
@@ -49,7 +50,7 @@ func (s *Store) Has(name string) bool {
 	m.mu.Lock()
 	names := m.names
 	m.mu.Unlock()
-	return names[name] || names[s.notes.idOf(name)]
+	return names[name] || slices.ContainsFunc(s.notes.idsOf(name), func(id string) bool { return names[id] })
 }
 
 // refreshList asks the engine for its images and updates the cached list. If that fails, the old list stays.

@@ -39,6 +39,13 @@ func sameRepository(a, b string) bool {
 	return okA && okB && repository(a) == repository(b)
 }
 
+// sameName reports whether a and b are two spellings of one name.
+func sameName(a, b string) bool {
+	a, okA := canonical(a)
+	b, okB := canonical(b)
+	return okA && okB && a == b
+}
+
 // split returns an image's name with its tag but without a digest, such as "docker.io/library/app:1", and the digest if it has one. Both
 // are "" if the name is an ID or malformed.
 func split(name string) (tag, digest string) {

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 
 	imagetypes "github.com/docker/docker/api/types/image"
@@ -44,6 +43,10 @@ type notesFile struct {
 	Images []note `json:"images"`
 	// Names maps canonical names to the IDs of images that were transferred from or to other nodes.
 	Names map[string]string `json:"names,omitempty"`
+	// Unverified is like Names, for names with digests that no registry has confirmed.
+	Unverified map[string]string `json:"unverified,omitempty"`
+	// IDs maps the content hash of a transferred image to the IDs that engines have for it, including this engine.
+	IDs map[string][]string `json:"ids,omitempty"`
 }
 
 // addName adds a name to the note about an image, and reports whether there is such a note.
@@ -137,48 +140,5 @@ func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, p
 		if !notes.addName(in.ID, full) && !present[in.ID] {
 			notes.Images = append(notes.Images, note{ID: in.ID, Names: []string{full}})
 		}
-	})
-}
-
-// idOf returns the image ID that the notes have for a name, or else the digest in the name, which may be an image ID, or else "". It
-// does not say whether the engine has that image.
-func (p *notebook) idOf(name string) string {
-	full, _ := canonical(name)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.load() == nil && p.notes.Names[full] != "" {
-		return p.notes.Names[full]
-	}
-	_, digest := split(name)
-	return digest
-}
-
-// digestsOf adds to digests the names with digests that the notes have for the image with that ID, and returns them sorted.
-func (p *notebook) digestsOf(image string, digests []string) []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.load() != nil {
-		return digests
-	}
-	for name, id := range p.notes.Names {
-		if id == image && strings.Contains(name, "@") {
-			digests = append(digests, name)
-		}
-	}
-	slices.Sort(digests)
-	return slices.Compact(digests)
-}
-
-// name notes that names stand for the image id on the engine with that ID. If this agent has brought the image, tag is added to its
-// note.
-func (p *notebook) name(engine, id, tag string, names []string) error {
-	return p.edit(engine, func(notes *notesFile) {
-		if notes.Names == nil {
-			notes.Names = map[string]string{}
-		}
-		for _, name := range names {
-			notes.Names[name] = id
-		}
-		notes.addName(id, tag)
 	})
 }

@@ -5,48 +5,66 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
-	imagetypes "github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
 
-// An engine that stores images in containerd, as Docker 29 does by default, gives an image a digest for each of its
-// names, also if it was built here. A registry may have something else under that name, from a stranger. So the
-// digests count only if the image came from the registry, or was pushed there.
+// The containerd image store gives an image a digest for each of its names, even if it was built locally. A registry may have a
+// stranger's image under that name. So a digest counts only if the image was pulled from the registry or pushed to it. Docker 29.2 records
+// that. On earlier engines, only the registry can tell, and until it does the digest is unverified.
 
 // originTime is how long a registry may take to say whether it has an image.
 const originTime = 2 * time.Second
 
-// digestsOf returns the names with digests under which registries have the inspected image, also if it was transferred from another
-// node.
-func (s *Store) digestsOf(ctx context.Context, conn *engine.Conn, in imagetypes.InspectResponse) []string {
-	names, isSure := knownDigests(ctx, conn, in.ID, slices.Clone(in.RepoDigests))
-	if !isSure {
-		names = slices.DeleteFunc(names, func(name string) bool { return !s.inRegistry(ctx, conn, name) })
-	}
-	return s.notes.digestsOf(in.ID, names)
+// An origin lists the names with digests of an image.
+type origin struct {
+	digests    []string // a registry has the image under these
+	unverified []string // a registry may have it under these
 }
 
-// knownDigests deletes from the names with digests of the image with that ID those that the engine has made up. IsSure is false if the
-// engine cannot tell which these are.
-func knownDigests(ctx context.Context, conn *engine.Conn, id string, names []string) (_ []string, isSure bool) {
-	if !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "@"+id) }) {
-		return names, true
+// originOf sorts the names with digests that the engine and the notes have for an image. It asks no registry.
+func (s *Store) originOf(ctx context.Context, conn *engine.Conn, id string, repoDigests []string) origin {
+	o := origin{digests: slices.Clone(repoDigests)}
+	if slices.ContainsFunc(repoDigests, func(name string) bool { return strings.HasSuffix(name, "@"+id) }) {
+		o = recordedOrigin(ctx, conn, id, repoDigests)
 	}
-	from, known := pulledFrom(ctx, conn, id)
+
+	o.digests = s.notes.digestsOf(id, o.digests)
+	isVerified := func(name string) bool {
+		return slices.ContainsFunc(o.digests, func(digest string) bool { return sameRepository(digest, name) })
+	}
+	o.unverified = slices.DeleteFunc(s.notes.unverifiedOf(id, o.unverified), isVerified)
+	return o
+}
+
+// registryPort matches the port in the name of a repository.
+var registryPort = regexp.MustCompile(`:\d+/`)
+
+// recordedOrigin sorts the names with digests of an image in the containerd store by what the engine has recorded about its pulls.
+func recordedOrigin(ctx context.Context, conn *engine.Conn, id string, names []string) (o origin) {
+	repositories, known := pulledFrom(ctx, conn, id)
 	if !known {
-		return names, false
+		return origin{unverified: slices.Clone(names)}
 	}
-	return slices.DeleteFunc(names, func(name string) bool {
-		return !slices.ContainsFunc(from, func(repository string) bool { return sameRepository(name, repository) })
-	}), true
+
+	for _, name := range names {
+		portless := registryPort.ReplaceAllString(name, "/") // the engine records a registry without its port
+		isSource := func(repository string) bool {
+			return sameRepository(name, repository) || sameRepository(portless, repository)
+		}
+		if slices.ContainsFunc(repositories, isSource) {
+			o.digests = append(o.digests, name)
+		}
+	}
+	return o
 }
 
 // pulledFrom returns the repositories from which the image with that ID was pulled, or to which it was pushed. known is false if the
@@ -69,20 +87,30 @@ func pulledFrom(ctx context.Context, conn *engine.Conn, id string) (repositories
 	return repositories, true
 }
 
-// inRegistry reports whether the registry has an image under name, which includes a digest. If the registry does not answer, it returns
-// true.
-func (s *Store) inRegistry(ctx context.Context, conn *engine.Conn, name string) bool {
-	if has, known := s.inRegistries.Load(name); known {
-		return has.(bool)
-	}
+// verify asks the registry whether it has the image id under name, which includes a digest. An error means that this stays unknown.
+// Only a positive answer is noted, since an image can still be pushed later.
+func (s *Store) verify(ctx context.Context, conn *engine.Conn, id, name string) (inRegistry bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, originTime)
 	defer cancel()
-	err := s.credentials.Try(ctx, name, func(auth string) error {
-		_, err := conn.DistributionInspect(ctx, name, auth)
+	err = s.credentials.Try(ctx, name, func(auth string) error {
+		_, err := s.askThroughEngine(ctx, name, auth)
 		return err
 	})
-	if err == nil { // what is not there can still be pushed
-		s.inRegistries.Store(name, true)
+
+	switch {
+	case err == nil:
+		s.noteDigests(conn, id, []string{name})
+		return true, nil
+	case cerrdefs.IsNotFound(err), errors.Is(err, runtime.ErrRefused):
+		return false, nil
 	}
-	return !cerrdefs.IsNotFound(err) && !errors.Is(err, runtime.ErrRefused)
+	return false, err
+}
+
+// noteDigests notes that a registry has the image id under names with digests.
+func (s *Store) noteDigests(conn *engine.Conn, id string, names []string) {
+	err := s.notes.edit(conn.System.ID, func(notes *notesFile) { notes.setNames(id, names) })
+	if err != nil { // the notes in memory have changed all the same
+		s.log.WithError(err).Warn("cannot save the notes about images")
+	}
 }

@@ -44,6 +44,7 @@ func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskSta
 				return err
 			}
 			s.notePull(ctx, conn, name, present)
+			s.noteOrigin(ctx, conn, name)
 			return nil
 		})
 	})
@@ -55,6 +56,16 @@ func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskSta
 		return err
 	}
 	return engine.WithKind(runtime.ErrNoImage, fmt.Errorf("image %s: %w", name, err))
+}
+
+// noteOrigin notes that the image called name has just been pulled, which the containerd store before Docker 29.2 does not record.
+func (s *Store) noteOrigin(ctx context.Context, conn *engine.Conn, name string) {
+	if !usesContainerd(conn) {
+		return
+	}
+	if in, err := conn.ImageInspect(ctx, name); err == nil {
+		s.noteDigests(conn, in.ID, []string{repository(name) + "@" + in.ID})
+	}
 }
 
 // pullMessage is a line of the engine's answer to a pull.

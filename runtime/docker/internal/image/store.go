@@ -5,7 +5,7 @@
 package image
 
 import (
-	"sync"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -13,15 +13,18 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/internal/registry"
 )
 
+// searchTime is how long the engine may take to list all its images and to inspect them.
+const searchTime = time.Minute
+
 // Store is the images of one engine. It is safe for concurrent use, and needs no closing.
 type Store struct {
 	engine      *engine.Engine
 	credentials *registry.Credentials
 	log         logrus.FieldLogger
 
-	list         cachedList // the names of the engine's images, for Has
-	notes        notebook   // which images this agent has brought to the engine
-	inRegistries sync.Map   // set of the names with digests that a registry was found to have
+	list  cachedList   // the names of the engine's images, for Has
+	cache contentCache // the contents of the engine's images
+	notes notebook     // which images this agent has brought to the engine
 }
 
 // NewStore returns the Store of an engine. It notes the images that it pulls or loads in the file at notesPath. If notesPath is "",

@@ -3,7 +3,6 @@ package image
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -33,9 +32,7 @@ func (s *Store) Tidy(ctx context.Context, needed, spare []string, keep time.Dura
 		inv.Needed, inv.Spare = s.withIDs(needed), s.withIDs(spare)
 		if err := s.notes.edit(conn.System.ID, func(notes *notesFile) {
 			notes.Images, remove = unneeded(notes.Images, inv, keep)
-			maps.DeleteFunc(notes.Names, func(_, id string) bool {
-				return !slices.ContainsFunc(inv.Images, func(i imagetypes.Summary) bool { return i.ID == id })
-			})
+			notes.forgetNames(namesOf(inv.Images))
 		}); err != nil { // the disk may be full, which is what this is for
 			s.log.WithError(err).Warn("the notes about pulled images cannot be saved")
 		}
@@ -52,10 +49,11 @@ func (s *Store) Tidy(ctx context.Context, needed, spare []string, keep time.Dura
 	return freed, nil
 }
 
-// withIDs returns the names of images, each followed by the ID that it stands for if the image came from another node.
+// withIDs returns the names of images, each followed by the IDs that it may stand for if the image came from another node.
 func (s *Store) withIDs(names []string) (out []string) {
 	for _, name := range names {
-		out = append(out, name, s.notes.idOf(name))
+		out = append(out, name)
+		out = append(out, s.notes.idsOf(name)...)
 	}
 	return out
 }

@@ -100,7 +100,7 @@ func (n note) coversNames(i imagetypes.Summary) bool {
 		}
 	}
 	for _, digest := range i.RepoDigests { // the engine adds one to each pull by tag
-		if name, ok := canonical(digest); ok &&
+		if name, ok := canonical(digest); ok && digest != i.ID && // an incomplete image has its ID there
 			!slices.ContainsFunc(n.Names, func(own string) bool { return repository(own) == repository(name) }) {
 			return false
 		}

@@ -37,7 +37,8 @@ func (r *Credentials) UseLogins(login func(registry string) (api.Login, bool)) {
 
 // refusal matches what registries and engines say to somebody who may not have an image.
 var refusal = regexp.MustCompile(`(?i)unauthorized|access denied|denied: |access forbidden|` +
-	`authentication required|no basic auth|incorrect username or password`)
+	`authentication required|no basic auth|incorrect username or password|` +
+	`403 forbidden|error from registry: `)
 
 // Try runs call, which reaches the registry of an image, with credentials in the encoding that the engine wants, or with "" if there are
 // none. Those of this node come first, since its owner chose them. If there are none, or the registry refuses them, Try uses the

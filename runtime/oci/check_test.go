@@ -1,4 +1,4 @@
-package image
+package oci
 
 import (
 	"archive/tar"
@@ -12,8 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-// TestLoadImageRefuses has archives that are not the image that was asked for.
-func TestLoadImageRefuses(t *testing.T) {
+// TestCheck has archives that are not the image that was asked for.
+func TestCheck(t *testing.T) {
 	const config, manifest = `{"os":"linux"}`, `[{"Config":"c.json","RepoTags":null,"Layers":[]}]`
 	hash := func(s string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(s))) }
 	list := fmt.Sprintf(`{"config":{"digest":%q}}`, hash(config)) // as engines have it that store images in containerd
@@ -48,7 +48,11 @@ func TestLoadImageRefuses(t *testing.T) {
 			hash("other"), map[string]string{"c.json": config, "manifest.json": manifest, blob("other"): index, blob(list): list},
 			"it has the image",
 		},
-		"no image": {hash(config), map[string]string{"c.json": config}, "manifest.json"},
+		"a missing layer": {
+			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json","Layers":["l.tar"]}]`}, "lacks layers",
+		},
+		"a missing configuration": {hash(list), map[string]string{"manifest.json": manifest, blob(list): list}, "lacks layers"},
+		"no image":                {hash(config), map[string]string{"c.json": config}, "manifest.json"},
 		"a second image": {
 			hash(config), map[string]string{"c.json": config, "manifest.json": `[{"Config":"c.json"},{"Config":"c.json"}]`}, "2 images",
 		},
@@ -57,7 +61,11 @@ func TestLoadImageRefuses(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := checkArchive(archive(t, tt.files), tt.id)
+			file := archive(t, tt.files)
+			a, err := ReadArchive(bytes.NewReader(file.Bytes()), int64(file.Len()))
+			if err == nil {
+				err = a.Check(tt.id)
+			}
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}

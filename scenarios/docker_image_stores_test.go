@@ -1,0 +1,210 @@
+package scenarios_test
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+)
+
+// bulkSize is the size of the layer of a [layeredApp] that does not change. It is random, so that it cannot be compressed.
+const bulkSize = 16 << 20
+
+// A layeredApp is the directory of a project whose image has a large lower layer, and a file /version on top.
+type layeredApp struct {
+	t   testing.TB
+	dir string
+}
+
+func newLayeredApp(t testing.TB) layeredApp {
+	t.Helper()
+	app := layeredApp{t, t.TempDir()}
+	bulk := make([]byte, bulkSize)
+	_, _ = rand.Read(bulk) // never fails
+
+	app.write("bulk", string(bulk))
+	app.write("tiny", testkit.Read(t, tinyProgram(t)))
+	app.write("Dockerfile", "FROM scratch\nCOPY tiny bulk /\nCOPY version /\nENTRYPOINT [\"/tiny\"]\n")
+	app.write("compose.yaml", "services:\n  web: {build: ., command: [sleep], stop_grace_period: 1s, deploy: {update_config: {monitor: 1s}}}\n")
+	return app
+}
+
+func (app layeredApp) write(name, content string) {
+	app.t.Helper()
+	must(app.t, os.WriteFile(filepath.Join(app.dir, name), []byte(content), 0o755))
+}
+
+// in returns a command line that runs in the directory.
+func (app layeredApp) in(line string) string { return "cd " + app.dir + " && " + line }
+
+// useBuildx lets the machine's docker command find the plugins of its Docker version.
+func (m *machine) useBuildx(flavor dockertest.Flavor) {
+	m.t.Helper()
+	installation, err := dockertest.Find(flavor)
+	must(m.t, err)
+	config, err := json.Marshal(map[string][]string{"cliPluginsExtraDirs": {filepath.Join(installation.Dir, "cli-plugins")}})
+	must(m.t, err)
+	m.must("mkdir -p ~/.docker && cat >~/.docker/config.json && docker buildx version", string(config))
+}
+
+// received returns how many bytes the machine has received from the network, as the kernel counts them.
+func (m *machine) received() int64 {
+	m.t.Helper()
+	out, err := m.shell(m.t.Context(), `awk '$1 == "eth0:" { print $2 }' /proc/net/dev`).Output()
+	must(m.t, err)
+	count, err := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
+	must(m.t, err)
+	return count
+}
+
+// mostReceived calls do, and returns the most bytes that one of the machines has received meanwhile.
+func mostReceived(machines []*machine, do func()) (most int64) {
+	var before []int64
+	for _, m := range machines {
+		before = append(before, m.received())
+	}
+
+	do()
+	for i, m := range machines {
+		most = max(most, m.received()-before[i])
+	}
+	return most
+}
+
+// sendsLittle runs a command line on a machine, and fails if one of the others receives as much as a tenth of a [layeredApp] meanwhile.
+func (m *machine) sendsLittle(line string, others ...*machine) (result said) {
+	m.t.Helper()
+	most := mostReceived(others, func() { result = m.types(m.t.Context(), line) })
+	if result.code != 0 || most > bulkSize/10 {
+		m.t.Errorf("%s$ %s: got exit code %d, and a node received %d bytes; want 0, and only the new layer", m.name, line, result.code, most)
+	}
+	return result
+}
+
+// runsVersion waits until the first task of a job runs on a machine, with that version of a [layeredApp].
+func (m *machine) runsVersion(ctx context.Context, job, version string) {
+	m.t.Helper()
+	m.shows(ctx, fmt.Sprintf("docker exec $(docker ps -q --filter label=orch.job=%s) /tiny cat /version", job), "^"+version+"\n?$")
+}
+
+// TestDockerImageStores has a cluster with all three image stores that orch supports, and no registry.
+func TestDockerImageStores(t *testing.T) {
+	parallelLong(t)
+	ctx := deadline(t, 4*patience)
+	net := newNetwork(t)
+	c8d := net.machineWith(dockertest.Current, "c8d", "203.0.113.7/24")
+	classic := net.machineWith(dockertest.Classic, "classic", "203.0.113.8/24")
+	oldest := net.machineWith(dockertest.Oldest, "oldest", "203.0.113.9/24")
+	c8d.useBuildx(dockertest.Current)
+	c8d.agent(ctx, "orch start")
+	for _, m := range []*machine{classic, oldest} {
+		m.agent(ctx, "orch join 203.0.113.7 --token-file -", c8d.types(ctx, "orch token").stdout)
+	}
+	app := newLayeredApp(t)
+
+	// A build of the same files has a new attestation, and so a new ID. Nothing is sent or replaced.
+	app.write("version", "1")
+	c8d.must(app.in("orch deploy -p shop"))
+	again := c8d.sendsLittle(app.in("orch deploy -p shop --build"), classic, oldest)
+	says(t, "a deploy of the same files", again.stderr, "has not changed")
+
+	app.write("version", "2")
+	c8d.sendsLittle(app.in("orch deploy -p shop"), classic, oldest)
+	c8d.prints(ctx, "orch exec shop-web /tiny cat /version", 1, "2")
+	c8d.must("orch rm -p shop")
+
+	// The second node has an old image under the tag. That must not replace one that was built a moment ago.
+	const run = "orch run --stop-timeout 1s "
+	haveImage(t, classic.Host(), "fresh:1")
+	c8d.must(app.in("docker build -q -t fresh:1 ."))
+	c8d.must(run + "--name fresh --pull never --constraint node.hostname==c8d fresh:1 sleep")
+	c8d.runsVersion(ctx, "fresh", "2")
+
+	// The job pins the ID that the classic store has. Another ID of the same content changes nothing.
+	c8d.must(app.in("docker build -q -t app:1 ."))
+	c8d.sendsLittle("orch image push app:1", classic, oldest)
+	classic.must(run + "--name app --constraint node.hostname==classic app:1 sleep")
+	pinned := strings.TrimSpace(classic.types(ctx, "docker image inspect --format '{{.Id}}' app:1").stdout)
+	classic.prints(ctx, "orch ps app --format '{{.Digest}}'", 1, pinned)
+	says(t, "an update through another store", c8d.types(ctx, "orch update app --image app:1").stderr, "has not changed")
+	says(t, "the list of outdated images", c8d.types(ctx, "orch image outdated --all").stdout, "current")
+
+	// No registry answers, and the pushed build is the new image all the same.
+	app.write("version", "3")
+	c8d.must(app.in("docker build -q -t app:1 ."))
+	c8d.sendsLittle("orch image push app:1", classic, oldest)
+	c8d.must("orch update app --image app:1")
+	classic.runsVersion(ctx, "app", "3")
+
+	// The job pins the ID of the containerd store, and the only node with that store dies.
+	c8d.must("orch update app --constraint node.hostname==c8d")
+	c8d.must("orch update app --constraint node.hostname!=oldest")
+	c8d.runsVersion(ctx, "app", "3")
+	c8d.off()
+	classic.runsVersion(ctx, "app", "3")
+}
+
+// TestDockerImageFromRegistry has two nodes with the containerd store, and a real registry on the first one.
+func TestDockerImageFromRegistry(t *testing.T) {
+	parallel(t)
+	if _, err := exec.LookPath("docker-registry"); err != nil {
+		t.Skip("needs the package docker-registry")
+	}
+	ctx := deadline(t, 3*patience)
+	net := newNetwork(t)
+	m1, m2 := net.machineWith(dockertest.Current, "m1", "203.0.113.7/24"), net.machineWith(dockertest.Current, "m2", "203.0.113.8/24")
+	for _, m := range []*machine{m1, m2} {
+		m.Stop()
+		m.Configure(`{"insecure-registries": ["203.0.113.7:5000"]}`)
+		m.Start()
+	}
+	m1.agent(ctx, "orch start")
+	m2.agent(ctx, "orch join 203.0.113.7 --token-file -", m1.types(ctx, "orch token").stdout)
+
+	m1.must("cat >/run/registry.yml", "{version: 0.1, http: {addr: ':5000'}, storage: {filesystem: {rootdirectory: /var/lib/registry}}}")
+	m1.must("docker-registry serve /run/registry.yml >/dev/null 2>&1 & echo $! >/run/registry.pid")
+	m1.shows(ctx, "curl -s 203.0.113.7:5000/v2/", "{}")
+
+	// A new image under the tag makes the job outdated, although the engine does not record which images it has pulled.
+	const name = "203.0.113.7:5000/app:1"
+	app := newLayeredApp(t)
+	publish := func(version string) {
+		app.write("version", version)
+		m1.must(app.in("docker build -q -t " + name + " . && docker push -q " + name))
+	}
+	publish("1")
+	m2.must("orch run --stop-timeout 1s --name app --constraint node.hostname==m2 " + name + " sleep")
+	publish("2")
+	says(t, "the list of outdated images", m2.types(ctx, "orch image outdated -q").stdout, "app")
+	m2.must("orch update app --image " + name)
+	m2.runsVersion(ctx, "app", "2")
+
+	// The registry goes down. The other node, which has lost the image, gets it from the first.
+	m1.must("kill $(cat /run/registry.pid) && docker image prune --all --force")
+	m2.must("orch update app --constraint node.hostname==m1")
+	m1.runsVersion(ctx, "app", "2")
+}
+
+// TestDockerEngineUpgrade upgrades the engine of a node in an isolated cluster from Docker 20.10, as an upgrade of Debian does.
+func TestDockerEngineUpgrade(t *testing.T) {
+	parallel(t)
+	ctx := deadline(t, 2*patience)
+	m := newNetwork(t).machineWith(dockertest.Oldest, "m1", "203.0.113.7/24")
+	haveImage(t, m.Host(), "web:1")
+	m.agent(ctx, "orch start --isolate")
+	m.must("orch run --pull never --stop-timeout 1s --name web --replicas 2 web:1 who 80")
+
+	m.Stop()
+	m.Install(dockertest.Classic)
+	m.Start()
+	m.prints(ctx, "orch exec web.0 /tiny each tasks.web:80", 2, "web.")
+}
